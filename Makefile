@@ -6,6 +6,8 @@ BIN         := bin
 BINARIES    := binnacle-manager binnacle-gateway binnacle
 # Pure Go throughout: one static binary each, the same on every Linux.
 export CGO_ENABLED := 0
+# Without paths of the checkout, builds are reproducible and all clones share one build cache.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # Seconds a package's tests may take, the whole-binary runs included.
 TEST_TIMEOUT ?= 40m
 DEMO_ARGS    ?=
