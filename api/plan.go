@@ -71,7 +71,20 @@ type Plan struct {
 	Gossip    GossipPlan    `json:"gossip"`
 	Telemetry TelemetryPlan `json:"telemetry"`
 	Poll      PollPlan      `json:"poll"`
+	// Managers are the node addresses, as host:port, of all managers of a manager
+	// group. A single manager leaves it empty.
+	Managers []string `json:"managers,omitempty"`
 }
+
+// Headers of the node API that matter in a manager group.
+const (
+	// HeaderBehind marks the answers of a manager without quorum. Its plans may be
+	// out of date, so a node stays with it only while no other manager is better.
+	HeaderBehind = "Binnacle-Behind"
+	// HeaderEpoch carries, in a poll, the highest epoch that the node has seen. It
+	// tells a manager that its group was replaced by a recovery.
+	HeaderEpoch = "Binnacle-Epoch"
+)
 
 // PlanRevision names the revision to run and proves it.
 type PlanRevision struct {
