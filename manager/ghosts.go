@@ -18,7 +18,7 @@ func (m *Manager) forgetGhosts(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		if err := m.forgetOnce(ctx); err != nil && ctx.Err() == nil {
-			m.log.Warn("nodes that are gone for long are not forgotten; trying on", "error", err)
+			m.log.Warn("nodes that are gone for long are not forgotten; trying on", "err", err)
 		}
 		select {
 		case <-tick.C:

@@ -331,6 +331,6 @@ func (m *Manager) nodeName(id binnacle.NodeID) string {
 // record appends an event; that it cannot is logged and stops nothing.
 func (m *Manager) record(ctx context.Context, e api.Event) {
 	if _, err := m.events.Append(ctx, e); err != nil {
-		m.log.Error("record an event", "kind", e.Kind, "error", err)
+		m.log.Error("record an event", "kind", e.Kind, "err", err)
 	}
 }

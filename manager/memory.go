@@ -28,7 +28,7 @@ func LimitMemory(log *slog.Logger) {
 		memlimit.WithRatio(memoryShare),
 		memlimit.WithProvider(memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)),
 	); err != nil {
-		log.Warn("memory is not limited: set GOMEMLIMIT, or a flood of telemetry may end the process", "error", err)
+		log.Warn("memory is not limited: set GOMEMLIMIT, or a flood of telemetry may end the process", "err", err)
 		return
 	}
 	if limit := debug.SetMemoryLimit(-1); limit != before {

@@ -163,10 +163,10 @@ func (m *Manager) copyOwnMetrics(ctx context.Context) error {
 			return nil
 		case at := <-tick.C:
 			if err := m.metrics.ScrapeFrom(ctx, m.writeMetrics, lbls, at); err != nil {
-				m.log.Warn("copy the own metrics into the store", "error", err)
+				m.log.Warn("copy the own metrics into the store", "err", err)
 			}
 			if err := m.metrics.ScrapeFrom(ctx, m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at); err != nil {
-				m.log.Warn("write the names of nodes into the store", "error", err)
+				m.log.Warn("write the names of nodes into the store", "err", err)
 			}
 		}
 	}

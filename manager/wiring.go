@@ -139,7 +139,7 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 func (m *Manager) gossipKeysChanged() {
 	if m.gossip != nil {
 		if err := m.gossip.SetKeys(m.keys.Keys()); err != nil {
-			m.log.Error("change the gossip keys", "error", err)
+			m.log.Error("change the gossip keys", "err", err)
 		}
 	}
 	m.rollout.GossipChanged()

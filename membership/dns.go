@@ -192,7 +192,7 @@ func (d *DNS) serve(w dns.ResponseWriter, q *dns.Msg) {
 	a.Truncate(size)
 	d.set.GetOrCreateCounter(`binnacle_dns_answers_total{rcode="` + dns.RcodeToString[a.Rcode] + `"}`).Inc()
 	if err := w.WriteMsg(a); err != nil {
-		d.o.Log.Debug("DNS answer not sent", "peer", w.RemoteAddr(), "error", err)
+		d.o.Log.Debug("DNS answer not sent", "peer", w.RemoteAddr(), "err", err)
 	}
 }
 

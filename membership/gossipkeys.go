@@ -161,7 +161,7 @@ func (g *GossipKeys) Run(ctx context.Context, reports func() []string, changed f
 	err := g.reload(ctx) // what was written before the watch
 	for {
 		if err != nil && ctx.Err() == nil {
-			g.o.Log.Warn("gossip key does not change; trying on", "error", err)
+			g.o.Log.Warn("gossip key does not change; trying on", "err", err)
 		}
 		if id := gossip.KeyID(g.Keys()); id != told {
 			told = id

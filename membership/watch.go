@@ -35,7 +35,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	changes := r.o.Store.Watch(ctx, PrefixNodes)
 	// What was written between OpenRegistry and the watch.
 	if err := r.load(ctx); err != nil && ctx.Err() == nil {
-		r.log.Error("node registry does not follow control state", "error", err)
+		r.log.Error("node registry does not follow control state", "err", err)
 	}
 	tick := time.NewTicker(noteEvery)
 	defer tick.Stop()
@@ -59,7 +59,7 @@ func (r *Registry) Run(ctx context.Context) error {
 			err = r.noteAll(ctx, time.Now())
 		}
 		if err != nil && ctx.Err() == nil && !failing {
-			r.log.Warn("node states are not kept; trying on", "error", err)
+			r.log.Warn("node states are not kept; trying on", "err", err)
 		}
 		failing = err != nil
 		select {
@@ -80,7 +80,7 @@ func (r *Registry) follow(ctx context.Context, batch []state.Change) {
 			err = r.reload(ctx, binnacle.NodeID(strings.TrimPrefix(c.Key, PrefixNodes)))
 		}
 		if err != nil && ctx.Err() == nil {
-			r.log.Error("node registry does not follow control state", "key", c.Key, "error", err)
+			r.log.Error("node registry does not follow control state", "key", c.Key, "err", err)
 		}
 	}
 }
@@ -296,6 +296,6 @@ func (r *Registry) tell(ctx context.Context, e api.Event) {
 		return
 	}
 	if _, err := r.o.Events.Append(ctx, e); err != nil {
-		r.log.Error("event not kept", "kind", e.Kind, "node", e.Node, "message", e.Message, "error", err)
+		r.log.Error("event not kept", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
 	}
 }

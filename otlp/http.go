@@ -80,7 +80,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		ref := classify(err)
 		why = ref.reason
 		if why == internal {
-			h.r.log.Error("batch not kept", "signal", string(h.sig), "error", err)
+			h.r.log.Error("batch not kept", "signal", string(h.sig), "err", err)
 		}
 		writeRefusal(w, ref, media)
 	} else {

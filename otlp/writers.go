@@ -137,7 +137,7 @@ func (r *Receiver) tellConflicts(ctx context.Context, conflicts []string) {
 			continue
 		}
 		if _, err := r.o.Events.Append(ctx, api.Event{Kind: events.OTLPIdentityConflict, Actor: "manager", Message: c}); err != nil {
-			r.log.Error("record an event", "kind", events.OTLPIdentityConflict, "error", err)
+			r.log.Error("record an event", "kind", events.OTLPIdentityConflict, "err", err)
 		}
 	}
 }

@@ -57,9 +57,9 @@ func Serve(log *slog.Logger, h HandlerFunc) http.Handler {
 		}
 		p := ProblemOf(err)
 		if p.Status == http.StatusInternalServerError || p.Status == http.StatusInsufficientStorage {
-			log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+			log.Error("request failed", "method", r.Method, "path", r.URL.Path, "err", err)
 		} else {
-			log.Debug("request refused", "method", r.Method, "path", r.URL.Path, "status", p.Status, "error", err)
+			log.Debug("request refused", "method", r.Method, "path", r.URL.Path, "status", p.Status, "err", err)
 		}
 		WriteProblem(w, p)
 	})

@@ -139,7 +139,7 @@ func (a *API) endPoll(h *hold, broken bool) {
 	out := newAnswer()
 	cs := h.conn.ConnectionState()
 	if err := a.answerPoll(&h.poll, out, &cs); err != nil {
-		a.log.Debug("poll refused", "node", h.node.ID, "error", err)
+		a.log.Debug("poll refused", "node", h.node.ID, "err", err)
 		httpkit.WriteProblem(out, httpkit.ProblemOf(err))
 	}
 	stopping := a.polls.isStopping()

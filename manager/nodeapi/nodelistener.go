@@ -109,7 +109,7 @@ func (l *nodeListener) acceptAll() {
 				return
 			}
 			if pause == 0 {
-				l.log.Error("cannot accept nodes: they serve on with what they have", "error", err)
+				l.log.Error("cannot accept nodes: they serve on with what they have", "err", err)
 			}
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			select {
@@ -156,7 +156,7 @@ func (l *nodeListener) handshake(raw net.Conn) {
 	stop()
 	<-l.turns
 	if err != nil {
-		l.log.Debug("handshake with a node", "peer", raw.RemoteAddr(), "error", err)
+		l.log.Debug("handshake with a node", "peer", raw.RemoteAddr(), "err", err)
 		raw.Close()
 		return
 	}

@@ -55,7 +55,7 @@ func (p *pair) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		p.looked = now
 		if at := p.look(); at != p.seen {
 			if err := p.load(at); err != nil {
-				p.log.Warn("the new certificate of the page does not load: the old one stays", "error", err)
+				p.log.Warn("the new certificate of the page does not load: the old one stays", "err", err)
 			} else {
 				p.log.Info("the certificate of the page was read again", "file", p.certFile)
 			}

@@ -82,7 +82,7 @@ func (k *Keeper) ShutOut(ctx context.Context, backup time.Time) error {
 	l, err := k.read()
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) { // the manager starts all the same: its nodes wait for it
-			k.o.Log.Error("the list of revocations cannot be read", "error", err)
+			k.o.Log.Error("the list of revocations cannot be read", "err", err)
 		}
 		since := "the backup"
 		if !backup.IsZero() {
@@ -219,7 +219,7 @@ func (k *Keeper) follow(ctx context.Context, batch []state.Change) (changed bool
 		switch {
 		case c.Resync:
 			if err := k.load(ctx); err != nil {
-				k.o.Log.Warn("read who was revoked", "error", err)
+				k.o.Log.Warn("read who was revoked", "err", err)
 			}
 			changed = true
 		case !strings.HasPrefix(c.Key, membership.PrefixNodes):
@@ -250,6 +250,6 @@ func (k *Keeper) write() {
 		err = atomicfile.Write(k.path, append(b, '\n'), 0o600)
 	}
 	if err != nil {
-		k.o.Log.Error("keep the list of revocations: a restore would not know of the newest", "error", err)
+		k.o.Log.Error("keep the list of revocations: a restore would not know of the newest", "err", err)
 	}
 }

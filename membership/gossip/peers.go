@@ -70,7 +70,7 @@ func openPeerBook(path string, log *slog.Logger) *peerBook {
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("the remembered gossip peers are lost; seeds will do", "file", path, "error", err)
+		log.Warn("the remembered gossip peers are lost; seeds will do", "file", path, "err", err)
 	}
 	return b
 }
@@ -140,7 +140,7 @@ func (b *peerBook) saveIfDue(now time.Time) {
 		return
 	}
 	if err := b.save(); err != nil {
-		b.log.Warn("gossip peers are not kept", "file", b.path, "error", err)
+		b.log.Warn("gossip peers are not kept", "file", b.path, "err", err)
 	}
 }
 

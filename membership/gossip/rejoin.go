@@ -70,7 +70,7 @@ func (g *Gossip) joinRound(ctx context.Context, settling bool) {
 func (g *Gossip) join(a netip.AddrPort) {
 	if _, err := g.list.Join([]string{a.String()}); err != nil {
 		g.count.joinFailures.Inc()
-		g.log.Debug("gossip join failed", "address", a, "error", err)
+		g.log.Debug("gossip join failed", "address", a, "err", err)
 		return
 	}
 	g.count.joins.Inc()
@@ -127,12 +127,12 @@ func (g *Gossip) resolveSeeds(ctx context.Context) []netip.AddrPort {
 	for _, s := range g.opts.Seeds() {
 		host, port, err := splitHostPort(s)
 		if err != nil {
-			g.log.Warn("gossip seed is no host:port", "seed", s, "error", err)
+			g.log.Warn("gossip seed is no host:port", "seed", s, "err", err)
 			continue
 		}
 		ips, err := resolve(ctx, host)
 		if err != nil {
-			g.log.Debug("gossip seed does not resolve", "seed", s, "error", err)
+			g.log.Debug("gossip seed does not resolve", "seed", s, "err", err)
 			continue
 		}
 		for _, ip := range ips {

@@ -119,7 +119,7 @@ func (l *lane) write() {
 		}
 		lost, err := l.queue.append(packed)
 		if err != nil {
-			l.log.Error("the queue of what is forwarded cannot be written, will try again", "dir", l.queue.dir, "error", err)
+			l.log.Error("the queue of what is forwarded cannot be written, will try again", "dir", l.queue.dir, "err", err)
 			return // they wait on; take bounds them
 		}
 		if lost > 0 {
@@ -139,7 +139,7 @@ func (l *lane) write() {
 		}
 	}
 	if err := l.queue.savePosition(); err != nil {
-		l.log.Warn("place in the queue not kept: some will be sent twice after a restart", "error", err)
+		l.log.Warn("place in the queue not kept: some will be sent twice after a restart", "err", err)
 	}
 }
 
@@ -194,7 +194,7 @@ func (l *lane) send(ctx context.Context) {
 		}
 		l.meters.retries.Inc()
 		if backoff == firstBackoff {
-			l.log.Warn("forwarding fails, will try again", "url", l.remote.url, "error", a.err)
+			l.log.Warn("forwarding fails, will try again", "url", l.remote.url, "err", a.err)
 		}
 		// Between half and all of it, so that many do not come at once.
 		pause := max(a.wait, backoff/2+rand.N(backoff/2))
@@ -230,7 +230,7 @@ func (l *lane) done(r record, a answer) {
 	switch {
 	case a.verdict == no:
 		rejected = int(r.items)
-		l.log.Warn("the remote refused what was forwarded", "items", r.items, "error", a.err)
+		l.log.Warn("the remote refused what was forwarded", "items", r.items, "err", a.err)
 	case rejected > 0:
 		l.log.Warn("the remote refused a part of what was forwarded", "items", rejected, "of", r.items, "message", a.message)
 	}

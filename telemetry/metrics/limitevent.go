@@ -61,7 +61,7 @@ func (s *Store) tellLimits(ctx context.Context, now time.Time) {
 			e.Node = binnacle.NodeID(o.instance)
 		}
 		if _, err := s.opts.Events.Append(ctx, e); err != nil {
-			s.log.Error("record an event", "kind", e.Kind, "error", err)
+			s.log.Error("record an event", "kind", e.Kind, "err", err)
 		}
 	}
 }

@@ -84,12 +84,12 @@ func (m *metaStore) keep(has map[string]bool) {
 func (s *Store) sweepMeta() {
 	q, err := s.db.Querier(math.MinInt64, math.MaxInt64)
 	if err != nil {
-		s.log.Warn("the names of stored metrics cannot be read", "error", err)
+		s.log.Warn("the names of stored metrics cannot be read", "err", err)
 		return
 	}
 	names, _, err := q.LabelValues(context.Background(), nameLabel, nil)
 	if err = errors.Join(err, q.Close()); err != nil {
-		s.log.Warn("the names of stored metrics cannot be read", "error", err)
+		s.log.Warn("the names of stored metrics cannot be read", "err", err)
 		return
 	}
 	has := make(map[string]bool, len(names))
@@ -105,6 +105,6 @@ func (s *Store) saveMeta() {
 		return // the space is others'
 	}
 	if err := s.meta.save(s.opts.Dir); err != nil {
-		s.log.Warn("metadata not kept: metrics without a living sender will have no type after a restart", "error", err)
+		s.log.Warn("metadata not kept: metrics without a living sender will have no type after a restart", "err", err)
 	}
 }

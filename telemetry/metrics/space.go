@@ -64,7 +64,7 @@ func (sp *space) look() {
 	free, err := diskspace.Free(sp.dir)
 	if err != nil {
 		if !errors.Is(err, errors.ErrUnsupported) {
-			sp.log.Warn("free space unknown", "dir", sp.dir, "error", err)
+			sp.log.Warn("free space unknown", "dir", sp.dir, "err", err)
 		}
 		return
 	}
@@ -84,6 +84,6 @@ func (sp *space) readOnly() bool { return sp.full.Load() || sp.torn.Load() != ni
 // record would be lost at the next start, so nothing is.
 func (sp *space) tear(err error) {
 	if sp.torn.CompareAndSwap(nil, &err) {
-		sp.log.Error("the log of the metrics store could not be written: metrics are refused until the manager is restarted", "dir", sp.dir, "error", err)
+		sp.log.Error("the log of the metrics store could not be written: metrics are refused until the manager is restarted", "dir", sp.dir, "err", err)
 	}
 }

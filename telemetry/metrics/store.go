@@ -148,7 +148,7 @@ func (s *Store) openDB() (err error) {
 		if err == nil || damage.Environmental(err) {
 			return err
 		}
-		s.log.Error("the metrics store does not open", "dir", s.opts.Dir, "error", err)
+		s.log.Error("the metrics store does not open", "dir", s.opts.Dir, "err", err)
 	}
 	return err
 }

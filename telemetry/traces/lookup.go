@@ -224,5 +224,5 @@ func (s *Store) readBlock(id blockID) (*opened, error) {
 // malformed counts and tells of a block that cannot be read.
 func (s *Store) malformed(id blockID, err error) {
 	s.meters.corrupt.Inc()
-	s.log.Error("block left out of a query", "block", id.seq, "hour", id.p.time(), "error", err)
+	s.log.Error("block left out of a query", "block", id.seq, "hour", id.p.time(), "err", err)
 }

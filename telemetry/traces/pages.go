@@ -133,7 +133,7 @@ func (x *hourIndex) rows(seq uint32, n int) (rowSet, error) {
 		}
 		if err := r.lookUp(page, h); err != nil {
 			x.s.meters.corrupt.Inc()
-			x.s.log.Error("page of the index left out of a query", "block", seq, "hour", x.p.time(), "error", err)
+			x.s.log.Error("page of the index left out of a query", "block", seq, "hour", x.p.time(), "err", err)
 		}
 		if r.empty() {
 			return r, nil

@@ -114,7 +114,7 @@ func (s *Store) retain() {
 	for _, p := range all {
 		n, err := s.db.EstimateDiskUsage(key(p, 0), key(p, kindAfterAll))
 		if err != nil {
-			s.log.Warn("size of an hour unknown", "hour", p.time(), "error", err)
+			s.log.Warn("size of an hour unknown", "hour", p.time(), "err", err)
 			return
 		}
 		size[p] = n
@@ -126,7 +126,7 @@ func (s *Store) dropAll(ps []partition, why string) {
 	for _, p := range ps {
 		// Not synced: a drop that a crash undoes is done again.
 		if err := s.db.DeleteRange(key(p, 0), key(p+1, 0), pebble.NoSync); err != nil {
-			s.log.Error("hour not dropped, will try again", "hour", p.time(), "error", err)
+			s.log.Error("hour not dropped, will try again", "hour", p.time(), "err", err)
 			return
 		}
 		s.parts.drop(p)

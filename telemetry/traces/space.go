@@ -16,7 +16,7 @@ func (s *Store) checkSpace() {
 	u, err := s.o.fs.GetDiskUsage(s.o.Dir)
 	if err != nil {
 		if !errors.Is(err, vfs.ErrUnsupported) && !errors.Is(err, os.ErrNotExist) {
-			s.log.Warn("free space unknown", "dir", s.o.Dir, "error", err)
+			s.log.Warn("free space unknown", "dir", s.o.Dir, "err", err)
 		}
 		return
 	}

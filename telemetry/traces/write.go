@@ -70,7 +70,7 @@ func (s *Store) sealFor(ctx context.Context, full *sealingBlock) {
 	s.sealers.Go(func() {
 		defer close(done)
 		if err := s.seal(full); err != nil {
-			s.log.Error("spans not written, will try again", "error", err)
+			s.log.Error("spans not written, will try again", "err", err)
 		}
 	})
 	select {
