@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func openLog(t *testing.T, o Options) *Log {
 	t.Helper()
-	o.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
+	o.Log = testkit.Log(t)
 	l, err := Open(o)
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // clickActions does everything that the page offers, with the mouse, and asks
@@ -42,7 +43,7 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	// A browser tells of a close a moment later: who asks again before that is asked.
 	eval[bool](p, `(() => { document.querySelector('dialog[open]').close(); document.querySelector('[data-testid="drain"]').click(); return true; })()`)
 	p.confirm("move to 2 nodes")
-	eventually(t, 15*time.Second, "gw-1 drains", func() error { return draining("gw-1") })
+	testkit.Eventually(t, 15*time.Second, "gw-1 drains", func() error { return draining("gw-1") })
 	p.wait("the page shows it", shows("node-actions", "Draining"))
 	p.click("undrain")
 	p.confirm("turns ready")
@@ -64,7 +65,7 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	p.click("forget")
 	p.confirm("enrolls it anew")
 	p.wait("the list is there", `location.pathname === '/nodes'`)
-	eventually(t, 10*time.Second, "gw-2 is forgotten", func() error {
+	testkit.Eventually(t, 10*time.Second, "gw-2 is forgotten", func() error {
 		for _, n := range must(c.client.Nodes(t.Context())) {
 			if string(n.ID) == ids["gw-2"] {
 				return fmt.Errorf("it is still listed")

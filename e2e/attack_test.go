@@ -24,6 +24,8 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // field wraps b as field n of each of nums, from the inside out.
@@ -146,7 +148,7 @@ func TestAttacks(t *testing.T) {
 					t.Errorf("answers %v; want only %v", got, a.want)
 				}
 			}
-			eventually(t, 40*time.Second, "an honest request is taken", func() error {
+			testkit.Eventually(t, 40*time.Second, "an honest request is taken", func() error {
 				if status, _, body := c.sendTrace(fmt.Sprintf("%032x", 0xa0000+start.UnixNano()%1000), time.Millisecond, false); status != http.StatusOK {
 					return fmt.Errorf("%d %s", status, body)
 				}
@@ -177,7 +179,7 @@ func (c *cluster) checkOwnMetrics(t *testing.T) {
 			shown[name] = true
 		}
 	}
-	eventually(t, 40*time.Second, "the own metrics are in the store", func() error {
+	testkit.Eventually(t, 40*time.Second, "the own metrics are in the store", func() error {
 		var names struct{ Data []string }
 		if err := c.get("/prometheus/api/v1/label/__name__/values?match[]="+url.QueryEscape(`{job="binnacle-manager"}`), c.token("admin.token"), &names); err != nil {
 			return err

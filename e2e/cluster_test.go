@@ -3,13 +3,11 @@ package e2e
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -22,6 +20,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // bin is where TestMain built the binaries.
@@ -166,21 +165,6 @@ type node struct {
 	host *netHost
 }
 
-// freePorts returns n ports that nothing listens on now.
-func freePorts(t *testing.T, n int) []int {
-	t.Helper()
-	ports := make([]int, n)
-	for i := range ports {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ln.Close()
-		ports[i] = ln.Addr().(*net.TCPAddr).Port
-	}
-	return ports
-}
-
 // startManager starts a manager in a fresh directory. extra are further flags.
 func startManager(t *testing.T, extra ...string) *cluster {
 	t.Helper()
@@ -193,7 +177,7 @@ func startManager(t *testing.T, extra ...string) *cluster {
 func prepareManager(t *testing.T, extra ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, dir: t.TempDir()}
-	ports := freePorts(t, 5)
+	ports := testkit.FreePorts(t, 5)
 	at := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	c.base, c.nodeAPI, c.grpc, c.otlp = "http://"+at(0), at(1), at(3), "http://"+at(4)
 	c.args = append([]string{
@@ -206,7 +190,7 @@ func prepareManager(t *testing.T, extra ...string) *cluster {
 func (c *cluster) runManager() {
 	c.t.Helper()
 	c.manager = c.host.start(c.t, "manager", "binnacle-manager", c.args...)
-	eventually(c.t, 30*time.Second, "the manager is ready", func() error {
+	testkit.Eventually(c.t, 30*time.Second, "the manager is ready", func() error {
 		resp, err := c.caller().Get(c.base + "/readyz")
 		if err != nil {
 			return err
@@ -257,7 +241,7 @@ func (c *cluster) addNode(name string, conf map[string]any) *node {
 // nothing.
 func (c *cluster) addNodeWith(name string, conf map[string]any, change func(block map[string]any)) *node {
 	c.t.Helper()
-	ports := freePorts(c.t, 2)
+	ports := testkit.FreePorts(c.t, 2)
 	n := &node{name: name, conf: filepath.Join(c.dir, name, "krakend.json")}
 	own := clone(c.t, conf)
 	if own["listen_ip"] == nil {
@@ -298,7 +282,7 @@ func (c *cluster) runNode(n *node) {
 func (c *cluster) waitStates(within time.Duration, want map[string]api.NodeState) []api.Node {
 	c.t.Helper()
 	var nodes []api.Node
-	eventually(c.t, within, fmt.Sprintf("node states %v", want), func() error {
+	testkit.Eventually(c.t, within, fmt.Sprintf("node states %v", want), func() error {
 		var err error
 		if nodes, err = c.client.Nodes(c.t.Context()); err != nil {
 			return err
@@ -339,26 +323,6 @@ func (c *cluster) get(path, token string, out any) error {
 		return fmt.Errorf("GET %s: %s: %s", path, resp.Status, b)
 	}
 	return json.Unmarshal(b, out)
-}
-
-// eventually asks f until it is happy; the last reason is the failure.
-func eventually(t *testing.T, within time.Duration, what string, f func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), within)
-	defer cancel()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("waited %v until %s: %v", within, what, err)
-		}
-	}
 }
 
 func clone(t *testing.T, m map[string]any) map[string]any {

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestDemo starts the demo as `make run` does and ends it in three ways: Ctrl-C,
@@ -27,7 +29,7 @@ func TestDemo(t *testing.T) {
 	}{{"Ctrl-C", syscall.SIGINT}, {"closed terminal", syscall.SIGHUP}, {"kill -9", syscall.SIGKILL}} {
 		t.Run(end.name, func(t *testing.T) {
 			p := start(t, "demo", "binnacle", args...)
-			eventually(t, 60*time.Second, "the demo is ready", func() error {
+			testkit.Eventually(t, 60*time.Second, "the demo is ready", func() error {
 				select {
 				case <-p.done:
 					t.Fatalf("the demo ended: %s", p.out)
@@ -45,7 +47,7 @@ func TestDemo(t *testing.T) {
 			cluster = status
 			_ = p.cmd.Process.Signal(end.sig)
 			<-p.done
-			eventually(t, 20*time.Second, "nothing of the demo goes on", func() error { return nothingUses(dir) })
+			testkit.Eventually(t, 20*time.Second, "nothing of the demo goes on", func() error { return nothingUses(dir) })
 		})
 	}
 
@@ -53,7 +55,7 @@ func TestDemo(t *testing.T) {
 		// A process that was killed may hold its sockets a moment longer than its
 		// command line.
 		var ln net.Listener
-		eventually(t, 10*time.Second, "the port of the last demo is free", func() (err error) {
+		testkit.Eventually(t, 10*time.Second, "the port of the last demo is free", func() (err error) {
 			ln, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 9897+offset))
 			return err
 		})

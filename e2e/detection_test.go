@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // startSometimes is a backend that fails so many of a hundred requests, evenly
@@ -114,7 +115,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 		return all[len(all)-1]
 	}
 	push(b.config("base", nil), "all")
-	eventually(t, 20*time.Second, "both run the first revision", func() error {
+	testkit.Eventually(t, 20*time.Second, "both run the first revision", func() error {
 		if r := last(); r.State != api.RolloutCompleted {
 			return fmt.Errorf("%s is %s", r.ID, r.State)
 		}
@@ -122,7 +123,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 	})
 	load := startSteady(c.nodes, rate, b.token, "/a/%d", "/b/%d")
 	defer load.stop()
-	eventually(t, before+time.Minute, "there is traffic that the gates take for usual", func() error {
+	testkit.Eventually(t, before+time.Minute, "there is traffic that the gates take for usual", func() error {
 		if n, want := queryNumber(t, c, allRequests), float64(len(c.nodes)*rate)*before.Seconds(); n < want {
 			return fmt.Errorf("%.0f requests are counted; want %.0f", n, want)
 		}
@@ -135,7 +136,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 		usual := queryNumber(t, c, serverErrors)
 		push(conf, "steps")
 		ro, arrived := api.Rollout{}, badPoint(t, c, usual)
-		eventually(t, 2*time.Minute, "it is rolled back", func() error {
+		testkit.Eventually(t, 2*time.Minute, "it is rolled back", func() error {
 			if ro = last(); ro.State != api.RolloutFailed {
 				return fmt.Errorf("%s is %s: %s", ro.ID, ro.State, ro.Reason)
 			}

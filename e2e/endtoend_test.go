@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // requestsSent is how many requests the end-to-end test sends through the
@@ -57,7 +58,7 @@ func TestEndToEnd(t *testing.T) {
 // waitDiscovery waits until the load balancers' document names n nodes.
 func waitDiscovery(t *testing.T, c *cluster, n int) {
 	t.Helper()
-	eventually(t, 30*time.Second, fmt.Sprintf("discovery names %d nodes", n), func() error {
+	testkit.Eventually(t, 30*time.Second, fmt.Sprintf("discovery names %d nodes", n), func() error {
 		groups, err := c.client.Discovery(t.Context())
 		if err != nil {
 			return err
@@ -75,7 +76,7 @@ func waitDiscovery(t *testing.T, c *cluster, n int) {
 
 func checkNodeActivity(t *testing.T, c *cluster, s *sent) {
 	// Nodes export every ten seconds.
-	eventually(t, 45*time.Second, "requests_total of the nodes add up", func() error {
+	testkit.Eventually(t, 45*time.Second, "requests_total of the nodes add up", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err
@@ -108,7 +109,7 @@ func checkNodeActivity(t *testing.T, c *cluster, s *sent) {
 }
 
 func checkBackendActivity(t *testing.T, c *cluster, b *backends) {
-	eventually(t, 30*time.Second, "each backend shows its own calls and errors", func() error {
+	testkit.Eventually(t, 30*time.Second, "each backend shows its own calls and errors", func() error {
 		// The hour's window holds everything this test sent.
 		var list api.List[api.Backend]
 		if err := c.get("/v1/backends?window=3600", c.token("admin.token"), &list); err != nil {
@@ -162,7 +163,7 @@ func checkPromQL(t *testing.T, c *cluster) {
 		`histogram_count(sum(group:http_server_request_duration_seconds{group="default"}))`,
 		`histogram_count(sum(node:http_server_request_duration_seconds))`,
 	} {
-		eventually(t, 30*time.Second, expr, func() error {
+		testkit.Eventually(t, 30*time.Second, expr, func() error {
 			got, err := promScalar(c, expr)
 			if err != nil {
 				return err
@@ -199,7 +200,7 @@ func checkTrace(t *testing.T, c *cluster, id string) {
 	if id == "" {
 		t.Fatal("no answer carried a traceresponse header")
 	}
-	eventually(t, 30*time.Second, "the trace is found", func() error {
+	testkit.Eventually(t, 30*time.Second, "the trace is found", func() error {
 		var tr jaegerTrace
 		if err := c.get("/jaeger/api/traces/"+id, c.token("reader.token"), &tr); err != nil {
 			return err
@@ -254,7 +255,7 @@ func checkTrace(t *testing.T, c *cluster, id string) {
 
 // checkOwnTelemetry sees that the manager's counters are in its own store.
 func checkOwnTelemetry(t *testing.T, c *cluster) {
-	eventually(t, 30*time.Second, "the manager's counters are in its own store", func() error {
+	testkit.Eventually(t, 30*time.Second, "the manager's counters are in its own store", func() error {
 		n, err := promScalar(c, `count({job="binnacle-manager", __name__=~"binnacle_.+"})`)
 		if err == nil && n < 10 {
 			err = fmt.Errorf("%v series; want at least 10", n)
@@ -303,7 +304,7 @@ func checkConfiguration(t *testing.T, c *cluster, b *backends) {
 		}
 	}
 	// It becomes last good when it has served for ten seconds.
-	eventually(t, 40*time.Second, "revision 1 is last good everywhere", func() error {
+	testkit.Eventually(t, 40*time.Second, "revision 1 is last good everywhere", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err
@@ -376,7 +377,7 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 	c.waitStates(45*time.Second, map[string]api.NodeState{victim.name: api.Unreachable, rest[0].name: api.Alive, rest[1].name: api.Alive})
 	c.waitStates(30*time.Second, map[string]api.NodeState{victim.name: api.Down})
 	// The state is computed when it is asked for; the event follows within a tick.
-	eventually(t, 10*time.Second, "the event node.down is recorded", func() error {
+	testkit.Eventually(t, 10*time.Second, "the event node.down is recorded", func() error {
 		evs, err := c.client.Events(t.Context(), 0, 1000)
 		if err == nil && !slices.ContainsFunc(evs, func(e api.Event) bool { return e.Kind == "node.down" }) {
 			err = fmt.Errorf("it is not among %d events", len(evs))

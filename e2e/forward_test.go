@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestForwarding passes spans and metrics on to a second manager, over its
@@ -32,12 +34,12 @@ func TestForwarding(t *testing.T) {
 		}
 	}
 	send(0, 10)
-	eventually(t, 20*time.Second, "the first are forwarded", arrived(10))
+	testkit.Eventually(t, 20*time.Second, "the first are forwarded", arrived(10))
 	// A second later they are durable there, too.
 	time.Sleep(time.Second)
 	remote.manager.kill(t)
 	send(10, 20)
-	eventually(t, 20*time.Second, "forwarding is tried", func() error {
+	testkit.Eventually(t, 20*time.Second, "forwarding is tried", func() error {
 		n, err := c.metric(c.token("admin.token"), `binnacle_forward_retries_total{signal="traces"}`)
 		if err == nil && n == 0 {
 			err = fmt.Errorf("no retry")
@@ -48,7 +50,7 @@ func TestForwarding(t *testing.T) {
 	c.runManager()
 	send(20, 30)
 	remote.runManager()
-	eventually(t, 60*time.Second, "all is forwarded", arrived(30))
+	testkit.Eventually(t, 60*time.Second, "all is forwarded", arrived(30))
 	if n, err := c.metric(c.token("admin.token"), `binnacle_forward_items_total{signal="traces",result="dropped"}`); n != 0 || err != nil {
 		t.Errorf("dropped: %v, %v; want 0", n, err)
 	}

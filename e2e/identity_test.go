@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestJoinTokens makes join tokens with the command line and has real gateways
@@ -48,7 +49,7 @@ func TestJoinTokens(t *testing.T) {
 	if _, secret, _ := strings.Cut(once, "."); strings.Contains(list, secret) {
 		t.Error("the list shows a secret")
 	}
-	eventually(t, 5*time.Second, "the short token ends", func() error {
+	testkit.Eventually(t, 5*time.Second, "the short token ends", func() error {
 		tokens, err := c.client.Tokens(t.Context())
 		if err != nil {
 			return err
@@ -88,7 +89,7 @@ func TestJoinTokens(t *testing.T) {
 		{"gw-elsewhere", once, "core", "for group"},
 	} {
 		n := join(tc.name, tc.token, tc.group)
-		eventually(t, 20*time.Second, tc.name+" is told why it may not join", func() error {
+		testkit.Eventually(t, 20*time.Second, tc.name+" is told why it may not join", func() error {
 			if !strings.Contains(n.out.String(), tc.reason) {
 				return fmt.Errorf("its log does not say %q", tc.reason)
 			}
@@ -107,7 +108,7 @@ func TestJoinTokens(t *testing.T) {
 // serves waits until a gateway answers, member or not.
 func serves(t *testing.T, n *node) {
 	t.Helper()
-	eventually(t, 5*time.Second, n.name+" serves", func() error {
+	testkit.Eventually(t, 5*time.Second, n.name+" serves", func() error {
 		return once(http.DefaultClient, "http://"+n.addr+"/healthy/1")
 	})
 }
@@ -129,7 +130,7 @@ func TestRevoke(t *testing.T) {
 	for _, n := range nodes {
 		ids[n.Name] = n
 	}
-	eventually(t, 30*time.Second, "all see each other", func() error { return agree(c.nodes, allAlive(c.nodes)) })
+	testkit.Eventually(t, 30*time.Second, "all see each other", func() error { return agree(c.nodes, allAlive(c.nodes)) })
 	key := func(n *node) (string, error) {
 		s, err := statusOf(n)
 		return s.Status.GossipKeyID, err
@@ -178,7 +179,7 @@ func TestRevoke(t *testing.T) {
 	if err := c.get("/v1/discovery/http_sd", c.token("reader.token"), &groups); err != nil || len(groups) != 3 {
 		t.Errorf("discovery lists %d nodes, %v; want 3", len(groups), err)
 	}
-	eventually(t, 60*time.Second, "the others have a new gossip key alone", func() error {
+	testkit.Eventually(t, 60*time.Second, "the others have a new gossip key alone", func() error {
 		for _, n := range others {
 			k, err := key(n)
 			if err != nil {
@@ -191,7 +192,7 @@ func TestRevoke(t *testing.T) {
 		return nil
 	})
 	rotated := time.Since(began)
-	eventually(t, 60*time.Second, "nobody sees the revoked node", func() error {
+	testkit.Eventually(t, 60*time.Second, "nobody sees the revoked node", func() error {
 		for _, n := range others {
 			seen, err := n.sees()
 			if err != nil {

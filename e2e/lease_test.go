@@ -17,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
@@ -67,7 +68,7 @@ func TestFallAndReturn(t *testing.T) {
 	}
 	l.put("short", 3, "--expires-in", "3s", "--grace", "0s")
 	down2 := l.waitFall(time.Now())
-	eventually(t, 10*time.Second, "the manager's entries read left (lease ended)", l.entriesSayLeft)
+	testkit.Eventually(t, 10*time.Second, "the manager's entries read left (lease ended)", l.entriesSayLeft)
 	// What is rolled out meanwhile reaches nodes once they are members again.
 	added := filepath.Join(c.dir, "added.json")
 	writeJSON(t, added, b.configWith("/added"))
@@ -87,7 +88,7 @@ func TestFallAndReturn(t *testing.T) {
 	t.Logf("license renewed to all nodes full members: %v", time.Since(back).Round(100*time.Millisecond))
 	l.freshGossip(3)
 	for _, n := range c.nodes {
-		eventually(t, 15*time.Second, n.name+" takes the revision", func() error {
+		testkit.Eventually(t, 15*time.Second, n.name+" takes the revision", func() error {
 			return once(defaultClient, "http://"+n.addr+"/added")
 		})
 		if s, err := statusOf(n); err != nil || !slices.Contains(s.Lease.Features, "beacon") {
@@ -159,7 +160,7 @@ func statusOf(n *node) (agent.NodeStatus, error) {
 // sees the others and the manager in the gossip, and the manager agrees.
 func (l *licensed) waitMembers(what string, within time.Duration) {
 	l.t.Helper()
-	eventually(l.t, within, what, func() error {
+	testkit.Eventually(l.t, within, what, func() error {
 		for _, n := range l.nodes {
 			s, err := statusOf(n)
 			if err != nil {
@@ -192,7 +193,7 @@ func (l *licensed) waitFall(from time.Time) fall {
 	var f fall
 	for _, n := range l.nodes {
 		var s agent.NodeStatus
-		eventually(l.t, leaseLife+20*time.Second, n.name+" falls", func() (err error) {
+		testkit.Eventually(l.t, leaseLife+20*time.Second, n.name+" falls", func() (err error) {
 			if s, err = statusOf(n); err == nil && (s.Lease.State != licensing.LeaseFallen || s.Gossip.On) {
 				err = fmt.Errorf("lease %s, gossip %+v", s.Lease.State, s.Gossip)
 			}
@@ -225,7 +226,7 @@ func (l *licensed) observe(load *leaseLoad, f fall, d time.Duration) {
 		begin = settled // the second's worth that the limit begins with is used up
 	}
 	end := begin.Add(d)
-	eventually(l.t, time.Until(end)+10*time.Second, "requests came for a while", func() error {
+	testkit.Eventually(l.t, time.Until(end)+10*time.Second, "requests came for a while", func() error {
 		if time.Now().Before(end) {
 			return errors.New("not yet")
 		}

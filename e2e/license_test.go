@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestSeats installs a license of two seats: the third node is refused with the
@@ -52,14 +53,14 @@ func TestSeats(t *testing.T) {
 	c.addNode("gw-2", b.config())
 	c.waitStates(30*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	third := c.addNode("gw-3", b.config())
-	eventually(t, 20*time.Second, "the third node is told why", func() error {
+	testkit.Eventually(t, 20*time.Second, "the third node is told why", func() error {
 		if !strings.Contains(third.out.String(), api.SeatsMessage) {
 			return fmt.Errorf("its log has not the message yet")
 		}
 		return nil
 	})
 	// Refused as a member, it serves all the same.
-	eventually(t, 10*time.Second, "the third node serves standalone", func() error {
+	testkit.Eventually(t, 10*time.Second, "the third node serves standalone", func() error {
 		return once(defaultClient, "http://"+third.addr+"/healthy/1")
 	})
 
@@ -80,7 +81,7 @@ func TestSeats(t *testing.T) {
 	// The one that was forgotten comes back, to a full cluster. Upgrading needs no
 	// restart of anything.
 	c.runNode(second)
-	eventually(t, 20*time.Second, "the second node is told why", func() error {
+	testkit.Eventually(t, 20*time.Second, "the second node is told why", func() error {
 		if !strings.Contains(second.out.String(), api.SeatsMessage) {
 			return fmt.Errorf("its log has not the message yet")
 		}

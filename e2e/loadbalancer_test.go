@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // The load balancers of docs/load-balancing.md, real ones, with the very
@@ -74,7 +75,7 @@ type balanced struct {
 }
 
 func startBalanced(t *testing.T) *balanced {
-	ports := freePorts(t, 2)
+	ports := testkit.FreePorts(t, 2)
 	b := &balanced{front: fmt.Sprintf("127.0.0.1:%d", ports[0]), dns: fmt.Sprintf("127.0.0.1:%d", ports[1]), served: map[string]int{}, broken: map[string]int{}}
 	b.backend = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.Split(r.URL.Path, "/")[1]
@@ -196,7 +197,7 @@ func (b *balanced) steady(t *testing.T, n int) map[string]int {
 	t.Helper()
 	b.take()
 	total := map[string]int{}
-	eventually(t, 60*time.Second, fmt.Sprintf("%d requests are served", n), func() error {
+	testkit.Eventually(t, 60*time.Second, fmt.Sprintf("%d requests are served", n), func() error {
 		sum := 0
 		for name, k := range b.take() {
 			total[name] += k
@@ -256,7 +257,7 @@ func (h *haproxy) servers() (map[string]string, error) {
 // waitUp waits until exactly those nodes take traffic.
 func (h *haproxy) waitUp(t *testing.T, nodes ...*node) {
 	t.Helper()
-	eventually(t, 30*time.Second, "HAProxy uses the right nodes", func() error {
+	testkit.Eventually(t, 30*time.Second, "HAProxy uses the right nodes", func() error {
 		servers, err := h.servers()
 		if err != nil {
 			return err
@@ -327,7 +328,7 @@ func TestHAProxy(t *testing.T) {
 	if _, stderr, code := b.cli("drain", n.name); code != 0 {
 		t.Fatalf("drain: %s", stderr)
 	}
-	eventually(t, 10*time.Second, "the drained node is not discovered any more", func() error { return b.discovered(n, false) })
+	testkit.Eventually(t, 10*time.Second, "the drained node is not discovered any more", func() error { return b.discovered(n, false) })
 	gone := time.Since(ordered)
 	if err := post(http.DefaultClient, "http://"+n.addr+"/x/1"); err != nil {
 		t.Errorf("a drained node does not serve on: %v", err)
@@ -366,7 +367,7 @@ func TestHAProxy(t *testing.T) {
 func TestNginx(t *testing.T) {
 	path := needCommand(t, "nginx")
 	b := startBalanced(t)
-	port := freePorts(t, 1)[0]
+	port := testkit.FreePorts(t, 1)[0]
 	for i, name := range []string{"gw-1", "gw-2", "gw-3"} {
 		conf := b.config(name)
 		conf["listen_ip"], conf["port"] = fmt.Sprintf("127.0.1.%d", i+1), port
@@ -380,7 +381,7 @@ func TestNginx(t *testing.T) {
 		t.Fatal(err)
 	}
 	startCommand(t, "nginx", path, "-c", file, "-p", dir, "-e", filepath.Join(dir, "error.log"), "-g", "daemon off; pid "+filepath.Join(dir, "nginx.pid")+";")
-	eventually(t, 10*time.Second, "nginx answers", func() error { return post(http.DefaultClient, "http://"+b.front+"/x/1") })
+	testkit.Eventually(t, 10*time.Second, "nginx answers", func() error { return post(http.DefaultClient, "http://"+b.front+"/x/1") })
 	load := startFrontLoad("http://" + b.front)
 	defer load.stop()
 
@@ -419,7 +420,7 @@ func (b *balanced) killUnderLoad(t *testing.T, load *frontLoad, n *node) {
 		t.Fatal(err)
 	}
 	// The kernel takes a moment to close what a killed process had open.
-	eventually(t, 5*time.Second, "its port is closed", func() error {
+	testkit.Eventually(t, 5*time.Second, "its port is closed", func() error {
 		conn, err := net.DialTimeout("tcp", n.addr, time.Second)
 		if err != nil {
 			return nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var defaultClient = &http.Client{Timeout: 5 * time.Second}
@@ -71,7 +72,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 		}
 		return strconv.ParseFloat(v, 64)
 	}
-	eventually(t, 40*time.Second, "the page shows what the API gives", func() error {
+	testkit.Eventually(t, 40*time.Second, "the page shows what the API gives", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err

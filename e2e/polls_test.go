@@ -32,6 +32,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // A pollNode is what a manager sees of a node: one connection with the node's own
@@ -448,7 +449,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 	before := usageOf(t, c.manager.cmd.Process.Pid)
 	f := newPollFleet(t, c, nodes)
 	held := func() {
-		eventually(t, 2*time.Minute, "all polls wait", func() error {
+		testkit.Eventually(t, 2*time.Minute, "all polls wait", func() error {
 			if n, err := waiting(c); err != nil || n < nodes {
 				return fmt.Errorf("%d wait, %v", n, err)
 			}
@@ -483,7 +484,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 		case <-time.After(time.Minute):
 			t.Fatalf("%d of %d confirmed within a minute; errors %v", len(f.confirmed), nodes, f.errs)
 		}
-		eventually(t, 10*time.Second, "the rollout completes", func() error {
+		testkit.Eventually(t, 10*time.Second, "the rollout completes", func() error {
 			r, err := c.client.Rollout(t.Context(), ro.ID)
 			if err != nil || r.State != api.RolloutCompleted {
 				return fmt.Errorf("%s, %d confirmed, %v", r.State, len(r.Confirmed), err)
@@ -550,7 +551,7 @@ func outage(t *testing.T, c *cluster, f *pollFleet) {
 		}
 		return nil
 	}
-	eventually(t, 2*time.Minute, "all are back", held)
+	testkit.Eventually(t, 2*time.Minute, "all are back", held)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	perSecond := map[int]int{}

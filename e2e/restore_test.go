@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
@@ -77,7 +78,7 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 	}
 	for _, n := range c.nodes {
-		eventually(t, 20*time.Second, n.name+" runs what the backup wants", func() error {
+		testkit.Eventually(t, 20*time.Second, n.name+" runs what the backup wants", func() error {
 			s, err := statusOf(n)
 			if err != nil {
 				return err

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // steadyLoad sends about the same number of requests per second to each node and
@@ -211,7 +212,7 @@ func TestRolloutsInSteps(t *testing.T) {
 		if ro.State == api.RolloutFailed && len(told) > 1 {
 			t.Errorf("nodes %v had the revision; want the canary at most", told)
 		}
-		eventually(t, 15*time.Second, fmt.Sprintf("all run revision %d", run), func() error {
+		testkit.Eventually(t, 15*time.Second, fmt.Sprintf("all run revision %d", run), func() error {
 			nodes, err := c.client.Nodes(t.Context())
 			if err != nil {
 				return err
@@ -309,7 +310,7 @@ func TestRolloutsInSteps(t *testing.T) {
 			}
 			return nil
 		}
-		eventually(t, 15*time.Second, fmt.Sprintf("all are back on revision %d", current), runs)
+		testkit.Eventually(t, 15*time.Second, fmt.Sprintf("all are back on revision %d", current), runs)
 		load.take()
 		for range 45 { // a node that drifts is asked to try again after 30 s
 			time.Sleep(time.Second)
@@ -327,7 +328,7 @@ func TestRolloutsInSteps(t *testing.T) {
 			t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
 		}
 		var before api.Rollout
-		eventually(t, 60*time.Second, "the second step bakes", func() error {
+		testkit.Eventually(t, 60*time.Second, "the second step bakes", func() error {
 			if before = last(t); before.Step != 1 || before.Steps[1].State != api.StepBaking {
 				return fmt.Errorf("%s: step %d, %s", before.State, before.Step+1, before.Reason)
 			}
@@ -340,7 +341,7 @@ func TestRolloutsInSteps(t *testing.T) {
 			t.Errorf("before the kill step %d, %+v; after it step %d, %+v", before.Step+1, before.Steps, after.Step+1, after.Steps)
 		}
 		t.Logf("killed in step 2 of 3 with nodes %v ahead; %s goes on in step %d", before.Steps[1].Added, after.ID, after.Step+1)
-		eventually(t, 90*time.Second, "it completes", func() error {
+		testkit.Eventually(t, 90*time.Second, "it completes", func() error {
 			if after = last(t); after.State != api.RolloutCompleted {
 				return fmt.Errorf("%s: step %d, %s", after.State, after.Step+1, after.Reason)
 			}
@@ -387,7 +388,7 @@ func TestRolloutsInSteps(t *testing.T) {
 		if again := last(t); code != 0 || !strings.Contains(stdout, "runs it already") || again.ID != ro.ID {
 			t.Errorf("the same pushed again: exit code %d, rollout %s after %s: %s%s", code, again.ID, ro.ID, stdout, stderr)
 		}
-		eventually(t, 30*time.Second, "the report is written", func() error {
+		testkit.Eventually(t, 30*time.Second, "the report is written", func() error {
 			r, err := c.client.Rollout(t.Context(), ro.ID)
 			if err != nil {
 				return err

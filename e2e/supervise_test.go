@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // supervised is a cluster of programs that know nothing of it and cannot reload,
@@ -44,7 +45,7 @@ func startSupervised(t *testing.T, nodes int) (s *supervised, front string) {
 	t.Cleanup(backend.Close)
 	dead := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	t.Cleanup(dead.Close)
-	ports := freePorts(t, 3)
+	ports := testkit.FreePorts(t, 3)
 	dns, front := fmt.Sprintf("127.0.0.1:%d", ports[0]), fmt.Sprintf("127.0.0.1:%d", ports[1])
 	s = &supervised{backend: backend.URL, dead: dead.URL, port: ports[2]}
 	s.cluster = startManager(t, "--dns-addr", dns)
@@ -137,7 +138,7 @@ func (s *supervised) pid(n *node) (int, error) {
 // ended waits until a process is gone.
 func (s *supervised) ended(pid int) {
 	s.t.Helper()
-	eventually(s.t, 30*time.Second, fmt.Sprintf("process %d has ended", pid), func() error {
+	testkit.Eventually(s.t, 30*time.Second, fmt.Sprintf("process %d has ended", pid), func() error {
 		if syscall.Kill(pid, 0) == nil {
 			return errors.New("it is there")
 		}
@@ -167,7 +168,7 @@ func (s *supervised) order(args ...string) {
 func (s *supervised) reached() api.Rollout {
 	s.t.Helper()
 	var last api.Rollout
-	eventually(s.t, 60*time.Second, "a node runs the new revision", func() error {
+	testkit.Eventually(s.t, 60*time.Second, "a node runs the new revision", func() error {
 		all, err := s.client.Rollouts(s.t.Context())
 		if err != nil || len(all) == 0 {
 			return fmt.Errorf("rollouts: %d, %w", len(all), err)
@@ -224,7 +225,7 @@ func (s *supervised) events() []supervisedEvent {
 			r := s.reached()
 			time.Sleep(noticed)
 			s.order("rollout", "abort", r.ID)
-			eventually(t, time.Minute, "the rollout is aborted", func() error {
+			testkit.Eventually(t, time.Minute, "the rollout is aborted", func() error {
 				r, err := s.client.Rollout(t.Context(), r.ID)
 				if err == nil && r.State != api.RolloutAborted {
 					err = fmt.Errorf("it is %s: %s", r.State, r.Reason)
@@ -251,7 +252,7 @@ func (s *supervised) events() []supervisedEvent {
 			}
 			s.ended(pid)
 			gone := time.Now()
-			eventually(t, 30*time.Second, "another one runs", func() error { _, err := s.pid(first); return err })
+			testkit.Eventually(t, 30*time.Second, "another one runs", func() error { _, err := s.pid(first); return err })
 			return gone
 		}},
 		{"kill -9 of an agent, a new one 2 s later", true, false, func() time.Time {
@@ -261,7 +262,7 @@ func (s *supervised) events() []supervisedEvent {
 			s.ended(first.cmd.Process.Pid) // its output is open: the program lives
 			time.Sleep(2 * time.Second)    // without an agent
 			s.supervise(first)
-			eventually(t, 30*time.Second, "the new agent has taken over", func() error {
+			testkit.Eventually(t, 30*time.Second, "the new agent has taken over", func() error {
 				return exec.Command(filepath.Join(bin, "binnacle-gateway"), "status", "--state-dir", filepath.Join(s.dir, first.name)).Run()
 			})
 			return none

@@ -23,6 +23,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // Shape of the load: requests of 170 traces of a server span and two client
@@ -56,7 +58,7 @@ func TestLoadTraces(t *testing.T) {
 		before, began := c.manager.cpu(t), time.Now()
 		load.send(t, c.otlp, from, to)
 		// What is left to do of this round's spans is this round's, too.
-		eventually(t, time.Minute, "all is written", func() error { return c.idleTraces(reader) })
+		testkit.Eventually(t, time.Minute, "all is written", func() error { return c.idleTraces(reader) })
 		used := c.manager.cpu(t) - before
 		perSpan = append(perSpan, used.Seconds()*1e6/float64(n))
 		spans += n

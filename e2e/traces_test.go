@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // tracesExport is one trace of a single span, as an SDK sends it in JSON. The
@@ -89,7 +91,7 @@ func TestTailSampling(t *testing.T) {
 	if err := count(all); err != nil {
 		t.Errorf("after kill -9 and restart: %v", err)
 	}
-	eventually(t, 15*time.Second, "the rules have decided", func() error { return count(kept) })
+	testkit.Eventually(t, 15*time.Second, "the rules have decided", func() error { return count(kept) })
 	admin := c.token("admin.token")
 	for name, want := range map[string]float64{
 		`binnacle_traces_sampling_spans_total{rule="errors",verdict="kept"}`:  10,
@@ -131,7 +133,7 @@ func TestFullDiskOfTraces(t *testing.T) {
 	taken := func(want bool) string {
 		t.Helper()
 		last := id()
-		eventually(t, 20*time.Second, fmt.Sprintf("spans are taken: %v", want), func() error {
+		testkit.Eventually(t, 20*time.Second, fmt.Sprintf("spans are taken: %v", want), func() error {
 			last = id()
 			status, retry, body := c.sendTrace(last, time.Millisecond, false)
 			switch {
@@ -211,7 +213,7 @@ func TestFullDiskOfTraces(t *testing.T) {
 	}
 	empty()
 	third := taken(true)
-	eventually(t, 20*time.Second, "what was taken is written", func() error { return c.idleTraces(c.token("admin.token")) })
+	testkit.Eventually(t, 20*time.Second, "what was taken is written", func() error { return c.idleTraces(c.token("admin.token")) })
 	c.manager.kill(t)
 	c.runManager()
 	for i, id := range []string{first, second, third} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // stockExport is what a stock KrakenD with krakend-otel sends: its own metric
@@ -50,7 +51,7 @@ func TestUnmanaged(t *testing.T) {
 		}
 	}
 	var found api.Node
-	eventually(t, 15*time.Second, "the stock gateway is listed", func() error {
+	testkit.Eventually(t, 15*time.Second, "the stock gateway is listed", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err

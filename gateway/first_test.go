@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestProcessOne runs both kinds of gateway as process 1 of a namespace of its
@@ -40,19 +42,19 @@ func TestProcessOne(t *testing.T) {
 					t.Fatalf("%s: %v: %s", enter, err, out)
 				}
 			}
-			waitFor(t, "orphans of process 1", func() bool { return len(children(t, first, "Z")) > 0 })
+			testkit.WaitFor(t, "orphans of process 1", func() bool { return len(children(t, first, "Z")) > 0 })
 			if kind == "member" {
 				workers := children(t, first, "S")
 				if len(workers) != 1 {
 					t.Fatalf("process 1 has the live children %v; want the worker", workers)
 				}
 				syscall.Kill(workers[0], syscall.SIGKILL)
-				waitFor(t, "another worker", func() bool {
+				testkit.WaitFor(t, "another worker", func() bool {
 					now := children(t, first, "S")
 					return len(now) == 1 && now[0] != workers[0]
 				})
 			}
-			waitFor(t, "orphans and workers to be reaped", func() bool { return len(children(t, first, "Z")) == 0 })
+			testkit.WaitFor(t, "orphans and workers to be reaped", func() bool { return len(children(t, first, "Z")) == 0 })
 			s.serves("one")
 			p.cmd.Process.Signal(syscall.SIGTERM)
 			if err := p.wait(); err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // The environment that makes the test binary a gateway process.
@@ -129,27 +129,6 @@ func (p *gatewayProc) wait() error {
 	}
 }
 
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited 30 s for: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port
-}
-
 // site is a configuration file and the backend it leads to.
 type site struct {
 	t       *testing.T
@@ -164,7 +143,7 @@ func newSite(t *testing.T) *site {
 	b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) }))
 	t.Cleanup(b.Close)
 	dir := t.TempDir()
-	return &site{t: t, file: filepath.Join(dir, "krakend.json"), port: freePort(t), backend: b.URL, state: filepath.Join(dir, "state")}
+	return &site{t: t, file: filepath.Join(dir, "krakend.json"), port: testkit.FreePort(t), backend: b.URL, state: filepath.Join(dir, "state")}
 }
 
 // write makes the file answer /which with "/<name>"; block is put in as it is.
@@ -197,7 +176,7 @@ func (s *site) get() (string, error) {
 
 func (s *site) serves(name string) {
 	s.t.Helper()
-	waitFor(s.t, "/which to answer /"+name, func() bool { got, err := s.get(); return err == nil && got == "/"+name })
+	testkit.WaitFor(s.t, "/which to answer /"+name, func() bool { got, err := s.get(); return err == nil && got == "/"+name })
 }
 
 func alive(pid int) bool { return syscall.Kill(pid, 0) == nil && !zombie(pid) }
@@ -248,7 +227,7 @@ func TestNextAgentTakesOver(t *testing.T) {
 	first := startProc(t, s.file)
 	s.serves("one")
 	var st agent.NodeStatus
-	waitFor(t, "the status", func() bool {
+	testkit.WaitFor(t, "the status", func() bool {
 		var err error
 		st, err = Status(t.Context(), s.file, "")
 		return err == nil && st.Worker.Serving
@@ -286,7 +265,7 @@ func TestNextAgentTakesOver(t *testing.T) {
 	s.write("two", s.lonely())
 	second := startProc(t, s.file)
 	s.serves("two")
-	waitFor(t, "the first worker to end", func() bool { return !alive(st.Worker.PID) })
+	testkit.WaitFor(t, "the first worker to end", func() bool { return !alive(st.Worker.PID) })
 	close(done)
 	wg.Wait()
 	t.Logf("%d requests over the death of an agent", sent)
@@ -305,7 +284,7 @@ func TestDieWithParent(t *testing.T) {
 	p := startProc(t, s.file, envDie+"=1")
 	s.serves("one")
 	var st agent.NodeStatus
-	waitFor(t, "the status", func() bool {
+	testkit.WaitFor(t, "the status", func() bool {
 		var err error
 		st, err = Status(t.Context(), s.file, "")
 		return err == nil && st.Worker.PID != 0
@@ -313,7 +292,7 @@ func TestDieWithParent(t *testing.T) {
 	if err := syscall.Kill(p.cmd.Process.Pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the worker to end as well", func() bool { return !alive(st.Worker.PID) })
+	testkit.WaitFor(t, "the worker to end as well", func() bool { return !alive(st.Worker.PID) })
 }
 
 // TestSignalToTheGroup is Ctrl-C at a terminal, and what a service manager
@@ -344,7 +323,7 @@ func TestTwoAgentsOneFolder(t *testing.T) {
 	s.write("one", s.lonely())
 	startProc(t, s.file)
 	s.serves("one")
-	s.port = freePort(t)
+	s.port = testkit.FreePort(t)
 	s.write("two", s.lonely())
 	if err := Run(t.Context(), Options{ConfigFile: s.file}); !errors.Is(err, agent.ErrInUse) {
 		t.Errorf("second agent: got %v; want ErrInUse", err)

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // certificate writes a new one of its own, with its key, beside the file.
@@ -88,24 +90,24 @@ func TestServerChanges(t *testing.T) {
 			reload := func() { p.cmd.Process.Signal(syscall.SIGHUP) }
 
 			before := s.port
-			s.port = freePort(t)
+			s.port = testkit.FreePort(t)
 			s.write("two", block)
 			reload()
 			s.serves("two")
 			s.port, before = before, s.port
-			waitFor(t, "the former port to be closed", func() bool { _, err := s.get(); return err != nil })
+			testkit.WaitFor(t, "the former port to be closed", func() bool { _, err := s.get(); return err != nil })
 			s.port = before
 
 			cert, key := s.certificate(1)
 			s.write("three", block)
 			s.secured(cert, key)
 			reload()
-			waitFor(t, "TLS", func() bool { return s.serial() == 1 })
+			testkit.WaitFor(t, "TLS", func() bool { return s.serial() == 1 })
 
 			// The same file, and another certificate in its place.
 			s.certificate(2)
 			reload()
-			waitFor(t, "the renewed certificate", func() bool { return s.serial() == 2 })
+			testkit.WaitFor(t, "the renewed certificate", func() bool { return s.serial() == 2 })
 
 			// A broken one changes nothing.
 			if err := os.WriteFile(cert, []byte("cut o"), 0o600); err != nil {
@@ -149,7 +151,7 @@ func TestSignalToTheGroupWithDelay(t *testing.T) {
 				resp.Body.Close()
 				return resp.StatusCode
 			}
-			waitFor(t, "the health page to say so", func() bool { return ready() == 503 })
+			testkit.WaitFor(t, "the health page to say so", func() bool { return ready() == 503 })
 			if got, err := s.get(); err != nil || got != "/one" {
 				t.Errorf("in the delay: got %q, %v", got, err)
 			}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // envSupervise makes the test binary an agent with a program.
@@ -78,7 +79,7 @@ func TestProgramOutlivesItsAgent(t *testing.T) {
 	}
 	first := startProc(t, "", envSupervise+"="+string(spec))
 	var pid int
-	waitFor(t, "the program", func() bool { var c string; pid, c = shown(); return c == "one" && status(pid) })
+	testkit.WaitFor(t, "the program", func() bool { var c string; pid, c = shown(); return c == "one" && status(pid) })
 	t.Cleanup(func() { syscall.Kill(-pid, syscall.SIGKILL) }) // it has a group of its own
 
 	kill := func(p *gatewayProc) {
@@ -93,18 +94,18 @@ func TestProgramOutlivesItsAgent(t *testing.T) {
 	}
 	kill(first)
 	second := startProc(t, "", envSupervise+"="+string(spec))
-	waitFor(t, "the next agent to take it over", func() bool { return status(pid) })
+	testkit.WaitFor(t, "the next agent to take it over", func() bool { return status(pid) })
 
 	kill(second)
 	write("two") // by hand, while nobody looks
 	third := startProc(t, "", envSupervise+"="+string(spec))
-	waitFor(t, "the changed file", func() bool { got, c := shown(); return c == "two" && got == pid && status(pid) })
+	testkit.WaitFor(t, "the changed file", func() bool { got, c := shown(); return c == "two" && got == pid && status(pid) })
 
 	// It dies under an agent that did not start it.
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "another one", func() bool { got, c := shown(); return c == "two" && got != pid && status(got) })
+	testkit.WaitFor(t, "another one", func() bool { got, c := shown(); return c == "two" && got != pid && status(got) })
 	pid, _ = shown()
 	third.cmd.Process.Signal(syscall.SIGTERM)
 	if err := third.wait(); err != nil {

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
@@ -63,7 +63,7 @@ func newRig(t *testing.T) *rig {
 	r := &rig{store: statetest.Memory(t), dir: t.TempDir(), key: key, events: &eventList{}}
 	r.o = KeeperOptions{
 		Store: r.store, Dir: r.dir, ClusterFingerprint: thisFP, ClusterKey: key, Cluster: "c-0123456789ab",
-		Events: r.events, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Events: r.events, Log: testkit.Log(t),
 	}
 	return r
 }

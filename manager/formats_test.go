@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -26,6 +25,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // Each file testdata/formats/COMMIT.tar.gz is the data directory of a manager of
@@ -118,8 +118,8 @@ func TestStoredFormats(t *testing.T) {
 func writeStored(t *testing.T, binary, archive string) {
 	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	defer remote.Close()
-	dir, api, otlp := t.TempDir(), freeAddr(t), freeAddr(t)
-	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", dir, "--http-addr", api, "--node-addr", freeAddr(t),
+	dir, api, otlp := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
+	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", dir, "--http-addr", api, "--node-addr", testkit.FreeAddr(t),
 		"--otlp-http-addr", otlp, "--otlp-grpc-addr", "", "--gossip-addr", "off", "--backup-every", "0", "--forward-otlp", remote.URL)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
@@ -148,13 +148,13 @@ func writeStored(t *testing.T, binary, archive string) {
 		}
 		return nil
 	}
-	until(t, func() bool { _, err := os.Stat(filepath.Join(dir, "tokens/admin.token")); return err == nil })
+	testkit.WaitFor(t, "the admin token", func() bool { _, err := os.Stat(filepath.Join(dir, "tokens/admin.token")); return err == nil })
 	token, err := os.ReadFile(filepath.Join(dir, "tokens/admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	made := time.Now().Truncate(time.Minute)
-	until(t, func() bool { return call("http://"+otlp+"/v1/metrics", "", storedMetrics(made)) == nil })
+	testkit.WaitFor(t, "metrics to be accepted", func() bool { return call("http://"+otlp+"/v1/metrics", "", storedMetrics(made)) == nil })
 	if err := call("http://"+otlp+"/v1/traces", "", storedSpans(made)); err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func writeStored(t *testing.T, binary, archive string) {
 			t.Fatal(err)
 		}
 	}
-	until(t, func() bool {
+	testkit.WaitFor(t, "a block of metrics and both queues", func() bool {
 		blocks, _ := filepath.Glob(filepath.Join(dir, "metrics/01*/meta.json"))
 		queued, _ := filepath.Glob(filepath.Join(dir, "forward/*/*.queue"))
 		return len(blocks) > 0 && len(queued) == 2
@@ -179,27 +179,6 @@ func writeStored(t *testing.T, binary, archive string) {
 		t.Fatal(err)
 	}
 	pack(t, dir, archive)
-}
-
-// until asks again and again until done.
-func until(t *testing.T, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("waited for a minute")
-		}
-	}
-}
-
-// freeAddr returns an address of loopback that nobody listens on.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 type object = map[string]any

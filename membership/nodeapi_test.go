@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
@@ -209,14 +210,14 @@ func TestNodeOverTLS(t *testing.T) {
 		defer close(done)
 		call(pollCtx, client(rr.Certificate, key), addr+"/plan?hold", nil, nil) //nolint:errcheck // it is killed
 	}()
-	eventually(t, "the poll is held", func() bool {
+	testkit.WaitFor(t, "the poll is held", func() bool {
 		c.reg.mu.RLock()
 		defer c.reg.mu.RUnlock()
 		return len(c.reg.nodes[er.NodeID].polls) == 1
 	})
 	kill()
 	<-done
-	eventually(t, "the broken poll is noticed", func() bool {
+	testkit.WaitFor(t, "the broken poll is noticed", func() bool {
 		c.reg.mu.RLock()
 		defer c.reg.mu.RUnlock()
 		return !c.reg.nodes[er.NodeID].signs.PollBroken.IsZero()

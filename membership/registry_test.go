@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
@@ -107,7 +107,7 @@ func newCluster(t testing.TB, store *state.Store, change func(*RegistryOptions))
 // start opens the registry as a manager's start does, and runs it.
 func (c *cluster) start(change func(*RegistryOptions)) {
 	c.t.Helper()
-	o := RegistryOptions{Store: c.store, Authority: c.authority, Tokens: c.tokens, Events: c.events, Log: slog.New(slog.NewTextHandler(c.t.Output(), nil))}
+	o := RegistryOptions{Store: c.store, Authority: c.authority, Tokens: c.tokens, Events: c.events, Log: testkit.Log(c.t)}
 	if change != nil {
 		change(&o)
 	}

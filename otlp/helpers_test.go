@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http/httptest"
 	"sync"
@@ -23,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -117,7 +117,7 @@ func newRig(t *testing.T, o Options, identify Identify) *rig {
 	}
 	set := metrics.NewSet()
 	o.Metrics = set
-	o.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
+	o.Log = testkit.Log(t)
 	r := New(o)
 	hs := httptest.NewServer(r.HTTPHandler(identify))
 	t.Cleanup(hs.Close)

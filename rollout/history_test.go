@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -20,7 +21,7 @@ import (
 // minutes one of them had another revision that failed half of what it served; for
 // an hour nothing came. One node always fails a percent, the other nothing.
 func TestHistory(t *testing.T) {
-	s, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})), Metrics: vm.NewSet()})
+	s, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: testkit.LogAt(t, slog.LevelWarn), Metrics: vm.NewSet()})
 	if err != nil {
 		t.Fatal(err)
 	}

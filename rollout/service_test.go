@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/signal"
@@ -23,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
@@ -125,7 +125,7 @@ type bench struct {
 // open opens the service on s, without Run.
 func open(t testing.TB, s *state.Store, f *fleet, change ...func(*rollout.Options)) *bench {
 	t.Helper()
-	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	log := testkit.Log(t)
 	l, err := events.Open(t.Context(), events.Options{Store: s, Log: log})
 	if err != nil {
 		t.Fatal(err)

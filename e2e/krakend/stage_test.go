@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/tools/txtar"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // A Stage is what stands behind one gateway.
@@ -142,12 +144,7 @@ func (s *Stage) fill(g *Gateway, files []txtar.File) error {
 // freeAddress finds a port of five digits, so that lengths do not depend on it.
 func freeAddress(t *testing.T) string {
 	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		l.Close()
-		if a := l.Addr().String(); len(a) == len("127.0.0.1:12345") {
+		if a := testkit.FreeAddr(t); len(a) == len("127.0.0.1:12345") {
 			return a
 		}
 	}

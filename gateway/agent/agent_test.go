@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
@@ -21,12 +22,12 @@ func TestEnrollApplyStop(t *testing.T) {
 	m := newManager(t)
 	n := newNode(t, m).run()
 	n.which("own")
-	waitFor(t, "membership", func() bool { return n.agent.Status().Membership == joinMember })
+	testkit.WaitFor(t, "membership", func() bool { return n.agent.Status().Membership == joinMember })
 
 	ref := m.push(1, n.config("one"))
 	m.applied(ref)
 	n.which("one")
-	waitFor(t, "last good", func() bool {
+	testkit.WaitFor(t, "last good", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == ref
 	})
@@ -69,7 +70,7 @@ func TestTelemetryCarriesTheRevision(t *testing.T) {
 	m.applied(m.push(1, n.config("one")))
 	n.which("one")
 	m.applied(m.push(2, n.config("two")))
-	waitFor(t, "exports under both revisions", func() bool {
+	testkit.WaitFor(t, "exports under both revisions", func() bool {
 		seen := map[string]bool{}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -104,7 +105,7 @@ func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
 	for i := range 3 {
 		id := fmt.Sprint("order-", i)
 		m.change(func(p *api.Plan) { p.Serial++; p.Restart = &api.RestartOrder{ID: id} })
-		waitFor(t, id, func() bool { return m.last().RestartDone == id })
+		testkit.WaitFor(t, id, func() bool { return m.last().RestartDone == id })
 		pids[n.agent.Status().Worker.PID] = true
 	}
 	// New server settings take a new process as well.
@@ -129,7 +130,7 @@ func TestBrokenRevisionChangesNothing(t *testing.T) {
 	pid := n.agent.Status().Worker.PID
 	for i, raw := range []string{`{"version": 3`, `{"version": 2}`, twice(n.config("x"))} {
 		ref := m.push(binnacle.Revision(i+2), []byte(raw))
-		waitFor(t, "the refusal", func() bool {
+		testkit.WaitFor(t, "the refusal", func() bool {
 			s := m.last()
 			return s.Attempted != nil && s.Attempted.RevisionRef == ref && s.Attempted.Error != ""
 		})
@@ -166,7 +167,7 @@ func TestForgedRevisionsAreRefused(t *testing.T) {
 		p.Serial++
 		p.Revision = &api.PlanRevision{RevisionRef: ref, Signature: api.SignRevision(m.auth.Key(), m.auth.Cluster(), "other", ref)}
 	})
-	waitFor(t, "the refusal", func() bool {
+	testkit.WaitFor(t, "the refusal", func() bool {
 		s := m.last()
 		return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, "did not sign")
 	})
@@ -177,7 +178,7 @@ func TestForgedRevisionsAreRefused(t *testing.T) {
 	m.lie = n.config("evil")
 	m.mu.Unlock()
 	next := m.push(3, n.config("three"))
-	waitFor(t, "the plan", func() bool { return n.agent.Status().Serial == m.plan.Serial })
+	testkit.WaitFor(t, "the plan", func() bool { return n.agent.Status().Serial == m.plan.Serial })
 	n.which("one")
 	m.mu.Lock()
 	m.lie = nil
@@ -193,10 +194,10 @@ func TestOlderPlanIsRefused(t *testing.T) {
 	ref := m.push(7, n.config("seven"))
 	m.applied(ref)
 	m.change(func(p *api.Plan) { p.Epoch, p.Serial, p.Revision = 2, 900, nil })
-	waitFor(t, "the refusal", func() bool { return n.agent.metric("binnacle_agent_plans_refused_total").Get() > 0 })
+	testkit.WaitFor(t, "the refusal", func() bool { return n.agent.metric("binnacle_agent_plans_refused_total").Get() > 0 })
 	n.which("seven")
 	m.change(func(p *api.Plan) { p.Epoch, p.Serial, p.Revision = 4, 1, nil })
-	waitFor(t, "the newer epoch", func() bool { got, _ := n.get("/which"); return got == "/own" })
+	testkit.WaitFor(t, "the newer epoch", func() bool { got, _ := n.get("/which"); return got == "/own" })
 }
 
 func TestWorkerKilled(t *testing.T) {
@@ -209,8 +210,8 @@ func TestWorkerKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The socket is the agent's: connections wait in it for the next worker.
-	waitFor(t, "an answer", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
-	waitFor(t, "the next worker", func() bool { s := n.agent.Status().Worker; return s.PID != 0 && s.PID != pid })
+	testkit.WaitFor(t, "an answer", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
+	testkit.WaitFor(t, "the next worker", func() bool { s := n.agent.Status().Worker; return s.PID != 0 && s.PID != pid })
 	if got := n.agent.Status().Worker.Crashes; got != 1 {
 		t.Errorf("crashes: got %d; want 1", got)
 	}
@@ -221,7 +222,7 @@ func TestCrashLoopFallsBack(t *testing.T) {
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
-	waitFor(t, "last good", func() bool {
+	testkit.WaitFor(t, "last good", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == good
 	})
@@ -232,7 +233,7 @@ func TestCrashLoopFallsBack(t *testing.T) {
 		if err := syscall.Kill(pid, syscall.SIGABRT); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the next worker", func() bool {
+		testkit.WaitFor(t, "the next worker", func() bool {
 			s := n.agent.Status().Worker
 			return s.Serving && s.PID != 0 && s.PID != pid
 		})
@@ -255,7 +256,7 @@ func TestBootsFromLastGoodWithoutManager(t *testing.T) {
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
-	waitFor(t, "last good", func() bool {
+	testkit.WaitFor(t, "last good", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == ref
 	})
@@ -295,12 +296,12 @@ func TestFullClusterIsAskedAgain(t *testing.T) {
 	m := newManager(t)
 	m.refusal = &api.Problem{Title: "Forbidden", Status: http.StatusForbidden, Detail: api.SeatsMessage}
 	n := newNode(t, m).run()
-	waitFor(t, "the refusal", func() bool { return strings.Contains(n.agent.Status().Detail, api.SeatsMessage) })
+	testkit.WaitFor(t, "the refusal", func() bool { return strings.Contains(n.agent.Status().Detail, api.SeatsMessage) })
 	n.which("own")
 	m.mu.Lock()
 	m.refusal = nil
 	m.mu.Unlock()
-	waitFor(t, "membership", func() bool { return n.agent.Status().Membership == joinMember })
+	testkit.WaitFor(t, "membership", func() bool { return n.agent.Status().Membership == joinMember })
 }
 
 func TestForgottenNodeEnrollsAnew(t *testing.T) {
@@ -314,7 +315,7 @@ func TestForgottenNodeEnrollsAnew(t *testing.T) {
 	m.plan.Serial = 1 // a new life counts anew
 	m.mu.Unlock()
 	m.change(func(*api.Plan) {})
-	waitFor(t, "another id", func() bool { return n.agent.Status().Node == "n-2" })
+	testkit.WaitFor(t, "another id", func() bool { return n.agent.Status().Node == "n-2" })
 	n.which("one")
 	m.applied(m.push(2, n.config("two")))
 }
@@ -323,7 +324,7 @@ func TestDrainOrder(t *testing.T) {
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.change(func(p *api.Plan) { p.Serial++; p.Drain = true })
-	waitFor(t, "draining", func() bool { return m.last().Draining })
+	testkit.WaitFor(t, "draining", func() bool { return m.last().Draining })
 	closes := func() bool {
 		resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/which", n.port))
 		if err != nil {
@@ -339,7 +340,7 @@ func TestDrainOrder(t *testing.T) {
 		t.Error("a draining node does not serve")
 	}
 	m.change(func(p *api.Plan) { p.Serial++; p.Drain = false })
-	waitFor(t, "undrained", func() bool { return !m.last().Draining })
+	testkit.WaitFor(t, "undrained", func() bool { return !m.last().Draining })
 	if closes() {
 		t.Error("an undrained node closes connections")
 	}
@@ -362,11 +363,11 @@ func TestOwnFileAgain(t *testing.T) {
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
 	before := n.port
-	n.port = freePort(t)
+	n.port = testkit.FreePort(t)
 	n.write(n.file, n.config("own"))
 	n.agent.Reload()
 	want := fmt.Sprintf("127.0.0.1:%d", n.port)
-	waitFor(t, "the new address", func() bool { return m.last().Address == want })
+	testkit.WaitFor(t, "the new address", func() bool { return m.last().Address == want })
 	n.which("one")
 	n.write(n.file, []byte(`{"version": 3, "port": "`))
 	n.agent.Reload()
@@ -381,7 +382,7 @@ func TestStateCutInHalf(t *testing.T) {
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
-	waitFor(t, "last good", func() bool {
+	testkit.WaitFor(t, "last good", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == ref
 	})
@@ -421,7 +422,7 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 	stopped := make(chan struct{})
 	began := time.Now()
 	go func() { defer close(stopped); _ = n.stop() }()
-	waitFor(t, "the manager to hear that the node drains", func() bool { return m.last().Draining })
+	testkit.WaitFor(t, "the manager to hear that the node drains", func() bool { return m.last().Draining })
 	if s := m.last(); !s.Serving || s.Leaving {
 		t.Errorf("the first word of the stop is %+v; want draining and serving", s)
 	}
@@ -561,12 +562,12 @@ func TestKnownAgain(t *testing.T) {
 	m.gone = true
 	m.mu.Unlock()
 	m.change(func(p *api.Plan) { p.Serial++ })
-	waitFor(t, "the node to be nobody", func() bool { s := n.agent.Status(); return s.Membership == joinWaiting && s.Node == "" })
+	testkit.WaitFor(t, "the node to be nobody", func() bool { s := n.agent.Status(); return s.Membership == joinWaiting && s.Node == "" })
 	n.which("one")
 	m.mu.Lock()
 	m.gone = false
 	m.mu.Unlock()
-	waitFor(t, "membership", func() bool { s := n.agent.Status(); return s.Membership == joinMember && s.Node == "n-1" })
+	testkit.WaitFor(t, "membership", func() bool { s := n.agent.Status(); return s.Membership == joinMember && s.Node == "n-1" })
 	m.applied(m.push(2, n.config("two")))
 }
 
@@ -587,15 +588,15 @@ func TestDeathWhileApplying(t *testing.T) {
 	b.WriteString(large[i:])
 	pid := n.agent.Status().Worker.PID
 	ref := m.push(2, []byte(b.String()))
-	waitFor(t, "the attempt", func() bool { a := n.agent.reporter.get().Attempted; return a != nil && a.RevisionRef == ref })
+	testkit.WaitFor(t, "the attempt", func() bool { a := n.agent.reporter.get().Attempted; return a != nil && a.RevisionRef == ref })
 	if err := syscall.Kill(pid, syscall.SIGABRT); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the failure", func() bool {
+	testkit.WaitFor(t, "the failure", func() bool {
 		s := m.last()
 		return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, "SIGABRT")
 	})
-	waitFor(t, "the next worker", func() bool { s := n.agent.Status().Worker; return s.Serving && s.PID != pid })
+	testkit.WaitFor(t, "the next worker", func() bool { s := n.agent.Status().Worker; return s.Serving && s.PID != pid })
 	n.which("one")
 	if s := m.last(); s.Applied == nil || s.Applied.RevisionRef != good {
 		t.Errorf("applied: got %+v; want revision 1", s.Applied)
@@ -610,7 +611,7 @@ func TestGossip(t *testing.T) {
 	}
 	keys := []api.GossipKey{{ID: "k1", Key: []byte(strings.Repeat("k", 32))}}
 	seed, err := gossip.Start(t.Context(), gossip.Options{
-		Identity: id, Cluster: m.auth.Cluster(), CAPub: m.auth.PublicKey(), Bind: "127.0.0.1:0", Keys: keys, Manager: true, Log: testLog(t),
+		Identity: id, Cluster: m.auth.Cluster(), CAPub: m.auth.PublicKey(), Bind: "127.0.0.1:0", Keys: keys, Manager: true, Log: testkit.Log(t),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -628,15 +629,15 @@ func TestGossip(t *testing.T) {
 		}
 		return gossip.Member{}
 	}
-	waitFor(t, "the node in gossip", func() bool { mem := member(); return mem.State == gossip.Alive && mem.Meta.Serving })
+	testkit.WaitFor(t, "the node in gossip", func() bool { mem := member(); return mem.State == gossip.Alive && mem.Meta.Serving })
 	ref := m.push(1, n.config("one"))
-	waitFor(t, "the revision in gossip", func() bool { return member().Meta.Revision == ref.Number })
-	waitFor(t, "key and address in the status", func() bool {
+	testkit.WaitFor(t, "the revision in gossip", func() bool { return member().Meta.Revision == ref.Number })
+	testkit.WaitFor(t, "key and address in the status", func() bool {
 		s := m.last()
 		return s.GossipKeyID == gossip.KeyID(keys) && s.GossipAddress == member().Gossip.String()
 	})
 	if err := n.stop(); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the good-bye", func() bool { return member().State == gossip.Left })
+	testkit.WaitFor(t, "the good-bye", func() bool { return member().State == gossip.Left })
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/membership"
@@ -50,19 +51,6 @@ func TestMain(m *testing.M) {
 	}
 	krakendtest.RunIfAsked()
 	os.Exit(m.Run())
-}
-
-// waitFor polls cond, which must become true. The bound is generous: it only
-// ends tests that fail.
-func waitFor(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited 30 s for: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
 }
 
 // fakeManager is the node API on real TLS, with knobs. It has no store: a test
@@ -342,7 +330,7 @@ func (m *fakeManager) count(f func() int) int {
 // applied waits until the manager was told that ref serves.
 func (m *fakeManager) applied(ref api.RevisionRef) {
 	m.t.Helper()
-	waitFor(m.t, fmt.Sprintf("revision %d applied", ref.Number), func() bool {
+	testkit.WaitFor(m.t, fmt.Sprintf("revision %d applied", ref.Number), func() bool {
 		s := m.last()
 		return s.Applied != nil && s.Applied.RevisionRef == ref
 	})
@@ -370,22 +358,11 @@ type node struct {
 	stop  func() error
 }
 
-// freePort returns a port that was free a moment ago.
-func freePort(t testing.TB) int {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port
-}
-
 // newNode prepares a node with a backend that echoes what it is asked for.
 func newNode(t testing.TB, m *fakeManager) *node {
 	t.Helper()
 	dir := t.TempDir()
-	n := &node{t: t, m: m, file: filepath.Join(dir, "krakend.json"), state: filepath.Join(dir, "state"), token: filepath.Join(dir, "join.token"), port: freePort(t), gossip: GossipOff}
+	n := &node{t: t, m: m, file: filepath.Join(dir, "krakend.json"), state: filepath.Join(dir, "state"), token: filepath.Join(dir, "join.token"), port: testkit.FreePort(t), gossip: GossipOff}
 	n.backend = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if d, err := time.ParseDuration(r.URL.Query().Get("wait")); err == nil {
 			time.Sleep(d) // a slow backend
@@ -441,7 +418,7 @@ func (n *node) run() *node {
 		now := time.Now()
 		return licensing.Lease{ID: token, Epoch: 1 << 40, Issued: now, Expires: now.Add(time.Hour)}, nil
 	}
-	o.Log = testLog(n.t)
+	o.Log = testkit.Log(n.t)
 	a, err := New(o)
 	if err != nil {
 		n.t.Fatal(err)
@@ -465,7 +442,7 @@ func (n *node) run() *node {
 			n.t.Errorf("agent: %v", err)
 		}
 	})
-	waitFor(n.t, "the node to serve", func() bool {
+	testkit.WaitFor(n.t, "the node to serve", func() bool {
 		select {
 		case err := <-done:
 			done <- err

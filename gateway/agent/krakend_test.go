@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // newKrakenD prepares a node whose program stands for KrakenD.
@@ -42,7 +43,7 @@ func TestSuperviseKrakenD(t *testing.T) {
 	n.delay = 200 * time.Millisecond
 	n.run()
 	n.which("own")
-	waitFor(t, "the node to say that it restarts for each revision", func() bool { return m.last().Restarts })
+	testkit.WaitFor(t, "the node to say that it restarts for each revision", func() bool { return m.last().Restarts })
 
 	good := m.push(1, []byte(strings.Replace(string(n.config("one")), `"version": 3,`, `"version": 3, "extra_config": {"telemetry/opentelemetry": {
 		"metric_reporting_period": 1, "exporters": {"otlp": [{"host": "127.0.0.1", "port": ${relay:port}}]}}},`, 1)))
@@ -53,15 +54,15 @@ func TestSuperviseKrakenD(t *testing.T) {
 		t.Error("load balancers did not hear of the restart before it came")
 	}
 	m.mu.Unlock()
-	waitFor(t, "the telemetry that the file sends to the relay", func() bool { return m.count(func() int { return len(m.exports) }) > 0 })
-	waitFor(t, "the revision to be the last good one, and traffic to be welcome again", func() bool {
+	testkit.WaitFor(t, "the telemetry that the file sends to the relay", func() bool { return m.count(func() int { return len(m.exports) }) > 0 })
+	testkit.WaitFor(t, "the revision to be the last good one, and traffic to be welcome again", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == good && s.Serving && !s.Draining
 	})
 
 	attempted := func(ref api.RevisionRef, why string) time.Time {
 		t.Helper()
-		waitFor(t, why, func() bool {
+		testkit.WaitFor(t, why, func() bool {
 			s := m.last()
 			return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, why)
 		})
@@ -79,7 +80,7 @@ func TestSuperviseKrakenD(t *testing.T) {
 	n.run()
 	bad := m.push(3, n.conflict())
 	first := attempted(bad, "panic: ")
-	waitFor(t, "what ran before", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
+	testkit.WaitFor(t, "what ran before", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
 	again := func(edit func(p *api.Plan)) {
 		m.change(func(p *api.Plan) {
 			p.Serial++
@@ -87,17 +88,17 @@ func TestSuperviseKrakenD(t *testing.T) {
 		})
 	}
 	again(func(p *api.Plan) { p.Restart = &api.RestartOrder{ID: "r1"} })
-	waitFor(t, "the restart", func() bool { return m.last().RestartDone == "r1" })
+	testkit.WaitFor(t, "the restart", func() bool { return m.last().RestartDone == "r1" })
 	n.stop()
 	n.run()
 	again(func(p *api.Plan) { p.Drain = true })
-	waitFor(t, "the drain", func() bool { return m.last().Draining })
+	testkit.WaitFor(t, "the drain", func() bool { return m.last().Draining })
 	if got := m.last().Attempted.Time; !got.Equal(first) {
 		t.Errorf("the revision was tried again at %v, after %v, though nobody ordered it", got, first)
 	}
 	again(func(p *api.Plan) { p.Revision.Since, p.Drain = time.Now(), false })
-	waitFor(t, "another try by a new order", func() bool { s := m.last(); return s.Attempted.Error != "" && s.Attempted.Time.After(first) })
-	waitFor(t, "what ran before", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
+	testkit.WaitFor(t, "another try by a new order", func() bool { s := m.last(); return s.Attempted.Error != "" && s.Attempted.Time.After(first) })
+	testkit.WaitFor(t, "what ran before", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
 
 	if err := n.stop(); err != nil && !errors.Is(err, context.Canceled) {
 		t.Error(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
@@ -58,12 +59,12 @@ func memoryDir(t testing.TB) string {
 // start opens the box as an agent's start does, and counts until stop.
 func (n *leaseNode) start() {
 	n.t.Helper()
-	state, err := openState(n.dir, testLog(n.t))
+	state, err := openState(n.dir, testkit.Log(n.t))
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	n.state = state
-	n.box = newLeaseHolder(n.state, n.verify, metrics.NewSet(), testLog(n.t))
+	n.box = newLeaseHolder(n.state, n.verify, metrics.NewSet(), testkit.Log(n.t))
 	n.box.clocks = func() licensing.Clocks {
 		now := time.Now()
 		return licensing.Clocks{Wall: now.Add(n.skew), Boot: "a", Up: now.Sub(n.up)}

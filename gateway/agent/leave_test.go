@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestLeaveOfRevisions: a revision's Lua reaches files only where the node's own
@@ -26,7 +27,7 @@ func TestLeaveOfRevisions(t *testing.T) {
 	refused := func(r binnacle.Revision, why string, raw []byte) {
 		t.Helper()
 		ref := m.push(r, raw)
-		waitFor(t, fmt.Sprintf("the refusal of revision %d", r), func() bool {
+		testkit.WaitFor(t, fmt.Sprintf("the refusal of revision %d", r), func() bool {
 			s := m.last()
 			return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, why)
 		})
@@ -38,7 +39,7 @@ func TestLeaveOfRevisions(t *testing.T) {
 	n.luaLibs = true
 	n.run()
 	ref := m.push(3, scripted("three"))
-	waitFor(t, "last good", func() bool { s := m.last(); return s.LastGood != nil && s.LastGood.RevisionRef == ref })
+	testkit.WaitFor(t, "last good", func() bool { s := m.last(); return s.LastGood != nil && s.LastGood.RevisionRef == ref })
 	n.stop()
 
 	// What an agent left that knew of no such leave.

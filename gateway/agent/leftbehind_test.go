@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestTelemetryOfAWorkerLeftBehind lets a worker outlive its agent, serve
@@ -30,7 +31,7 @@ func TestTelemetryOfAWorkerLeftBehind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := testLog(t)
+	log := testkit.Log(t)
 	s, err := openState(t.TempDir(), log)
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func TestEmptiedStateFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := testLog(t)
+	log := testkit.Log(t)
 	s, err := openState(t.TempDir(), log)
 	if err != nil {
 		t.Fatal(err)
@@ -164,6 +165,6 @@ func relayTo(t *testing.T, m *takenExports) *relay.Relay {
 		Manager: func() (http.RoundTripper, string) { return m, "https://m" },
 		Failed:  func() {}, Node: func() binnacle.NodeID { return "n-1" },
 		Pause:   func(int) time.Duration { return time.Second },
-		Metrics: metrics.NewSet(), Log: testLog(t),
+		Metrics: metrics.NewSet(), Log: testkit.Log(t),
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // fullLoad makes the load tests as large as issue and documents say, instead of
@@ -148,7 +149,7 @@ func mixedNode(t *testing.T, m *fakeManager, workerArgs ...string) *node {
 	n.workerArgs = workerArgs
 	n.write(n.file, n.mixed("own"))
 	n.run()
-	waitFor(t, "a lease", func() bool { return n.agent.Status().Lease.State == "valid" })
+	testkit.WaitFor(t, "a lease", func() bool { return n.agent.Status().Lease.State == "valid" })
 	// What the supervisor does after an apply, it has done when the next one is.
 	for i := range 2 {
 		m.applied(m.push(binnacle.Revision(i+1), n.mixed(fmt.Sprint("first", i))))
@@ -249,7 +250,7 @@ func TestLoadRestart(t *testing.T) {
 	for i := range restarts {
 		id := fmt.Sprint("order-", i)
 		m.change(func(p *api.Plan) { p.Serial++; p.Restart = &api.RestartOrder{ID: id} })
-		waitFor(t, id, func() bool { return m.last().RestartDone == id })
+		testkit.WaitFor(t, id, func() bool { return m.last().RestartDone == id })
 		pids[n.agent.Status().Worker.PID] = true
 		time.Sleep(200 * time.Millisecond) // of load on this worker
 	}

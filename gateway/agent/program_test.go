@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -99,7 +100,7 @@ func TestSuperviseNginx(t *testing.T) {
 
 	refused := func(ref api.RevisionRef, why string) {
 		t.Helper()
-		waitFor(t, "the refusal", func() bool {
+		testkit.WaitFor(t, "the refusal", func() bool {
 			s := m.last()
 			return s.Attempted != nil && s.Attempted.RevisionRef == ref && s.Attempted.Error != ""
 		})
@@ -123,7 +124,7 @@ func TestSuperviseNginx(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "nginx to be back", func() bool {
+	testkit.WaitFor(t, "nginx to be back", func() bool {
 		s := n.agent.Status().Worker
 		return s.Serving && s.PID != pid
 	})
@@ -136,7 +137,7 @@ func TestSuperviseNginx(t *testing.T) {
 		p.Revision.RevisionRef = good
 		p.Revision.Signature = api.SignRevision(m.auth.Key(), m.auth.Cluster(), binnacle.DefaultGroup, good)
 	})
-	waitFor(t, "the restart", func() bool { return m.last().RestartDone == "r1" })
+	testkit.WaitFor(t, "the restart", func() bool { return m.last().RestartDone == "r1" })
 	if got := n.agent.Status().Worker.PID; got == pid {
 		t.Error("the restart order started no other process")
 	}
@@ -145,7 +146,7 @@ func TestSuperviseNginx(t *testing.T) {
 	// By hand, while a revision runs: it is put back, and kept for later.
 	n.write(n.file, n.nginx("hand", ""))
 	n.agent.Reload()
-	waitFor(t, "the file to be put back", func() bool { return n.file2() == string(n.nginx("two", "")) })
+	testkit.WaitFor(t, "the file to be put back", func() bool { return n.file2() == string(n.nginx("two", "")) })
 	m.change(func(p *api.Plan) { p.Serial++; p.Revision = nil })
 	m.applied(api.RevisionRef{SHA256: hashOf(n.nginx("hand", ""))})
 	n.which("hand")
@@ -164,7 +165,7 @@ func TestSuperviseBootsFromLastGood(t *testing.T) {
 	m := newManager(t)
 	n := newNginx(t, m).run()
 	ref := m.push(1, n.nginx("one", ""))
-	waitFor(t, "last good", func() bool {
+	testkit.WaitFor(t, "last good", func() bool {
 		s := m.last()
 		return s.LastGood != nil && s.LastGood.RevisionRef == ref
 	})
@@ -199,7 +200,7 @@ func TestSuperviseAnything(t *testing.T) {
 		b, _ := os.ReadFile(out)
 		return string(b)
 	}
-	waitFor(t, "the program", func() bool { return strings.HasPrefix(read(), "own\n") })
+	testkit.WaitFor(t, "the program", func() bool { return strings.HasPrefix(read(), "own\n") })
 
 	good := m.push(1, []byte("secret: ${env:BINNACLE_TEST_SECRET}, text: $${env:X}, nginx: ${host}"))
 	m.applied(good)
@@ -226,7 +227,7 @@ func TestSuperviseAnything(t *testing.T) {
 	}
 	io.Copy(io.Discard, resp.Body)
 	resp.Body.Close()
-	waitFor(t, "the export", func() bool {
+	testkit.WaitFor(t, "the export", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		for _, e := range m.exports {
@@ -236,18 +237,18 @@ func TestSuperviseAnything(t *testing.T) {
 		}
 		return false
 	})
-	waitFor(t, "last good", func() bool { s := m.last(); return s.LastGood != nil && s.LastGood.RevisionRef == good })
+	testkit.WaitFor(t, "last good", func() bool { s := m.last(); return s.LastGood != nil && s.LastGood.RevisionRef == good })
 
 	m.push(2, []byte("not allowed: ${env:HOME}"))
-	waitFor(t, "the refusal", func() bool {
+	testkit.WaitFor(t, "the refusal", func() bool {
 		s := m.last()
 		return s.Attempted.Number == 2 && strings.Contains(s.Attempted.Error, "allow-list")
 	})
 
 	bad := m.push(3, []byte("crash"))
-	waitFor(t, "the way back", func() bool {
+	testkit.WaitFor(t, "the way back", func() bool {
 		s := m.last()
 		return s.Attempted != nil && s.Attempted.RevisionRef == bad && strings.Contains(s.Attempted.Error, "exit status 7") && s.Applied.RevisionRef == good
 	})
-	waitFor(t, "the good file", func() bool { return strings.HasPrefix(read(), "secret: open") })
+	testkit.WaitFor(t, "the good file", func() bool { return strings.HasPrefix(read(), "secret: open") })
 }

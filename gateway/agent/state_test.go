@@ -4,20 +4,17 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-func testLog(t testing.TB) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
-}
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
 
 func testState(t testing.TB, dir string) *stateDir {
 	t.Helper()
-	s, err := openState(dir, testLog(t))
+	s, err := openState(dir, testkit.Log(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +25,7 @@ func testState(t testing.TB, dir string) *stateDir {
 func TestOneAgentPerFolder(t *testing.T) {
 	dir := t.TempDir()
 	testState(t, dir)
-	if _, err := openState(dir, testLog(t)); !errors.Is(err, ErrInUse) {
+	if _, err := openState(dir, testkit.Log(t)); !errors.Is(err, ErrInUse) {
 		t.Errorf("second open: got %v; want ErrInUse", err)
 	}
 }

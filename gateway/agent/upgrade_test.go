@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func TestUpgradeDue(t *testing.T) {
@@ -74,23 +76,23 @@ func TestWorkerUpgrade(t *testing.T) {
 	install(t, exe, n.exe)
 	n.write(n.file, n.mixed("own"))
 	n.run()
-	waitFor(t, "a lease", func() bool { return n.agent.Status().Lease.State == "valid" })
+	testkit.WaitFor(t, "a lease", func() bool { return n.agent.Status().Lease.State == "valid" })
 	l := n.startTraffic(8)
 	first := n.agent.Status().Worker.PID
 
 	install(t, "/bin/false", n.exe)
 	failed := n.agent.metric(`binnacle_agent_worker_upgrades_total{result="failed"}`)
-	waitFor(t, "the bad program to be given up", func() bool { return failed.Get() == 1 })
+	testkit.WaitFor(t, "the bad program to be given up", func() bool { return failed.Get() == 1 })
 	if pid := n.agent.Status().Worker.PID; pid != first {
 		t.Errorf("after a program that does not run: worker %d serves; want still %d", pid, first)
 	}
 
 	install(t, exe, n.exe)
-	waitFor(t, "a worker of the new program", func() bool {
+	testkit.WaitFor(t, "a worker of the new program", func() bool {
 		w := n.agent.Status().Worker
 		return w.Serving && w.PID != first
 	})
-	waitFor(t, "the first worker to end", func() bool { return syscall.Kill(first, 0) != nil })
+	testkit.WaitFor(t, "the first worker to end", func() bool { return syscall.Kill(first, 0) != nil })
 	t.Logf("%d requests over a bad and a good program", l.end(t))
 	if got := failed.Get(); got != 1 {
 		t.Errorf("failed upgrades: got %d; want 1", got)
@@ -104,11 +106,11 @@ func TestDrainDelay(t *testing.T) {
 	n := newNode(t, m)
 	n.delay = time.Hour // what ends it is that no request comes any more
 	n.run()
-	waitFor(t, "a report", func() bool { return m.last().Serving })
+	testkit.WaitFor(t, "a report", func() bool { return m.last().Serving })
 	stopLoad := n.load(4)
 	ended := make(chan error, 1)
 	go func() { ended <- n.stop() }()
-	waitFor(t, "the health page to say so", func() bool {
+	testkit.WaitFor(t, "the health page to say so", func() bool {
 		code, _ := n.status("/__health")
 		return code == 503
 	})

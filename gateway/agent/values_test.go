@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -96,7 +97,7 @@ func TestValuesStayOnTheNode(t *testing.T) {
 	n.write(n.file, []byte("own"))
 	n.run()
 	ref := m.push(1, []byte("host ${env:BINNACLE_TEST_SECRET}"))
-	waitFor(t, "the refusal", func() bool {
+	testkit.WaitFor(t, "the refusal", func() bool {
 		s := m.last()
 		return s.Attempted != nil && s.Attempted.RevisionRef == ref && s.Attempted.Error != ""
 	})

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // serve starts a server in a new folder and returns a client of it.
@@ -28,7 +29,7 @@ func serve(t *testing.T, h Handler) *Client {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- Serve(ctx, ln, slog.New(slog.NewTextHandler(t.Output(), nil)), h, nil)
+		done <- Serve(ctx, ln, testkit.Log(t), h, nil)
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -271,7 +272,7 @@ func TestGone(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	gone, served := make(chan struct{}, 2), make(chan error, 1)
 	go func() {
-		served <- Serve(ctx, ln, slog.New(slog.NewTextHandler(t.Output(), nil)), echo, func() { gone <- struct{}{} })
+		served <- Serve(ctx, ln, testkit.Log(t), echo, func() { gone <- struct{}{} })
 	}()
 	agent, err := Dial(t.Context(), dir, "c.sock")
 	if err != nil {
@@ -330,7 +331,7 @@ func TestShortage(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		served := make(chan error, 1)
 		go func() {
-			served <- Serve(ctx, &shortListener{ln, fails}, slog.New(slog.NewTextHandler(t.Output(), nil)), echo, nil)
+			served <- Serve(ctx, &shortListener{ln, fails}, testkit.Log(t), echo, nil)
 		}()
 		if fails < 10 {
 			c, err := Dial(t.Context(), dir, "c.sock")

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // rabbit starts a RabbitMQ of its own, and returns its port.
@@ -23,11 +25,11 @@ func rabbit(t *testing.T) int {
 	if _, err := os.Stat(server); err != nil {
 		t.Skip("RabbitMQ is not installed (Debian's package is rabbitmq-server); without it the recorded answers still cover what is sent to a broker")
 	}
-	home, port, names := t.TempDir(), freePort(t), fmt.Sprint("ERL_EPMD_PORT=", freePort(t))
+	home, port, names := t.TempDir(), testkit.FreePort(t), fmt.Sprint("ERL_EPMD_PORT=", testkit.FreePort(t))
 	cmd := exec.Command(server)
 	cmd.Dir = home // it may leave a dump there
 	cmd.Env = append(os.Environ(), "HOME="+home, names, "ERL_EPMD_ADDRESS=127.0.0.1",
-		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", fmt.Sprint("RABBITMQ_NODE_PORT=", port), fmt.Sprint("RABBITMQ_DIST_PORT=", freePort(t)),
+		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", fmt.Sprint("RABBITMQ_NODE_PORT=", port), fmt.Sprint("RABBITMQ_DIST_PORT=", testkit.FreePort(t)),
 		"RABBITMQ_MNESIA_BASE="+home, "RABBITMQ_LOG_BASE="+home, "RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(home, "plugins"), "RABBITMQ_CONF_ENV_FILE=/dev/null")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the script starts others
 	if err := cmd.Start(); err != nil {
@@ -36,7 +38,7 @@ func rabbit(t *testing.T) int {
 	t.Cleanup(func() {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		cmd.Wait()
-		waitFor(t, "the name server of RabbitMQ to end", func() bool { // not before it has noticed the end of the broker
+		testkit.WaitFor(t, "the name server of RabbitMQ to end", func() bool { // not before it has noticed the end of the broker
 			kill := exec.Command("epmd", "-kill")
 			kill.Env = append(os.Environ(), names)
 			out, _ := kill.CombinedOutput()
@@ -124,7 +126,7 @@ func TestRabbitMQ(t *testing.T) {
 	_, url := serve(t, e, ServerSettings{})
 	publish := func(key, body string) {
 		t.Helper()
-		waitFor(t, "a message to be published", func() bool {
+		testkit.WaitFor(t, "a message to be published", func() bool {
 			resp, err := http.Post(url+"/publish/"+key, "application/json", strings.NewReader(body))
 			if err != nil {
 				t.Fatal(err)
@@ -135,21 +137,21 @@ func TestRabbitMQ(t *testing.T) {
 	}
 	next := func(want string) {
 		t.Helper()
-		waitFor(t, "the message as an answer", func() bool {
+		testkit.WaitFor(t, "the message as an answer", func() bool {
 			status, _, body := get(t, url+"/next")
 			return status == http.StatusOK && body == want
 		})
 	}
-	waitFor(t, "the agent to be connected", func() bool {
+	testkit.WaitFor(t, "the agent to be connected", func() bool {
 		_, _, body := get(t, url+"/__health")
 		return strings.Contains(body, "orders")
 	})
-	waitFor(t, "the queue to be there", func() bool { // messages are lost before
+	testkit.WaitFor(t, "the queue to be there", func() bool { // messages are lost before
 		publish("answer", `{"n":0}`)
 		status, _, _ := get(t, url+"/next")
 		return status == http.StatusOK
 	})
-	waitFor(t, "the queue to be empty", func() bool {
+	testkit.WaitFor(t, "the queue to be empty", func() bool {
 		status, _, _ := get(t, url+"/next")
 		return status != http.StatusOK
 	})
@@ -165,7 +167,7 @@ func TestRabbitMQ(t *testing.T) {
 			}
 		}
 	}
-	waitFor(t, "all orders to be passed on", func() bool {
+	testkit.WaitFor(t, "all orders to be passed on", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(passed) == orders

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestDrainWithIdleClients drains under clients that keep connections: unused
@@ -87,7 +89,7 @@ func TestDrainWithIdleClients(t *testing.T) {
 		time.Sleep(quietGrace + time.Second) // a slow line
 		ask(post[30:])
 	})
-	waitFor(t, "all connections", func() bool { return srv.Connections() == 61 && requests.Load() >= 41 })
+	testkit.WaitFor(t, "all connections", func() bool { return srv.Connections() == 61 && requests.Load() >= 41 })
 
 	began := time.Now()
 	close(draining)

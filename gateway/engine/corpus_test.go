@@ -25,6 +25,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	revokerclient "github.com/krakend/bloomfilter/v2/rpc/client"
 	_ "gocloud.dev/pubsub/mempubsub"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // A scenario stands beside a configuration of testdata/corpus: requests, in
@@ -128,7 +130,7 @@ func runScenario(t *testing.T, name string) {
 		t.Errorf("Check: %v", faults)
 	}
 	backend := newCorpusBackend(t)
-	revokerPort := freePort(t)
+	revokerPort := testkit.FreePort(t)
 	raw = []byte(strings.NewReplacer(
 		"http://backend", backend.URL, "${DIR}", absolute(t, "testdata"), "${GELF}", gelfReceiver(t),
 		"${MD5}", md5Of(t, "testdata/lua/double.lua"), `"port": 0`, fmt.Sprintf(`"port": %d`, revokerPort),
@@ -233,16 +235,6 @@ func gelfReceiver(t *testing.T) string {
 	}
 	t.Cleanup(func() { c.Close() })
 	return c.LocalAddr().String()
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port
 }
 
 // revoke calls the RPC as KrakenD's client does.

@@ -11,7 +11,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"log/slog"
 	"math/big"
 	"net"
 	"net/http"
@@ -28,11 +27,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
-
-func testLog(t *testing.T) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), nil))
-}
 
 // newBackend serves JSON documents by path, and notes the last request's
 // headers.
@@ -67,7 +63,7 @@ func newEngine(t *testing.T, raw []byte) *Engine {
 
 func newEngineWith(t *testing.T, raw []byte, tel *telemetry.Telemetry) *Engine {
 	t.Helper()
-	e := New(Options{Log: testLog(t), Telemetry: tel})
+	e := New(Options{Log: testkit.Log(t), Telemetry: tel})
 	if err := e.Apply(t.Context(), raw, ref(1)); err != nil {
 		t.Fatalf("Apply: %v", err)
 	}
@@ -428,25 +424,13 @@ func TestSwapUnderLoad(t *testing.T) {
 			wg.Wait()
 			keepAlive.CloseIdleConnections()
 			t.Logf("%d requests over 19 swaps", requests.Load())
-			waitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
+			testkit.WaitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
 			dctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			if err := srv.Drain(dctx); err != nil {
 				t.Errorf("Drain: %v", err)
 			}
 		})
-	}
-}
-
-// waitFor polls until ok, and fails the test after ten seconds.
-func waitFor(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waiting for %s: not in ten seconds", what)
-		}
-		time.Sleep(5 * time.Millisecond)
 	}
 }
 
@@ -466,13 +450,13 @@ func TestSwapsLeakNothing(t *testing.T) {
 			get(t, base+"/u/1")
 			get(t, base+"/m")
 		}
-		waitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
+		testkit.WaitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
 	}
 	swap(5)
 	before := runtime.NumGoroutine()
 	swap(100)
 	var after int
-	waitFor(t, "goroutines to end", func() bool { after = runtime.NumGoroutine(); return after <= before+3 })
+	testkit.WaitFor(t, "goroutines to end", func() bool { after = runtime.NumGoroutine(); return after <= before+3 })
 	t.Logf("goroutines: %d before, %d after 100 swaps", before, after)
 }
 
@@ -514,7 +498,7 @@ func TestDrain(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	go func() { drained <- srv.Drain(ctx) }()
-	waitFor(t, "the drain to begin", e.Draining)
+	testkit.WaitFor(t, "the drain to begin", e.Draining)
 
 	// The idle connection is still served, and told to close.
 	resp, err = idle.Get(base + "/fast")
@@ -584,7 +568,7 @@ func TestCallsThatOutliveTheirRequest(t *testing.T) {
 		_, _, body := get(t, base+"/u")
 		sameJSON(t, body, `{"path": "/real"}`)
 	}
-	waitFor(t, "shadow calls", func() bool { return shadows.Load() >= 50 })
+	testkit.WaitFor(t, "shadow calls", func() bool { return shadows.Load() >= 50 })
 }
 
 func TestTLS(t *testing.T) {

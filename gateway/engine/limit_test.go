@@ -15,6 +15,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/gin-gonic/gin"
 	"pgregory.net/rapid"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func testLimiter(rate float64) *limiter {
@@ -138,7 +140,7 @@ func TestSetLimit(t *testing.T) {
 	backend := newBackend(t, map[string]string{"/a": `{"a": 1}`})
 	raw := conf(`{"endpoint": "/a", "backend": [{"host": ["` + backend.URL + `"], "url_pattern": "/a"}]}`)
 	set := metrics.NewSet()
-	e := New(Options{Log: testLog(t), Metrics: set})
+	e := New(Options{Log: testkit.Log(t), Metrics: set})
 	rate := 2.0
 	e.SetLimit(&rate) // before the first configuration
 	if err := e.Apply(t.Context(), raw, ref(1)); err != nil {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // withModules is a configuration that has every module which keeps something.
@@ -80,7 +82,7 @@ func heapBytes() int64 {
 
 func TestSwapsWithModulesLeakNothing(t *testing.T) {
 	b := newCorpusBackend(t)
-	raw := withModules(t, b.URL, freePort(t))
+	raw := withModules(t, b.URL, testkit.FreePort(t))
 	e := newEngine(t, raw) // the sink of a telemetry would keep what it gets
 	_, base := serve(t, e, ServerSettings{})
 	swap := func(n int) {
@@ -92,13 +94,13 @@ func TestSwapsWithModulesLeakNothing(t *testing.T) {
 				t.Fatalf("after swap %d: status %d with %s", i, status, body)
 			}
 		}
-		waitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
+		testkit.WaitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
 	}
 	swap(10)
 	before, heap := runtime.NumGoroutine(), heapBytes()
 	swap(100)
 	var after int
-	waitFor(t, "goroutines to end", func() bool { after = runtime.NumGoroutine(); return after <= before+3 })
+	testkit.WaitFor(t, "goroutines to end", func() bool { after = runtime.NumGoroutine(); return after <= before+3 })
 	grown := heapBytes() - heap
 	t.Logf("100 swaps: goroutines %d to %d, heap %+d KiB", before, after, grown>>10)
 	if grown > 2<<20 {
@@ -110,7 +112,7 @@ func TestSwapsWithModulesLeakNothing(t *testing.T) {
 // the port goes with the last generation that has it.
 func TestRevocationsSurviveSwaps(t *testing.T) {
 	b := newCorpusBackend(t)
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	raw := withModules(t, b.URL, port)
 	e := newEngine(t, raw)
 	_, base := serve(t, e, ServerSettings{})
@@ -133,7 +135,7 @@ func TestRevocationsSurviveSwaps(t *testing.T) {
 	if err := e.Apply(t.Context(), conf(), ref(9)); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the port to be closed", func() bool {
+	testkit.WaitFor(t, "the port to be closed", func() bool {
 		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err == nil {
 			c.Close()
@@ -267,7 +269,7 @@ func TestSignerWaitsForItsKey(t *testing.T) {
 	}
 	up.Store(true)
 	var body string
-	waitFor(t, "the key", func() bool {
+	testkit.WaitFor(t, "the key", func() bool {
 		var status int
 		status, _, body = get(t, base+"/login")
 		return status == http.StatusOK

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // scriptPlaces are all places of a configuration that run Lua: the block of the
@@ -132,7 +134,7 @@ func TestConfinedScripts(t *testing.T) {
 	} {
 		for place := range scriptPlaces {
 			for _, libs := range []bool{true, false} {
-				e := New(Options{Log: testLog(t)})
+				e := New(Options{Log: testkit.Log(t)})
 				err := e.ApplyWithin(t.Context(), scripted(t, place, code, backend.URL, "10s"), ref(1), Leave{LuaLibs: libs, Files: files})
 				if !libs && name != "environment" { // all others are seen before a request comes
 					if err == nil || !strings.Contains(err.Error(), "lua_libs") {
@@ -151,7 +153,7 @@ func TestConfinedScripts(t *testing.T) {
 			}
 		}
 	}
-	e := New(Options{Log: testLog(t)})
+	e := New(Options{Log: testkit.Log(t)})
 	harmless := `local t = {os.time(), os.date("%Y"), string.rep("a", 3), math.max(1, 2)}; table.sort(t, function(a, b) return tostring(a) < tostring(b) end); loadstring("return 1")()`
 	for place := range scriptPlaces {
 		if err := e.ApplyWithin(t.Context(), scripted(t, place, harmless, backend.URL, "10s"), ref(1), Leave{Files: files}); err != nil {
@@ -195,7 +197,7 @@ func TestNamedFiles(t *testing.T) {
 		"certificates": fmt.Sprintf(`{"version": 3, "client_tls": {"ca_certs": [%[1]q], "client_certs": [{"certificate": %[1]q, "private_key": %q}]},
 			"endpoints": []}`, certificate, key),
 	} {
-		e := New(Options{Log: testLog(t)})
+		e := New(Options{Log: testkit.Log(t)})
 		if err := e.ApplyWithin(t.Context(), []byte(raw), ref(1), Leave{}); err == nil || !strings.Contains(err.Error(), "allow.files") {
 			t.Errorf("%s: without leave: got %v", name, err)
 		}
@@ -211,7 +213,7 @@ func TestNamedFiles(t *testing.T) {
 		e.Close(t.Context())
 	}
 	link := endpoint(fmt.Sprintf(`"auth/validator": {"alg": "HS256", "jwk_local_path": %q, "disable_jwk_security": true}`, filepath.Join(dir, "link.json")))
-	e := New(Options{Log: testLog(t)})
+	e := New(Options{Log: testkit.Log(t)})
 	if err := e.ApplyWithin(t.Context(), []byte(link), ref(1), Leave{Files: []string{dir + "/"}}); err == nil || !strings.Contains(err.Error(), "allow.files") {
 		t.Errorf("a link out of the list: got %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // sink is an OTLP/HTTP receiver that keeps what it gets.
@@ -70,7 +71,7 @@ func newSink(t *testing.T) *sink {
 func newTelemetry(t *testing.T, s *sink, ratio float64) *telemetry.Telemetry {
 	t.Helper()
 	tel, err := telemetry.New(telemetry.Options{
-		Endpoint: s.url, Managed: true, SampleRatio: ratio, Host: "testhost", InstanceID: "process-1", Interval: time.Hour, Log: testLog(t),
+		Endpoint: s.url, Managed: true, SampleRatio: ratio, Host: "testhost", InstanceID: "process-1", Interval: time.Hour, Log: testkit.Log(t),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -403,7 +404,7 @@ func TestGivenUpCallsAreNoErrors(t *testing.T) {
 		resp.Body.Close()
 		t.Fatal("an answer; want the request canceled")
 	}
-	waitFor(t, "the request to be counted", func() bool {
+	testkit.WaitFor(t, "the request to be counted", func() bool {
 		flush(t, tel)
 		for _, sp := range s.spans() {
 			if sp.Kind() == ptrace.SpanKindServer {

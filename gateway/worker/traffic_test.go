@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // newTraffic returns a Traffic on a free port and its base URL.
@@ -29,7 +29,7 @@ func newTraffic(t *testing.T) (*Traffic, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tr := NewTraffic(TrafficOptions{Log: slog.New(slog.NewTextHandler(t.Output(), nil))}, []net.Listener{ln})
+	tr := NewTraffic(TrafficOptions{Log: testkit.Log(t)}, []net.Listener{ln})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

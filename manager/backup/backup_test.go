@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
@@ -84,7 +84,7 @@ func TestRegular(t *testing.T) {
 		s := source(t, statetest.Memory(t))
 		put(t, filepath.Join(s.Dir, unfinished+"1", fileSnapshot), "of a manager that was killed")
 		start := func() (stop func()) {
-			r := NewRegular(Options{Source: s, Every: time.Hour, Keep: 5, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Metrics: metrics.NewSet()})
+			r := NewRegular(Options{Source: s, Every: time.Hour, Keep: 5, Log: testkit.Log(t), Metrics: metrics.NewSet()})
 			done := make(chan error, 1)
 			ctx, cancel := context.WithCancel(t.Context())
 			go func() { done <- r.Run(ctx) }()

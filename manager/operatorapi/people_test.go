@@ -2,12 +2,12 @@ package operatorapi
 
 import (
 	"errors"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/manager/sso/ssotest"
@@ -36,7 +36,7 @@ func TestLoginsEndWithTheProvidersSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &people{provider: provider, access: acc, log: slog.New(slog.NewTextHandler(t.Output(), nil)), by: map[string]lastAnswer{}}
+	p := &people{provider: provider, access: acc, log: testkit.Log(t), by: map[string]lastAnswer{}}
 
 	address, attempt, err := provider.Begin(redirect)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // serve answers over TLS on loopback and returns its address.
@@ -150,7 +152,7 @@ func TestFilesAreReadAgain(t *testing.T) {
 	}
 	first := pairOf(t, certFile, keyFile)
 	synctest.Test(t, func(t *testing.T) {
-		c, err := Files(certFile, keyFile, slog.New(slog.NewTextHandler(t.Output(), nil)))
+		c, err := Files(certFile, keyFile, testkit.Log(t))
 		if err != nil {
 			t.Fatal(err)
 		}

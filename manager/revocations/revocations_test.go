@@ -2,7 +2,6 @@ package revocations
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/state"
@@ -30,7 +30,7 @@ func put[T any](t *testing.T, s *state.Store, key string, v T) {
 func TestRestoreLetsNobodyBackIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, dir := t.Context(), t.TempDir()
-		log := slog.New(slog.NewTextHandler(t.Output(), nil))
+		log := testkit.Log(t)
 		store := statetest.Memory(t)
 		good, bad := membership.PrefixTokens+"j-good", membership.PrefixTokens+"j-bad"
 		admin, session := access.PrefixTokens+"t-admin", access.PrefixSessions+"s"

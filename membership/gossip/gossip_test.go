@@ -19,6 +19,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -60,7 +61,7 @@ type gossipTest struct {
 func newGossipTest(t *testing.T) *gossipTest {
 	opts := goleak.IgnoreCurrent()
 	// A probe that is under way ends some probe intervals after Close.
-	t.Cleanup(func() { eventually(t, "all goroutines end", func() bool { return goleak.Find(opts) == nil }) })
+	t.Cleanup(func() { testkit.WaitFor(t, "all goroutines end", func() bool { return goleak.Find(opts) == nil }) })
 	return &gossipTest{t: t, a: newAuthority(t), keys: []api.GossipKey{NewKey()}}
 }
 
@@ -68,7 +69,7 @@ func (gt *gossipTest) options(id pki.Identity, change func(*Options)) Options {
 	o := Options{
 		Identity: id, Cluster: gt.a.Cluster(), CAPub: gt.a.PublicKey(),
 		Bind: "127.0.0.1:0", Keys: gt.keys, Meta: Metadata{Address: "127.0.0.1:8080", Serving: true},
-		Log:  slog.New(slog.NewTextHandler(gt.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Log:  testkit.LogAt(gt.t, slog.LevelDebug),
 		tune: quick, rejoin: 500 * time.Millisecond,
 	}
 	if change != nil {
@@ -149,18 +150,6 @@ func seedOf(g *Gossip) func(*Options) {
 	return func(o *Options) { o.Seeds = func() []string { return []string{g.Addr().String()} } }
 }
 
-// eventually waits until ok, and fails the test after ten seconds.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("after 10 s still not: %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 // sees reports whether g sees the member id in that state.
 func sees(g *Gossip, id binnacle.NodeID, s Kind) bool {
 	return slices.ContainsFunc(g.Members(), func(m Member) bool { return m.ID == id && m.State == s })
@@ -171,7 +160,7 @@ func TestGossipLife(t *testing.T) {
 	m, heard := gt.manager(nil)
 	one, two := identity(t, gt.a, "n-one"), identity(t, gt.a, "n-two")
 	g1, g2 := gt.start(one, seedOf(m)), gt.start(two, seedOf(m))
-	eventually(t, "all three see each other", func() bool {
+	testkit.WaitFor(t, "all three see each other", func() bool {
 		return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive)
 	})
 	if members := g1.Members(); len(members) != 2 || !members[0].Manager || members[1].Manager || members[1].Meta.Address != "127.0.0.1:8080" {
@@ -182,7 +171,7 @@ func TestGossipLife(t *testing.T) {
 	if err := g1.SetMeta(Metadata{Address: "127.0.0.1:8080", Revision: 7, Draining: true}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n-two knows the new revision of n-one", func() bool {
+	testkit.WaitFor(t, "n-two knows the new revision of n-one", func() bool {
 		return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.Meta.Revision == 7 && m.Meta.Draining })
 	})
 
@@ -190,14 +179,14 @@ func TestGossipLife(t *testing.T) {
 	if err := g1.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n-one is dead to all", func() bool { return sees(m, "n-one", Dead) && sees(g2, "n-one", Dead) })
+	testkit.WaitFor(t, "n-one is dead to all", func() bool { return sees(m, "n-one", Dead) && sees(g2, "n-one", Dead) })
 	if !heard.has("n-one", Dead) || heard.has("n-one", Left) {
 		t.Error("the manager did not hear of a death, or of a good-bye")
 	}
 
 	// It comes back at another address with a new life.
 	g1 = gt.start(one, seedOf(m))
-	eventually(t, "n-one is back at its new address", func() bool {
+	testkit.WaitFor(t, "n-one is back at its new address", func() bool {
 		return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.State == Alive && m.Gossip == g1.Addr() })
 	})
 
@@ -205,15 +194,15 @@ func TestGossipLife(t *testing.T) {
 	if err := g1.Leave(5 * time.Second); err != nil {
 		t.Errorf("Leave: %v", err)
 	}
-	eventually(t, "n-one left for all", func() bool { return sees(m, "n-one", Left) && sees(g2, "n-one", Left) })
-	eventually(t, "the manager heard of it", func() bool { return heard.has("n-one", Left) })
+	testkit.WaitFor(t, "n-one left for all", func() bool { return sees(m, "n-one", Left) && sees(g2, "n-one", Left) })
+	testkit.WaitFor(t, "the manager heard of it", func() bool { return heard.has("n-one", Left) })
 	if err := g1.Close(); err != nil {
 		t.Errorf("Close after Leave: %v", err)
 	}
 
 	// And it can come back from that, too.
 	g1 = gt.start(one, seedOf(m))
-	eventually(t, "n-one is back", func() bool { return sees(m, "n-one", Alive) && sees(g1, "n-two", Alive) })
+	testkit.WaitFor(t, "n-one is back", func() bool { return sees(m, "n-one", Alive) && sees(g1, "n-two", Alive) })
 }
 
 // A gossip key makes no member: strangers, thieves and the forgotten are not
@@ -244,10 +233,10 @@ func TestGossipRefusesStrangers(t *testing.T) {
 	gt.forge(m, "n-mover", identity(t, gt.a, "n-mover"), 1)
 
 	last := gt.start(identity(t, gt.a, "n-last"), seedOf(m))
-	eventually(t, "the good ones see each other", func() bool {
+	testkit.WaitFor(t, "the good ones see each other", func() bool {
 		return sees(m, "n-good", Alive) && sees(good, "n-last", Alive) && sees(last, "n-good", Alive)
 	})
-	eventually(t, "all refusals are counted", func() bool {
+	testkit.WaitFor(t, "all refusals are counted", func() bool {
 		return m.count.refused("certificate").Get() > 0 && m.count.refused("name").Get() > 0 &&
 			m.count.refused("address").Get() > 0 && m.count.refused("not_allowed").Get() > 0
 	})
@@ -269,7 +258,7 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 	gt := newGossipTest(t)
 	m, _ := gt.manager(nil)
 	g := gt.start(identity(t, gt.a, "n-one"), func(o *Options) { seedOf(m)(o); o.Label = "binnacle/c-other" })
-	eventually(t, "the foreign label is counted", func() bool { return m.count.foreign.Get() > 0 || g.count.joinFailures.Get() > 0 })
+	testkit.WaitFor(t, "the foreign label is counted", func() bool { return m.count.foreign.Get() > 0 || g.count.joinFailures.Get() > 0 })
 	if len(m.Members())+len(g.Members()) != 0 {
 		t.Errorf("manager sees %v, node sees %v; want nothing", m.Members(), g.Members())
 	}
@@ -286,7 +275,7 @@ func TestGossipKeyRotation(t *testing.T) {
 	whole := func() bool {
 		return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(nodes[1], "n-two", Alive)
 	}
-	eventually(t, "whole", whole)
+	testkit.WaitFor(t, "whole", whole)
 	for _, keys := range [][]api.GossipKey{{old, next}, {next, old}, {next}} {
 		for _, g := range nodes {
 			if err := g.SetKeys(keys); err != nil {
@@ -303,7 +292,7 @@ func TestGossipKeyRotation(t *testing.T) {
 	}
 	// Who has only the old key stays out.
 	late := gt.start(identity(t, gt.a, "n-late"), seedOf(m))
-	eventually(t, "the old key is refused", func() bool { return late.count.joinFailures.Get() > 0 })
+	testkit.WaitFor(t, "the old key is refused", func() bool { return late.count.joinFailures.Get() > 0 })
 	if sees(m, "n-late", Alive) {
 		t.Error("a member with the removed key joined")
 	}
@@ -385,11 +374,11 @@ func TestGossipFindsBlockedUDP(t *testing.T) {
 		seedOf(m)(o)
 		o.tune = func(c *memberlist.Config) { quick(c); c.Transport = newUDPSwitch(c.Transport, &off, done) }
 	})
-	eventually(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
+	testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
 	off.Store(true)
-	eventually(t, "blocked UDP is heard of", func() bool { return heard.has("n-one", UDPBlocked) })
+	testkit.WaitFor(t, "blocked UDP is heard of", func() bool { return heard.has("n-one", UDPBlocked) })
 	off.Store(false)
-	eventually(t, "its end is heard of", func() bool { return heard.has("n-one", UDPOpen) })
+	testkit.WaitFor(t, "its end is heard of", func() bool { return heard.has("n-one", UDPOpen) })
 	if heard.has("n-one", Dead) {
 		t.Error("a member that answers over TCP was called dead")
 	}
@@ -403,12 +392,12 @@ func TestGossipTellsSuspicion(t *testing.T) {
 		o.tune = func(c *memberlist.Config) { quick(c); c.SuspicionMult = 10 }
 	})
 	g := gt.start(identity(t, gt.a, "n-one"), seedOf(m))
-	eventually(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
+	testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
 	if err := g.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n-one is suspect", func() bool { return heard.has("n-one", Suspect) })
-	eventually(t, "n-one is dead", func() bool { return heard.has("n-one", Dead) })
+	testkit.WaitFor(t, "n-one is suspect", func() bool { return heard.has("n-one", Suspect) })
+	testkit.WaitFor(t, "n-one is dead", func() bool { return heard.has("n-one", Dead) })
 }
 
 // Without the manager, a restarted node finds the others by what it remembers.
@@ -419,13 +408,13 @@ func TestGossipRejoinsByMemory(t *testing.T) {
 	one := identity(t, gt.a, "n-one")
 	remember := func(o *Options) { seedOf(m)(o); o.PeersFile = file }
 	g1, g2 := gt.start(one, remember), gt.start(identity(t, gt.a, "n-two"), seedOf(m))
-	eventually(t, "they know each other", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
+	testkit.WaitFor(t, "they know each other", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
 	if err := errors.Join(g1.Close(), m.Close()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n-two is alone", func() bool { return sees(g2, "n-one", Dead) })
+	testkit.WaitFor(t, "n-two is alone", func() bool { return sees(g2, "n-one", Dead) })
 	g1 = gt.start(one, remember)
-	eventually(t, "n-one and n-two are together", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
+	testkit.WaitFor(t, "n-one and n-two are together", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
 }
 
 func TestGossipRefusesToStart(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -161,17 +162,6 @@ func forwardPoints(t *testing.T, f *Forwarder, names ...string) {
 	}
 }
 
-func eventually(t *testing.T, what string, f func() error) {
-	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for err := f(); err != nil; err = f() {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
 func items(set *metrics.Set, s signal, result string) uint64 {
 	return set.GetOrCreateCounter(fmt.Sprintf("binnacle_forward_items_total{signal=%q,result=%q}", s, result)).Get()
 }
@@ -222,13 +212,13 @@ func TestForward(t *testing.T) {
 	f, stop := start(t, o)
 	forwardPoints(t, f, "not asked for")
 	forwardSpans(t, f, "a", "b")
-	eventually(t, "arrives", want("a", "b"))
+	testkit.Eventually(t, testkit.Timeout, "arrives", want("a", "b"))
 	if e.auth != "Bearer secret" {
 		t.Errorf("Authorization is %q", e.auth)
 	}
 	e.set(tracesPath, http.StatusServiceUnavailable, "")
 	forwardSpans(t, f, "c")
-	eventually(t, "is tried", func() error {
+	testkit.Eventually(t, testkit.Timeout, "is tried", func() error {
 		if set.GetOrCreateCounter(`binnacle_forward_retries_total{signal="traces"}`).Get() == 0 {
 			return errors.New("no retry")
 		}
@@ -239,10 +229,10 @@ func TestForward(t *testing.T) {
 	e.set(tracesPath, 0, "")
 	f, stop = start(t, o)
 	forwardSpans(t, f, "e")
-	eventually(t, "arrives after outage and restart", want("a", "b", "c", "d", "e"))
+	testkit.Eventually(t, testkit.Timeout, "arrives after outage and restart", want("a", "b", "c", "d", "e"))
 	e.set(tracesPath, http.StatusBadRequest, "")
 	forwardSpans(t, f, "bad")
-	eventually(t, "is refused", func() error {
+	testkit.Eventually(t, testkit.Timeout, "is refused", func() error {
 		if n := items(set, tracesSignal, "refused"); n != 1 {
 			return fmt.Errorf("refused %d", n)
 		}
@@ -250,7 +240,7 @@ func TestForward(t *testing.T) {
 	})
 	e.set(tracesPath, 0, "")
 	forwardSpans(t, f, "g")
-	eventually(t, "goes on", want("a", "b", "c", "d", "e", "g"))
+	testkit.Eventually(t, testkit.Timeout, "goes on", want("a", "b", "c", "d", "e", "g"))
 	stop()
 	if n := items(set, tracesSignal, "sent"); n != 6 {
 		t.Errorf("sent: counted %d; want 6", n)

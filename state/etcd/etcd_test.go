@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 
 func openTest(t *testing.T, o Options) (*state.Store, *engine) {
 	t.Helper()
-	o.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
+	o.Log = testkit.Log(t)
 	o.MinFreeBytes = 1
 	if o.Dir == "" {
 		o.Dir = t.TempDir()

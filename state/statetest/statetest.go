@@ -3,9 +3,9 @@
 package statetest
 
 import (
-	"log/slog"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/etcd"
 )
@@ -23,7 +23,7 @@ func Open(t testing.TB, dir string) *state.Store {
 	t.Helper()
 	s, err := etcd.Open(t.Context(), etcd.Options{
 		Dir:          dir,
-		Log:          slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Log:          testkit.Log(t),
 		MinFreeBytes: 32 << 20,
 	})
 	if err != nil {

@@ -3,7 +3,6 @@ package activity
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math"
 	"slices"
 	"sync"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -190,7 +190,7 @@ func managed(id string, g binnacle.Group, rev binnacle.Revision) binnacle.Origin
 func open(t testing.TB, o Options) *Aggregator {
 	t.Helper()
 	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
+		o.Log = testkit.Log(t)
 	}
 	a, err := Open(o)
 	if err != nil {

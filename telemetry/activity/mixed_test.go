@@ -2,7 +2,6 @@ package activity
 
 import (
 	"fmt"
-	"log/slog"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -27,7 +27,7 @@ func TestMixedSendersAddUp(t *testing.T) {
 }
 
 func mixedSenders(t *testing.T, form string) {
-	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	log := testkit.Log(t)
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Histograms: form, Log: log})
 	if err != nil {
 		t.Fatal(err)

@@ -1,17 +1,17 @@
 package activity
 
 import (
-	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // TestOnStore writes through the real store and asks PromQL, as gates and
 // dashboards do.
 func TestOnStore(t *testing.T) {
-	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	log := testkit.Log(t)
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: log})
 	if err != nil {
 		t.Fatal(err)

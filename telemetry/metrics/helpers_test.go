@@ -19,13 +19,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	binnacle "github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // openStore opens a store in a fresh directory, closed at the end of the test.
 func openStore(t testing.TB, change ...func(*Options)) *Store {
 	t.Helper()
-	o := Options{Dir: t.TempDir(), Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})), Metrics: vm.NewSet()}
+	o := Options{Dir: t.TempDir(), Log: testkit.LogAt(t, slog.LevelWarn), Metrics: vm.NewSet()}
 	for _, f := range change {
 		f(&o)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -27,7 +27,7 @@ func openStore(t testing.TB, fs vfs.FS, now *time.Time, change ...func(*Options)
 	t.Helper()
 	o := Options{Dir: "traces", fs: fs, MinFreeBytes: -1, now: func() time.Time { return *now }}
 	if t, ok := t.(*testing.T); ok {
-		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo}))
+		o.Log = testkit.Log(t)
 	}
 	for _, f := range change {
 		f(&o)

@@ -9,19 +9,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
-
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !cond(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
-}
 
 func TestOptions(t *testing.T) {
 	f := func(p Options, want string) {
@@ -75,13 +66,13 @@ func TestChildrenOfADeadProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the child to be what it is to be", func() bool {
+	testkit.WaitFor(t, "the child to be what it is to be", func() bool {
 		exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", child))
 		return err == nil && filepath.Base(exe) == filepath.Base(sleep)
 	})
 	pr := &Program{Options: Options{Command: []string{"sleep"}}, log: slog.New(slog.DiscardHandler)}
 	pr.clearGroup(group)
-	waitFor(t, "the child to end", func() bool { return !runs(child) })
+	testkit.WaitFor(t, "the child to end", func() bool { return !runs(child) })
 	if !runs(other) {
 		t.Error("another program in the group was ended as well")
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func testRelay(t *testing.T, max int64, manager func() (http.RoundTripper, string)) *Relay {
@@ -23,12 +23,8 @@ func testRelay(t *testing.T, max int64, manager func() (http.RoundTripper, strin
 		Dir: t.TempDir(), QueueBytes: max, SpoolBytes: MaxSpoolBytes, Manager: manager,
 		Node:   func() binnacle.NodeID { return "n-1" },
 		Failed: func() {}, Pause: func(int) time.Duration { return 100 * time.Millisecond },
-		Metrics: metrics.NewSet(), Log: testLog(t),
+		Metrics: metrics.NewSet(), Log: testkit.Log(t),
 	})
-}
-
-func testLog(t testing.TB) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
 // sink is a manager's OTLP receiver that keeps what it gets.

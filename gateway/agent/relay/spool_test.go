@@ -22,11 +22,12 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func newSpool(t *testing.T, dir string, limit int64) *spool {
 	t.Helper()
-	s, err := openSpool(dir, limit, testLog(t), newSpoolMetrics(metrics.NewSet()))
+	s, err := openSpool(dir, limit, testkit.Log(t), newSpoolMetrics(metrics.NewSet()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +226,7 @@ func FuzzSpool(f *testing.F) {
 		dir := t.TempDir()
 		os.WriteFile(filepath.Join(dir, "0000000000000001.seg"), segment, 0o600)
 		os.WriteFile(filepath.Join(dir, cursorName), cursor, 0o600)
-		s, err := openSpool(dir, 1<<20, testLog(t), newSpoolMetrics(metrics.NewSet()))
+		s, err := openSpool(dir, 1<<20, testkit.Log(t), newSpoolMetrics(metrics.NewSet()))
 		if err != nil {
 			t.Fatalf("a damaged spool must not keep the agent from working: %v", err)
 		}
@@ -316,7 +317,7 @@ func TestAnHourAway(t *testing.T) {
 					}
 					return d
 				},
-				Metrics: set, Log: testLog(t),
+				Metrics: set, Log: testkit.Log(t),
 			})
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan struct{})
