@@ -110,7 +110,7 @@ func Open(o Options) (*Forwarder, error) {
 		dir := filepath.Join(o.Dir, s.String())
 		q, err := openQueue(dir, share)
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("open the queue in %s: %w", dir, err), f.Close())
+			return nil, errors.Join(err, f.Close())
 		}
 		f.lanes[s] = newLane(s, q, out, o.Damaged, o.Log, o.Metrics)
 	}
@@ -155,7 +155,7 @@ func (f *Forwarder) Close() error {
 	for _, l := range f.lanes {
 		if l != nil {
 			l.write()
-			errs = append(errs, l.queue.close())
+			errs = append(errs, l.queue.Close())
 		}
 	}
 	return errors.Join(errs...)

@@ -263,7 +263,7 @@ func TestSignalsDoNotWaitForEachOther(t *testing.T) {
 		if got := e.got(); !slices.Equal(got, []string{"t1", "t2", "t3"}) {
 			t.Errorf("while metrics are not taken: got %v; want the traces", got)
 		}
-		if got := f.lanes[metricsSignal].queue.items(); got != 2 {
+		if got, _ := f.lanes[metricsSignal].queue.Size(); got != 2 {
 			t.Errorf("%d points wait; want 2", got)
 		}
 		if n := len(e.requests); n > 3+240 {
@@ -365,7 +365,8 @@ func TestDamageIsCounted(t *testing.T) {
 		f, stop := start(t, o, e.wire)
 		forwardSpans(t, f, "a", "b", "c")
 		stop()
-		path := filepath.Join(dir, "traces", segmentName(1))
+		segments, _ := filepath.Glob(filepath.Join(dir, "traces", "*.queue"))
+		path := segments[0]
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 const (
@@ -32,7 +34,7 @@ const (
 type lane struct {
 	signal signal
 	log    *slog.Logger
-	queue  *queue
+	queue  *diskqueue.Queue
 	remote remote
 	report damage.Reporter
 
@@ -55,7 +57,7 @@ type laneMeters struct {
 	retries, damaged *metrics.Counter
 }
 
-func newLane(s signal, q *queue, out remote, report damage.Reporter, log *slog.Logger, set *metrics.Set) *lane {
+func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, log *slog.Logger, set *metrics.Set) *lane {
 	l := &lane{signal: s, queue: q, remote: out, report: report, log: log.With("component", "forward", "signal", s.String()), written: make(chan struct{}, 1)}
 	name := func(format string) string { return fmt.Sprintf(format, s) }
 	items := func(result string) *metrics.Counter {
@@ -66,13 +68,13 @@ func newLane(s signal, q *queue, out remote, report damage.Reporter, log *slog.L
 		retries: set.GetOrCreateCounter(name("binnacle_forward_retries_total{signal=%q}")),
 		damaged: set.GetOrCreateCounter(name("binnacle_forward_damaged_segments_total{signal=%q}")),
 	}
-	set.GetOrCreateGauge(name("binnacle_forward_queue_bytes{signal=%q}"), func() float64 { return float64(q.bytes()) })
+	set.GetOrCreateGauge(name("binnacle_forward_queue_bytes{signal=%q}"), func() float64 { _, n := q.Size(); return float64(n) })
 	set.GetOrCreateGauge(name("binnacle_forward_memory_bytes{signal=%q}"), func() float64 {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return float64(l.pendingBytes)
 	})
-	set.GetOrCreateGauge(name("binnacle_forward_queue_items{signal=%q}"), func() float64 { return float64(q.items()) })
+	set.GetOrCreateGauge(name("binnacle_forward_queue_items{signal=%q}"), func() float64 { n, _ := q.Size(); return float64(n) })
 	return l
 }
 
@@ -112,33 +114,39 @@ func (l *lane) write() {
 	l.mu.Lock()
 	records := l.pending
 	l.mu.Unlock()
-	if len(records) > 0 {
-		packed := make([]record, len(records))
-		for i, r := range records {
-			packed[i] = record{r.items, pack(r.body)}
-		}
-		lost, err := l.queue.append(packed)
-		if err != nil {
-			l.log.Error("the queue of what is forwarded cannot be written, will try again", "dir", l.queue.dir, "err", err)
-			return // they wait on; take bounds them
-		}
-		if lost > 0 {
-			l.meters.dropped.Add(int(lost))
-			l.log.Warn("the queue of what is forwarded is full: the oldest were dropped", "items", lost, "max_bytes", l.queue.limit)
-		}
-		l.mu.Lock()
-		l.pending = l.pending[len(records):]
-		l.pendingBytes = 0
-		for _, r := range l.pending {
-			l.pendingBytes += len(r.body)
-		}
-		l.mu.Unlock()
-		select {
-		case l.written <- struct{}{}:
-		default:
-		}
+	if len(records) == 0 {
+		return
 	}
-	if err := l.queue.savePosition(); err != nil {
+	var written, size int
+	var dropped int64
+	for _, r := range records {
+		lost, err := l.queue.Append(record{r.items, pack(r.body)}.encode())
+		dropped += lost
+		if err != nil {
+			l.log.Error("the queue of what is forwarded cannot be written, will try again", "err", err)
+			break // the rest waits on; take bounds it
+		}
+		written, size = written+1, size+len(r.body)
+	}
+	if dropped > 0 {
+		l.meters.dropped.AddInt64(dropped)
+		l.log.Warn("the queue of what is forwarded is full: the oldest were dropped", "items", dropped)
+	}
+	if err := l.queue.Sync(); err != nil {
+		l.log.Error("the queue of what is forwarded was not synced: a power failure would lose its end", "err", err)
+	}
+	l.mu.Lock()
+	l.pending, l.pendingBytes = l.pending[written:], l.pendingBytes-size
+	l.mu.Unlock()
+	select {
+	case l.written <- struct{}{}:
+	default:
+	}
+}
+
+// release takes all before next out of the queue.
+func (l *lane) release(next diskqueue.Position) {
+	if err := l.queue.Release(next); err != nil {
 		l.log.Warn("place in the queue not kept: some will be sent twice after a restart", "err", err)
 	}
 }
@@ -162,21 +170,24 @@ func pack(b []byte) []byte {
 func (l *lane) send(ctx context.Context) {
 	backoff, broken := firstBackoff, 0
 	for ctx.Err() == nil {
-		r, after, ok, err := l.queue.next()
-		if err != nil {
-			if g, ok := errors.AsType[*gap](err); ok {
-				l.meters.torn.Add(int(g.lost))
-				l.leaveOut(g)
-			}
+		data, next, err := l.queue.Peek()
+		if d, ok := errors.AsType[*diskqueue.DamageError](err); ok {
+			l.meters.torn.AddInt64(d.Items)
+			l.leaveOut(d)
+			l.release(next)
 			continue
 		}
-		if !ok {
+		if err != nil {
+			if !errors.Is(err, io.EOF) {
+				l.log.Warn("the queue of what is forwarded cannot be read, will try again", "err", err)
+			}
 			select {
 			case <-l.written:
 			case <-ctx.Done():
 			}
 			continue
 		}
+		r := decodeRecord(data)
 		a := l.remote.post(ctx, l.signal, r.body)
 		if a.verdict == broke {
 			if broken++; broken >= maxBroken {
@@ -185,7 +196,7 @@ func (l *lane) send(ctx context.Context) {
 		}
 		if a.verdict == yes || a.verdict == no {
 			l.done(r, a)
-			l.queue.advance(after, r)
+			l.release(next)
 			backoff, broken = firstBackoff, 0
 			continue
 		}
@@ -207,20 +218,20 @@ func (l *lane) send(ctx context.Context) {
 }
 
 // leaveOut reports a gap in the queue. A segment is kept aside and reported once.
-func (l *lane) leaveOut(g *gap) {
-	dir, name := filepath.Split(g.segment)
+func (l *lane) leaveOut(d *diskqueue.DamageError) {
+	dir, name := filepath.Split(d.Path)
 	aside := filepath.Join(dir, "corrupt", name)
 	if _, err := os.Stat(aside); err == nil {
 		return
 	}
 	l.meters.damaged.Inc()
-	if err := damage.Keep(g.segment, aside); err != nil {
-		l.log.Warn("a damaged part of the queue could not be kept", "file", g.segment, "err", err)
+	if err := damage.Keep(d.Path, aside); err != nil {
+		l.log.Warn("a damaged part of the queue could not be kept", "file", d.Path, "err", err)
 		aside = ""
 	}
 	l.report.Report(l.log, damage.Report{
-		Store: "forward", File: filepath.Join(l.signal.String(), name), KeptAt: aside, Err: g.err,
-		Lost: fmt.Sprintf("%d points or spans, and what else is damaged in that file, are not forwarded; this manager has them", g.lost),
+		Store: "forward", File: filepath.Join(l.signal.String(), name), KeptAt: aside, Err: d.Err,
+		Lost: fmt.Sprintf("%d points or spans, and what else is damaged in that file, are not forwarded; this manager has them", d.Items),
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 var errNoSpool = errors.New("there is no telemetry spool")
 
 // spoolBox is the spool of a relay, which may be off, and is opened late: it
-// verifies all that it holds, and nothing waits for that.
+// counts all that it holds, and nothing waits for that.
 type spoolBox struct {
 	dir string
 	max int64 // negative: off

@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -15,34 +13,6 @@ import (
 
 // errRecord marks a damaged record.
 var errRecord = errors.New("damaged record")
-
-// readRecord returns the payload at offset and where the next record begins,
-// io.EOF at size. end is 0 with errRecord when nothing behind can be found.
-func readRecord(f io.ReaderAt, offset, size int64) (payload []byte, end int64, err error) {
-	if offset == size {
-		return nil, 0, io.EOF
-	}
-	var head [recordHead]byte
-	if offset+recordHead > size {
-		return nil, 0, fmt.Errorf("%w: %d bytes at the end", errRecord, size-offset)
-	}
-	if _, err := f.ReadAt(head[:], offset); err != nil {
-		return nil, 0, err
-	}
-	n := int64(binary.LittleEndian.Uint32(head[:]))
-	if n == 0 || n > maxRecord || offset+recordHead+n > size {
-		return nil, 0, fmt.Errorf("%w: a length of %d at %d of %d", errRecord, n, offset, size)
-	}
-	payload = make([]byte, n)
-	if _, err := f.ReadAt(payload, offset+recordHead); err != nil {
-		return nil, 0, err
-	}
-	end = offset + recordHead + n
-	if got, want := crc32.Checksum(payload, crcTable), binary.LittleEndian.Uint32(head[4:]); got != want {
-		return nil, end, fmt.Errorf("%w: checksum %08x, want %08x", errRecord, got, want)
-	}
-	return payload, end, nil
-}
 
 // appendRecord appends the payload of an export: path, content type, encoding,
 // revision and node, each with its length as a uvarint, the time of receipt in

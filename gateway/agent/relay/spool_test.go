@@ -110,6 +110,18 @@ func TestSpoolKeepsOrderAndBytesOverRestarts(t *testing.T) {
 	}
 }
 
+// TestSpoolOfTheFirstRelease opens a spool of three exports, of which one was sent.
+func TestSpoolOfTheFirstRelease(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/spool-v1")); err != nil {
+		t.Fatal(err)
+	}
+	got := take(t, newSpool(t, dir, MaxSpoolBytes))
+	if len(got) != 2 || !bytes.Equal(got[0].body, exportN(1).body) || !bytes.Equal(got[1].body, exportN(2).body) {
+		t.Errorf("got %+v; want exports 1 and 2", got)
+	}
+}
+
 func TestSpoolDropsTheOldest(t *testing.T) {
 	s := newSpool(t, t.TempDir(), 1<<20)
 	body := make([]byte, 10_000)
@@ -177,8 +189,8 @@ func TestSpoolCutAtAnyByte(t *testing.T) {
 	}
 }
 
-// TestSpoolTurnedBits damages single bytes: one record is lost, at most all
-// behind it in the segment, and never one that was not written.
+// TestSpoolTurnedBits damages single bytes: the record that is hit is lost and
+// counted, and none comes back that was not written.
 func TestSpoolTurnedBits(t *testing.T) {
 	dir := t.TempDir()
 	s := newSpool(t, dir, MaxSpoolBytes)
@@ -204,10 +216,12 @@ func TestSpoolTurnedBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := newSpool(t, dir, MaxSpoolBytes)
-		waiting, _ := s.size()
-		got := take(t, s)
-		if len(got) != waiting || len(got) >= n || s.m.damaged.Get() == 0 {
-			t.Errorf("byte %d: said %d, gave %d of %d, %d counted as damaged", i, waiting, len(got), n, s.m.damaged.Get())
+		got, want := take(t, s), n-1
+		if i < len(spoolFormat.Magic) {
+			want = 0
+		}
+		if left, _ := s.size(); len(got) != want || int(s.m.damaged.Get()) != n-want || left != 0 {
+			t.Errorf("byte %d: got %d exports, %d damaged, %d left; want %d, %d, 0", i, len(got), s.m.damaged.Get(), left, want, n-want)
 		}
 		for _, e := range got {
 			if !known[string(plain(t, e.export))] {
@@ -219,13 +233,13 @@ func TestSpoolTurnedBits(t *testing.T) {
 
 func FuzzSpool(f *testing.F) {
 	var b []byte
-	b = append(b, spoolMagic...)
+	b = append(b, spoolFormat.Magic...)
 	f.Add(b, []byte{1, 2, 3})
-	f.Add(append(b, make([]byte, 100)...), make([]byte, cursorBytes))
+	f.Add(append(b, make([]byte, 100)...), make([]byte, 20))
 	f.Fuzz(func(t *testing.T, segment, cursor []byte) {
 		dir := t.TempDir()
 		os.WriteFile(filepath.Join(dir, "0000000000000001.seg"), segment, 0o600)
-		os.WriteFile(filepath.Join(dir, cursorName), cursor, 0o600)
+		os.WriteFile(filepath.Join(dir, spoolFormat.Cursor), cursor, 0o600)
 		s, err := openSpool(dir, 1<<20, testkit.Log(t), newSpoolMetrics(metrics.NewSet()))
 		if err != nil {
 			t.Fatalf("a damaged spool must not keep the agent from working: %v", err)
