@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
 	"net/url"
@@ -67,7 +68,7 @@ func (r *Refusal) Unwrap() error { return r.Problem }
 // Enroll asks for membership. The transport needs no client certificate.
 func (c *NodeClient) Enroll(ctx context.Context, r EnrollRequest) (EnrollResponse, error) {
 	var out EnrollResponse
-	_, err := c.call(ctx, http.MethodPost, "/v1/enroll", r, &out)
+	err := c.call(ctx, http.MethodPost, "/v1/enroll", nil, r, &out)
 	if err == nil && (out.NodeID == "" || out.Certificate == "" || out.CA == "") {
 		err = fmt.Errorf("POST %s/v1/enroll: the answer lacks the node id, the certificate or the CA", c.base)
 	}
@@ -78,7 +79,7 @@ func (c *NodeClient) Enroll(ctx context.Context, r EnrollRequest) (EnrollRespons
 // and may have expired.
 func (c *NodeClient) Renew(ctx context.Context, r RenewRequest) (RenewResponse, error) {
 	var out RenewResponse
-	_, err := c.call(ctx, http.MethodPost, "/v1/renew", r, &out)
+	err := c.call(ctx, http.MethodPost, "/v1/renew", nil, r, &out)
 	return out, err
 }
 
@@ -91,6 +92,8 @@ type PlanPoll struct {
 	Wait time.Duration
 	// LeaseExpires is the end of the lease held, the zero time for none.
 	LeaseExpires time.Time
+	// Epoch is the highest that the node has seen, 0 for none.
+	Epoch uint64
 }
 
 // PlanAnswer is the answer to a poll.
@@ -102,6 +105,8 @@ type PlanAnswer struct {
 	Lease string
 	// Date is the manager's clock, the zero time when it sent none.
 	Date time.Time
+	// Behind says that the plan may be out of date; see HeaderBehind.
+	Behind bool
 }
 
 // Plan is one long poll. The caller's ctx must outlast p.Wait by some seconds.
@@ -116,6 +121,9 @@ func (c *NodeClient) Plan(ctx context.Context, id binnacle.NodeID, p PlanPoll) (
 	if p.Wait > 0 {
 		req.Header.Set("Prefer", "wait="+strconv.Itoa(int(p.Wait/time.Second)))
 	}
+	if p.Epoch != 0 {
+		req.Header.Set(HeaderEpoch, strconv.FormatUint(p.Epoch, 10))
+	}
 	if !p.LeaseExpires.IsZero() {
 		req.Header.Set(binnacle.HeaderLeaseExpires, p.LeaseExpires.UTC().Format(time.RFC3339))
 	}
@@ -124,7 +132,7 @@ func (c *NodeClient) Plan(ctx context.Context, id binnacle.NodeID, p PlanPoll) (
 		return PlanAnswer{}, err
 	}
 	defer drainClose(resp.Body)
-	a := PlanAnswer{ETag: resp.Header.Get("ETag"), Lease: resp.Header.Get(binnacle.HeaderLease)}
+	a := PlanAnswer{ETag: resp.Header.Get("ETag"), Lease: resp.Header.Get(binnacle.HeaderLease), Behind: resp.Header.Get(HeaderBehind) != ""}
 	a.Date, _ = http.ParseTime(resp.Header.Get("Date")) // absent or odd: the zero time
 	switch resp.StatusCode {
 	case http.StatusNotModified:
@@ -160,34 +168,43 @@ func (c *NodeClient) Config(ctx context.Context, sha256 string) ([]byte, error) 
 	return readBody(resp, MaxNodeBody)
 }
 
-// PutStatus reports the node's own account.
+// PutStatus reports the node's status.
 func (c *NodeClient) PutStatus(ctx context.Context, id binnacle.NodeID, s Status) error {
-	_, err := c.call(ctx, http.MethodPut, "/v1/nodes/"+url.PathEscape(string(id))+"/status", s, nil)
-	return err
+	return c.call(ctx, http.MethodPut, statusPath(id), nil, s, nil)
+}
+
+// PutNumberedStatus is PutStatus for report n of one run of an agent; see HeaderReport.
+func (c *NodeClient) PutNumberedStatus(ctx context.Context, id binnacle.NodeID, s Status, run string, n uint64) error {
+	return c.call(ctx, http.MethodPut, statusPath(id), http.Header{HeaderReport: {fmt.Sprintf("%s.%d", run, n)}}, s, nil)
+}
+
+func statusPath(id binnacle.NodeID) string {
+	return "/v1/nodes/" + url.PathEscape(string(id)) + "/status"
 }
 
 // call sends in as JSON and decodes a success into out, if that is not nil.
-func (c *NodeClient) call(ctx context.Context, method, path string, in, out any) (http.Header, error) {
+func (c *NodeClient) call(ctx context.Context, method, path string, header http.Header, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s%s: encode: %w", method, c.base, path, err)
+		return fmt.Errorf("%s %s%s: encode: %w", method, c.base, path, err)
 	}
 	req, err := c.request(ctx, method, path, body)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	maps.Copy(req.Header, header)
 	resp, err := c.do(req)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer drainClose(resp.Body)
 	if resp.StatusCode/100 != 2 {
-		return resp.Header, refusal(resp)
+		return refusal(resp)
 	}
 	if out == nil {
-		return resp.Header, nil
+		return nil
 	}
-	return resp.Header, decodeBody(resp, out)
+	return decodeBody(resp, out)
 }
 
 func (c *NodeClient) request(ctx context.Context, method, path string, body []byte) (*http.Request, error) {

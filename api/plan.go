@@ -84,6 +84,9 @@ const (
 	// HeaderEpoch carries, in a poll, the highest epoch that the node has seen. It
 	// tells a manager that its group was replaced by a recovery.
 	HeaderEpoch = "Binnacle-Epoch"
+	// HeaderReport orders a node's status reports. Its value is "RUN.N": RUN is random
+	// for each start of the agent, and N counts up.
+	HeaderReport = "Binnacle-Report"
 )
 
 // PlanRevision names the revision to run and proves it.

@@ -55,6 +55,9 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	if s.Node != "" {
 		row("node", "%s (%s), group %s, cluster %s", s.Node, s.Name, s.Group, s.Cluster)
 	}
+	if s.Manager != "" {
+		row("manager", "%s", s.Manager)
+	}
 	if !s.LastPoll.IsZero() {
 		row("last poll", "answered %v ago, plan %d.%d", now.Sub(s.LastPoll).Round(time.Second), s.Epoch, s.Serial)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"sync"
@@ -103,8 +102,7 @@ func New(o Options) (_ *Agent, err error) {
 	a.relay = relay.New(relay.Options{
 		Dir: a.state.path("spool"), QueueBytes: o.QueueBytes, SpoolBytes: o.SpoolBytes,
 		Manager: a.managers.http, Node: a.nodeID,
-		Failed:  func() { a.managers.failed(a.managers.client()) },
-		Pause:   func(n int) time.Duration { return retryDelay(n, a.phase(), rand.Float64()) },
+		Pause:   a.exportPause,
 		Metrics: o.Metrics, Log: a.log,
 	})
 	a.launcher = &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
@@ -178,7 +176,7 @@ func (a *Agent) loadState() error {
 	var p api.Plan
 	switch err := a.state.loadJSON(filePlan, &p); {
 	case err == nil:
-		a.plan.Store(&p)
+		a.setPlan(&p)
 	case !errors.Is(err, fs.ErrNotExist):
 		a.log.Warn("the plan cannot be read; the next poll brings it", "err", err)
 	}

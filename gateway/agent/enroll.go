@@ -90,7 +90,7 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519Key) (*identity, api.
 	rt := transport(pki.EnrollTLS(tok.Fingerprint))
 	defer rt.CloseIdleConnections()
 	var failed error
-	for _, addr := range a.opts.Managers {
+	for _, addr := range distinct(a.opts.Managers, a.managers.ranking()) {
 		id, resp, err := a.enrollAt(ctx, api.NewNodeClient(addr, rt), api.EnrollRequest{
 			TokenID: tok.ID, Secret: tok.Secret, CSR: string(csr),
 			Name: a.opts.Name, Group: a.opts.Group, Labels: a.opts.Labels,

@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http/httptrace"
 	"time"
 
@@ -36,19 +38,27 @@ type longPolls struct {
 // It tells of no failure of the manager: the next poll can follow at once.
 var errPollBroken = errors.New("the connection of the poll was closed")
 
-// errPollSilent ends a poll to which nobody answers.
-var errPollSilent = errors.New("no answer came in time")
+// errSilent ends a request that nobody answers.
+var errSilent = errors.New("no answer came in time")
 
-// ask is one poll.
+// timedOut reports whether err stands for silence, not for a reset or a refusal.
+func timedOut(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Timeout() || errors.Is(err, errSilent) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// ask makes one poll. p.Wait, if set, shortens it.
 func (l *longPolls) ask(ctx context.Context, c *api.NodeClient, id binnacle.NodeID, p api.PlanPoll) (api.PlanAnswer, error) {
+	longest := cmp.Or(p.Wait, pollWait)
 	p.Wait = l.path.Wait(pollWait, time.Now())
 	if p.Wait < pollWait && (p.Wait-l.told).Abs() > pollSpacing {
 		l.log.Info("something on the way to the manager closes idle connections; polls are shorter from now on", "manager", c.Addr(), "wait", p.Wait)
 		l.told = p.Wait
 	}
+	p.Wait = min(p.Wait, longest)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silent := time.AfterFunc(p.Wait+pollSlack, func() { cancel(errPollSilent) })
+	silent := time.AfterFunc(p.Wait+pollSlack, func() { cancel(errSilent) })
 	defer silent.Stop()
 	// net/http asks again by itself when a connection that was used before breaks,
 	// so that one poll may be held several times.
@@ -71,8 +81,8 @@ func (l *longPolls) ask(ctx context.Context, c *api.NodeClient, id binnacle.Node
 	case err == nil:
 		ended(false)
 	case context.Cause(ctx) != nil:
-		err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
-	case api.RefusedWith(err) == 0 && ended(true) >= pollSpacing:
+		err = fmt.Errorf("poll %s: %w", c.Addr(), context.Cause(ctx))
+	case api.RefusedWith(err) == 0 && !timedOut(err) && ended(true) >= pollSpacing:
 		err = fmt.Errorf("%w: %w", errPollBroken, err)
 	}
 	return ans, err

@@ -1,72 +1,151 @@
 package agent
 
 import (
+	"cmp"
+	"context"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
-var dialer = &net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
+// A machine that vanishes sends no reset. Keepalives end a poll held there after
+// eleven seconds.
+var dialer = &net.Dialer{
+	Timeout:         5 * time.Second,
+	KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3},
+}
 
-// managers holds the addresses of a manager group and a client for the one in
-// use. After a failure the next one is tried, in turn, by all that talk to a
-// manager together. It is safe for concurrent use.
+// rankManagers orders addresses by a node's preference. Those of the plan come
+// first, by rendezvous hash: nodes spread evenly, and a manager that comes or goes
+// moves only its own share. The configured addresses follow as written, because
+// they may be all that the node can reach.
+func rankManagers(node binnacle.NodeID, planned, configured []string) []string {
+	weight := func(addr string) uint64 { return xxhash.Sum64String(string(node) + "\x00" + addr) }
+	planned = slices.DeleteFunc(slices.Clone(planned), func(addr string) bool {
+		_, _, err := net.SplitHostPort(addr)
+		return err != nil || strings.Contains(addr, "/")
+	})
+	slices.SortFunc(planned, func(a, b string) int { return cmp.Compare(weight(b), weight(a)) })
+	return distinct(planned, configured)
+}
+
+// distinct joins lists and keeps the first occurrence of each address.
+func distinct(lists ...[]string) []string {
+	var out []string
+	for _, addr := range slices.Concat(lists...) {
+		if !slices.Contains(out, addr) {
+			out = append(out, addr)
+		}
+	}
+	return out
+}
+
+// managers knows the addresses of a manager group and which one is in use. Polls,
+// reports and exports all go to that one and move together. It is safe for
+// concurrent use.
 type managers struct {
-	addrs []string
+	configured []string
 
 	mu        sync.Mutex // guards what follows
-	current   int
+	ranked    []string   // replaced as a whole, never edited
 	transport *http.Transport
-	clients   []*api.NodeClient
+	link      *link // nil until the node has a certificate
 }
 
-func newManagers(addrs []string) *managers { return &managers{addrs: addrs} }
+func newManagers(configured []string) *managers {
+	return &managers{configured: configured, ranked: distinct(configured)}
+}
 
-// use makes clients over rt, closing the idle connections of the ones before.
+// learn takes the addresses of a plan. The manager in use stays in use.
+func (m *managers) learn(node binnacle.NodeID, planned []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ranked = rankManagers(node, planned, m.configured)
+}
+
+// ranking returns all addresses, the first choice first. Callers must not edit it.
+func (m *managers) ranking() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.ranked
+}
+
+// several reports whether the node has another manager to move to.
+func (m *managers) several() bool { return len(m.ranking()) > 1 }
+
+// use makes all further requests over rt, which carries a new certificate.
 func (m *managers) use(rt *http.Transport) {
 	m.mu.Lock()
-	old := m.transport
+	defer m.mu.Unlock()
+	addr := m.configured[0]
+	if m.link != nil {
+		addr = m.link.addr
+		m.transport.CloseIdleConnections()
+	}
 	m.transport = rt
-	m.clients = m.clients[:0:0]
-	for _, a := range m.addrs {
-		m.clients = append(m.clients, api.NewNodeClient(a, rt))
-	}
-	m.mu.Unlock()
-	if old != nil {
-		old.CloseIdleConnections()
-	}
+	m.link = newLink(m, addr, rt)
 }
 
-// client returns the client in use; nil before the first use.
-func (m *managers) client() *api.NodeClient {
+// current returns the link in use, or nil while the node has no certificate.
+func (m *managers) current() *link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.clients) == 0 {
+	return m.link
+}
+
+// client returns a client of the manager in use, or nil while the node has no
+// certificate. A request that this manager fails makes the node move.
+func (m *managers) client() *api.NodeClient {
+	l := m.current()
+	if l == nil {
 		return nil
 	}
-	return m.clients[m.current%len(m.clients)]
+	return api.NewNodeClient(l.addr, l)
 }
 
-// http returns the transport and base URL for exports.
+// http is client for the relay, which builds its own requests.
 func (m *managers) http() (http.RoundTripper, string) {
-	c := m.client()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if c == nil {
+	l := m.current()
+	if l == nil {
 		return nil, ""
 	}
-	return m.transport, c.Addr()
+	return l, "https://" + l.addr
 }
 
-// failed moves on from c to the next manager, unless somebody has already.
-func (m *managers) failed(c *api.NodeClient) {
+// clientOf returns a client of any manager. Its failures move nothing.
+func (m *managers) clientOf(addr string) *api.NodeClient {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if n := len(m.clients); n > 1 && m.clients[m.current%n] == c {
-		m.current = (m.current + 1) % n
+	return api.NewNodeClient(addr, m.transport)
+}
+
+// moveTo puts addr in use. Requests in flight finish where they are.
+func (m *managers) moveTo(addr string) *link {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.link.addr != addr {
+		m.link = newLink(m, addr, m.transport)
+	}
+	return m.link
+}
+
+// failed ends all requests on l, the held poll among them, and puts the next
+// manager in use. It does nothing if l is no longer in use or has no alternative.
+func (m *managers) failed(l *link, cause error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	next := m.ranked[(slices.Index(m.ranked, l.addr)+1)%len(m.ranked)]
+	if m.link == l && next != l.addr {
+		m.link = newLink(m, next, m.transport)
+		l.abandon(cause)
 	}
 }
 
@@ -77,4 +156,67 @@ func (m *managers) close() {
 	if m.transport != nil {
 		m.transport.CloseIdleConnections()
 	}
+}
+
+// reply is the outcome of one poll.
+type reply struct {
+	api.PlanAnswer
+	addr string
+	err  error
+}
+
+// merit orders replies. A refusal of the node says more than a manager's own
+// trouble, and that says more than silence.
+func (r reply) merit() int {
+	switch status := api.RefusedWith(r.err); {
+	case r.err == nil:
+		return 3
+	case status/100 == 4:
+		return 2
+	case status != 0:
+		return 1
+	}
+	return 0
+}
+
+// upToDate reports whether a manager answered and is not behind.
+func (r reply) upToDate() bool { return r.err == nil && !r.Behind }
+
+// headStart is how long a manager is asked alone before the next is asked as well.
+// It is what an address costs that drops packets. A shorter one would multiply the
+// polls of a fleet whose managers are merely busy.
+const headStart = 2 * time.Second
+
+// bestReply asks addrs, of which there must be one, in order. It returns the first
+// reply that is up to date, or else the one with the most merit.
+//
+// Source: the staggered attempts of RFC 8305, section 5.
+func bestReply(ctx context.Context, addrs []string, ask func(context.Context, string) reply) reply {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	replies := make(chan reply, len(addrs))
+	var best reply
+	for asked, replied := 0, 0; replied < len(addrs); {
+		var next <-chan time.Time
+		if asked < len(addrs) {
+			addr := addrs[asked]
+			wg.Go(func() { replies <- ask(ctx, addr) })
+			asked++
+			next = time.After(headStart)
+		}
+		select {
+		case r := <-replies:
+			if r.upToDate() {
+				return r
+			}
+			if replied == 0 || r.merit() > best.merit() {
+				best = r
+			}
+			replied++
+		case <-next:
+		}
+	}
+	return best
 }

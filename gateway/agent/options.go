@@ -29,8 +29,8 @@ type Options struct {
 	ConfigFile string
 	// ReadFile reads it as JSON; nil takes it as it stands.
 	ReadFile func(path string) ([]byte, error)
-	// Managers are host:port of the node API of one manager group, tried in
-	// turn.
+	// Managers are host:port of the node API of one manager group. The node
+	// enrolls there, and falls back to them when those of its plan do not answer.
 	Managers []string
 	// TokenFile holds the join token. It is needed until the node is enrolled,
 	// and again should the manager forget it.

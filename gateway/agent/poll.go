@@ -5,105 +5,225 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// revokedPause is between polls of a node that the manager bars.
-const revokedPause = time.Minute
+const (
+	// revokedPause is the time between polls of a revoked node.
+	revokedPause = time.Minute
+	// shortPollTimeout bounds a poll that asks for an answer at once.
+	shortPollTimeout = 20 * time.Second
+	// behindWait is the longest poll at a manager that is behind. The node looks
+	// for a better manager as often.
+	behindWait = 5 * time.Second
+	// returnAfter is the least time before a node tries the managers that it prefers
+	// again. Up to as much is added at random, so that they fill gradually.
+	returnAfter = 2 * time.Minute
+)
 
-// errForgotten ends a poll loop: the node must enroll anew.
+// errForgotten ends a poll loop: the node must enroll again.
 var errForgotten = errors.New("the manager does not know this node any more")
 
-// poll asks for the plan again and again until ctx ends or the manager has
-// forgotten the node. A failure never changes what the node does: it goes on
-// with the plan it has, and tries the next manager.
+// poll asks for the plan until ctx ends or the managers have forgotten the node.
+// After a failure the node keeps the plan that it has and tries the other managers.
 func (a *Agent) poll(ctx context.Context, id *identity) error {
-	etag := "" // the first poll is answered at once, with a lease
-	failures := 0
-	polls := map[string]*longPolls{} // by manager
+	p := &poller{a: a, id: id, paths: map[string]*longPolls{}}
+	candidates := a.managers.ranking()
 	for {
-		c := a.managers.client()
-		if polls[c.Addr()] == nil {
-			polls[c.Addr()] = &longPolls{log: a.log}
+		p.renewIfDue(ctx)
+		r := bestReply(ctx, candidates, p.askNow)
+		l := a.managers.moveTo(r.addr)
+		better, err := "", r.err
+		if err == nil {
+			better, err = p.follow(ctx, l, r)
 		}
-		if time.Now().After(pki.RenewAt(id.cert)) {
-			next, err := a.renew(ctx, id, c)
-			switch {
-			case err == nil:
-				id = next
-				continue
-			case ctx.Err() != nil:
-				return ctx.Err()
-			case forgotten(err):
-				return errors.Join(errForgotten, err)
-			}
-			a.log.Warn("the node's certificate was not renewed; trying again with the next poll", "until", id.cert.Leaf.NotAfter, "err", err)
-		}
-		began, asked := time.Now(), etag
-		ans, err := polls[c.Addr()].ask(ctx, c, id.NodeID, api.PlanPoll{ETag: etag, LeaseExpires: a.lease.expires()})
-		if ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil:
 			return ctx.Err()
-		}
-		if errors.Is(err, errPollBroken) {
-			a.log.Debug("a poll was cut off; asking again", "manager", c.Addr(), "err", err)
-			a.reporter.again() // another manager may answer now
-			continue
-		}
-		if err != nil {
-			a.metric(`binnacle_agent_polls_total{result="failed"}`).Inc()
-			if forgotten(err) {
-				// Or only the certificate is too old, by the manager's clock.
-				next, rerr := a.renew(ctx, id, c)
-				if forgotten(rerr) {
-					return errors.Join(errForgotten, err)
-				}
-				if rerr == nil {
-					id = next
-				}
-			}
-			if failures == 0 {
-				a.log.Warn("the manager does not answer polls; going on with the plan held", "manager", c.Addr(), "err", err)
-			}
-			a.setJoin(joinAway, err.Error())
-			a.managers.failed(c)
-			delay := retryDelay(failures, a.phase(), rand.Float64())
-			var r *api.Refusal
-			if errors.As(err, &r) {
-				if r.Status == http.StatusForbidden {
-					delay = revokedPause
-				}
-				delay = max(delay, min(r.RetryAfter, time.Minute))
-			}
-			failures++
-			etag = "" // another manager, or one with another memory
-			if err := sleep(ctx, delay); err != nil {
+		case err == nil:
+			candidates = distinct([]string{better, l.addr})
+		case errors.Is(err, errPollBroken):
+			a.log.Debug("a poll was cut off; asking again", "manager", l.addr, "err", err)
+			candidates = []string{l.addr}
+		default:
+			if err := p.backOff(ctx, l, err); err != nil {
 				return err
 			}
-			continue
-		}
-		a.metric(`binnacle_agent_polls_total{result="ok"}`).Inc()
-		if failures > 0 {
-			a.log.Info("the manager answers polls again", "manager", c.Addr(), "failures", failures)
-			failures = 0
-			a.reporter.again() // it may have restarted and lost what it was told
-		}
-		a.setJoin(joinMember, "")
-		a.lastPoll.Store(time.Now().UnixNano())
-		etag = ans.ETag
-		a.lease.offer(ans.Lease, id, a.epoch(), ans.Date)
-		if ans.Plan != nil && a.takePlan(*ans.Plan) == planNew {
-			continue
-		}
-		// Without an ETag the answer had to come at once.
-		if d := pollSpacing - time.Since(began); d > 0 && asked != "" {
-			if err := sleep(ctx, d); err != nil {
-				return err
+			candidates = a.managers.ranking()
+			if slices.Contains(candidates, l.addr) {
+				candidates = append(without(candidates, l.addr), l.addr)
 			}
 		}
 	}
+}
+
+func without(addrs []string, addr string) []string {
+	return slices.DeleteFunc(slices.Clone(addrs), func(a string) bool { return a == addr })
+}
+
+// poller is the state of the poll loop.
+type poller struct {
+	a        *Agent
+	id       *identity
+	paths    map[string]*longPolls // by address
+	last     string                // the address that answered last
+	failures int                   // in a row
+}
+
+// request returns a poll that says what the node holds.
+func (p *poller) request(etag string) api.PlanPoll {
+	return api.PlanPoll{ETag: etag, Epoch: p.a.epoch(), LeaseExpires: p.a.lease.expires()}
+}
+
+// askNow polls addr for an answer at once. It is safe for concurrent use.
+func (p *poller) askNow(ctx context.Context, addr string) reply {
+	ctx, cancel := context.WithTimeout(ctx, shortPollTimeout)
+	defer cancel()
+	ans, err := p.a.managers.clientOf(addr).Plan(ctx, p.id.NodeID, p.request(""))
+	if ans.Plan != nil && judgePlan(p.a.plan.Load(), *ans.Plan) == planOlder {
+		ans.Behind = true
+	}
+	return reply{ans, addr, err}
+}
+
+// follow takes a manager's first reply and then holds polls there. It returns when
+// one fails, or with the address at which to go on. The node moves by choice only
+// between two polls, because a manager takes a broken poll for a sign of death.
+func (p *poller) follow(ctx context.Context, l *link, first reply) (next string, err error) {
+	a := p.a
+	p.arrived(l.addr)
+	ctx, release := l.bind(ctx)
+	defer release()
+	scout := newScout(l.addr, a.managers.ranking(), p.askNow)
+	defer scout.stop()
+	var began time.Time // of the last held poll
+	older := false      // this manager's plan is older than the node's
+	for ans := first.PlanAnswer; ; {
+		v := p.take(ans)
+		if ans.Plan != nil {
+			older = v == planOlder
+		}
+		if v != planNew {
+			if sleep(ctx, time.Until(began.Add(pollSpacing))) != nil {
+				return "", context.Cause(ctx)
+			}
+		}
+		if r, ok := scout.found(); ok {
+			p.take(r.PlanAnswer)
+			return r.addr, nil
+		}
+		if !began.IsZero() && p.renewalDue() {
+			return l.addr, nil
+		}
+		req, behind := p.request(ans.ETag), ans.Behind || older
+		if behind {
+			req.Wait = behindWait
+		}
+		scout.searchIfDue(ctx, a.managers.ranking(), behind, a.phase())
+		began = time.Now()
+		if ans, err = p.paths[l.addr].ask(ctx, a.managers.clientOf(l.addr), p.id.NodeID, req); err != nil {
+			return "", err
+		}
+	}
+}
+
+// arrived notes the first answer after a start, a failure or a move.
+func (p *poller) arrived(addr string) {
+	a := p.a
+	switch {
+	case p.last != "" && p.last != addr:
+		a.metric("binnacle_agent_manager_moves_total").Inc()
+		a.log.Info("moved to another manager", "manager", addr, "from", p.last)
+	case p.failures > 0:
+		a.log.Info("the manager answers polls again", "manager", addr, "failures", p.failures)
+	}
+	p.last, p.failures = addr, 0
+	if p.paths[addr] == nil {
+		p.paths[addr] = &longPolls{log: a.log}
+	}
+	// Even the same address may lead to a restarted manager, or to another one.
+	a.reporter.again()
+}
+
+// take acts on the lease and the plan of an answer.
+func (p *poller) take(ans api.PlanAnswer) verdict {
+	a := p.a
+	a.metric(`binnacle_agent_polls_total{result="ok"}`).Inc()
+	if ans.Behind {
+		a.setJoin(joinMember, "its manager has no quorum or lags behind")
+	} else {
+		a.setJoin(joinMember, "")
+	}
+	a.lastPoll.Store(time.Now().UnixNano())
+	a.lease.offer(ans.Lease, p.id, a.epoch(), ans.Date)
+	if ans.Plan == nil {
+		return planSame
+	}
+	return a.takePlan(*ans.Plan)
+}
+
+func (p *poller) renewalDue() bool { return time.Now().After(pki.RenewAt(p.id.cert)) }
+
+func (p *poller) renewIfDue(ctx context.Context) {
+	if !p.renewalDue() {
+		return
+	}
+	if err := p.renew(ctx, p.a.managers.current().addr); err != nil && ctx.Err() == nil {
+		p.a.log.Warn("the node's certificate was not renewed; trying again with the next poll", "until", p.id.cert.Leaf.NotAfter, "err", err)
+	}
+}
+
+func (p *poller) renew(ctx context.Context, addr string) error {
+	id, err := p.a.renew(ctx, p.id, p.a.managers.clientOf(addr))
+	if err == nil {
+		p.id = id
+	}
+	return err
+}
+
+// backOff handles a failed poll and waits until the next one is due. An error ends
+// the poll loop.
+func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
+	a := p.a
+	a.metric(`binnacle_agent_polls_total{result="failed"}`).Inc()
+	// A 401 may only mean that the certificate has expired by the manager's clock.
+	if forgotten(cause) && forgotten(p.renew(ctx, l.addr)) {
+		return errors.Join(errForgotten, cause)
+	}
+	if p.failures == 0 {
+		a.log.Warn("the manager does not answer polls; going on with the plan held", "manager", l.addr, "err", cause)
+	}
+	a.setJoin(joinAway, cause.Error())
+	a.managers.failed(l, cause)
+	phase := a.phase()
+	if a.managers.several() && timedOut(cause) {
+		phase = 0 // unlike a reset, a time-out reaches each node at another moment
+	}
+	delay := retryDelay(p.failures, phase, rand.Float64())
+	if r, ok := errors.AsType[*api.Refusal](cause); ok {
+		if r.Status == http.StatusForbidden {
+			delay = revokedPause
+		}
+		// The first Retry-After of a group speaks for one manager only.
+		if p.failures > 0 || !a.managers.several() {
+			delay = max(delay, min(r.RetryAfter, time.Minute))
+		}
+	}
+	p.failures++
+	return sleep(ctx, delay)
+}
+
+// exportPause is the relay's pause before retry n. In a group the first retry goes
+// to another manager, and exports are already spread over their interval.
+func (a *Agent) exportPause(n int) time.Duration {
+	if a.managers.several() {
+		return retryDelay(n, 0, rand.Float64())
+	}
+	return retryDelay(n, a.phase(), rand.Float64())
 }
 
 // takePlan judges a plan and passes a new one on.
@@ -112,6 +232,10 @@ func (a *Agent) takePlan(p api.Plan) verdict {
 	switch v {
 	case planOlder:
 		held := a.plan.Load()
+		if p.Epoch == held.Epoch && len(held.Managers) > 1 {
+			a.log.Debug("ignored the plan of a manager that lags behind", "serial", p.Serial, "held_serial", held.Serial)
+			break
+		}
 		a.metric("binnacle_agent_plans_refused_total").Inc()
 		a.log.Warn("refused a plan older than the one held; a manager is behind, or its state was restored without raising the epoch",
 			"epoch", p.Epoch, "serial", p.Serial, "held_epoch", held.Epoch, "held_serial", held.Serial)
@@ -120,12 +244,17 @@ func (a *Agent) takePlan(p api.Plan) verdict {
 			// Acting on it is still right: the disk is needed for the next start.
 			a.log.Error("the plan could not be kept on disk; the next start will not know it", "err", err)
 		}
-		a.plan.Store(&p)
+		a.setPlan(&p)
 		a.log.Info("new plan", "epoch", p.Epoch, "serial", p.Serial, "revision", planRevision(p), "drain", p.Drain)
 		a.supervisor.wakeUp()
 		a.gossip.wakeUp()
 	}
 	return v
+}
+
+func (a *Agent) setPlan(p *api.Plan) {
+	a.plan.Store(p)
+	a.managers.learn(a.nodeID(), p.Managers)
 }
 
 func planRevision(p api.Plan) uint64 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"reflect"
+	"strconv"
 	"sync"
 	"time"
 
@@ -18,15 +19,16 @@ type reporter struct {
 	wake chan struct{}
 	// sending is held to send: an account must not arrive after a newer one.
 	sending chan struct{}
+	runID   string // tells this start of the agent from others
+	count   uint64 // of reports sent; guarded by sending
 
 	mu     sync.Mutex // guards what follows
 	status api.Status
 	dirty  bool
-	sent   time.Time
 }
 
 func newReporter(a *Agent) *reporter {
-	return &reporter{a: a, wake: make(chan struct{}, 1), sending: make(chan struct{}, 1)}
+	return &reporter{a: a, runID: strconv.FormatUint(rand.Uint64(), 36), wake: make(chan struct{}, 1), sending: make(chan struct{}, 1)}
 }
 
 // set takes a new account. Each that leaves the node passes here.
@@ -120,13 +122,8 @@ func (r *reporter) send(ctx context.Context) error {
 	s.LeaseEnded = !r.a.lease.member() // as of now: the account may be older
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if err := c.PutStatus(ctx, id.NodeID, s); err != nil {
-		return err
-	}
-	r.mu.Lock()
-	r.sent = time.Now()
-	r.mu.Unlock()
-	return nil
+	r.count++
+	return c.PutNumberedStatus(ctx, id.NodeID, s, r.runID, r.count)
 }
 
 // signal wakes whoever waits on ch, which has room for one.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -29,7 +30,9 @@ type NodeStatus struct {
 	Cluster    binnacle.ClusterID `json:"cluster,omitempty"`
 	Group      binnacle.Group     `json:"group,omitempty"`
 	Managers   []string           `json:"managers"`
-	LastPoll   time.Time          `json:"last_poll,omitzero"`
+	// Manager is the address in use, one of Managers.
+	Manager  string    `json:"manager,omitempty"`
+	LastPoll time.Time `json:"last_poll,omitzero"`
 	// CertificateUntil is when the node's certificate ends; it is renewed long
 	// before.
 	CertificateUntil time.Time `json:"certificate_until,omitzero"`
@@ -91,7 +94,7 @@ func peersOf(members []gossip.Member) []GossipPeer {
 
 // Status returns the node's account.
 func (a *Agent) Status() NodeStatus {
-	s := NodeStatus{Version: binnacle.Version, PID: os.Getpid(), Started: a.started, Managers: a.opts.Managers, Status: a.reporter.get()}
+	s := NodeStatus{Version: binnacle.Version, PID: os.Getpid(), Started: a.started, Managers: slices.Clone(a.managers.ranking()), Status: a.reporter.get()}
 	a.mu.Lock()
 	s.Membership, s.Detail, s.Stopping = a.join, a.joinDetail, a.stopping
 	s.Worker = WorkerInfo{PID: a.worker.pid, Started: a.worker.since, Serving: a.worker.serving}
@@ -100,6 +103,9 @@ func (a *Agent) Status() NodeStatus {
 	if id := a.identity.Load(); id != nil {
 		s.Node, s.Name, s.Cluster, s.Group = id.NodeID, id.Name, id.Cluster, id.Group
 		s.CertificateUntil = id.cert.Leaf.NotAfter
+	}
+	if l := a.managers.current(); l != nil {
+		s.Manager = l.addr
 	}
 	if t := a.lastPoll.Load(); t != 0 {
 		s.LastPoll = time.Unix(0, t).UTC()

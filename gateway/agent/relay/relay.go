@@ -35,7 +35,7 @@ type Relay struct {
 	sent, refused *metrics.Counter
 }
 
-// Options say whose telemetry goes where. All are needed.
+// Options say whose telemetry goes where. All but Failed are needed.
 type Options struct {
 	// Dir keeps what waits while the manager is away.
 	Dir string
@@ -45,7 +45,7 @@ type Options struct {
 	// Manager is the way to the manager in use and its address; a nil transport
 	// means that the node is no member yet.
 	Manager func() (http.RoundTripper, string)
-	// Failed tells that the manager in use did not answer.
+	// Failed, if not nil, is told that the manager in use did not answer.
 	Failed func()
 	Node   func() binnacle.NodeID
 	// Pause is how long to wait before retry n, counted from 0.

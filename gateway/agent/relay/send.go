@@ -51,7 +51,9 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	req.Header["Idempotency-Key"] = nil
 	resp, err := rt.RoundTrip(req)
 	if err != nil {
-		r.Failed()
+		if r.Failed != nil {
+			r.Failed()
+		}
 		return 0, fmt.Errorf("send telemetry to %s: %w", base, err)
 	}
 	defer resp.Body.Close()
