@@ -21,13 +21,13 @@ type (
 
 // Handler serves Jaeger's query API from the store.
 func (s *Store) Handler() http.Handler {
-	return jaegerapi.New(jaegerapi.Options{Store: reads{s}, Queries: s.o.Queries, Now: s.o.now, Log: s.log, Metrics: s.o.Metrics})
+	return jaegerapi.New(jaegerapi.Options{Store: apiStore{s}, Queries: s.o.Queries, Now: s.o.now, Log: s.log, Metrics: s.o.Metrics})
 }
 
-// reads is the store as the API reads it.
-type reads struct{ *Store }
+// apiStore is the store as the API reads it.
+type apiStore struct{ *Store }
 
-func (r reads) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {
+func (r apiStore) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {
 	found, left, err := r.search(ctx, q)
 	if err == nil && left.scan && len(found) == 0 {
 		err = errNothingFound
@@ -35,14 +35,14 @@ func (r reads) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {
 	return jaegerapi.Answer{Traces: found, Warnings: left.warnings(r.o)}, err
 }
 
-func (r reads) ByID(ctx context.Context, ids []pcommon.TraceID, start, end time.Time) (jaegerapi.Answer, error) {
+func (r apiStore) ByID(ctx context.Context, ids []pcommon.TraceID, start, end time.Time) (jaegerapi.Answer, error) {
 	if len(ids) == 1 { // always whole
-		td, err := r.traceWithin(ctx, ids[0], windowOf(start, end))
+		td, err := r.traceWithin(ctx, ids[0], newTimeHint(start, end))
 		if errors.Is(err, ErrNotFound) {
 			return jaegerapi.Answer{}, nil
 		}
 		return jaegerapi.Answer{Traces: []ptrace.Traces{td}}, err
 	}
-	found, full, err := r.byID(ctx, ids, windowOf(start, end))
-	return jaegerapi.Answer{Traces: found, Warnings: cut{spans: full}.warnings(r.o)}, err
+	found, full, err := r.byID(ctx, ids, newTimeHint(start, end))
+	return jaegerapi.Answer{Traces: found, Warnings: truncation{spans: full}.warnings(r.o)}, err
 }

@@ -3,6 +3,8 @@ package traces
 import (
 	"container/list"
 	"sync"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // blockCache keeps blocks that were read, the least recently used going first
@@ -22,7 +24,7 @@ type blockID struct {
 
 type cacheEntry struct {
 	id   blockID
-	o    *opened
+	o    *block.Stored
 	size int64
 }
 
@@ -30,7 +32,7 @@ func newBlockCache(max int64) *blockCache {
 	return &blockCache{max: max, order: list.New(), byID: map[blockID]*list.Element{}}
 }
 
-func (c *blockCache) get(id blockID) *opened {
+func (c *blockCache) get(id blockID) *block.Stored {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e, ok := c.byID[id]
@@ -41,13 +43,13 @@ func (c *blockCache) get(id blockID) *opened {
 	return e.Value.(*cacheEntry).o
 }
 
-func (c *blockCache) put(id blockID, o *opened) {
+func (c *blockCache) put(id blockID, o *block.Stored) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.byID[id]; ok {
 		return
 	}
-	e := &cacheEntry{id, o, o.bytes()}
+	e := &cacheEntry{id, o, o.Size()}
 	c.byID[id] = c.order.PushFront(e)
 	for c.used += e.size; c.used > c.max; {
 		c.removeLocked(c.order.Back())

@@ -221,9 +221,9 @@ func TestJaegerPageCalls(t *testing.T) {
 // for instead, and gets what fits.
 func TestAnswersAreBounded(t *testing.T) {
 	s, api := jaegerAPI(t)
-	many := make1()
+	many := makeTraces()
 	for i := range 200 {
-		td := make1(spec{service: "large", name: strings.Repeat("x", 1000), trace: 3, id: 1, at: time.Duration(i) * time.Second, attrs: []string{"k", strings.Repeat("y", 5000)}})
+		td := makeTraces(spec{service: "large", name: strings.Repeat("x", 1000), trace: 3, id: 1, at: time.Duration(i) * time.Second, attrs: []string{"k", strings.Repeat("y", 5000)}})
 		sp := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
 		sp.SetTraceID(numbered(uint64(1000 + i)))
 		td.ResourceSpans().MoveAndAppendTo(many.ResourceSpans())

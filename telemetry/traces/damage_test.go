@@ -50,7 +50,7 @@ func TestDamagedFiles(t *testing.T) {
 	}
 	s := openStore(t, vfs.Default, &now, onDisk(whole))
 	for i := range 6 {
-		write(t, s, make1(spec{service: "a", trace: byte(1 + i), id: 1}))
+		write(t, s, makeTraces(spec{service: "a", trace: byte(1 + i), id: 1}))
 		flush(t, s)
 		if i == 2 {
 			if err := s.db.Flush(); err != nil { // to a table
@@ -59,7 +59,7 @@ func TestDamagedFiles(t *testing.T) {
 			now = now.Add(time.Hour)
 		}
 	}
-	write(t, s, make1(spec{service: "a", trace: 7, id: 1})) // waits to be merged
+	write(t, s, makeTraces(spec{service: "a", trace: 7, id: 1})) // waits to be merged
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestDamagedFiles(t *testing.T) {
 					}
 				}
 				s := openStore(t, vfs.Default, &now, onDisk(dir))
-				write(t, s, make1(spec{service: "a", trace: 99, id: 1}))
+				write(t, s, makeTraces(spec{service: "a", trace: 99, id: 1}))
 				if err := s.flush(); err != nil {
 					t.Fatal(err)
 				}
@@ -95,13 +95,13 @@ func TestDamagedFiles(t *testing.T) {
 					t.Errorf("a trace that came after the damage: %v", err)
 				}
 				found, err := s.Search(t.Context(), Query{Service: "a", Start: base.Add(-time.Hour), End: base.Add(5 * time.Hour), Limit: 50})
-				if err != nil && s.heal() > 0 {
+				if err != nil && s.repairTables() > 0 {
 					found, err = s.Search(t.Context(), Query{Service: "a", Start: base.Add(-time.Hour), End: base.Add(5 * time.Hour), Limit: 50})
 				}
 				if err != nil || len(found) == 0 {
 					t.Errorf("search: %d traces, %v; want what is left", len(found), err)
 				}
-				s.retain()
+				s.applyRetention()
 			})
 		}
 		return nil
@@ -120,7 +120,7 @@ func TestDamageCostsItsFile(t *testing.T) {
 	s := openStore(t, vfs.Default, &now, at(whole))
 	const files, each = 4, 5 // three tables and the log
 	for i := range files * each {
-		write(t, s, make1(spec{service: "a", trace: byte(1 + i), id: 1}))
+		write(t, s, makeTraces(spec{service: "a", trace: byte(1 + i), id: 1}))
 		flush(t, s)
 		if (i+1)%each == 0 && i+1 < files*each {
 			if err := s.db.Flush(); err != nil {
@@ -134,7 +134,7 @@ func TestDamageCostsItsFile(t *testing.T) {
 	found := func(s *Store) (n int) {
 		for i := range files * each {
 			_, err := s.Trace(t.Context(), traceID(byte(1+i)))
-			if err != nil && s.heal() > 0 {
+			if err != nil && s.repairTables() > 0 {
 				_, err = s.Trace(t.Context(), traceID(byte(1+i)))
 			}
 			if err == nil {
@@ -232,7 +232,7 @@ func TestNewerFormat(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "traces")
 			s := openStore(t, vfs.Default, &now, func(o *Options) { o.Dir = dir })
-			write(t, s, make1(spec{service: "a", trace: 1, id: 1}))
+			write(t, s, makeTraces(spec{service: "a", trace: 1, id: 1}))
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}

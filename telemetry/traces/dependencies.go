@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // maxDependencySpans bounds the spans that the graph is made of: the newest of
@@ -20,11 +22,11 @@ const maxDependencySpans = 500_000
 // between start and end say so: a span whose parent is of another service is
 // one call. It reads the newest half million spans at most.
 func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Dependency, error) {
-	if err := s.enter(); err != nil {
+	if err := s.beginQuery(); err != nil {
 		return nil, err
 	}
-	defer s.leave()
-	g := newGraph(newMatcher(Query{Start: clampTime(start), End: clampTime(end)}))
+	defer s.endQuery()
+	g := newGraph(block.NewMatcher(block.Query{Start: clampTime(start), End: clampTime(end)}))
 	s.mu.RLock()
 	for _, b := range s.growingLocked() {
 		g.add(b)
@@ -34,7 +36,7 @@ func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Depen
 	for _, b := range frozen {
 		g.add(b)
 	}
-	for _, p := range s.parts.newestFirst(g.m.start, g.m.end) {
+	for _, p := range s.partitions.newestFirst(g.m.Starts()) {
 		if err := s.graphPartition(ctx, p, g); err != nil {
 			return nil, err
 		}
@@ -63,7 +65,7 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 		if err != nil || len(rest) != 4 {
 			return errors.Join(errBadKey, err)
 		}
-		if lo, hi := summaryTimes(v); !g.m.times(lo, hi) {
+		if lo, hi := block.SummaryTimes(v); !g.m.Overlaps(lo, hi) {
 			continue
 		}
 		id := blockID{p, binary.BigEndian.Uint32(rest)}
@@ -74,8 +76,8 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 		if o == nil {
 			continue
 		}
-		if b, err := o.block(); err != nil {
-			s.malformed(id, err)
+		if b, err := o.Decode(); err != nil {
+			s.reportMalformed(id, err)
 		} else {
 			g.add(b)
 		}
@@ -85,7 +87,7 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 
 // graph joins spans with their parents, which may lie in other blocks.
 type graph struct {
-	m       matcher
+	m       *block.Matcher
 	numbers map[string]uint32
 	names   []string
 	service map[spanRef]uint32 // of each span
@@ -102,21 +104,21 @@ type call struct {
 	child  uint32
 }
 
-func newGraph(m matcher) *graph {
+func newGraph(m *block.Matcher) *graph {
 	return &graph{m: m, numbers: map[string]uint32{}, service: map[spanRef]uint32{}, calls: map[spanRef]call{}}
 }
 
-func (g *graph) add(b *block) {
-	for i := range b.spans {
-		s := &b.spans[i]
-		if s.start < g.m.start || s.start > g.m.end {
+func (g *graph) add(b *block.Block) {
+	for i := range b.Len() {
+		s := b.Span(i)
+		if !g.m.Overlaps(s.Start(), s.Start()) {
 			continue
 		}
-		n := g.number(b.strs.list[b.resources[s.resource].service])
-		ref := spanRef{b.traces[s.trace], s.id}
+		n := g.number(s.Service())
+		ref := spanRef{s.TraceID(), s.ID()}
 		g.service[ref] = n
-		if !s.parent.IsEmpty() {
-			g.calls[ref] = call{spanRef{ref.trace, s.parent}, n}
+		if !s.Parent().IsEmpty() {
+			g.calls[ref] = call{spanRef{ref.trace, s.Parent()}, n}
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package traces
 
-import "time"
+import (
+	"time"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
+)
 
 // A block that a slow stream has filled in half a second is small: dear in bytes for
 // each span, and one more for each search to read. So it goes to disk as a part, which
@@ -18,22 +22,22 @@ const (
 	gatherFor = 10 * time.Minute
 )
 
-func (b *block) small() bool { return len(b.spans) < mergeSpans && b.size() < mergeBytes }
+func isSmall(b *block.Block) bool { return b.Len() < mergeSpans && b.Size() < mergeBytes }
 
 // gathering is what parts are gathered in. Its owner guards it.
 type gathering struct {
-	*block
+	*block.Block
 	parts [][]byte  // their keys
 	hour  partition // in which all of them came
 	since time.Time // when the first of them was added
 }
 
 // newGathering has room for as much as the block before.
-func newGathering(before *block) *gathering { return &gathering{block: newBlockAfter(before)} }
+func newGathering(before *block.Block) *gathering { return &gathering{Block: block.NewAfter(before)} }
 
 // part is a small block on disk.
 type part struct {
-	*block
+	*block.Block
 	key  []byte
 	hour partition // in which it came
 }
@@ -41,11 +45,10 @@ type part struct {
 // due reports whether it is large or old. It is old at the end of its hour, too: what
 // is gathered goes into the hour in which it came, and with that.
 func (g *gathering) due(now time.Time) bool {
-	if len(g.spans) == 0 {
+	if g.Len() == 0 {
 		return false
 	}
-	return len(g.spans) >= maxBlockSpans || g.size() >= maxBlockBytes ||
-		now.Sub(g.since) >= gatherFor || partitionOf(now) != g.hour
+	return isFull(g.Block) || now.Sub(g.since) >= gatherFor || partitionOf(now) != g.hour
 }
 
 // add copies the spans of a part.
@@ -53,11 +56,11 @@ func (g *gathering) add(p part, now time.Time) {
 	if len(g.parts) == 0 {
 		g.hour, g.since = p.hour, now
 	}
-	keep := make([]bool, len(p.traces))
+	keep := make([]bool, len(p.Traces()))
 	for t := range keep {
 		keep[t] = true
 	}
-	g.copyTraces(p.block, keep)
+	g.CopyTraces(p.Block, keep)
 	g.parts = append(g.parts, p.key)
 }
 
@@ -66,24 +69,24 @@ func (s *Store) gatherLocked(parts []part) {
 	for _, p := range parts {
 		now := s.o.now()
 		if g := s.gathering; g.due(now) || len(g.parts) > 0 && g.hour != p.hour {
-			s.turnGatheringLocked()
+			s.rotateGatheringLocked()
 		}
 		s.gathering.add(p, now)
 	}
 }
 
-// turnGatheringLocked puts what was gathered among the blocks that wait to be written.
-func (s *Store) turnGatheringLocked() {
+// rotateGatheringLocked puts what was gathered among the blocks that wait to be written.
+func (s *Store) rotateGatheringLocked() {
 	g := s.gathering
-	s.sealing = append(s.sealing, &sealingBlock{block: g.block, merged: g})
-	s.gathering = newGathering(g.block)
+	s.sealing = append(s.sealing, &sealingBlock{Block: g.Block, merged: g})
+	s.gathering = newGathering(g.Block)
 }
 
 // restoreParts reads the parts that were on disk when the store was closed, or its
 // process killed. Those of hours before wait to be written, and go when their hour does.
 func (s *Store) restoreParts() error {
-	s.gathering, s.sealing = newGathering(&block{}), nil
-	return s.restore(kindPart, func(hour partition, seq uint32, b *block) {
+	s.gathering, s.sealing = newGathering(block.New()), nil
+	return s.restore(kindPart, func(hour partition, seq uint32, b *block.Block) {
 		s.nextPart = max(s.nextPart, seq+1)
 		s.gatherLocked([]part{{b, seqKey(hour, kindPart, seq), hour}})
 	})

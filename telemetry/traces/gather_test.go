@@ -14,6 +14,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // keysOf counts the keys of a kind, over all hours.
@@ -40,7 +43,7 @@ func keysOf(t *testing.T, s *Store, kind byte) (n int, hours map[partition]int) 
 // is there: answers would hide that one is there twice.
 func stored(t *testing.T, s *Store) int {
 	t.Helper()
-	n := len(s.gathering.spans)
+	n := s.gathering.Len()
 	it, err := s.db.NewIter(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -52,11 +55,11 @@ func stored(t *testing.T, s *Store) int {
 			if err != nil {
 				t.Fatal(err)
 			}
-			o, err := openBlock(v)
+			o, err := block.Open(v)
 			if err != nil {
 				t.Fatal(err)
 			}
-			n += o.spans
+			n += o.Len()
 		}
 	}
 	return n
@@ -71,7 +74,7 @@ func TestSlowStream(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var ids []pcommon.TraceID
 	for i := range 400 {
-		td := gatewayTraces(r, 17, now)
+		td := spantest.Gateway(r, 17, now)
 		ids = append(ids, td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID())
 		write(t, s, td)
 		if err := s.flush(); err != nil {
@@ -139,7 +142,7 @@ func TestGatheringEnds(t *testing.T) {
 			s, now := newStore(t)
 			*now = base.Add(tc.from)
 			came := partitionOf(*now)
-			write(t, s, make1(spec{service: "a", name: "b", trace: 1, id: 1}))
+			write(t, s, makeTraces(spec{service: "a", name: "b", trace: 1, id: 1}))
 			for range 2 {
 				if err := s.flush(); err != nil {
 					t.Fatal(err)
@@ -163,7 +166,7 @@ func TestGatheredGoWithTheirHour(t *testing.T) {
 	fs, now := vfs.NewMem(), base
 	s := openStore(t, fs, &now)
 	for i := range byte(2) { // two hours, neither of them written
-		write(t, s, make1(spec{service: "a", name: "b", trace: i + 1, id: 1}))
+		write(t, s, makeTraces(spec{service: "a", name: "b", trace: i + 1, id: 1}))
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -183,7 +186,7 @@ func TestGatheredGoWithTheirHour(t *testing.T) {
 	if err := s.flush(); err != nil {
 		t.Fatal(err)
 	}
-	s.retain()
+	s.applyRetention()
 	for i, kept := range []bool{false, true} {
 		if _, err := s.Trace(t.Context(), traceID(byte(i+1))); (err == nil) != kept {
 			t.Errorf("trace of hour %d, seven days and an hour later: %v; want kept: %v", i, err, kept)
@@ -199,7 +202,7 @@ func TestGatheredGoWithTheirHour(t *testing.T) {
 func TestHourOfParts(t *testing.T) {
 	fs, now := vfs.NewMem(), base
 	s := openStore(t, fs, &now)
-	write(t, s, make1(spec{service: "a", name: "b", trace: 1, id: 1, at: time.Second}))
+	write(t, s, makeTraces(spec{service: "a", name: "b", trace: 1, id: 1, at: time.Second}))
 	reopen := func() {
 		t.Helper()
 		if err := s.Close(); err != nil {
@@ -208,13 +211,13 @@ func TestHourOfParts(t *testing.T) {
 		s = openStore(t, fs, &now)
 	}
 	reopen()
-	if hours := s.parts.newestFirst(0, math.MaxUint64); len(hours) != 0 {
+	if hours := s.partitions.newestFirst(0, math.MaxUint64); len(hours) != 0 {
 		t.Errorf("hours with a part only: %v; want none", hours)
 	}
 	merge(t, s)
 	reopen()
 	at := uint64(base.Add(time.Second).UnixNano())
-	if b := s.parts.m[partitionOf(base)]; b != (bounds{at, at}) {
+	if b := s.partitions.m[partitionOf(base)]; b != (bounds{at, at}) {
 		t.Errorf("bounds of the hour: %v; want %d", b, at)
 	}
 }
@@ -224,11 +227,11 @@ func TestGatheringIsBounded(t *testing.T) {
 	s, _ := newStore(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 12 {
-		write(t, s, gatewayTraces(r, (mergeSpans-1)/3, base))
+		write(t, s, spantest.Gateway(r, (mergeSpans-1)/3, base))
 		if err := s.flush(); err != nil {
 			t.Fatal(err)
 		}
-		if n := len(s.gathering.spans); n >= maxBlockSpans+mergeSpans {
+		if n := s.gathering.Len(); n >= maxBlockSpans+mergeSpans {
 			t.Fatalf("%d spans are gathered; want less than %d", n, maxBlockSpans+mergeSpans)
 		}
 	}
@@ -242,7 +245,7 @@ func TestDamagedPart(t *testing.T) {
 	fs, now := vfs.NewMem(), base
 	s := openStore(t, fs, &now)
 	for i := range byte(3) {
-		write(t, s, make1(spec{service: "a", name: "b", trace: i + 1, id: 1}))
+		write(t, s, makeTraces(spec{service: "a", name: "b", trace: i + 1, id: 1}))
 		if err := s.flush(); err != nil {
 			t.Fatal(err)
 		}
@@ -265,7 +268,7 @@ func TestDamagedPart(t *testing.T) {
 		t.Errorf("the part is complained of again, %d times", n)
 	}
 	// Numbers go on after those on disk.
-	write(t, s, make1(spec{service: "a", name: "b", trace: 9, id: 1}))
+	write(t, s, makeTraces(spec{service: "a", name: "b", trace: 9, id: 1}))
 	if err := s.flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -293,9 +296,9 @@ func TestGatheredVerdicts(t *testing.T) {
 			}
 		}
 	}
-	write(t, s, make1(spec{service: "a", name: "b", trace: 1, id: 1, err: true}, spec{service: "a", name: "b", trace: 2, id: 1}))
+	write(t, s, makeTraces(spec{service: "a", name: "b", trace: 1, id: 1, err: true}, spec{service: "a", name: "b", trace: 2, id: 1}))
 	step(s)
-	write(t, s, make1(spec{service: "a", name: "late", trace: 1, id: 2}, spec{service: "a", name: "late", trace: 2, id: 2}))
+	write(t, s, makeTraces(spec{service: "a", name: "late", trace: 1, id: 2}, spec{service: "a", name: "late", trace: 2, id: 2}))
 	step(s)
 	for i := range 2 {
 		if td, err := s.Trace(t.Context(), traceID(1)); err != nil || td.SpanCount() != 2 {
@@ -304,7 +307,7 @@ func TestGatheredVerdicts(t *testing.T) {
 		if _, err := s.Trace(t.Context(), traceID(2)); err == nil {
 			t.Errorf("start %d: the other trace is still there", i)
 		}
-		if n := len(s.gathering.spans); n != 2 || len(s.undecided) != 0 {
+		if n := s.gathering.Len(); n != 2 || len(s.undecided) != 0 {
 			t.Errorf("start %d: %d spans gathered, %d blocks undecided; want 2, 0", i, n, len(s.undecided))
 		}
 		s = openStore(t, fs.CrashClone(vfs.CrashCloneCfg{}), &now, o)
@@ -332,7 +335,7 @@ func TestMergeThatFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range byte(5) {
-		write(t, s, make1(spec{service: "a", name: "b", trace: i + 1, id: 1}))
+		write(t, s, makeTraces(spec{service: "a", name: "b", trace: i + 1, id: 1}))
 		if err := s.flush(); err != nil {
 			t.Fatal(err)
 		}
@@ -373,7 +376,7 @@ func benchmarkStream(b *testing.B, size int) {
 		b.Fatal(err)
 	}
 	defer s.Close()
-	td := gatewayTraces(r, size/3, base)
+	td := spantest.Gateway(r, size/3, base)
 	spans, start := 0, cpu()
 	for b.Loop() {
 		rekey(td, r.Uint64())

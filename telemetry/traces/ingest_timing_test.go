@@ -1,7 +1,6 @@
 package traces
 
 import (
-	"encoding/binary"
 	"math/rand/v2"
 	"syscall"
 	"testing"
@@ -9,10 +8,9 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
-	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // BenchmarkIngest writes gateway-shaped spans of ten attributes, 510 a request,
@@ -20,7 +18,7 @@ import (
 // reports processor time and, after a full compaction, bytes on disk for each span.
 func BenchmarkIngest(b *testing.B) {
 	r := rand.New(rand.NewPCG(1, 2))
-	load := newWireLoad(r, 60)
+	load := spantest.NewLoad(r, 60)
 	s, err := Open(Options{Dir: b.TempDir()})
 	if err != nil {
 		b.Fatal(err)
@@ -30,7 +28,7 @@ func BenchmarkIngest(b *testing.B) {
 	spans := 0
 	start := cpu()
 	for b.Loop() {
-		t := load.next(r)
+		t := load.Next(r)
 		if _, _, err := s.WriteTraces(b.Context(), binnacle.Origin{}, t); err != nil {
 			b.Fatal(err)
 		}
@@ -56,44 +54,6 @@ func cpu() time.Duration {
 	var u syscall.Rusage
 	syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
-// wireLoad has requests of 510 spans in bytes.
-type wireLoad struct {
-	bodies [][]byte
-	n      int
-	t      wire.Traces
-}
-
-func newWireLoad(r *rand.Rand, requests int) *wireLoad {
-	l := &wireLoad{}
-	for i := range requests {
-		body, err := ptraceotlp.NewExportRequestFromTraces(gatewayTraces(r, 170, base.Add(time.Duration(i)*100*time.Millisecond))).MarshalProto()
-		if err != nil {
-			panic(err)
-		}
-		l.bodies = append(l.bodies, body)
-	}
-	return l
-}
-
-// next reads a request and gives its traces ids of their own. What it returns is
-// valid until the next.
-func (l *wireLoad) next(r *rand.Rand) *wire.Traces {
-	if err := l.t.Read(l.bodies[l.n%len(l.bodies)], wire.Limits{Elements: 1 << 20, Attributes: 128, Events: 100, Depth: 10}); err != nil {
-		panic(err)
-	}
-	l.n++
-	x := r.Uint64()
-	for i := range l.t.Resources {
-		for j := range l.t.Resources[i].Scopes {
-			for k := range l.t.Resources[i].Scopes[j].Spans {
-				id := &l.t.Resources[i].Scopes[j].Spans[k].TraceID
-				binary.LittleEndian.PutUint64(id[:], binary.LittleEndian.Uint64(id[:])^x)
-			}
-		}
-	}
-	return &l.t
 }
 
 // rekey gives the traces of a request ids of their own.

@@ -43,7 +43,7 @@ func jaegerAPI(t *testing.T) (*Store, string) {
 	root := spec{service: "gateway", name: "GET /users/{id}", trace: 1, id: 1, kind: ptrace.SpanKindServer, took: 2 * sec, err: true, attrs: []string{"http.route", "/users/{id}"}}
 	call := spec{service: "gateway", name: "GET", trace: 1, id: 2, parent: 1, kind: ptrace.SpanKindClient, at: sec / 2, took: sec, attrs: []string{"server.address", "b1"}}
 	back := spec{service: "users", name: "list", trace: 1, id: 3, parent: 2, kind: ptrace.SpanKindServer, at: sec, took: sec / 10}
-	td := make1(root, call)
+	td := makeTraces(root, call)
 	sp := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
 	sp.Attributes().PutInt("http.response.status_code", 502)
 	sp.Attributes().PutDouble("ratio", math.NaN())
@@ -57,7 +57,7 @@ func jaegerAPI(t *testing.T) (*Store, string) {
 	l.SetSpanID(pcommon.SpanID{7: 9})
 	write(t, s, td)
 	flush(t, s)
-	write(t, s, make1(back, spec{service: "gateway", name: "GET /", trace: 2, id: 1, kind: ptrace.SpanKindServer, at: 5 * sec}))
+	write(t, s, makeTraces(back, spec{service: "gateway", name: "GET /", trace: 2, id: 1, kind: ptrace.SpanKindServer, at: 5 * sec}))
 	srv := httptest.NewServer(http.StripPrefix("/jaeger", s.Handler()))
 	t.Cleanup(srv.Close)
 	return s, srv.URL + "/jaeger"

@@ -14,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // getV3 calls api_v3 and decodes the answer into v; it returns the status and the
@@ -98,7 +100,7 @@ func TestV3Trace(t *testing.T) {
 	}
 	// One attribute of it is no number, which JSON has as text.
 	want.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().PutStr("ratio", "NaN")
-	if g, w := canonical(t, td), canonical(t, want); !slices.Equal(g, w) {
+	if g, w := spantest.Canonical(t, td), spantest.Canonical(t, want); !slices.Equal(g, w) {
 		t.Errorf("got %v\nwant %v", g, w)
 	}
 	var wire struct {
@@ -122,7 +124,7 @@ func TestV3Trace(t *testing.T) {
 // TestV3Soft: what Jaeger's page refuses a trace for is not in an answer.
 func TestV3Soft(t *testing.T) {
 	s, api := jaegerAPI(t)
-	td := make1(spec{service: "odd", name: "x", trace: 5, id: 1})
+	td := makeTraces(spec{service: "odd", name: "x", trace: 5, id: 1})
 	sp := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
 	for _, m := range []pcommon.Map{sp.Attributes(), sp.Events().AppendEmpty().Attributes(), td.ResourceSpans().At(0).Resource().Attributes(), td.ResourceSpans().At(0).ScopeSpans().At(0).Scope().Attributes()} {
 		m.PutEmpty("none")
@@ -286,7 +288,7 @@ func TestTraceHints(t *testing.T) {
 	for i := range byte(3) { // a trace that goes on for a day
 		at := time.Duration(i) * 12 * time.Hour
 		now = base.Add(at)
-		write(t, s, make1(spec{service: "a", name: "b", trace: 1, id: i + 1, at: at}))
+		write(t, s, makeTraces(spec{service: "a", name: "b", trace: 1, id: i + 1, at: at}))
 		if i < 2 { // the last one is in memory
 			flush(t, s)
 		}
@@ -306,7 +308,7 @@ func TestTraceHints(t *testing.T) {
 		{h(3), h(9), 0},
 		{h(-1e6), h(1e6), 3}, // beyond what a time in nanoseconds can be
 	} {
-		td, err := s.traceWithin(t.Context(), traceID(1), windowOf(tc.start, tc.end))
+		td, err := s.traceWithin(t.Context(), traceID(1), newTimeHint(tc.start, tc.end))
 		got := 0
 		if err == nil {
 			got = td.SpanCount()

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Keys in Pebble. The partition, the hour in which spans came, stands first, so
@@ -52,8 +53,10 @@ func seqKey(p partition, kind byte, seq uint32) []byte {
 	return binary.BigEndian.AppendUint32(key(p, kind), seq)
 }
 
+func indexPrefix(p partition, page byte) []byte { return append(key(p, kindIndex), page) }
+
 func indexKey(p partition, page byte, seq uint32) []byte {
-	return binary.BigEndian.AppendUint32(append(key(p, kindIndex), page), seq)
+	return binary.BigEndian.AppendUint32(indexPrefix(p, page), seq)
 }
 
 func traceKey(p partition, hash uint64) []byte {
@@ -69,7 +72,7 @@ func traceHash(id pcommon.TraceID) uint64 {
 
 func opsKey(p partition, service string, op Operation) []byte {
 	k := key(p, kindOp)
-	return append(appendString(appendString(k, op.Kind), service), op.Name...)
+	return append(protowire.AppendString(protowire.AppendString(k, op.Kind), service), op.Name...)
 }
 
 var errBadKey = errors.New("key is malformed")
@@ -83,9 +86,13 @@ func parseKey(k []byte) (partition, byte, []byte, error) {
 }
 
 func parseOp(rest []byte) (service string, op Operation, err error) {
-	r := reader{b: rest}
-	op.Kind = string(r.bytes())
-	service = string(r.bytes())
-	op.Name = string(r.b)
-	return service, op, r.err
+	kind, n := protowire.ConsumeString(rest)
+	if n < 0 {
+		return "", op, errBadKey
+	}
+	service, m := protowire.ConsumeString(rest[n:])
+	if m < 0 {
+		return "", op, errBadKey
+	}
+	return service, Operation{Name: string(rest[n+m:]), Kind: kind}, nil
 }

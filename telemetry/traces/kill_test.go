@@ -87,7 +87,7 @@ func writeUntilKilled(t *testing.T, dir string) {
 	fmt.Sscan(os.Getenv("BINNACLE_TEST_FROM"), &n)
 	for {
 		n++
-		td := make1(spec{service: "a", trace: 1, id: 1})
+		td := makeTraces(spec{service: "a", trace: 1, id: 1})
 		td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).SetTraceID(numbered(n))
 		write(t, s, td)
 		fmt.Printf("acknowledged %d\n", n)

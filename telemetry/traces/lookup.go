@@ -13,25 +13,27 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // Trace returns all spans of one trace, from all processes and batches, by
 // start time, each once. ErrNotFound says that there are none.
 func (s *Store) Trace(ctx context.Context, id pcommon.TraceID) (ptrace.Traces, error) {
-	return s.traceWithin(ctx, id, always)
+	return s.traceWithin(ctx, id, anyTime)
 }
 
 // traceWithin is Trace with a hint of when it was.
-func (s *Store) traceWithin(ctx context.Context, id pcommon.TraceID, w window) (ptrace.Traces, error) {
-	if err := s.enter(); err != nil {
+func (s *Store) traceWithin(ctx context.Context, id pcommon.TraceID, w timeHint) (ptrace.Traces, error) {
+	if err := s.beginQuery(); err != nil {
 		return ptrace.Traces{}, err
 	}
-	defer s.leave()
+	defer s.endQuery()
 	defer s.meters.query.UpdateDuration(time.Now())
 	return s.trace(ctx, id, w)
 }
 
-func (s *Store) trace(ctx context.Context, id pcommon.TraceID, w window) (ptrace.Traces, error) {
+func (s *Store) trace(ctx context.Context, id pcommon.TraceID, w timeHint) (ptrace.Traces, error) {
 	blocks, _, err := s.blocksOf(ctx, []pcommon.TraceID{id}, w, math.MaxInt)
 	if err != nil {
 		return ptrace.Traces{}, err
@@ -39,8 +41,16 @@ func (s *Store) trace(ctx context.Context, id pcommon.TraceID, w window) (ptrace
 	return assemble(blocks[0], id)
 }
 
-// enter begins a query, which Close waits for; leave ends it.
-func (s *Store) enter() error {
+func assemble(blocks []*block.Block, id pcommon.TraceID) (ptrace.Traces, error) {
+	td, ok := block.Assemble(blocks, id)
+	if !ok {
+		return td, ErrNotFound
+	}
+	return td, nil
+}
+
+// beginQuery begins a query, which Close waits for; leave ends it.
+func (s *Store) beginQuery() error {
 	s.life.RLock()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -51,25 +61,25 @@ func (s *Store) enter() error {
 	return nil
 }
 
-func (s *Store) leave() { s.life.RUnlock() }
+func (s *Store) endQuery() { s.life.RUnlock() }
 
 // blocksOf returns for each of some traces every block that has spans of it: all
 // blocks are read once, side by side. Blocks may have spans of the other traces,
 // too. It gives up where there are more than maxSpans on disk.
-func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w window, maxSpans int) (blocks [][]*block, ok bool, err error) {
+func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w timeHint, maxSpans int) (blocks [][]*block.Block, ok bool, err error) {
 	// Memory first: a block that is being written is then found in memory or,
 	// later, on disk, or in both.
-	blocks = make([][]*block, len(ids))
+	blocks = make([][]*block.Block, len(ids))
 	for i, id := range ids {
-		blocks[i] = s.fromMemory(func(b *block) bool { return w.meets(b.minStart, b.maxStart) && b.hasTrace(id) }, func(b *block) *block { return b.pick(id) })
+		blocks[i] = s.fromMemory(func(b *block.Block) bool { return w.overlaps(b.Starts()) && b.HasTrace(id) }, func(b *block.Block) *block.Block { return b.Pick(id) })
 	}
-	places, err := s.placesOf(ctx, ids, w)
+	places, err := s.locate(ctx, ids, w)
 	if err != nil {
 		return nil, false, err
 	}
 	var spans atomic.Int64
-	read := make([]*block, len(places))
-	err = side(ctx, len(places), func(i int) error {
+	read := make([]*block.Block, len(places))
+	err = parallel(ctx, len(places), func(i int) error {
 		if spans.Load() > int64(maxSpans) {
 			return nil
 		}
@@ -82,12 +92,12 @@ func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w window, m
 		for j, n := range place.of {
 			want[j] = ids[n]
 		}
-		b, err := o.pick(want...)
+		b, err := o.Pick(want...)
 		if err != nil {
-			s.malformed(place.id, err)
+			s.reportMalformed(place.id, err)
 		} else if b != nil {
 			read[i] = b
-			spans.Add(int64(len(b.spans)))
+			spans.Add(int64(b.Len()))
 		}
 		return nil
 	})
@@ -101,15 +111,15 @@ func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w window, m
 	return blocks, spans.Load() <= int64(maxSpans), err
 }
 
-// blockPlace is a block on disk and which of some traces it has.
-type blockPlace struct {
+// location is a block on disk and which of some traces it has.
+type location struct {
 	id blockID
 	of []int
 }
 
-func (s *Store) placesOf(ctx context.Context, ids []pcommon.TraceID, w window) (places []blockPlace, err error) {
+func (s *Store) locate(ctx context.Context, ids []pcommon.TraceID, w timeHint) (places []location, err error) {
 	at := map[blockID]int{}
-	for _, p := range s.parts.newestFirst(w.from, w.to) {
+	for _, p := range s.partitions.newestFirst(w.from, w.to) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -124,7 +134,7 @@ func (s *Store) placesOf(ctx context.Context, ids []pcommon.TraceID, w window) (
 				if !ok {
 					n = len(places)
 					at[bid] = n
-					places = append(places, blockPlace{id: bid})
+					places = append(places, location{id: bid})
 				}
 				places[n].of = append(places[n].of, i)
 			}
@@ -135,10 +145,10 @@ func (s *Store) placesOf(ctx context.Context, ids []pcommon.TraceID, w window) (
 
 // fromMemory returns the blocks in memory that want wants: those that no longer
 // change as they are, of those that others go on filling what pick copies.
-func (s *Store) fromMemory(want func(*block) bool, pick func(*block) *block) []*block {
+func (s *Store) fromMemory(want func(*block.Block) bool, pick func(*block.Block) *block.Block) []*block.Block {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	var out []*block
+	var out []*block.Block
 	for _, b := range s.growingLocked() {
 		if want(b) {
 			out = append(out, pick(b))
@@ -153,35 +163,18 @@ func (s *Store) fromMemory(want func(*block) bool, pick func(*block) *block) []*
 }
 
 // growingLocked lists the blocks in memory that change: they are read under the lock.
-func (s *Store) growingLocked() []*block { return []*block{s.open, s.gathering.block} }
+func (s *Store) growingLocked() []*block.Block { return []*block.Block{s.open, s.gathering.Block} }
 
 // frozenLocked lists the blocks in memory that no longer change: they may be
 // read without the lock.
-func (s *Store) frozenLocked() []*block {
-	out := make([]*block, 0, len(s.sealing)+len(s.undecided))
+func (s *Store) frozenLocked() []*block.Block {
+	out := make([]*block.Block, 0, len(s.sealing)+len(s.undecided))
 	for _, sb := range s.sealing {
-		out = append(out, sb.block)
+		out = append(out, sb.Block)
 	}
 	for _, u := range s.undecided {
-		out = append(out, u.block)
+		out = append(out, u.Block)
 	}
-	return out
-}
-
-func (b *block) hasTrace(id pcommon.TraceID) bool {
-	if b.traceIdx != nil {
-		_, ok := b.traceIdx[id]
-		return ok
-	}
-	return slices.Contains(b.traces, id)
-}
-
-// pick copies the spans of one trace into a block of their own.
-func (b *block) pick(id pcommon.TraceID) *block {
-	keep := make([]bool, len(b.traces))
-	keep[b.traceIdx[id]] = true
-	out := newBlock()
-	out.copyTraces(b, keep)
 	return out
 }
 
@@ -200,7 +193,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 
 // readBlock returns a block from the cache or the disk, nil where it was
 // dropped or is malformed: one bad block does not spoil a query.
-func (s *Store) readBlock(id blockID) (*opened, error) {
+func (s *Store) readBlock(id blockID) (*block.Stored, error) {
 	if o := s.cache.get(id); o != nil {
 		return o, nil
 	}
@@ -212,17 +205,17 @@ func (s *Store) readBlock(id blockID) (*opened, error) {
 		return nil, fmt.Errorf("read block %d of hour %s: %w", id.seq, id.p.time(), err)
 	}
 	defer closer.Close()
-	o, err := openBlock(v)
+	o, err := block.Open(v)
 	if err != nil {
-		s.malformed(id, err)
+		s.reportMalformed(id, err)
 		return nil, nil
 	}
 	s.cache.put(id, o)
 	return o, nil
 }
 
-// malformed counts and tells of a block that cannot be read.
-func (s *Store) malformed(id blockID, err error) {
+// reportMalformed counts and tells of a block that cannot be read.
+func (s *Store) reportMalformed(id blockID, err error) {
 	s.meters.corrupt.Inc()
 	s.log.Error("block left out of a query", "block", id.seq, "hour", id.p.time(), "err", err)
 }

@@ -20,23 +20,23 @@ func newMeters(set *metrics.Set, s *Store) meters {
 	set.GetOrCreateGauge("binnacle_traces_memory_spans", func() float64 {
 		s.mu.RLock()
 		defer s.mu.RUnlock()
-		n := len(s.open.spans)
+		n := s.open.Len()
 		for _, sb := range s.sealing {
-			n += len(sb.spans)
+			n += sb.Len()
 		}
 		return float64(n)
 	})
 	set.GetOrCreateGauge("binnacle_traces_gathering_spans", func() float64 {
 		s.mu.RLock()
 		defer s.mu.RUnlock()
-		return float64(len(s.gathering.spans))
+		return float64(s.gathering.Len())
 	})
 	set.GetOrCreateGauge("binnacle_traces_undecided_spans", func() float64 {
 		s.mu.RLock()
 		defer s.mu.RUnlock()
 		n := 0
 		for _, u := range s.undecided {
-			n += len(u.spans)
+			n += u.Len()
 		}
 		return float64(n)
 	})

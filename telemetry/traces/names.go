@@ -6,10 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // maxOperations bounds the operations listed for one service, maxServices the
@@ -29,8 +25,8 @@ type names struct {
 
 func newNames() *names { return &names{m: map[string]map[Operation]partition{}} }
 
-// news reports whether p is the first or a later hour of the operation.
-func (n *names) news(service string, op Operation, p partition) bool {
+// isNew reports whether p is the first or a later hour of the operation.
+func (n *names) isNew(service string, op Operation, p partition) bool {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	last, ok := n.m[service][op]
@@ -43,7 +39,7 @@ func (n *names) news(service string, op Operation, p partition) bool {
 
 // add notes that the operation was seen in p.
 func (n *names) add(service string, op Operation, p partition) {
-	if !n.news(service, op, p) {
+	if !n.isNew(service, op, p) {
 		return
 	}
 	n.mu.Lock()
@@ -78,11 +74,6 @@ func (n *names) operations(service string) []Operation {
 	return slices.Collect(maps.Keys(n.m[service]))
 }
 
-// operation is an operation of a block in words.
-func (b *block) operation(k opKey) (service string, op Operation) {
-	return b.strs.list[k.service], Operation{Name: b.strs.list[k.name], Kind: jaegerapi.KindName(ptrace.SpanKind(k.kind))}
-}
-
 func compareOperations(a, b Operation) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 }
@@ -111,14 +102,10 @@ func (s *Store) memoryOps() map[string][]Operation {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	out := map[string][]Operation{}
-	add := func(b *block) {
-		for k := range b.ops {
-			service, op := b.operation(k)
-			out[service] = append(out[service], op)
-		}
-	}
 	for _, b := range append(s.growingLocked(), s.frozenLocked()...) {
-		add(b)
+		for service, op := range b.Operations() {
+			out[service] = append(out[service], Operation(op))
+		}
 	}
 	return out
 }

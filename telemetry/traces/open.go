@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // errInUse says that another process has the store open.
@@ -68,7 +70,7 @@ func (s *Store) eachPartition(f func(*pebble.Iterator, partition) error) error {
 
 // restore reads the blocks of a kind that wait, hour by hour. One that cannot be read is
 // given up.
-func (s *Store) restore(kind byte, found func(hour partition, seq uint32, b *block)) error {
+func (s *Store) restore(kind byte, found func(hour partition, seq uint32, b *block.Block)) error {
 	var bad [][]byte
 	err := s.eachPartition(func(it *pebble.Iterator, p partition) error {
 		for ok := it.SeekGE(key(p, kind)); ok; ok = it.Next() {
@@ -84,14 +86,13 @@ func (s *Store) restore(kind byte, found func(hour partition, seq uint32, b *blo
 				return err
 			}
 			seq := binary.BigEndian.Uint32(rest)
-			b, err := decodeBlock(v)
+			b, err := block.Decode(v)
 			if err != nil {
 				s.meters.corrupt.Inc()
 				s.log.Error("a block that waits cannot be read and is given up", "kind", string(kind), "block", seq, "hour", p.time(), "err", err)
 				bad = append(bad, slices.Clone(it.Key()))
 				continue
 			}
-			b.index()
 			found(p, seq, b)
 		}
 		return it.Error()
@@ -112,9 +113,9 @@ func (s *Store) loadPartition(it *pebble.Iterator, p partition) error {
 		if err != nil {
 			return err
 		}
-		b.min, b.max = summaryTimes(v)
+		b.min, b.max = block.SummaryTimes(v)
 	}
-	s.parts.set(p, b)
+	s.partitions.set(p, b)
 	for ok := it.SeekGE(key(p, kindOp)); ok; ok = it.Next() {
 		kp, kind, rest, err := parseKey(it.Key())
 		if err != nil {

@@ -102,14 +102,14 @@ func oversized(all []partition, size map[partition]uint64, maxBytes uint64) []pa
 	return out
 }
 
-// retain drops the partitions whose time is over or whose room is needed.
-func (s *Store) retain() {
-	all := s.parts.newestFirst(0, math.MaxUint64)
+// applyRetention drops the partitions whose time is over or whose room is needed.
+func (s *Store) applyRetention() {
+	all := s.partitions.newestFirst(0, math.MaxUint64)
 	s.dropAll(expired(all, s.o.now(), s.o.Retention), "age")
 	if s.o.MaxBytes <= 0 {
 		return
 	}
-	all = s.parts.newestFirst(0, math.MaxUint64)
+	all = s.partitions.newestFirst(0, math.MaxUint64)
 	size := map[partition]uint64{}
 	for _, p := range all {
 		n, err := s.db.EstimateDiskUsage(key(p, 0), key(p, kindAfterAll))
@@ -129,7 +129,7 @@ func (s *Store) dropAll(ps []partition, why string) {
 			s.log.Error("hour not dropped, will try again", "hour", p.time(), "err", err)
 			return
 		}
-		s.parts.drop(p)
+		s.partitions.drop(p)
 		s.names.drop(p)
 		s.cache.drop(p)
 		s.meters.dropped.Inc()

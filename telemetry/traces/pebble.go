@@ -30,7 +30,7 @@ func pebbleOptions(o Options, log *slog.Logger, c corruptions) *pebble.Options {
 		FS:     o.fs,
 		Logger: pebbleLogger{log},
 		// The default ends the process, at each start anew.
-		EventListener:               &pebble.EventListener{DataCorruption: c.found},
+		EventListener:               &pebble.EventListener{DataCorruption: c.report},
 		FormatMajorVersion:          pebbleFormat,
 		MemTableSize:                memTable,
 		MemTableStopWritesThreshold: memTables,

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // TestPageCache fills the memtables, whose memory Pebble takes out of its cache,
@@ -12,7 +14,7 @@ import (
 func TestPageCache(t *testing.T) {
 	s, now := newStore(t)
 	r := rand.New(rand.NewPCG(1, 2))
-	write(t, s, gatewayTraces(r, 700, base))
+	write(t, s, spantest.Gateway(r, 700, base))
 	flush(t, s)
 	if err := s.db.Flush(); err != nil {
 		t.Fatal(err)

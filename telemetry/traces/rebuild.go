@@ -12,15 +12,16 @@ import (
 
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // formatVersion is the format of the store that this version writes and reads. It
 // stands for the keys and blocks of this package and for pebbleFormat.
 const formatVersion = 1
 
-// openMended opens the database after mending what keeps Pebble from opening it. A
+// openRepaired opens the database after mending what keeps Pebble from opening it. A
 // database of a newer format is left as it is.
-func (s *Store) openMended() (*pebble.DB, error) {
+func (s *Store) openRepaired() (*pebble.DB, error) {
 	if err := format.Check("traces", s.o.Dir, formatVersion); err != nil {
 		return nil, err
 	}
@@ -28,11 +29,11 @@ func (s *Store) openMended() (*pebble.DB, error) {
 	if err != nil && strings.Contains(err.Error(), "unknown format major version") {
 		return nil, fmt.Errorf("%w: %w. Nothing was changed. Start the newer version again, or move that folder away and begin without it", format.ErrNewer, err)
 	}
-	if _, err := s.mendLogs(false); err != nil {
+	if _, err := s.repairLogs(false); err != nil {
 		return nil, err
 	}
 	if err == nil {
-		if err := s.checkList(there); err != nil {
+		if err := s.checkManifest(there); err != nil {
 			return s.rebuild(err)
 		}
 	}
@@ -47,7 +48,7 @@ func (s *Store) openMended() (*pebble.DB, error) {
 	if db, err := s.openDB(lenient); err == nil {
 		return db, nil
 	}
-	if n, err := s.mendLogs(true); err != nil {
+	if n, err := s.repairLogs(true); err != nil {
 		return nil, err
 	} else if n > 0 {
 		if db, err := s.openDB(lenient); err == nil {
@@ -57,9 +58,9 @@ func (s *Store) openMended() (*pebble.DB, error) {
 	return s.rebuild(err)
 }
 
-// checkList returns an error if Pebble's list of files is damaged. Pebble takes what
+// checkManifest returns an error if Pebble's list of files is damaged. Pebble takes what
 // comes before the damage for all, and deletes the files that it does not know.
-func (s *Store) checkList(there *pebble.DBDesc) error {
+func (s *Store) checkManifest(there *pebble.DBDesc) error {
 	if !there.Exists {
 		if s.hasFiles() {
 			return errors.New("the list of its files is gone")
@@ -152,7 +153,7 @@ func (s *Store) rebuild(cause error) (*pebble.DB, error) {
 	if err != nil {
 		lost = fmt.Sprintf("its spans are missing from queries, for they could not be copied: %v", err)
 	}
-	s.damaged(s.o.Dir, aside, lost, cause)
+	s.reportDamage(s.o.Dir, aside, lost, cause)
 	return db, nil
 }
 
@@ -163,7 +164,7 @@ func (s *Store) copyAll(dir string, db *pebble.DB) (lost string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if err := s.roomFor(dir, tables); err != nil {
+	if err := s.checkRoom(dir, tables); err != nil {
 		return "", err
 	}
 	o := s.tableOptions()
@@ -185,8 +186,8 @@ func (s *Store) copyAll(dir string, db *pebble.DB) (lost string, err error) {
 		}
 		return nil
 	}
-	c := salvage{db: db, batch: db.NewBatch(), gone: map[string]bool{}, bounds: map[string]bounds{}}
-	if err := errors.Join(each(c.note), each(c.copy), c.finish()); err != nil {
+	c := salvage{db: db, batch: db.NewBatch(), deleted: map[string]bool{}, bounds: map[string]bounds{}}
+	if err := errors.Join(each(c.collectDeletions), each(c.copy), c.finish()); err != nil {
 		return "", err
 	}
 	n := 0
@@ -202,8 +203,8 @@ func (s *Store) copyAll(dir string, db *pebble.DB) (lost string, err error) {
 	return fmt.Sprintf("a new store has the spans of %d whole files; those in the damaged parts of %d others are missing from queries", len(tables)-n, n), nil
 }
 
-// roomFor returns an error where the disk has no room for a copy of the tables.
-func (s *Store) roomFor(dir string, tables []string) error {
+// checkRoom returns an error where the disk has no room for a copy of the tables.
+func (s *Store) checkRoom(dir string, tables []string) error {
 	need := uint64(max(s.o.MinFreeBytes, 0))
 	for _, name := range tables {
 		if info, err := s.o.fs.Stat(filepath.Join(dir, name)); err == nil {
@@ -233,22 +234,22 @@ func eachEntry(b []byte, do func(kind pebble.InternalKeyKind, key, value []byte)
 // only the bounds of an hour are ever written twice, and none comes back after it
 // was deleted.
 type salvage struct {
-	db     *pebble.DB
-	batch  *pebble.Batch
-	gone   map[string]bool   // blocks that waited, and wait no more
-	bounds map[string]bounds // by key
+	db      *pebble.DB
+	batch   *pebble.Batch
+	deleted map[string]bool   // blocks that waited, and wait no more
+	bounds  map[string]bounds // by key
 }
 
-// note finds what was deleted.
-func (c *salvage) note(kind pebble.InternalKeyKind, key, _ []byte) error {
+// collectDeletions finds what was deleted.
+func (c *salvage) collectDeletions(kind pebble.InternalKeyKind, key, _ []byte) error {
 	if kind == pebble.InternalKeyKindDelete || kind == pebble.InternalKeyKindSingleDelete || kind == pebble.InternalKeyKindDeleteSized {
-		c.gone[string(key)] = true
+		c.deleted[string(key)] = true
 	}
 	return nil
 }
 
 func (c *salvage) copy(kind pebble.InternalKeyKind, key, value []byte) error {
-	if kind != pebble.InternalKeyKindSet && kind != pebble.InternalKeyKindSetWithDelete && kind != pebble.InternalKeyKindMerge || c.gone[string(key)] {
+	if kind != pebble.InternalKeyKindSet && kind != pebble.InternalKeyKindSetWithDelete && kind != pebble.InternalKeyKindMerge || c.deleted[string(key)] {
 		return nil
 	}
 	_, what, _, err := parseKey(key)
@@ -262,7 +263,7 @@ func (c *salvage) copy(kind pebble.InternalKeyKind, key, value []byte) error {
 		if was, ok := c.bounds[string(key)]; ok {
 			b = was
 		}
-		lo, hi := summaryTimes(value)
+		lo, hi := block.SummaryTimes(value)
 		c.bounds[string(key)] = bounds{min(b.min, lo), max(b.max, hi)}
 	default:
 		err = c.batch.Set(key, value, nil)

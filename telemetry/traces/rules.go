@@ -12,6 +12,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // Rule says which share of some traces is kept. A trace is of a rule when one
@@ -29,7 +31,7 @@ type Rule struct {
 type Rules []Rule
 
 // condition reports on one span of a block.
-type condition func(*block, *span) bool
+type condition func(block.Span) bool
 
 // maxRules is the number of bits that a trace under decision has for them.
 const maxRules = 64
@@ -146,7 +148,7 @@ func parseCondition(word string) (condition, error) {
 		return nil, err
 	}
 	if op == "!=" {
-		return func(b *block, s *span) bool { return !c(b, s) }, nil
+		return func(s block.Span) bool { return !c(s) }, nil
 	}
 	return c, nil
 }
@@ -165,16 +167,16 @@ func durationCondition(op, value string) (condition, error) {
 	if cmp == nil {
 		return nil, fmt.Errorf("duration%s%s: compare it by >=, >, <= or <", op, value)
 	}
-	return func(_ *block, s *span) bool { return cmp(time.Duration(min(s.duration(), 1<<62))) }, nil
+	return func(s block.Span) bool { return cmp(s.Duration()) }, nil
 }
 
 func textCondition(key, value string) (condition, error) {
-	like := newLike(value)
+	like := compileGlob(value)
 	switch {
 	case key == "service":
-		return func(b *block, s *span) bool { return like(b.strs.list[b.resources[s.resource].service]) }, nil
+		return func(s block.Span) bool { return like(s.Service()) }, nil
 	case key == "operation":
-		return func(b *block, s *span) bool { return like(b.strs.list[s.name]) }, nil
+		return func(s block.Span) bool { return like(s.Name()) }, nil
 	case key == "status":
 		return statusCondition(value)
 	case key == "route":
@@ -182,12 +184,9 @@ func textCondition(key, value string) (condition, error) {
 	case !strings.Contains(key, "."):
 		return nil, fmt.Errorf("%s: want service, operation, route, status, duration or the name of an attribute, which has a dot in it", key)
 	}
-	return func(b *block, s *span) bool {
-		a, ok := b.get(s.attrs, key)
-		if !ok {
-			a, ok = b.get(b.resources[s.resource].attrs, key)
-		}
-		return ok && like(b.valueString(a))
+	return func(s block.Span) bool {
+		v, ok := s.Attr(key)
+		return ok && like(v)
 	}, nil
 }
 
@@ -196,7 +195,7 @@ var httpStatus = regexp.MustCompile(`^[1-5](xx|[0-9][0-9])$`)
 func statusCondition(value string) (condition, error) {
 	for code, name := range map[ptrace.StatusCode]string{ptrace.StatusCodeError: "error", ptrace.StatusCodeOk: "ok", ptrace.StatusCodeUnset: "unset"} {
 		if value == name {
-			return func(_ *block, s *span) bool { return ptrace.StatusCode(s.status) == code }, nil
+			return func(s block.Span) bool { return s.Status() == code }, nil
 		}
 	}
 	if !httpStatus.MatchString(value) {
@@ -204,28 +203,18 @@ func statusCondition(value string) (condition, error) {
 	}
 	class := value[0]
 	exact, _ := strconv.ParseInt(value, 10, 64) // 0 for a class
-	return func(b *block, s *span) bool {
-		a, ok := b.get(s.attrs, "http.response.status_code")
+	return func(s block.Span) bool {
+		n, ok := s.IntAttr("http.response.status_code")
 		if !ok {
-			a, ok = b.get(s.attrs, "http.status_code")
+			n, ok = s.IntAttr("http.status_code")
 		}
-		if !ok {
-			return false
-		}
-		var n int64
-		switch a.typ {
-		case typeInt:
-			n = int64(a.n)
-		case typeString:
-			n, _ = strconv.ParseInt(b.strs.list[a.n], 10, 64)
-		}
-		return n == exact || exact == 0 && n/100 == int64(class-'0')
+		return ok && (n == exact || exact == 0 && n/100 == int64(class-'0'))
 	}, nil
 }
 
-// newLike returns the test of a text against a pattern in which "*" stands for
+// compileGlob returns the test of a text against a pattern in which "*" stands for
 // any text.
-func newLike(pattern string) func(string) bool {
+func compileGlob(pattern string) func(string) bool {
 	parts := strings.Split(pattern, "*")
 	if len(parts) == 1 {
 		return func(s string) bool { return s == pattern }
@@ -267,11 +256,11 @@ func splitOutside(text, seps string) []string {
 }
 
 // matches has a bit set for each rule that the span fulfils.
-func (rs Rules) matches(b *block, s *span) (bits uint64) {
+func (rs Rules) matches(s block.Span) (bits uint64) {
 next:
 	for i := range rs {
 		for _, c := range rs[i].conditions {
-			if !c(b, s) {
+			if !c(s) {
 				continue next
 			}
 		}

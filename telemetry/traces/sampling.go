@@ -7,6 +7,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // Sampling decides which traces are kept once enough of their spans have come
@@ -46,15 +48,15 @@ func (s Sampling) withDefaults() Sampling {
 // undecided is a block that waits: it is on disk under its key and in memory, and
 // no longer changes.
 type undecided struct {
-	*block
+	*block.Block
 	key   []byte
 	since time.Time
 	bytes int64
 }
 
-// hold puts a block on disk among the undecided, synced.
-func (s *Store) hold(sb *sealingBlock) (u *undecided, err error) {
-	data := encodeBlock(nil, sb.block)
+// writeUndecided puts a block on disk among the undecided, synced.
+func (s *Store) writeUndecided(sb *sealingBlock) (u *undecided, err error) {
+	data := block.Encode(nil, sb.Block)
 	s.commits.Lock()
 	defer s.commits.Unlock()
 	defer recoverPebble(&err)
@@ -64,17 +66,17 @@ func (s *Store) hold(sb *sealingBlock) (u *undecided, err error) {
 		return nil, err
 	}
 	s.nextUndecided++
-	return &undecided{sb.block, k, now, int64(sb.size())}, nil
+	return &undecided{sb.Block, k, now, int64(sb.Size())}, nil
 }
 
 // restoreUndecided reads the blocks that waited when the store was closed, or
 // its process killed. Their window begins anew.
 func (s *Store) restoreUndecided() error {
-	s.undecided, s.undecidedBytes, s.docket = nil, 0, newDocket(s.o.Sampling.Rules)
-	return s.restore(kindUndecided, func(hour partition, seq uint32, b *block) {
+	s.undecided, s.undecidedBytes, s.verdicts = nil, 0, newVerdicts(s.o.Sampling.Rules)
+	return s.restore(kindUndecided, func(hour partition, seq uint32, b *block.Block) {
 		s.nextUndecided = max(s.nextUndecided, seq+1)
-		s.docket.hear(b, 0)
-		u := &undecided{b, seqKey(hour, kindUndecided, seq), s.o.now(), int64(b.size())}
+		s.verdicts.observe(b, 0)
+		u := &undecided{b, seqKey(hour, kindUndecided, seq), s.o.now(), int64(b.Size())}
 		s.undecided = append(s.undecided, u)
 		s.undecidedBytes += u.bytes
 	})
@@ -118,38 +120,38 @@ func (s *Store) decide() error {
 	}
 	s.decided = now
 	keep := make([][]bool, len(ready))
-	tally := map[verdict]*ruling{}
+	tally := map[verdict]*verdictCount{}
 	for i, u := range ready {
-		keep[i] = make([]bool, len(u.traces))
-		of := make([]*ruling, len(u.traces))
-		for t, id := range u.traces {
-			v, fresh := s.docket.decide(id)
+		keep[i] = make([]bool, len(u.Traces()))
+		of := make([]*verdictCount, len(u.Traces()))
+		for t, id := range u.Traces() {
+			v, fresh := s.verdicts.decide(id)
 			keep[i][t] = v.kept
 			r := tally[v]
 			if r == nil {
-				r = &ruling{}
+				r = &verdictCount{}
 				tally[v] = r
 			}
 			if of[t] = r; fresh {
 				r.traces++
 			}
 		}
-		for j := range u.spans {
-			of[u.spans[j].trace].spans++
+		for j := range u.Len() {
+			of[u.Span(j).Trace()].spans++
 		}
 	}
-	s.docket.forget(now, s.o.Sampling.Window)
+	s.verdicts.expire(now, s.o.Sampling.Window)
 	s.mu.Unlock()
 
-	out := []*block{newBlock()}
+	out := []*block.Block{block.New()}
 	for i, u := range ready {
 		last := out[len(out)-1]
-		last.copyTraces(u.block, keep[i])
-		if len(last.spans) >= maxBlockSpans || last.size() >= maxBlockBytes {
-			out = append(out, newBlockAfter(last))
+		last.CopyTraces(u.Block, keep[i])
+		if isFull(last) {
+			out = append(out, block.NewAfter(last))
 		}
 	}
-	out = slices.DeleteFunc(out, func(b *block) bool { return len(b.spans) == 0 })
+	out = slices.DeleteFunc(out, func(b *block.Block) bool { return b.Len() == 0 })
 	small, err := s.commit(out, ready)
 	if err != nil {
 		s.meters.failed.Inc()
@@ -166,13 +168,13 @@ func (s *Store) decide() error {
 	s.gatherLocked(small)
 	s.mu.Unlock()
 	if len(s.o.Sampling.Rules) > 0 {
-		s.meters.sampling.book(tally, early)
+		s.meters.sampling.count(tally, early)
 	}
 	return nil
 }
 
-// ruling counts what got one verdict.
-type ruling struct{ traces, spans int }
+// verdictCount counts what got one verdict.
+type verdictCount struct{ traces, spans int }
 
 // samplingMeters are the metrics of sampling.
 type samplingMeters struct {
@@ -212,8 +214,8 @@ func newSamplingMeters(set *metrics.Set, rules Rules) samplingMeters {
 	return m
 }
 
-// book counts what was decided and is on disk.
-func (m *samplingMeters) book(tally map[verdict]*ruling, early int) {
+// count counts what was decided and is on disk.
+func (m *samplingMeters) count(tally map[verdict]*verdictCount, early int) {
 	for v, r := range tally {
 		m.traces[v].Add(r.traces)
 		m.spans[v].Add(r.spans)

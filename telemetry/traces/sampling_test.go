@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +18,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 const testRules = `errors: status=error keep=100%; slow: duration>=1s keep=100%; rest: keep=10%`
@@ -33,15 +34,15 @@ func mustRules(t testing.TB, text string) Rules {
 }
 
 func TestRules(t *testing.T) {
-	sp := make1(spec{service: "gateway", name: "GET /users/{id}", trace: 1, id: 1, took: 300 * time.Millisecond, err: true, attrs: []string{"http.route", "/users/{id}", "client.address", "10.1.2.3"}})
+	sp := makeTraces(spec{service: "gateway", name: "GET /users/{id}", trace: 1, id: 1, took: 300 * time.Millisecond, err: true, attrs: []string{"http.route", "/users/{id}", "client.address", "10.1.2.3"}})
 	sp.ResourceSpans().At(0).Resource().Attributes().PutStr("host.name", "gw-1")
 	sp.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().PutInt("http.response.status_code", 502)
 	f := func(conditions string, want bool) {
 		t.Helper()
 		rs := mustRules(t, "r: "+conditions+" keep=1%")
-		b := newBlock()
+		b := block.New()
 		add(b, sp)
-		if got := rs.matches(b, &b.spans[0]) == 1; got != want {
+		if got := rs.matches(b.Span(0)) == 1; got != want {
 			t.Errorf("%s: got %v; want %v", conditions, got, want)
 		}
 	}
@@ -117,14 +118,14 @@ func TestParseRulesErrors(t *testing.T) {
 func FuzzParseRules(f *testing.F) {
 	f.Add(testRules)
 	f.Add(`a: service="x y" no.x!=* status=4xx duration<3s keep=0.1%`)
-	b := newBlock()
-	add(b, make1(spec{service: "a", name: "b", trace: 1, id: 1, attrs: []string{"http.route", "/"}}))
+	b := block.New()
+	add(b, makeTraces(spec{service: "a", name: "b", trace: 1, id: 1, attrs: []string{"http.route", "/"}}))
 	f.Fuzz(func(t *testing.T, text string) {
 		rs, err := ParseRules(text)
 		if err != nil {
 			return
 		}
-		bits := rs.matches(b, &b.spans[0])
+		bits := rs.matches(b.Span(0))
 		if v := rs.judge(traceID(1), bits); v.rule != noRule && int(v.rule) >= len(rs) {
 			t.Fatalf("%q: judged by rule %d of %d", text, v.rule, len(rs))
 		}
@@ -194,9 +195,9 @@ func counter(set *metrics.Set, name string) uint64 { return set.GetOrCreateCount
 func TestSampling(t *testing.T) {
 	// The channels of the compressor, which all tests share, must not belong to
 	// the bubble.
-	b := newBlock()
-	add(b, gatewayTraces(rand.New(rand.NewPCG(1, 2)), 50, base))
-	if _, err := decodeBlock(encodeBlock(nil, b)); err != nil {
+	b := block.New()
+	add(b, spantest.Gateway(rand.New(rand.NewPCG(1, 2)), 50, base))
+	if _, err := block.Decode(block.Encode(nil, b)); err != nil {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -233,13 +234,13 @@ func TestSampling(t *testing.T) {
 			}
 			counts[tr.rule] = c
 			all = append(all, tr)
-			write(t, s, withID(make1(child), tr.id))
+			write(t, s, withID(makeTraces(child), tr.id))
 			if i%2 == 0 {
-				write(t, s, withID(make1(root), tr.id))
+				write(t, s, withID(makeTraces(root), tr.id))
 			} else { // the gateway's own span comes seconds later
 				go func() {
 					time.Sleep(3 * time.Second)
-					write(t, s, withID(make1(root), tr.id))
+					write(t, s, withID(makeTraces(root), tr.id))
 				}()
 			}
 		}
@@ -292,7 +293,7 @@ func TestSampling(t *testing.T) {
 		}
 		// Late spans, errors among them, follow.
 		for _, tr := range all {
-			write(t, s, withID(make1(spec{service: "late", name: "late", id: 9, err: true}), tr.id))
+			write(t, s, withID(makeTraces(spec{service: "late", name: "late", id: 9, err: true}), tr.id))
 		}
 		time.Sleep(20 * time.Second)
 		check(1)
@@ -303,8 +304,8 @@ func TestSampling(t *testing.T) {
 		if n := counter(set, `binnacle_traces_sampling_late_spans_total{verdict="dropped"}`); n != uint64(len(all))-kept {
 			t.Errorf("late spans dropped: counted %d; want %d", n, uint64(len(all))-kept)
 		}
-		if len(s.undecided) != 0 || s.undecidedBytes != 0 || len(s.docket.open) != 0 {
-			t.Errorf("left over: %d blocks, %d bytes, %d traces", len(s.undecided), s.undecidedBytes, len(s.docket.open))
+		if len(s.undecided) != 0 || s.undecidedBytes != 0 || len(s.verdicts.pending) != 0 {
+			t.Errorf("left over: %d blocks, %d bytes, %d traces", len(s.undecided), s.undecidedBytes, len(s.verdicts.pending))
 		}
 		cancel()
 		if err := <-done; err != nil {
@@ -331,7 +332,7 @@ func TestSamplingSurvivesCrash(t *testing.T) {
 	var ids []pcommon.TraceID
 	for i := range 200 {
 		ids = append(ids, randomTrace(r))
-		write(t, s, withID(make1(spec{service: "a", name: "b", id: 1, err: i%10 == 0}), ids[i]))
+		write(t, s, withID(makeTraces(spec{service: "a", name: "b", id: 1, err: i%10 == 0}), ids[i]))
 		if i == 100 {
 			flush(t, s)
 		}
@@ -396,7 +397,7 @@ func TestSamplingBoundsMemory(t *testing.T) {
 	})
 	r := rand.New(rand.NewPCG(8, 8))
 	for range 20 {
-		write(t, s, gatewayTraces(r, 100, base))
+		write(t, s, spantest.Gateway(r, 100, base))
 		flush(t, s)
 		if err := s.decide(); err != nil {
 			t.Fatal(err)
@@ -410,7 +411,7 @@ func TestSamplingBoundsMemory(t *testing.T) {
 	}
 	var err error
 	for range 50 { // nobody decides
-		if _, _, err = writeTo(t.Context(), s, gatewayTraces(r, 100, base)); err != nil {
+		if _, _, err = writeTo(t.Context(), s, spantest.Gateway(r, 100, base)); err != nil {
 			break
 		}
 		flush(t, s)
@@ -443,7 +444,7 @@ func TestSamplingConcurrent(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(w), 7))
 			var mine []pcommon.TraceID
 			for range 100 {
-				td := gatewayTraces(r, 10, base)
+				td := spantest.Gateway(r, 10, base)
 				if _, _, err := writeTo(ctx, s, td); err != nil {
 					t.Error(err)
 					return
@@ -462,51 +463,13 @@ func TestSamplingConcurrent(t *testing.T) {
 	rounds.Wait()
 }
 
-// TestCopyTraces: a copy says what the original does.
-func TestCopyTraces(t *testing.T) {
-	for seed := range uint64(100) {
-		r := rand.New(rand.NewPCG(seed, 5))
-		to := newBlock()
-		add(to, wildTraces(r))
-		want := canonical(t, all(to))
-		for range 2 {
-			from := newBlock()
-			add(from, wildTraces(r))
-			keep := make([]bool, len(from.traces))
-			for i := range keep {
-				keep[i] = r.IntN(2) == 0
-				if keep[i] {
-					part := newBlock()
-					one := make([]bool, len(keep))
-					one[i] = true
-					part.copyTraces(from, one)
-					want = append(want, canonical(t, all(part))...)
-				}
-			}
-			to.copyTraces(from, keep)
-			whole := newBlock()
-			for i := range keep {
-				keep[i] = true
-			}
-			whole.copyTraces(from, keep)
-			if got, want := canonical(t, all(whole)), canonical(t, all(from)); !slices.Equal(got, want) {
-				t.Fatalf("seed %d: whole copy differs\n got %v\nwant %v", seed, got, want)
-			}
-		}
-		slices.Sort(want)
-		if got := canonical(t, all(to)); !slices.Equal(got, want) {
-			t.Fatalf("seed %d: got %d spans; want %d, or they differ", seed, len(got), len(want))
-		}
-	}
-}
-
 // BenchmarkSampling is BenchmarkIngest's load with a decision: what the store
 // spends on a span of which one trace in ten is kept.
 func BenchmarkSampling(b *testing.B) {
 	for _, keep := range []string{"1%", "10%", "100%"} {
 		b.Run(keep, func(b *testing.B) {
 			r := rand.New(rand.NewPCG(1, 2))
-			load := newWireLoad(r, 60)
+			load := spantest.NewLoad(r, 60)
 			s, err := Open(Options{Dir: b.TempDir(), Sampling: Sampling{Rules: mustRules(b, "errors: status=error keep=100%; slow: duration>=1s keep=100%; rest: keep="+keep), Window: time.Nanosecond}})
 			if err != nil {
 				b.Fatal(err)
@@ -515,7 +478,7 @@ func BenchmarkSampling(b *testing.B) {
 			spans, n := 0, 0
 			start := cpu()
 			for b.Loop() {
-				t := load.next(r)
+				t := load.Next(r)
 				if _, _, err := s.WriteTraces(b.Context(), binnacle.Origin{}, t); err != nil {
 					b.Fatal(err)
 				}

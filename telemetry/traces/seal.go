@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // seal writes a block that its caller has marked busy: encoded outside of all
@@ -36,13 +38,13 @@ func (s *Store) seal(sb *sealingBlock) (err error) {
 	case sb.merged != nil:
 		err = s.commitMerged(sb.merged)
 	case len(s.o.Sampling.Rules) > 0:
-		held, err = s.hold(sb)
+		held, err = s.writeUndecided(sb)
 	default:
-		small, err = s.commit([]*block{sb.block}, nil)
+		small, err = s.commit([]*block.Block{sb.Block}, nil)
 	}
 	if err != nil {
 		s.meters.failed.Inc()
-		return fmt.Errorf("write %d spans: %w", len(sb.spans), err)
+		return fmt.Errorf("write %d spans: %w", sb.Len(), err)
 	}
 	s.meters.seal.UpdateDuration(start)
 	return nil
@@ -58,16 +60,16 @@ func recoverPebble(err *error) {
 
 // encoded is a block as it goes to disk.
 type encoded struct {
-	*block
+	*block.Block
 	data, sum []byte
-	index     blockIndex
+	index     block.Index
 	hashes    []uint64 // of trace ids, sorted: Pebble takes keys in order for half
 }
 
 // traceHashes returns the hashes of the block's trace ids, sorted.
-func (b *block) traceHashes() []uint64 {
-	out := make([]uint64, len(b.traces))
-	for i, id := range b.traces {
+func traceHashes(b *block.Block) []uint64 {
+	out := make([]uint64, len(b.Traces()))
+	for i, id := range b.Traces() {
 		out[i] = traceHash(id)
 	}
 	slices.Sort(out)
@@ -77,53 +79,52 @@ func (b *block) traceHashes() []uint64 {
 // commit writes blocks, and deletes what they were decided from, in one synced
 // batch: large ones with their indexes, small ones as parts, which the caller
 // hands to gatherLocked once they are found nowhere else.
-func (s *Store) commit(blocks []*block, from []*undecided) (small []part, err error) {
+func (s *Store) commit(blocks []*block.Block, from []*undecided) (small []part, err error) {
 	c := commit{partition: partitionOf(s.o.now())}
 	for _, b := range blocks {
-		if b.small() {
-			c.parts = append(c.parts, part{block: b})
+		if isSmall(b) {
+			c.parts = append(c.parts, part{Block: b})
 		} else {
 			c.blocks = append(c.blocks, b)
 		}
 	}
 	for _, u := range from {
-		c.gone = append(c.gone, u.key)
+		c.deletes = append(c.deletes, u.key)
 	}
 	return c.parts, s.write(&c)
 }
 
 // commitMerged writes a block that was gathered in place of its parts.
 func (s *Store) commitMerged(g *gathering) error {
-	return s.write(&commit{partition: g.hour, blocks: []*block{g.block}, gone: g.parts})
+	return s.write(&commit{partition: g.hour, blocks: []*block.Block{g.Block}, deletes: g.parts})
 }
 
 // commit is what one synced batch does.
 type commit struct {
 	partition partition
-	blocks    []*block
+	blocks    []*block.Block
 	parts     []part // get their keys when they are written
-	gone      [][]byte
+	deletes   [][]byte
 }
 
 func (s *Store) write(c *commit) (err error) {
 	ready := make([]encoded, len(c.blocks))
 	size := 64
 	for i, b := range c.blocks {
-		sum := summarize(b)
-		e := encoded{b, encodeBlock(nil, b), sum.encode(), makeIndex(b), b.traceHashes()}
+		e := encoded{b, block.Encode(nil, b), block.Summary(b), block.NewIndex(b), traceHashes(b)}
 		ready[i] = e
-		size += len(e.data) + len(e.sum) + e.index.size() + 40*len(b.traces)
+		size += len(e.data) + len(e.sum) + e.index.Size() + 40*len(b.Traces())
 	}
 	small := make([][]byte, len(c.parts))
 	for i, p := range c.parts {
-		small[i] = encodeBlock(nil, p.block)
+		small[i] = block.Encode(nil, p.Block)
 		size += len(small[i]) + 32
 	}
 	s.commits.Lock()
 	defer s.commits.Unlock()
 	defer recoverPebble(&err)
 	p := c.partition
-	batch := s.db.NewBatchWithSize(size + 16*len(c.gone))
+	batch := s.db.NewBatchWithSize(size + 16*len(c.deletes))
 	defer batch.Close()
 	for i, e := range ready {
 		if err := s.fill(batch, p, s.nextSeq+uint32(i), e); err != nil {
@@ -137,7 +138,7 @@ func (s *Store) write(c *commit) (err error) {
 			return err
 		}
 	}
-	for _, k := range c.gone {
+	for _, k := range c.deletes {
 		if err := batch.Delete(k, nil); err != nil {
 			return err
 		}
@@ -148,10 +149,10 @@ func (s *Store) write(c *commit) (err error) {
 	s.nextSeq += uint32(len(ready))
 	s.nextPart += uint32(len(small))
 	for _, e := range ready {
-		s.parts.widen(p, e.minStart, e.maxStart)
-		for k := range e.ops {
-			service, op := e.operation(k)
-			s.names.add(service, op, p)
+		first, last := e.Starts()
+		s.partitions.widen(p, first, last)
+		for service, op := range e.Operations() {
+			s.names.add(service, Operation(op), p)
 		}
 		s.meters.blocks.Inc()
 		s.meters.blockBytes.Add(len(e.data))
@@ -164,13 +165,13 @@ func (s *Store) fill(batch *pebble.Batch, p partition, seq uint32, b encoded) er
 	for _, kv := range []struct {
 		kind  byte
 		value []byte
-	}{{kindBlock, b.data}, {kindSummary, b.sum}, {kindDurations, b.index.durations}} {
+	}{{kindBlock, b.data}, {kindSummary, b.sum}, {kindDurations, b.index.Durations}} {
 		if err := batch.Set(seqKey(p, kv.kind, seq), kv.value, nil); err != nil {
 			return err
 		}
 	}
-	for i, page := range b.index.pages {
-		if err := batch.Set(indexKey(p, b.index.number(i), seq), page, nil); err != nil {
+	for i, page := range b.index.Pages {
+		if err := batch.Set(indexKey(p, b.index.PageNumber(i), seq), page, nil); err != nil {
 			return err
 		}
 	}
@@ -180,18 +181,18 @@ func (s *Store) fill(batch *pebble.Batch, p partition, seq uint32, b encoded) er
 			return err
 		}
 	}
-	if bo, changed := s.parts.widened(p, b.minStart, b.maxStart); changed {
+	first, last := b.Starts()
+	if bo, changed := s.partitions.widened(p, first, last); changed {
 		v := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, bo.min), bo.max)
 		if err := batch.Set(key(p, kindBounds), v, nil); err != nil {
 			return err
 		}
 	}
-	for k := range b.ops {
-		service, op := b.operation(k)
-		if !s.names.news(service, op, p) {
+	for service, op := range b.Operations() {
+		if !s.names.isNew(service, Operation(op), p) {
 			continue
 		}
-		if err := batch.Set(opsKey(p, service, op), nil, nil); err != nil {
+		if err := batch.Set(opsKey(p, service, Operation(op)), nil, nil); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // BenchmarkSearch searches an hour of gateway-shaped spans on disk, a hundred
@@ -29,7 +31,7 @@ func BenchmarkSearch(b *testing.B) {
 	defer s.Close()
 	var templates []ptrace.Traces
 	for range 200 {
-		templates = append(templates, gatewayTraces(r, 170, base))
+		templates = append(templates, spantest.Gateway(r, 170, base))
 	}
 	var ids []pcommon.TraceID
 	for n := range requests {

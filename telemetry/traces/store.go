@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // ErrNotFound says that no span of a trace is in the store.
@@ -35,7 +37,7 @@ type Store struct {
 	meters meters
 
 	corruptions corruptions
-	healAgain   time.Time // not before; Run's alone after Open
+	nextRepair  time.Time // not before; Run's alone after Open
 
 	closing chan struct{} // closed when Close begins
 
@@ -46,7 +48,7 @@ type Store struct {
 	// mu guards the blocks in memory. Of sealing blocks it guards the list,
 	// not the blocks, which no longer change.
 	mu      sync.RWMutex
-	open    *block
+	open    *block.Block
 	sealing []*sealingBlock
 	closed  bool
 	full    bool          // too little space is left
@@ -55,7 +57,7 @@ type Store struct {
 	// their traces.
 	undecided      []*undecided
 	undecidedBytes int64
-	docket         *docket
+	verdicts       *verdicts
 	// gathering has the spans of blocks that were too small to stay alone.
 	gathering *gathering
 
@@ -70,7 +72,7 @@ type Store struct {
 	nextSeq       uint32
 	nextUndecided uint32
 	nextPart      uint32
-	parts         partitions
+	partitions    partitions
 }
 
 // Open opens or makes the store in o.Dir. Spans become durable and old ones go
@@ -84,19 +86,19 @@ func Open(o Options) (*Store, error) {
 		log:   o.Log.With("component", "traces"),
 		cache: newBlockCache(o.CacheBytes),
 		names: newNames(),
-		open:  newBlock(),
+		open:  block.New(),
 
-		gathering:   newGathering(&block{}),
+		gathering:   newGathering(block.New()),
 		closing:     make(chan struct{}),
 		halted:      make(chan struct{}),
-		docket:      newDocket(o.Sampling.Rules),
+		verdicts:    newVerdicts(o.Sampling.Rules),
 		corruptions: make(corruptions, 64),
 	}
 	s.meters = newMeters(o.Metrics, s)
 	if err := o.fs.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open trace store: %w", err)
 	}
-	db, err := s.openMended()
+	db, err := s.openRepaired()
 	if err != nil {
 		return nil, fmt.Errorf("open trace store in %s: %w", o.Dir, err)
 	}
@@ -106,7 +108,7 @@ func Open(o Options) (*Store, error) {
 		if err == nil {
 			return s, nil
 		}
-		if s.heal() == 0 {
+		if s.repairTables() == 0 {
 			return nil, errors.Join(fmt.Errorf("open trace store in %s: %w", o.Dir, err), s.closeDB())
 		}
 	}
@@ -120,7 +122,7 @@ func (s *Store) Run(ctx context.Context) error {
 	retain := time.NewTicker(time.Minute)
 	defer retain.Stop()
 	s.checkSpace()
-	s.retain()
+	s.applyRetention()
 	for {
 		select {
 		case <-ctx.Done():
@@ -130,9 +132,9 @@ func (s *Store) Run(ctx context.Context) error {
 				s.log.Error("spans not written, will try again", "err", err)
 			}
 			s.checkSpace()
-			s.heal()
+			s.repairTables()
 		case <-retain.C:
-			s.retain()
+			s.applyRetention()
 		}
 	}
 }

@@ -20,6 +20,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
 // phases runs f on what was just written, after it was flushed, and after a
@@ -55,13 +58,13 @@ func TestTraceMergesProcessesAndBatches(t *testing.T) {
 	call := spec{service: "gateway", name: "GET", trace: 1, id: 2, parent: 1, kind: ptrace.SpanKindClient, at: 1, took: time.Millisecond}
 	back := spec{service: "users", name: "list", trace: 1, id: 3, parent: 2, kind: ptrace.SpanKindServer, at: 2}
 	other := spec{service: "gateway", name: "GET /", trace: 2, id: 1}
-	want := canonical(t, make1(root, call, back))
-	phases(t, []ptrace.Traces{make1(root, other), make1(back), make1(call, root)}, func(t *testing.T, s *Store) {
+	want := spantest.Canonical(t, makeTraces(root, call, back))
+	phases(t, []ptrace.Traces{makeTraces(root, other), makeTraces(back), makeTraces(call, root)}, func(t *testing.T, s *Store) {
 		td, err := s.Trace(t.Context(), traceID(1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := canonical(t, td); !slices.Equal(got, want) {
+		if got := spantest.Canonical(t, td); !slices.Equal(got, want) {
 			t.Errorf("got %v\nwant %v", got, want)
 		}
 		if n := td.ResourceSpans().Len(); n != 2 {
@@ -80,7 +83,7 @@ func TestTraceOverBlocks(t *testing.T) {
 	for i := range byte(10) {
 		sp := spec{service: "a", name: "x", trace: 1, id: i + 1, parent: i, at: time.Duration(i)}
 		specs = append(specs, sp)
-		write(t, s, make1(sp))
+		write(t, s, makeTraces(sp))
 		flush(t, s)
 		*now = now.Add(20 * time.Minute) // over several hours
 	}
@@ -88,7 +91,7 @@ func TestTraceOverBlocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := canonical(t, td), canonical(t, make1(specs...)); !slices.Equal(got, want) {
+	if got, want := spantest.Canonical(t, td), spantest.Canonical(t, makeTraces(specs...)); !slices.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
 	}
 	if n := td.ResourceSpans().Len(); n != 1 {
@@ -100,10 +103,15 @@ func TestWildTraces(t *testing.T) {
 	r := rand.New(rand.NewPCG(4, 4))
 	var all []ptrace.Traces
 	for range 5 {
-		all = append(all, wildTraces(r))
+		all = append(all, spantest.Random(r))
 	}
 	byTrace := map[pcommon.TraceID][]string{}
 	seen := map[pcommon.TraceID]map[spanIdentity]bool{}
+	type spanIdentity struct {
+		id    pcommon.SpanID
+		start uint64
+		kind  uint8
+	}
 	for _, td := range all {
 		for _, rs := range td.ResourceSpans().All() {
 			for _, ss := range rs.ScopeSpans().All() {
@@ -120,7 +128,7 @@ func TestWildTraces(t *testing.T) {
 					}
 					if !seen[sp.TraceID()][k] {
 						seen[sp.TraceID()][k] = true
-						byTrace[sp.TraceID()] = append(byTrace[sp.TraceID()], canonical(t, one)...)
+						byTrace[sp.TraceID()] = append(byTrace[sp.TraceID()], spantest.Canonical(t, one)...)
 					}
 				}
 			}
@@ -133,7 +141,7 @@ func TestWildTraces(t *testing.T) {
 				t.Fatal(err)
 			}
 			slices.Sort(want)
-			if got := canonical(t, td); !slices.Equal(got, want) {
+			if got := spantest.Canonical(t, td); !slices.Equal(got, want) {
 				t.Errorf("trace %s\n got %v\nwant %v", id, got, want)
 			}
 		}
@@ -144,11 +152,11 @@ func TestSearch(t *testing.T) {
 	sec := time.Second
 	server, client := ptrace.SpanKindServer, ptrace.SpanKindClient
 	tds := []ptrace.Traces{
-		make1(spec{service: "gw", name: "GET /a", trace: 1, id: 1, kind: server, at: 1 * sec, took: 10 * sec, attrs: []string{"user", "ann"}},
+		makeTraces(spec{service: "gw", name: "GET /a", trace: 1, id: 1, kind: server, at: 1 * sec, took: 10 * sec, attrs: []string{"user", "ann"}},
 			spec{service: "gw", name: "call", trace: 1, id: 2, parent: 1, kind: client, at: 1 * sec, took: 9 * sec, attrs: []string{"server.address", "b1"}}),
-		make1(spec{service: "gw", name: "GET /a", trace: 2, id: 1, kind: server, at: 2 * sec, took: 1 * sec, err: true, attrs: []string{"user", "bob"}}),
-		make1(spec{service: "gw", name: "GET /b", trace: 3, id: 1, kind: server, at: 3 * sec, took: 2 * sec, attrs: []string{"user", "ann"}}),
-		make1(spec{service: "users", name: "GET /a", trace: 4, id: 1, kind: server, at: 4 * sec, took: 3 * sec}),
+		makeTraces(spec{service: "gw", name: "GET /a", trace: 2, id: 1, kind: server, at: 2 * sec, took: 1 * sec, err: true, attrs: []string{"user", "bob"}}),
+		makeTraces(spec{service: "gw", name: "GET /b", trace: 3, id: 1, kind: server, at: 3 * sec, took: 2 * sec, attrs: []string{"user", "ann"}}),
+		makeTraces(spec{service: "users", name: "GET /a", trace: 4, id: 1, kind: server, at: 4 * sec, took: 3 * sec}),
 	}
 	tests := []struct {
 		name string
@@ -213,7 +221,7 @@ func TestSearchAgainstScan(t *testing.T) {
 			at: time.Duration(r.IntN(1e9)), took: time.Duration(r.IntN(1e6)), attrs: []string{"k", fmt.Sprint(r.IntN(10))},
 		}
 		all = append(all, sp)
-		write(t, s, make1(sp))
+		write(t, s, makeTraces(sp))
 		if i%7 == 0 {
 			flush(t, s)
 			*now = now.Add(10 * time.Minute)
@@ -269,7 +277,7 @@ func TestDurableWithinASecond(t *testing.T) {
 	acked := map[byte]time.Time{}
 	stop := time.Now().Add(2500 * time.Millisecond)
 	for id := byte(1); time.Now().Before(stop); id++ {
-		write(t, s, make1(spec{service: "a", name: "b", trace: id, id: 1}))
+		write(t, s, makeTraces(spec{service: "a", name: "b", trace: id, id: 1}))
 		acked[id] = time.Now()
 		time.Sleep(20 * time.Millisecond) // a steady sender
 	}
@@ -302,11 +310,11 @@ func TestRetention(t *testing.T) {
 	s, now := newStore(t)
 	s.o.Retention = 3 * time.Hour
 	for i := range byte(6) {
-		write(t, s, make1(spec{service: fmt.Sprint("s", i), name: "x", trace: i + 1, id: 1, at: time.Duration(i) * time.Hour}))
+		write(t, s, makeTraces(spec{service: fmt.Sprint("s", i), name: "x", trace: i + 1, id: 1, at: time.Duration(i) * time.Hour}))
 		flush(t, s)
 		*now = now.Add(time.Hour)
 	}
-	s.retain() // it is 18:00; 15:00 is the first hour that lies within
+	s.applyRetention() // it is 18:00; 15:00 is the first hour that lies within
 	for i := range byte(6) {
 		_, err := s.Trace(t.Context(), traceID(i+1))
 		if gone := i < 3; gone != errors.Is(err, ErrNotFound) {
@@ -344,7 +352,7 @@ func TestExpired(t *testing.T) {
 
 func TestInvalidSpansAreRejected(t *testing.T) {
 	s, _ := newStore(t)
-	rejected, message, err := writeTo(t.Context(), s, make1(spec{trace: 1, id: 1}, spec{trace: 0, id: 1}))
+	rejected, message, err := writeTo(t.Context(), s, makeTraces(spec{trace: 1, id: 1}, spec{trace: 0, id: 1}))
 	if rejected != 1 || message == "" || err != nil {
 		t.Errorf("got %d, %q, %v; want one rejected, with a message", rejected, message, err)
 	}
@@ -355,10 +363,10 @@ func TestFullDisk(t *testing.T) {
 	fs, now := &smallDisk{FS: vfs.NewMem(), free: 1 << 30}, base
 	s := openStore(t, fs, &now, func(o *Options) { o.MinFreeBytes = 1 << 20 })
 	s.checkSpace()
-	write(t, s, make1(spec{trace: 1, id: 1}))
+	write(t, s, makeTraces(spec{trace: 1, id: 1}))
 	fs.set(1 << 10)
 	s.checkSpace()
-	_, _, err := writeTo(t.Context(), s, make1(spec{trace: 2, id: 1}))
+	_, _, err := writeTo(t.Context(), s, makeTraces(spec{trace: 2, id: 1}))
 	var r interface{ RetryAfter() time.Duration }
 	if !errors.Is(err, ErrReadOnly) || !errors.As(err, &r) || r.RetryAfter() <= 0 {
 		t.Errorf("full disk: got %v; want a retryable ErrReadOnly", err)
@@ -368,7 +376,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	fs.set(1 << 30)
 	s.checkSpace()
-	write(t, s, make1(spec{trace: 2, id: 1}))
+	write(t, s, makeTraces(spec{trace: 2, id: 1}))
 }
 
 // TestDiskFullInTheMiddle: a write that finds the disk full to the last byte
@@ -383,15 +391,15 @@ func TestDiskFullInTheMiddle(t *testing.T) {
 		return nil
 	}))}
 	s := openStore(t, disk, &now, func(o *Options) { o.MinFreeBytes = 1 << 20; o.Log = nil })
-	write(t, s, make1(spec{trace: 1, id: 1}))
+	write(t, s, makeTraces(spec{trace: 1, id: 1}))
 	flush(t, s)
-	write(t, s, make1(spec{trace: 2, id: 1}))
+	write(t, s, makeTraces(spec{trace: 2, id: 1}))
 	disk.set(0)
 	full.Store(true)
 	flushed := make(chan error)
 	go func() { flushed <- s.flush() }()
 	for deadline := time.Now().Add(10 * time.Second); ; {
-		_, _, err := writeTo(t.Context(), s, make1(spec{trace: 3, id: 1}))
+		_, _, err := writeTo(t.Context(), s, makeTraces(spec{trace: 3, id: 1}))
 		if errors.Is(err, ErrReadOnly) {
 			break
 		}
@@ -410,7 +418,7 @@ func TestDiskFullInTheMiddle(t *testing.T) {
 	if err := <-flushed; err != nil {
 		t.Fatalf("the flush that waited: %v", err)
 	}
-	write(t, s, make1(spec{trace: 4, id: 1}))
+	write(t, s, makeTraces(spec{trace: 4, id: 1}))
 	flush(t, s)
 }
 
@@ -436,7 +444,7 @@ func (d *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestCorruptStoreIsPutAside(t *testing.T) {
 	fs, now := vfs.NewMem(), base
 	s := openStore(t, fs, &now)
-	write(t, s, make1(spec{trace: 1, id: 1}))
+	write(t, s, makeTraces(spec{trace: 1, id: 1}))
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -455,7 +463,7 @@ func TestCorruptStoreIsPutAside(t *testing.T) {
 		}
 	}
 	s = openStore(t, fs, &now)
-	write(t, s, make1(spec{trace: 2, id: 1}))
+	write(t, s, makeTraces(spec{trace: 2, id: 1}))
 	flush(t, s)
 	top, _ := fs.List("")
 	if !slices.ContainsFunc(top, func(n string) bool { return len(n) > 15 && n[:15] == "traces.corrupt-" }) {
@@ -466,9 +474,9 @@ func TestCorruptStoreIsPutAside(t *testing.T) {
 // TestMalformedBlock: a block that cannot be read is counted and left out.
 func TestMalformedBlock(t *testing.T) {
 	s, _ := newStore(t)
-	write(t, s, make1(spec{service: "a", trace: 1, id: 1}))
+	write(t, s, makeTraces(spec{service: "a", trace: 1, id: 1}))
 	flush(t, s)
-	write(t, s, make1(spec{service: "a", trace: 1, id: 2}))
+	write(t, s, makeTraces(spec{service: "a", trace: 1, id: 2}))
 	flush(t, s)
 	if err := s.db.Set(seqKey(partitionOf(base), kindBlock, 0), []byte("nonsense"), pebble.Sync); err != nil {
 		t.Fatal(err)
@@ -502,7 +510,7 @@ func TestConcurrent(t *testing.T) {
 		wg.Go(func() {
 			r := rand.New(rand.NewPCG(uint64(w), 7))
 			for range 50 {
-				td := gatewayTraces(r, 10, base)
+				td := spantest.Gateway(r, 10, base)
 				if _, _, err := writeTo(ctx, s, td); err != nil {
 					t.Error(err)
 					return
@@ -523,13 +531,13 @@ func TestConcurrent(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	s, _ := newStore(t)
-	write(t, s, make1(spec{trace: 1, id: 1}))
+	write(t, s, makeTraces(spec{trace: 1, id: 1}))
 	for range 2 {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := writeTo(t.Context(), s, make1(spec{trace: 1, id: 1})); !errors.Is(err, errClosed) {
+	if _, _, err := writeTo(t.Context(), s, makeTraces(spec{trace: 1, id: 1})); !errors.Is(err, errClosed) {
 		t.Errorf("write after Close: got %v; want errClosed", err)
 	}
 	if _, err := s.Trace(t.Context(), traceID(1)); !errors.Is(err, errClosed) {
@@ -544,7 +552,7 @@ func TestClose(t *testing.T) {
 // found and read back like all else.
 func TestHugeSpans(t *testing.T) {
 	s, _ := newStore(t)
-	td := make1(spec{service: "big", name: "one", trace: 1, id: 1, took: time.Second})
+	td := makeTraces(spec{service: "big", name: "one", trace: 1, id: 1, took: time.Second})
 	sp := td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
 	text := strings.Repeat("0123456789abcdef", 20<<20/16)
 	sp.Attributes().PutStr("text", text)
@@ -556,7 +564,7 @@ func TestHugeSpans(t *testing.T) {
 		sp.Events().AppendEmpty().SetName(fmt.Sprint("event", i))
 	}
 	write(t, s, td)
-	many := make1(spec{service: "big", name: "many", trace: 2, id: 1})
+	many := makeTraces(spec{service: "big", name: "many", trace: 2, id: 1})
 	spans := many.ResourceSpans().At(0).ScopeSpans().At(0).Spans()
 	for i := range 3 * maxBlockSpans {
 		next := spans.AppendEmpty()
@@ -572,8 +580,8 @@ func TestHugeSpans(t *testing.T) {
 			t.Fatal(err)
 		}
 		sp := got.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0)
-		if v, ok := sp.Attributes().Get("text"); !ok || v.Str() != text || sp.Attributes().Len() != maxAttrs || sp.Events().Len() != 5000 {
-			t.Errorf("%d attributes, %d events, or the text differs; want %d, 5000, the same", sp.Attributes().Len(), sp.Events().Len(), maxAttrs)
+		if v, ok := sp.Attributes().Get("text"); !ok || v.Str() != text || sp.Attributes().Len() != block.MaxAttrs || sp.Events().Len() != 5000 {
+			t.Errorf("%d attributes, %d events, or the text differs; want %d, 5000, the same", sp.Attributes().Len(), sp.Events().Len(), block.MaxAttrs)
 		}
 		if got, err := s.Trace(t.Context(), traceID(2)); err != nil || got.SpanCount() != 3*maxBlockSpans+1 {
 			t.Errorf("long trace: %d spans, %v; want %d", got.SpanCount(), err, 3*maxBlockSpans+1)
@@ -598,9 +606,9 @@ func TestSearchOfLongTraces(t *testing.T) {
 	now := base
 	s := openStore(t, vfs.NewMem(), &now, func(o *Options) { o.maxAnswerSpans = 50 })
 	for id := byte(1); id <= 5; id++ {
-		td := make1(spec{service: "a", name: "root", trace: id, id: 1, at: time.Duration(id) * time.Second})
+		td := makeTraces(spec{service: "a", name: "root", trace: id, id: 1, at: time.Duration(id) * time.Second})
 		for i := byte(2); i <= 20; i++ {
-			make1(spec{service: "a", name: "child", trace: id, id: i, parent: 1}).ResourceSpans().MoveAndAppendTo(td.ResourceSpans())
+			makeTraces(spec{service: "a", name: "child", trace: id, id: i, parent: 1}).ResourceSpans().MoveAndAppendTo(td.ResourceSpans())
 		}
 		write(t, s, td)
 		flush(t, s)

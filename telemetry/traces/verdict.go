@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // verdict is what became of a trace: the number of the rule that decided, or
@@ -32,51 +34,51 @@ func (rs Rules) name(v verdict) string {
 	return rs[v.rule].Name
 }
 
-// docket knows the traces under decision and the verdicts of the latest. Its
+// verdicts knows the traces under decision and the verdicts of the latest. Its
 // owner guards it.
-type docket struct {
+type verdicts struct {
 	rules Rules
-	// open has the rules that each undecided trace is of so far. It has no more
+	// pending has the rules that each undecided trace is of so far. It has no more
 	// traces than the undecided blocks.
-	open map[pcommon.TraceID]uint64
-	// done are the latest verdicts, which spans that come late follow, in two
+	pending map[pcommon.TraceID]uint64
+	// recent are the latest verdicts, which spans that come late follow, in two
 	// generations.
-	done, older map[pcommon.TraceID]verdict
-	turned      time.Time // when done was begun
+	recent, older map[pcommon.TraceID]verdict
+	rotated       time.Time // when done was begun
 }
 
-// Verdicts are remembered until doneTraces newer ones are known or doneAge is
+// Verdicts are remembered until maxVerdicts newer ones are known or maxVerdictAge is
 // over, and at least for two windows: about 60 bytes each.
 const (
-	doneTraces = 250_000
-	doneAge    = 10 * time.Minute
+	maxVerdicts   = 250_000
+	maxVerdictAge = 10 * time.Minute
 )
 
-func newDocket(rules Rules) *docket {
-	return &docket{rules: rules, open: map[pcommon.TraceID]uint64{}, done: map[pcommon.TraceID]verdict{}}
+func newVerdicts(rules Rules) *verdicts {
+	return &verdicts{rules: rules, pending: map[pcommon.TraceID]uint64{}, recent: map[pcommon.TraceID]verdict{}}
 }
 
 // known returns the verdict of a trace that has one.
-func (d *docket) known(id pcommon.TraceID) (verdict, bool) {
-	if v, ok := d.done[id]; ok {
+func (d *verdicts) known(id pcommon.TraceID) (verdict, bool) {
+	if v, ok := d.recent[id]; ok {
 		return v, true
 	}
 	v, ok := d.older[id]
 	return v, ok
 }
 
-// hear takes the spans of b from number from on and returns how many of them come
+// observe takes the spans of b from number from on and returns how many of them come
 // late, by whether their trace was kept.
-func (d *docket) hear(b *block, from int) (lateKept, lateDropped int) {
-	for i := range b.spans[from:] {
-		s := &b.spans[from+i]
-		id := b.traces[s.trace]
+func (d *verdicts) observe(b *block.Block, from int) (lateKept, lateDropped int) {
+	for i := from; i < b.Len(); i++ {
+		s := b.Span(i)
+		id := s.TraceID()
 		v, ok := d.known(id)
 		if !ok {
-			d.open[id] |= d.rules.matches(b, s)
+			d.pending[id] |= d.rules.matches(s)
 			continue
 		}
-		d.done[id] = v // as young again as the span that will ask for it
+		d.recent[id] = v // as young again as the span that will ask for it
 		if v.kept {
 			lateKept++
 		} else {
@@ -87,21 +89,21 @@ func (d *docket) hear(b *block, from int) (lateKept, lateDropped int) {
 }
 
 // decide returns the verdict of a trace. fresh says that it was given now.
-func (d *docket) decide(id pcommon.TraceID) (v verdict, fresh bool) {
+func (d *verdicts) decide(id pcommon.TraceID) (v verdict, fresh bool) {
 	if v, ok := d.known(id); ok {
 		return v, false
 	}
-	v = d.rules.judge(id, d.open[id])
-	delete(d.open, id)
-	d.done[id] = v
+	v = d.rules.judge(id, d.pending[id])
+	delete(d.pending, id)
+	d.recent[id] = v
 	return v, true
 }
 
-// forget lets old verdicts go.
-func (d *docket) forget(now time.Time, window time.Duration) {
-	age := now.Sub(d.turned)
-	if age < max(2*window, time.Minute) || len(d.done) < doneTraces && age < doneAge {
+// expire lets old verdicts go.
+func (d *verdicts) expire(now time.Time, window time.Duration) {
+	age := now.Sub(d.rotated)
+	if age < max(2*window, time.Minute) || len(d.recent) < maxVerdicts && age < maxVerdictAge {
 		return
 	}
-	d.older, d.done, d.turned = d.done, make(map[pcommon.TraceID]verdict, len(d.done)), now
+	d.older, d.recent, d.rotated = d.recent, make(map[pcommon.TraceID]verdict, len(d.recent)), now
 }

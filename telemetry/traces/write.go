@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 // Limits of the block that is being filled. Larger blocks compress better and
@@ -18,13 +19,15 @@ const (
 	maxBlockBytes = 8 << 20
 )
 
+func isFull(b *block.Block) bool { return b.Len() >= maxBlockSpans || b.Size() >= maxBlockBytes }
+
 // maxSealing bounds the blocks that wait to be written when the disk does not
 // keep up.
 const maxSealing = 8
 
 // sealingBlock is a block on its way to the disk.
 type sealingBlock struct {
-	*block
+	*block.Block
 	busy   bool       // someone is writing it; guarded by Store.mu
 	merged *gathering // of which it is the block; nil where spans came into it
 }
@@ -95,29 +98,29 @@ func (s *Store) append(t *wire.Traces) (full *sealingBlock, invalid int, err err
 	case s.undecidedBytes > 2*s.o.Sampling.MaxBytes:
 		return nil, 0, retryable{fmt.Errorf("%w: %d bytes of spans wait for the disk to take their verdict", ErrReadOnly, s.undecidedBytes)}
 	}
-	from := len(s.open.spans)
-	invalid = s.open.append(t)
+	from := s.open.Len()
+	invalid = s.open.Append(t)
 	if len(s.o.Sampling.Rules) > 0 {
-		kept, dropped := s.docket.hear(s.open, from)
+		kept, dropped := s.verdicts.observe(s.open, from)
 		s.meters.sampling.late[true].Add(kept)
 		s.meters.sampling.late[false].Add(dropped)
 	}
-	if len(s.open.spans) >= maxBlockSpans || s.open.size() >= maxBlockBytes {
-		full = s.turnLocked()
+	if isFull(s.open) {
+		full = s.rotateLocked()
 		full.busy = true
 	}
 	return full, invalid, nil
 }
 
-// turnLocked starts a new block and returns the one before, which now waits to
+// rotateLocked starts a new block and returns the one before, which now waits to
 // be written, or nil where it is empty.
-func (s *Store) turnLocked() *sealingBlock {
-	if len(s.open.spans) == 0 {
+func (s *Store) rotateLocked() *sealingBlock {
+	if s.open.Len() == 0 {
 		return nil
 	}
-	sb := &sealingBlock{block: s.open}
+	sb := &sealingBlock{Block: s.open}
 	s.sealing = append(s.sealing, sb)
-	s.open = newBlockAfter(s.open)
+	s.open = block.NewAfter(s.open)
 	return sb
 }
 
@@ -125,9 +128,9 @@ func (s *Store) turnLocked() *sealingBlock {
 // gathered for long enough.
 func (s *Store) flush() error {
 	s.mu.Lock()
-	s.turnLocked()
+	s.rotateLocked()
 	if s.gathering.due(s.o.now()) {
-		s.turnGatheringLocked()
+		s.rotateGatheringLocked()
 	}
 	var mine []*sealingBlock
 	for _, sb := range s.sealing {

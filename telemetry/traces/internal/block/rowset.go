@@ -1,0 +1,170 @@
+package block
+
+import (
+	"encoding/binary"
+	"errors"
+	"math/bits"
+)
+
+var errBadKind = errors.New("unknown kind of posting")
+
+// RowSet is a set of rows of a block: what the index says may match.
+type RowSet struct {
+	n     int      // rows of the block
+	words []uint64 // nil: all of them
+}
+
+func (r *RowSet) has(row int) bool {
+	return r.words == nil || row < r.n && r.words[row/64]>>(row%64)&1 != 0
+}
+
+// atMost reports whether it has at most limit rows.
+func (r *RowSet) atMost(limit int) bool {
+	if r.words == nil {
+		return r.n <= limit
+	}
+	n := 0
+	for _, w := range r.words {
+		n += bits.OnesCount64(w)
+	}
+	return n <= limit
+}
+
+// hasAny reports whether it has one of the rows from … to.
+func (r *RowSet) hasAny(from, to int) bool {
+	for row := from; row < to; row++ {
+		if r.has(row) {
+			return true
+		}
+	}
+	return false
+}
+
+// Empty reports whether the set has no rows.
+func (r *RowSet) Empty() bool {
+	if r.words == nil {
+		return r.n == 0
+	}
+	for _, w := range r.words {
+		if w != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// intersectPosting keeps the rows that a posting has. An error leaves what it cannot decide.
+func (r *RowSet) intersectPosting(posting []byte) error {
+	p := reader{b: posting}
+	kind := p.byte()
+	if kind == postingAny {
+		return p.err
+	}
+	words := make([]uint64, (r.n+63)/64)
+	switch kind {
+	case postingRows, postingExcept:
+		row := -1
+		for len(p.b) > 0 {
+			row += int(p.below(r.n)) + 1
+			if row >= r.n {
+				p.fail()
+			}
+			if p.err != nil {
+				return p.err
+			}
+			words[row/64] |= 1 << (row % 64)
+		}
+		if kind == postingExcept {
+			for i := range words {
+				words[i] = ^words[i]
+			}
+			if n := r.n % 64; n != 0 {
+				words[len(words)-1] &= 1<<n - 1
+			}
+		}
+	case postingBits:
+		for i := range words {
+			words[i] = binary.LittleEndian.Uint64(p.next8())
+		}
+		if p.err != nil {
+			return p.err
+		}
+	default:
+		return errBadKind
+	}
+	r.intersect(words)
+	return nil
+}
+
+func (r *RowSet) intersect(words []uint64) {
+	if r.words == nil {
+		r.words = words
+		return
+	}
+	for i := range r.words {
+		r.words[i] &= words[i]
+	}
+}
+
+// FilterDurations removes the rows that are too short or too long for m, given
+// the block's Index.Durations.
+func (r *RowSet) FilterDurations(classes []byte, m *Matcher) {
+	r.filterDurations(classes, durationClass(m.minDuration), durationClass(m.maxDuration))
+}
+
+// filterDurations keeps the rows whose class is between two; classes that are too
+// few decide nothing.
+func (r *RowSet) filterDurations(classes []byte, lo, hi byte) {
+	if len(classes) < r.n {
+		return
+	}
+	if r.words == nil {
+		r.words = make([]uint64, (r.n+63)/64)
+		for row := range r.n {
+			if c := classes[row]; c >= lo && c <= hi {
+				r.words[row/64] |= 1 << (row % 64)
+			}
+		}
+		return
+	}
+	for i, w := range r.words {
+		for ; w != 0; w &= w - 1 {
+			row := i*64 + bits.TrailingZeros64(w)
+			if row >= r.n {
+				break
+			}
+			if c := classes[row]; c < lo || c > hi {
+				r.words[i] &^= 1 << (row % 64)
+			}
+		}
+	}
+}
+
+// PageNumber returns the number of the index page that FilterTerm needs for a term.
+func (r *RowSet) PageNumber(term uint64) byte {
+	if r.n <= smallSpans {
+		return smallPage
+	}
+	return byte(pageOf(term))
+}
+
+// FilterTerm keeps the rows that may have a term, by the page of its hash.
+func (r *RowSet) FilterTerm(page []byte, h uint64) error {
+	p := reader{b: page}
+	bloom := p.bytes()
+	for n := p.count(6); n > 0 && p.err == nil; n-- {
+		low := p.next(4)
+		posting := p.bytes()
+		if p.err == nil && binary.LittleEndian.Uint32(low) == uint32(h) {
+			return r.intersectPosting(posting)
+		}
+	}
+	if p.err != nil {
+		return p.err
+	}
+	if !bloomHas(bloom, h) {
+		r.words = []uint64{}
+		r.n = 0
+	}
+	return nil
+}

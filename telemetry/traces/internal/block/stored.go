@@ -1,0 +1,267 @@
+package block
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/klauspost/compress/zstd"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+)
+
+var errBadBlock = errors.New("block is malformed")
+
+// maxPacked bounds the columns of a block when inflated. A block is closed at
+// maxBlockBytes, but one batch, of any size a receiver lets in, may go over.
+const maxPacked = 256 << 20
+
+// zstdDecoder is safe for concurrent use by DecodeAll.
+var zstdDecoder = must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(4), zstd.WithDecoderMaxMemory(maxPacked)))
+
+// Stored is a block read back: its dictionaries read, its spans still in
+// compressed columns, of which each read inflates what it needs. It never
+// changes and is safe for concurrent use.
+type Stored struct {
+	spans, traces, strings int
+	ids                    []byte
+	frames                 []frame
+	types                  []colKey
+	shapes                 [][]uint32
+	// base has the strings of colNames, the resources and scopes.
+	base Block
+	// groups is the number of values that resources and scopes have in each
+	// column; those of spans come after.
+	groups []int
+}
+
+// frame is a column or some strings.
+type frame struct {
+	data []byte
+	size int // when inflated
+}
+
+// inflate returns what the frame holds; buf is for it to lie in.
+func (f frame) inflate(buf *[]byte) ([]byte, error) {
+	if len(f.data) == f.size {
+		return f.data, nil
+	}
+	out, err := zstdDecoder.DecodeAll(f.data, (*buf)[:0])
+	if cap(out) > cap(*buf) {
+		*buf = out
+	}
+	if err == nil && len(out) != f.size {
+		err = errShort
+	}
+	return out, err
+}
+
+// Open reads what Encode made and keeps no reference to data. Columns
+// that are malformed are found when they are read.
+func Open(data []byte) (*Stored, error) {
+	o, err := tryOpen(bytes.Clone(data))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBadBlock, err)
+	}
+	return o, nil
+}
+
+func tryOpen(data []byte) (*Stored, error) {
+	r := reader{b: data}
+	if string(r.next(uint64(len(blockMagic)))) != blockMagic {
+		return nil, errors.New("unknown format")
+	}
+	// Spans and traces have ids; a string or a column has a byte of its own.
+	o := &Stored{spans: r.count(8), traces: r.count(16)}
+	o.strings = int(r.below(maxPacked))
+	values := r.count(1)
+	o.ids = r.bytes()
+	if o.traces > o.spans || 16*o.traces+8*o.spans > len(o.ids) {
+		return nil, errors.Join(errShort, r.err)
+	}
+	chunks := (o.strings + chunkStrings - 1) / chunkStrings
+	if numCols+values+chunks > len(r.b)/2 {
+		return nil, errShort
+	}
+	sum := 0
+	stored := make([]uint64, numCols+values+chunks)
+	o.frames = make([]frame, len(stored))
+	for i := range stored {
+		o.frames[i].size = int(r.below(maxPacked))
+		stored[i] = r.uvarint()
+		if sum += o.frames[i].size; sum > maxPacked {
+			return nil, errShort
+		}
+	}
+	for i, n := range stored {
+		o.frames[i].data = r.next(n)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	// Each string has a byte in the sizes of its chunk.
+	for i := range chunks {
+		if o.frames[numCols+values+i].size < min(chunkStrings, o.strings-i*chunkStrings) {
+			return nil, errShort
+		}
+	}
+	return o, o.readDictionaries(values)
+}
+
+// Len returns the number of spans.
+func (o *Stored) Len() int { return o.spans }
+
+// Size is the memory the block takes, about.
+func (o *Stored) Size() int64 {
+	n := len(o.ids) + 16*len(o.base.strs.list) + 16*len(o.base.attrs) + 48*len(o.frames)
+	for _, f := range o.frames {
+		n += len(f.data)
+	}
+	return int64(n)
+}
+
+// readDictionaries reads what all spans refer to.
+func (o *Stored) readDictionaries(values int) error {
+	o.groups = make([]int, values)
+	d := o.cursor()
+	defer d.release()
+	if err := d.loadColumns(colNames, colResources, colScopes, colKeys, colShapes); err != nil {
+		return err
+	}
+	for keys := &d.cols[colKeys]; len(keys.b) > 0; {
+		o.types = append(o.types, colKey{keys.below(o.strings), valueType(keys.below(int(numTypes)))})
+	}
+	if len(o.types) != values {
+		return errShort
+	}
+	for sh := &d.cols[colShapes]; len(sh.b) > 0; {
+		shape := make([]uint32, sh.below(MaxAttrs+1))
+		for i := range shape {
+			shape[i] = sh.below(values)
+		}
+		o.shapes = append(o.shapes, shape)
+		if sh.err != nil {
+			return sh.err
+		}
+	}
+	if err := d.loadCommonStrings(); err != nil {
+		return err
+	}
+	d.grouped = true
+	if err := errors.Join(d.readGroups(), d.err()); err != nil {
+		return err
+	}
+	o.base = *d.b
+	o.groups = d.read
+	return nil
+}
+
+// Decode decodes all spans of a block. The block has what reading needs:
+// not the indexes of a block being filled.
+func Decode(data []byte) (*Block, error) {
+	o, err := Open(data)
+	if err != nil {
+		return nil, err
+	}
+	b, err := o.Decode()
+	if err != nil {
+		return nil, err
+	}
+	b.rebuildLookups()
+	return b, nil
+}
+
+// find returns the number of a trace.
+func (o *Stored) find(id pcommon.TraceID) (t int, ok bool) {
+	for ids := o.ids[:16*o.traces]; len(ids) > 0; ids = ids[16:] {
+		if [16]byte(ids) == id {
+			return t, true
+		}
+		t++
+	}
+	return 0, false
+}
+
+// Pick decodes the spans of some traces, nil where there are none.
+func (o *Stored) Pick(ids ...pcommon.TraceID) (*Block, error) {
+	var traces []int
+	for _, id := range ids {
+		if t, ok := o.find(id); ok {
+			traces = append(traces, t)
+		}
+	}
+	if len(traces) == 0 {
+		return nil, nil
+	}
+	slices.Sort(traces)
+	return o.decodeTraces(slices.Compact(traces)...)
+}
+
+// Decode decodes all spans.
+func (o *Stored) Decode() (*Block, error) {
+	all := make([]int, o.traces)
+	for t := range all {
+		all[t] = t
+	}
+	return o.decodeTraces(all...)
+}
+
+// decodeTraces decodes the spans of traces, whose numbers rise.
+func (o *Stored) decodeTraces(traces ...int) (*Block, error) {
+	b, err := o.readTraces(traces)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBadBlock, err)
+	}
+	return b, nil
+}
+
+func (o *Stored) readTraces(traces []int) (*Block, error) {
+	d := o.cursor()
+	defer d.release()
+	if err := d.loadColumns(allCols...); err != nil {
+		return nil, err
+	}
+	d.b.minStart = math.MaxUint64
+	if len(traces) == o.traces {
+		d.b.spans = make([]span, 0, o.spans)
+	}
+	for _, t := range traces {
+		if err := d.skip(t - d.trace); err != nil {
+			return nil, err
+		}
+		if err := d.spans(); err != nil {
+			return nil, err
+		}
+	}
+	if err := d.err(); err != nil {
+		return nil, err
+	}
+	if d.trace == o.traces && d.row != o.spans {
+		return nil, errShort
+	}
+	return d.b, d.loadStrings()
+}
+
+var allCols = func() (all []int) {
+	for c := colTraceRows; c < colKeys; c++ {
+		all = append(all, c)
+	}
+	return all
+}()
+
+func (o *Stored) traceID(t int) pcommon.TraceID { return pcommon.TraceID(o.ids[16*t : 16*t+16]) }
+
+// cursor returns a decoder before the first row, without columns.
+func (o *Stored) cursor() *decoder {
+	b := o.base
+	if b.strs.shared = b.strs.list != nil; !b.strs.shared {
+		b.strs.list = make([]string, o.strings)
+	}
+	b.attrs = slices.Clip(b.attrs)
+	return &decoder{
+		o: o, b: &b, raw: reader{b: o.ids[16*o.traces+8*o.spans:]},
+		values: make([]reader, len(o.groups)), read: make([]int, len(o.groups)), open: make([]bool, len(o.groups)),
+		chunks: make([]bool, (o.strings+chunkStrings-1)/chunkStrings),
+	}
+}

@@ -1,0 +1,115 @@
+package traces
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/binnacle-project/binnacle/state/recordlog"
+)
+
+// repairLogs writes each damaged log of Pebble anew with its whole records, since
+// Pebble opens no store with a damaged one. A log that ends within a record is in
+// order, unless torn says that Pebble refused it.
+func (s *Store) repairLogs(torn bool) (mended int, _ error) {
+	names, err := s.o.fs.List(s.o.Dir)
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
+		number, ok := logNumber(name)
+		if !ok {
+			continue
+		}
+		path := filepath.Join(s.o.Dir, name)
+		found, err := readLog(s.o.fs, path, number, func([]byte) error { return nil })
+		if err != nil {
+			return mended, err
+		}
+		if found.Places == 0 && (!torn || !found.Torn) {
+			continue
+		}
+		aside, err := s.quarantine(path)
+		if err != nil {
+			return mended, err
+		}
+		kept, err := s.repairLog(path, number)
+		if err != nil {
+			return mended, fmt.Errorf("write %s anew: %w", path, err)
+		}
+		mended++
+		s.reportDamage(path, aside, fmt.Sprintf("the spans of the damaged records are missing from queries, %d records are whole", kept), errors.New("checksums are wrong"))
+	}
+	return mended, nil
+}
+
+func (s *Store) repairLog(path string, number uint32) (kept int, err error) {
+	tmp := path + ".tmp"
+	f, err := s.o.fs.Create(tmp, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return 0, err
+	}
+	w := record.NewWriter(f)
+	_, err = readLog(s.o.fs, path, number, func(b []byte) error {
+		kept++
+		_, err := w.WriteRecord(b)
+		return err
+	})
+	if err := errors.Join(err, w.Close(), f.Sync(), f.Close()); err != nil {
+		return 0, errors.Join(err, s.o.fs.Remove(tmp))
+	}
+	return kept, s.o.fs.Rename(tmp, path)
+}
+
+// logNumber returns the number in the name of a log.
+func logNumber(name string) (uint32, bool) {
+	digits, ok := strings.CutSuffix(name, ".log")
+	n, err := strconv.ParseUint(digits, 10, 32)
+	return uint32(n), ok && err == nil
+}
+
+func readLog(fs vfs.FS, path string, number uint32, record func([]byte) error) (recordlog.Damage, error) {
+	f, err := fs.Open(path)
+	if err != nil {
+		return recordlog.Damage{}, err
+	}
+	defer f.Close()
+	return recordlog.Read(f, logChunk(number), func(_ byte, b []byte) error { return record(b) })
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// logChunk returns the recordlog.Format of the log with that number. Numbers are
+// little endian; kinds 1 to 4 have no log number, 5 to 8 no offset:
+//
+//	+--------+----------+--------+--------------+----------+------+
+//	| CRC: 4 | length:2 | kind:1 | log number:4 | offset:8 | data |
+//	+--------+----------+--------+--------------+----------+------+
+//
+// A log may end in what is left of an older one, whose number is another.
+//
+// Source: Pebble, package record.
+func logChunk(number uint32) recordlog.Format {
+	return func(b []byte) (c recordlog.Chunk, ok bool) {
+		if len(b) < 7 || b[6] < 1 || b[6] > 12 {
+			return c, false
+		}
+		kind := b[6] - 1
+		header := [...]int{7, 11, 19}[kind/4]
+		c.Position = recordlog.Full + recordlog.Position(kind%4)
+		c.Size = header + int(binary.LittleEndian.Uint16(b[4:]))
+		if c.Size > len(b) || header > 7 && binary.LittleEndian.Uint32(b[7:]) != number {
+			return c, false
+		}
+		c.Data = b[header:c.Size]
+		sum := crc32.Checksum(b[6:c.Size], castagnoli)
+		return c, sum>>15|sum<<17+0xa282ead8 == binary.LittleEndian.Uint32(b)
+	}
+}

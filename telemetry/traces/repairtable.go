@@ -1,0 +1,141 @@
+package traces
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Pebble's own way to part with a damaged table is to cut its range of keys out of
+// the whole store, and with it what other tables have there: all traces of an hour.
+// So the table is replaced by one with the keys that can still be read, while the
+// store is closed for a moment.
+
+// readTable calls point with the keys of a table, in order, and passes over what
+// lies between the first and the last damaged place. It returns how the damage
+// shows; err is one of point.
+func readTable(fs vfs.FS, path string, o *pebble.Options, point func(pebble.InternalKey, []byte) error) (damage, err error) {
+	r, damage := openTable(fs, path, o)
+	if damage != nil {
+		return damage, nil
+	}
+	defer r.Close()
+	damage, err = readRange(r, nil, nil, point)
+	if damage == nil || err != nil {
+		return damage, err
+	}
+	behind, ok := firstAfterDamage(r)
+	if !ok {
+		return damage, nil
+	}
+	_, err = readRange(r, behind, nil, point)
+	return damage, err
+}
+
+func openTable(fs vfs.FS, path string, o *pebble.Options) (*sstable.Reader, error) {
+	f, err := fs.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	readable, err := sstable.NewSimpleReadable(f)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	r, err := sstable.NewReader(context.Background(), readable, o.MakeReaderOptions())
+	if err != nil {
+		return nil, errors.Join(err, readable.Close())
+	}
+	return r, nil
+}
+
+// readRange reads from the key on to the end of the table or to the first damage.
+func readRange(r *sstable.Reader, from, to []byte, point func(pebble.InternalKey, []byte) error) (damage, err error) {
+	it, damage := r.NewIter(sstable.NoTransforms, from, to, sstable.AssertNoBlobHandles)
+	if damage != nil {
+		return damage, nil
+	}
+	defer it.Close()
+	for kv := it.First(); kv != nil; kv = it.Next() {
+		v, _, damage := kv.Value(nil)
+		if damage != nil {
+			return damage, nil
+		}
+		if err := point(kv.K, v); err != nil {
+			return nil, err
+		}
+	}
+	return it.Error(), nil
+}
+
+// firstAfterDamage returns the first key behind all damage.
+func firstAfterDamage(r *sstable.Reader) (key []byte, ok bool) {
+	it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return nil, false
+	}
+	defer it.Close()
+	for kv := it.Last(); kv != nil; kv = it.Prev() {
+		if _, _, err := kv.Value(nil); err != nil {
+			break
+		}
+		key, ok = append(key[:0], kv.K.UserKey...), true
+	}
+	return slices.Clone(key), ok
+}
+
+// tableOptions are those with which Pebble reads and writes tables.
+func (s *Store) tableOptions() *pebble.Options {
+	o := pebbleOptions(s.o, s.log, s.corruptions)
+	o.EnsureDefaults()
+	return o
+}
+
+// repairTable replaces a table by one with what can be read of it, which may be
+// nothing. The store must be closed.
+func (s *Store) repairTable(path string) (kept int, err error) {
+	o := s.tableOptions()
+	tmp := path + ".tmp" // which Pebble removes
+	f, err := s.o.fs.Create(tmp, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return 0, err
+	}
+	w := sstable.NewRawWriter(objstorageprovider.NewFileWritable(f), o.MakeWriterOptions(0, o.FormatMajorVersion.MaxTableFormat()))
+	_, err = readTable(s.o.fs, path, o, func(k pebble.InternalKey, v []byte) error {
+		kept++
+		return w.Add(k, v, false)
+	})
+	if err == nil {
+		err = copyDeletions(s.o.fs, path, o, w)
+	}
+	if err := errors.Join(err, w.Close()); err != nil {
+		return 0, errors.Join(fmt.Errorf("write %s anew: %w", path, err), s.o.fs.Remove(tmp))
+	}
+	return kept, s.o.fs.Rename(tmp, path)
+}
+
+// copyDeletions copies which ranges of keys a table deletes: hours that were
+// dropped. Where that cannot be read, they are dropped again.
+func copyDeletions(fs vfs.FS, path string, o *pebble.Options, w sstable.RawWriter) error {
+	r, err := openTable(fs, path, o)
+	if err != nil {
+		return nil
+	}
+	defer r.Close()
+	it, err := r.NewRawRangeDelIter(context.Background(), sstable.NoFragmentTransforms, sstable.NoReadEnv)
+	if err != nil || it == nil {
+		return nil
+	}
+	defer it.Close()
+	for span, err := it.First(); span != nil && err == nil; span, err = it.Next() {
+		if err := w.EncodeSpan(*span); err != nil {
+			return err
+		}
+	}
+	return nil
+}
