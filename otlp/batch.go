@@ -201,11 +201,11 @@ func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *sh
 	if err = within(body); !isOver(err) && !errors.Is(err, wire.ErrOdd) {
 		return Result{}, err
 	}
-	// Each level of messages copies what is in it once.
+	// The body and its copy, which grows a little if counts of dropped parts are added.
 	if err := sh.grow(ctx, 3*int64(len(body))); err != nil {
 		return Result{}, err
 	}
-	body, left, err := trim(body, root, lim)
+	body, left, cost, err := trim(body, root, lim)
 	if err != nil {
 		return Result{}, err
 	}
@@ -213,11 +213,10 @@ func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *sh
 	if err = within(body); !errors.Is(err, wire.ErrOdd) {
 		return less, err
 	}
-	t, err := scan(body, root, lim)
-	if err != nil {
-		return Result{}, err
+	if cost > lim.cost {
+		return Result{}, tooCostly(lim.cost)
 	}
-	if err := sh.grow(ctx, t.cost); err != nil {
+	if err := sh.grow(ctx, cost); err != nil {
 		return Result{}, err
 	}
 	again, err := normal(body)
@@ -228,25 +227,4 @@ func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *sh
 		return Result{}, refuse(badRequest, "the request is not OTLP protobuf: %w", err)
 	}
 	return less, err
-}
-
-// throughJSON decodes JSON and returns the same request as protobuf. JSON is what
-// people and browsers send, seldom and little: to encode it once more is the
-// cheapest way to hold it to the very same limits.
-func throughJSON(ctx context.Context, body []byte, lim limits, sh *share, unmarshal func([]byte) error, marshal func() ([]byte, error)) ([]byte, error) {
-	t, err := scanJSON(body, lim)
-	if err != nil {
-		return nil, err
-	}
-	if err := sh.grow(ctx, t.cost); err != nil {
-		return nil, err
-	}
-	if err := unmarshal(withoutBadIDs(body)); err != nil {
-		return nil, refuse(badRequest, "the request is not OTLP JSON: %w", err)
-	}
-	again, err := marshal()
-	if err != nil {
-		return nil, refuse(badRequest, "the request is not OTLP JSON: %w", err)
-	}
-	return again, nil
 }

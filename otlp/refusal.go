@@ -127,3 +127,15 @@ func (e *refusal) marshalStatus() []byte {
 	}
 	return b
 }
+
+func tooCostly(limit int64) error {
+	return refuse(tooLarge, "the request would take more than %d bytes to decode: send smaller batches", limit)
+}
+
+func tooMany(what string, limit int) error {
+	return refuse(tooLarge, "the request has more than %d %s: send smaller batches", limit, what)
+}
+
+func malformed(where string, err error) error {
+	return refuse(badRequest, "the request is not OTLP protobuf: %w", fmt.Errorf("%s: %w", where, err))
+}

@@ -1,17 +1,22 @@
 package otlp
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// This file keeps one span or point that is too much from costing all the others
-// of its request. The readers of package wire end at the first one, and know no way
-// around it; such requests are rare. Then the request is copied once, and what is too
-// much is left out: attributes, events and links that are too many, whole spans and
-// points where a part cannot go without changing what they are.
+// This file is the slow path for the rare request that package wire gives up on,
+// because it exceeds a limit or is encoded in an unusual way. One walk does two jobs:
+//
+//   - It copies the request without the excess, so that one bad span or point does
+//     not cost the others. Surplus attributes, events and links are left out. A span
+//     or point is dropped whole if trimming would change its identity.
+//   - It estimates the memory that pdata needs to decode the copy. A size limit is
+//     not enough: an empty span is two bytes on the wire and two hundred in memory.
 //
 // Source: OpenTelemetry specification, "Attribute Limits"; opentelemetry-proto v1,
 // partial success.
@@ -32,18 +37,21 @@ func (t trimmed) result(lim limits) Result {
 	return r
 }
 
-// trim returns a copy of a request without what is too much in it. What remains can
-// still be over the limits of the whole request.
-func trim(b []byte, root kind, lim limits) ([]byte, trimmed, error) {
-	t := trimmer{lim: lim}
-	out, _, err := t.message(b, root, 0)
-	return out, t.trimmed, err
+// trim returns a copy of a request without the excess, what it left out, and the
+// estimated bytes of memory that decoding the copy takes. It refuses a request
+// that is malformed or has too many elements.
+func trim(b []byte, root kind, lim limits) (out []byte, left trimmed, cost int64, err error) {
+	t := trimmer{lim: lim, out: make([]byte, 0, len(b))}
+	_, err = t.message(b, root, 0)
+	return t.out, t.trimmed, t.cost + int64(len(t.out)), err // pdata copies strings and bytes
 }
 
 type trimmer struct {
 	trimmed
 	lim      limits
+	out      []byte
 	elements int
+	cost     int64
 }
 
 // What a message can lose, and counts.
@@ -58,107 +66,168 @@ const (
 // the way.
 var droppedCounts = [numKinds][numLost]protowire.Number{resource: {2}, scope: {4}, span: {10, 12, 14}, event: {4}, link: {5}}
 
-// message copies one message. bad is why all of it has to go.
-func (t *trimmer) message(b []byte, k kind, depth int) (out []byte, bad string, err error) {
-	var (
-		lost, were [numLost]uint64 // here, and before
-		attributes int
-		events     int
-		most       = t.lim.attributes
-		isPoint    = schema[k].item && k != span
-	)
-	lose := func(what int) { t.parts++; lost[what]++ }
+// openMessage is the state of the message that is being copied.
+type openMessage struct {
+	kind  kind
+	depth int // of nested values
+	// How many more may be kept. Identifying attributes have their own allowance.
+	attributes, identifying, events int
+	// What was left out here, and what the sender says it left out.
+	lost, lostBefore [numLost]uint64
+}
+
+func (m *openMessage) isPoint() bool { return schema[m.kind].item && m.kind != span }
+
+// message appends the fields of one message to t.out. If the whole message must
+// be dropped, bad says why. The schema and limits.depth bound the recursion.
+func (t *trimmer) message(b []byte, k kind, depth int) (bad string, err error) {
+	m := openMessage{kind: k, depth: depth, events: t.lim.events}
 	if k == resource {
-		most -= identifying(b)
+		m.identifying = min(identifying(b), t.lim.attributes)
 	}
-	for i := 0; i < len(b); {
-		from := i
-		num, typ, n := protowire.ConsumeTag(b[i:])
+	m.attributes = t.lim.attributes - m.identifying
+	t.cost += schema[k].cost
+	for len(b) > 0 {
+		num, typ, n := protowire.ConsumeField(b)
 		if n < 0 {
-			return nil, "", malformed(schema[k].name, protowire.ParseError(n))
+			return "", malformed(schema[k].name, protowire.ParseError(n))
 		}
-		size := protowire.ConsumeFieldValue(num, typ, b[i+n:])
-		if size < 0 {
-			return nil, "", malformed(schema[k].name, protowire.ParseError(size))
-		}
-		i += n + size
-		if typ != protowire.BytesType {
-			for what, field := range droppedCounts[k] {
-				if field == num && typ == protowire.VarintType {
-					were[what], _ = protowire.ConsumeVarint(b[from+n:])
-				}
-			}
-			out = append(out, b[from:i]...)
-			continue
-		}
-		v, _ := protowire.ConsumeBytes(b[from+n:])
-		child := children[k][childSlot(num)]
-		if child == none {
-			switch fits, needed := idFits(k, num, len(v)); {
-			case fits:
-				out = append(out, b[from:i]...)
-			case needed:
-				return nil, "a trace id has 16 bytes and a span id 8", nil
-			default:
-				t.parts++
-			}
-			continue
-		}
-		if schema[child].element {
-			t.elements++
-		}
-		if t.elements > t.lim.elements {
-			return nil, "", tooMany("elements (resources, scopes, metrics, points, spans …)", t.lim.elements)
-		}
-		inner, what := depth, lostAttributes
-		switch child {
-		case keyValue:
-			if k == resource && isIdentifying(v) {
-				break
-			}
-			if attributes++; attributes <= most {
-				break
-			}
-			if isPoint { // without one of its attributes it would be another series
-				return nil, fmt.Sprintf("a data point has more than %d attributes", t.lim.attributes), nil
-			}
-			lose(lostAttributes)
-			continue
-		case event, link:
-			if what = lostEvents; child == link {
-				what = lostLinks
-			}
-			if events++; events > t.lim.events {
-				lose(what)
-				continue
-			}
-		case arrayValue, kvList:
-			if inner++; inner > t.lim.depth {
-				return nil, fmt.Sprintf("the value of an attribute has more than %d levels", t.lim.depth), nil
-			}
-		}
-		part, bad, err := t.message(v, child, inner)
-		switch {
-		case err != nil:
-			return nil, "", err
-		case bad == "":
-			out = protowire.AppendBytes(protowire.AppendTag(out, num, typ), part)
-		case schema[child].item:
-			if t.items++; t.why == "" {
-				t.why = bad
-			}
-		case child == event || child == link || child == exemplar || child == keyValue && !isPoint && k != kvList:
-			lose(what)
+		t.cost += schema[k].perField
+		switch field := b[:n]; {
+		case typ != protowire.BytesType:
+			t.number(&m, num, typ, field)
+		case schema[k].child[num] == none:
+			bad = t.bytes(k, num, field)
 		default:
-			return nil, bad, nil // what it is part of has to go
+			bad, err = t.child(&m, num, contents(field))
+		}
+		if bad != "" || err != nil {
+			return bad, err
+		}
+		b = b[n:]
+	}
+	for what, num := range droppedCounts[k] {
+		if m.lost[what] > 0 && num != 0 { // if a field occurs twice, the last one counts
+			t.out = protowire.AppendVarint(protowire.AppendTag(t.out, num, protowire.VarintType), m.lostBefore[what]+m.lost[what])
 		}
 	}
-	for what, field := range droppedCounts[k] {
-		if lost[what] > 0 && field != 0 { // of a field that stands twice the last one counts
-			out = protowire.AppendVarint(protowire.AppendTag(out, field, protowire.VarintType), were[what]+lost[what])
+	return "", nil
+}
+
+// contents returns the value of a well-formed, length-delimited field.
+func contents(field []byte) []byte {
+	_, _, n := protowire.ConsumeTag(field)
+	v, _ := protowire.ConsumeBytes(field[n:])
+	return v
+}
+
+// number copies a field that is not length-delimited.
+func (t *trimmer) number(m *openMessage, num protowire.Number, typ protowire.Type, field []byte) {
+	if what := slices.Index(droppedCounts[m.kind][:], num); what >= 0 && typ == protowire.VarintType {
+		_, _, n := protowire.ConsumeTag(field)
+		m.lostBefore[what], _ = protowire.ConsumeVarint(field[n:])
+	}
+	if schema[m.kind].numbers != 0 {
+		t.cost += 16 // an unpacked number, in a growing slice
+	}
+	t.out = append(t.out, field...)
+}
+
+// bytes copies a string, an ID or a packed list.
+func (t *trimmer) bytes(k kind, num protowire.Number, field []byte) (bad string) {
+	size := len(contents(field))
+	switch fits, needed := idFits(k, num, size); {
+	case !fits && needed:
+		return "a trace id has 16 bytes and a span id 8"
+	case !fits:
+		t.parts++
+		return ""
+	case num == schema[k].numbers:
+		t.cost += 8 * int64(size)
+	case slices.Contains(schema[k].strings[:], num):
+		t.cost += 48
+	}
+	t.out = append(t.out, field...)
+	return ""
+}
+
+// child copies the message v, which is field num of m, or leaves it out.
+func (t *trimmer) child(m *openMessage, num protowire.Number, v []byte) (bad string, err error) {
+	k, depth := schema[m.kind].child[num], m.depth
+	if schema[k].element {
+		if t.elements++; t.elements > t.lim.elements {
+			return "", tooMany("elements (resources, scopes, metrics, points, spans …)", t.lim.elements)
 		}
 	}
-	return out, "", nil
+	if !m.admit(k, v) {
+		if m.isPoint() { // with fewer attributes it would belong to another series
+			return fmt.Sprintf("a data point has more than %d attributes", t.lim.attributes), nil
+		}
+		t.leaveOut(m, k)
+		return "", nil
+	}
+	if k == arrayValue || k == kvList {
+		if depth++; depth > t.lim.depth {
+			return fmt.Sprintf("the value of an attribute has more than %d levels", t.lim.depth), nil
+		}
+	}
+	if m.kind == arrayValue {
+		t.cost += arrayElementCost
+	}
+	switch bad, err = t.embed(num, v, k, depth); {
+	case bad == "":
+	case schema[k].item:
+		t.items++
+		t.why = cmp.Or(t.why, bad)
+	case k == event || k == link || k == exemplar || k == keyValue && !m.isPoint() && m.kind != kvList:
+		t.leaveOut(m, k)
+	default:
+		return bad, nil // m cannot do without it
+	}
+	return "", err
+}
+
+// admit reports whether m has room for one more child v of kind k.
+func (m *openMessage) admit(k kind, v []byte) bool {
+	var room *int
+	switch {
+	case k == keyValue && m.identifying > 0 && isIdentifying(v):
+		room = &m.identifying
+	case k == keyValue:
+		room = &m.attributes
+	case k == event || k == link:
+		room = &m.events
+	default:
+		return true
+	}
+	*room--
+	return *room >= 0
+}
+
+// leaveOut counts a child of kind k that m loses.
+func (t *trimmer) leaveOut(m *openMessage, k kind) {
+	t.parts++
+	switch k {
+	case keyValue:
+		m.lost[lostAttributes]++
+	case event:
+		m.lost[lostEvents]++
+	case link:
+		m.lost[lostLinks]++
+	}
+}
+
+// embed appends the message v as field num, or nothing if it is bad.
+func (t *trimmer) embed(num protowire.Number, v []byte, k kind, depth int) (bad string, err error) {
+	start, cost := len(t.out), t.cost
+	if bad, err = t.message(v, k, depth); bad != "" || err != nil {
+		t.out, t.cost = t.out[:start], cost
+		return bad, err
+	}
+	// The length is known only now, so the header is inserted afterwards.
+	header := protowire.AppendTag(make([]byte, 0, 16), num, protowire.BytesType)
+	t.out = slices.Insert(t.out, start, protowire.AppendVarint(header, uint64(len(t.out)-start))...)
+	return "", nil
 }
 
 // idFits reports whether a field that holds an id has its size, or none, and whether
@@ -187,11 +256,8 @@ func identifying(resource []byte) (count int) {
 		if n < 0 {
 			return count
 		}
-		if num == 1 && typ == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(resource)
-			if kv, m := protowire.ConsumeBytes(resource[tag:]); m > 0 && isIdentifying(kv) {
-				count++
-			}
+		if num == 1 && typ == protowire.BytesType && isIdentifying(contents(resource[:n])) {
+			count++
 		}
 		resource = resource[n:]
 	}
@@ -207,8 +273,7 @@ func isIdentifying(kv []byte) bool {
 			return false
 		}
 		if num == 1 && typ == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(kv)
-			key, _ := protowire.ConsumeBytes(kv[tag:])
+			key := contents(kv[:n])
 			return strings.HasPrefix(string(key), "service.") && len(key) < 32
 		}
 		kv = kv[n:]

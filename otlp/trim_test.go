@@ -1,6 +1,7 @@
 package otlp
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // crowd puts n attributes into m.
@@ -146,15 +149,20 @@ func FuzzTrim(f *testing.F) {
 	lim := limits{elements: 1000, attributes: 4, events: 3, depth: 2, cost: 1 << 20}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, root := range []kind{tracesRequest, metricsRequest} {
-			once, _, err := trim(b, root, lim)
+			once, _, _, err := trim(b, root, lim)
 			if err != nil {
 				continue
 			}
-			twice, left, err := trim(once, root, lim)
+			twice, left, _, err := trim(once, root, lim)
 			if err != nil || left != (trimmed{}) || len(twice) != len(once) {
 				t.Fatalf("trimmed twice: %v, %+v, %d bytes become %d", err, left, len(once), len(twice))
 			}
-			if _, err := scan(once, root, lim); err != nil && !strings.Contains(err.Error(), "decode") {
+			read := new(wire.Traces).Read
+			if root == metricsRequest {
+				read = new(wire.Metrics).Read
+			}
+			err = read(once, wire.Limits{Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth})
+			if err != nil && !errors.Is(err, wire.ErrOdd) {
 				t.Fatalf("what was trimmed is still refused: %v", err)
 			}
 		}

@@ -1,6 +1,7 @@
 package otlp
 
 import (
+	"context"
 	"encoding/hex"
 	"regexp"
 	"strings"
@@ -25,13 +26,10 @@ func withoutBadIDs(b []byte) []byte {
 	})
 }
 
-// scanJSON is to JSON what scan is to protobuf, and coarser: it knows no
-// schema. Every object costs as much as the largest there is, every value in a
-// list as much as a number in a growing slice. What passes is scanned once
-// more, as protobuf, after decoding, so that the same limits hold.
-//
-// It does not validate: the decoder does.
-func scanJSON(b []byte, lim limits) (tally, error) {
+// jsonCost estimates the bytes of memory that decoding a JSON request takes, and
+// refuses one that is too deep or too costly. It knows no schema: every object
+// counts as the largest message. It leaves validation to the decoder.
+func jsonCost(b []byte, lim limits) (int64, error) {
 	const (
 		objectCost = 240
 		listCost   = 16
@@ -41,7 +39,7 @@ func scanJSON(b []byte, lim limits) (tally, error) {
 		baseDepth, perDepth = 20, 4
 	)
 	var (
-		t     = tally{cost: int64(len(b)) * 3 / 2}
+		cost  = int64(len(b)) * 3 / 2
 		depth int
 		max   = baseDepth + perDepth*lim.depth
 	)
@@ -55,17 +53,38 @@ func scanJSON(b []byte, lim limits) (tally, error) {
 			}
 		case '{', '[':
 			if depth++; depth > max {
-				return t, tooMany("levels of nested values", lim.depth)
+				return 0, tooMany("levels of nested values", lim.depth)
 			}
-			t.cost += objectCost
+			cost += objectCost
 		case '}', ']':
 			depth--
 		case ',':
-			t.cost += listCost
+			cost += listCost
 		}
-		if t.cost > lim.cost {
-			return t, refuse(tooLarge, "the request would take more than %d bytes to decode: send smaller batches", lim.cost)
+		if cost > lim.cost {
+			return 0, tooCostly(lim.cost)
 		}
 	}
-	return t, nil
+	return cost, nil
+}
+
+// throughJSON decodes JSON and returns the same request as protobuf. JSON is what
+// people and browsers send, seldom and little: to encode it once more is the
+// cheapest way to hold it to the very same limits.
+func throughJSON(ctx context.Context, body []byte, lim limits, sh *share, unmarshal func([]byte) error, marshal func() ([]byte, error)) ([]byte, error) {
+	cost, err := jsonCost(body, lim)
+	if err != nil {
+		return nil, err
+	}
+	if err := sh.grow(ctx, cost); err != nil {
+		return nil, err
+	}
+	if err := unmarshal(withoutBadIDs(body)); err != nil {
+		return nil, refuse(badRequest, "the request is not OTLP JSON: %w", err)
+	}
+	again, err := marshal()
+	if err != nil {
+		return nil, refuse(badRequest, "the request is not OTLP JSON: %w", err)
+	}
+	return again, nil
 }

@@ -1,8 +1,12 @@
 package otlp
 
 import (
+	"bytes"
 	"errors"
+	"net/http"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
@@ -62,32 +66,32 @@ var bombs = []struct {
 	{"value again and again", tracesRequest, 1, []protowire.Number{2, 9, 2, 2, 1}},
 }
 
-func TestScanRefusesBombs(t *testing.T) {
+// A request that pdata would inflate a hundredfold is refused or trimmed first.
+func TestBombsNeverReachPdata(t *testing.T) {
+	unknownField := repeat(1717, 1) // keeps package wire from reading the request in place
 	for _, b := range bombs {
 		t.Run(b.name, func(t *testing.T) {
-			body := nest(repeat(b.num, 4<<20/3), b.path...)
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			_, err := scan(body, b.root, limits{elements: 50_000, attributes: 128, events: 1000, depth: 12, cost: 32 << 20})
-			runtime.ReadMemStats(&after)
-			ref, ok := errors.AsType[*refusal](err)
-			if !ok || ref.reason != tooLarge {
-				t.Fatalf("scan: got %v; want a refusal as too large", err)
+			r := newRig(t, Options{MaxElements: 5000, DecodeBytes: 8 << 20}, anyone)
+			path := map[kind]string{metricsRequest: "/v1/metrics", tracesRequest: "/v1/traces"}[b.root]
+			body := slices.Concat(unknownField, nest(repeat(b.num, 300_000), b.path...))
+			got := r.post(t, path, mediaProto, "", body)
+			if got.http != http.StatusRequestEntityTooLarge && !strings.Contains(got.message, "left out") {
+				t.Errorf("got %+v; want it refused as too large, or trimmed", got)
 			}
-			if got := after.TotalAlloc - before.TotalAlloc; got > 64<<10 {
-				t.Errorf("scan allocated %d bytes", got)
+			if n := testing.AllocsPerRun(1, func() { trim(body, b.root, testLimits) }); n > 100 {
+				t.Errorf("trim made %v allocations; want few", n)
 			}
 		})
 	}
 }
 
-// TestScanPrice holds the estimate against what decoding really allocates: it
+// TestCostEstimate holds the estimate against what decoding really allocates: it
 // may not promise much less.
-func TestScanPrice(t *testing.T) {
+func TestCostEstimate(t *testing.T) {
 	unlimited := limits{elements: 1 << 30, attributes: 1 << 30, events: 1 << 30, depth: 12, cost: 1 << 40}
 	check := func(t *testing.T, body []byte, root kind) {
 		t.Helper()
-		tl, err := scan(body, root, unlimited)
+		_, _, cost, err := trim(body, root, unlimited)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,9 +114,9 @@ func TestScanPrice(t *testing.T) {
 		runtime.GC() // what stays is what a slice grown too large keeps, too
 		runtime.ReadMemStats(&after)
 		live := int64(after.HeapAlloc) - int64(before.HeapAlloc)
-		t.Logf("body %d, cost %d, allocated %d, live %d", len(body), tl.cost, after.TotalAlloc-before.TotalAlloc, live)
-		if live > tl.cost*5/4+(64<<10) {
-			t.Errorf("%d bytes in use; estimated %d", live, tl.cost)
+		t.Logf("body %d, cost %d, allocated %d, live %d", len(body), cost, after.TotalAlloc-before.TotalAlloc, live)
+		if live > cost*5/4+(64<<10) {
+			t.Errorf("%d bytes in use; estimated %d", live, cost)
 		}
 		runtime.KeepAlive(keep)
 	}
@@ -132,53 +136,46 @@ func TestScanPrice(t *testing.T) {
 	})
 }
 
-func TestScanCounts(t *testing.T) {
-	body, _ := ptraceotlp.NewExportRequestFromTraces(sampleTraces(10, "service.name", "a")).MarshalProto()
-	got, err := scan(body, tracesRequest, testLimits)
-	if err != nil || got.items != 10 || got.elements != 1+1+10+10 {
-		t.Errorf("scan of ten spans: got %+v, %v; want 10 items, 22 elements", got, err)
-	}
-	body, _ = pmetricotlp.NewExportRequestFromMetrics(sampleMetrics()).MarshalProto()
-	got, err = scan(body, metricsRequest, testLimits)
-	if err != nil || got.items != 10 {
-		t.Errorf("scan of ten points: got %+v, %v; want 10 items", got, err)
-	}
-}
-
-func TestScanLimits(t *testing.T) {
+func TestTrimLimits(t *testing.T) {
 	deep := []byte{}
 	for range 13 {
 		deep = nest(deep, 1, 5) // values of an array of a value
 	}
-	tests := []struct {
-		name string
-		body []byte
-		want reason
+	serviceAttrs := bytes.Repeat(nest([]byte("service.x"), 1, 1), 130)
+	for _, tt := range []struct {
+		name    string
+		body    []byte
+		leftOut int
+		want    reason
 	}{
-		{"empty", nil, accepted},
-		{"128 attributes", nest(repeat(9, 128), 2, 2, 1), accepted},
-		{"129 attributes", nest(repeat(9, 129), 2, 2, 1), tooLarge},
-		{"1001 links", nest(repeat(13, 1001), 2, 2, 1), tooLarge},
-		{"13 levels", nest(deep, 2, 9, 2, 2, 1), tooLarge},
-		{"cut short", []byte{0x0a, 0x05, 0x01}, badRequest},
-		{"not protobuf", []byte("hello, world"), badRequest},
-		{"unknown fields", nest(nest([]byte("x"), 1717), 2, 2, 1), accepted},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			_, err := scan(tt.body, tracesRequest, testLimits)
-			got := accepted
-			if ref, ok := errors.AsType[*refusal](err); ok {
-				got = ref.reason
-			}
-			if got != tt.want {
-				t.Errorf("scan: got %v (%v); want %v", reasons[got].label, err, reasons[tt.want].label)
-			}
-		})
+		{"empty", nil, 0, accepted},
+		{"128 attributes", nest(repeat(9, 128), 2, 2, 1), 0, accepted},
+		{"129 attributes", nest(repeat(9, 129), 2, 2, 1), 1, accepted},
+		{"130 identifying attributes", nest(serviceAttrs, 1, 1), 2, accepted},
+		{"1001 links", nest(repeat(13, 1001), 2, 2, 1), 1, accepted},
+		{"13 levels", nest(deep, 2, 9, 2, 2, 1), 1, accepted},
+		{"100,000 elements", nest(repeat(2, 99_998), 2, 1), 0, accepted},
+		{"100,001 elements", nest(repeat(2, 99_999), 2, 1), 0, tooLarge},
+		{"cut short", []byte{0x0a, 0x05, 0x01}, 0, badRequest},
+		{"not protobuf", []byte("hello, world"), 0, badRequest},
+		{"unknown fields", nest(nest([]byte("x"), 1717), 2, 2, 1), 0, accepted},
+	} {
+		out, left, _, err := trim(tt.body, tracesRequest, testLimits)
+		got := accepted
+		if ref, ok := errors.AsType[*refusal](err); ok {
+			got = ref.reason
+		}
+		if got != tt.want || left.parts != tt.leftOut {
+			t.Errorf("%s: got %s (%v), %d left out; want %s, %d", tt.name, reasons[got].label, err, left.parts, reasons[tt.want].label, tt.leftOut)
+		}
+		if err == nil && tt.leftOut == 0 && !bytes.Equal(out, tt.body) {
+			t.Errorf("%s: a request within the limits was changed", tt.name)
+		}
 	}
 }
 
-func FuzzScan(f *testing.F) {
+// FuzzCost checks that pdata finds no span or point that the estimate missed.
+func FuzzCost(f *testing.F) {
 	body, _ := ptraceotlp.NewExportRequestFromTraces(sampleTraces(2, "a", "b")).MarshalProto()
 	f.Add(body)
 	body, _ = pmetricotlp.NewExportRequestFromMetrics(sampleMetrics("a", "b")).MarshalProto()
@@ -187,40 +184,18 @@ func FuzzScan(f *testing.F) {
 		f.Add(nest(repeat(b.num, 3), b.path...))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if tl, err := scan(b, metricsRequest, testLimits); err == nil {
+		if b, _, cost, err := trim(b, metricsRequest, testLimits); err == nil {
 			req := pmetricotlp.NewExportRequest()
-			if req.UnmarshalProto(b) == nil && req.Metrics().DataPointCount() > tl.items {
-				t.Fatalf("decoded %d points; scanned %d", req.Metrics().DataPointCount(), tl.items)
+			if req.UnmarshalProto(b) == nil && int64(req.Metrics().DataPointCount())*schema[summaryPoint].cost > cost {
+				t.Fatalf("decoded %d points; estimated %d bytes", req.Metrics().DataPointCount(), cost)
 			}
 		}
-		if tl, err := scan(b, tracesRequest, testLimits); err == nil {
+		if b, _, cost, err := trim(b, tracesRequest, testLimits); err == nil {
 			req := ptraceotlp.NewExportRequest()
-			if req.UnmarshalProto(b) == nil && req.Traces().SpanCount() > tl.items {
-				t.Fatalf("decoded %d spans; scanned %d", req.Traces().SpanCount(), tl.items)
+			if req.UnmarshalProto(b) == nil && int64(req.Traces().SpanCount())*schema[span].cost > cost {
+				t.Fatalf("decoded %d spans; estimated %d bytes", req.Traces().SpanCount(), cost)
 			}
 		}
-		scanJSON(b, testLimits)
-	})
-}
-
-func BenchmarkScan(b *testing.B) {
-	body, _ := ptraceotlp.NewExportRequestFromTraces(sampleTraces(512)).MarshalProto()
-	b.Run("scan", func(b *testing.B) {
-		b.SetBytes(int64(len(body)))
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, err := scan(body, tracesRequest, testLimits); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-	b.Run("decode", func(b *testing.B) {
-		b.SetBytes(int64(len(body)))
-		b.ReportAllocs()
-		for b.Loop() {
-			if err := ptraceotlp.NewExportRequest().UnmarshalProto(body); err != nil {
-				b.Fatal(err)
-			}
-		}
+		jsonCost(b, testLimits)
 	})
 }
