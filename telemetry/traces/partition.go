@@ -2,12 +2,15 @@ package traces
 
 import (
 	"cmp"
+	"encoding/binary"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
 const partitionWidth = time.Hour
@@ -19,6 +22,10 @@ func partitionOf(t time.Time) partition {
 // bounds are the earliest and latest start of the spans of a partition, Unix
 // nanoseconds: late spans lie in the hour in which they came.
 type bounds struct{ min, max uint64 }
+
+func (b bounds) encode() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, b.min), b.max)
+}
 
 // partitions are the hours on disk. The zero value is ready.
 type partitions struct {
@@ -35,22 +42,21 @@ func (ps *partitions) set(p partition, b bounds) {
 	ps.m[p] = b
 }
 
-// widened returns the bounds of p with two more starts, and whether they are
-// others than before.
-func (ps *partitions) widened(p partition, lo, hi uint64) (bounds, bool) {
+// widened returns the bounds that p has once blocks are added, and whether they
+// differ from its current ones.
+func (ps *partitions) widened(p partition, blocks []*block.Block) (bounds, bool) {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
 	old, ok := ps.m[p]
 	if !ok {
-		return bounds{lo, hi}, true
+		old = bounds{min: math.MaxUint64}
 	}
-	b := bounds{min(old.min, lo), max(old.max, hi)}
-	return b, b != old
-}
-
-func (ps *partitions) widen(p partition, lo, hi uint64) {
-	b, _ := ps.widened(p, lo, hi)
-	ps.set(p, b)
+	wide := old
+	for _, b := range blocks {
+		first, last := b.Starts()
+		wide = bounds{min(wide.min, first), max(wide.max, last)}
+	}
+	return wide, wide != old
 }
 
 func (ps *partitions) drop(p partition) {

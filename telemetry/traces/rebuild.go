@@ -1,7 +1,6 @@
 package traces
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -282,8 +281,7 @@ func (c *salvage) commit() error {
 
 func (c *salvage) finish() error {
 	for key, b := range c.bounds {
-		v := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, b.min), b.max)
-		if err := c.batch.Set([]byte(key), v, nil); err != nil {
+		if err := c.batch.Set([]byte(key), b.encode(), nil); err != nil {
 			return err
 		}
 	}

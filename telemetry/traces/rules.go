@@ -201,14 +201,15 @@ func statusCondition(value string) (condition, error) {
 	if !httpStatus.MatchString(value) {
 		return nil, fmt.Errorf("status=%s: want error, ok, unset, an HTTP status such as 404, or a class such as 5xx", value)
 	}
-	class := value[0]
-	exact, _ := strconv.ParseInt(value, 10, 64) // 0 for a class
+	// The pattern has let only digits through. A class such as 5xx is 500 to 599.
+	lowest, _ := strconv.ParseInt(strings.ReplaceAll(value, "x", "0"), 10, 64)
+	highest, _ := strconv.ParseInt(strings.ReplaceAll(value, "x", "9"), 10, 64)
 	return func(s block.Span) bool {
 		n, ok := s.IntAttr("http.response.status_code")
 		if !ok {
 			n, ok = s.IntAttr("http.status_code")
 		}
-		return ok && (n == exact || exact == 0 && n/100 == int64(class-'0'))
+		return ok && n >= lowest && n <= highest
 	}, nil
 }
 

@@ -78,6 +78,11 @@ func TestRules(t *testing.T) {
 	f("no.such!=*", true)
 	f("service=gateway status=5xx duration>=200ms route=/users/*", true)
 	f("service=gateway status=5xx duration>=2s route=/users/*", false)
+
+	for status, want := range map[string]bool{"503": true, "0": false, "none": false} {
+		sp = makeTraces(spec{trace: 1, id: 1, attrs: []string{"http.status_code", status}})
+		f("status=5xx", want)
+	}
 }
 
 func TestParseRulesErrors(t *testing.T) {

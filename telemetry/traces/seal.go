@@ -131,6 +131,12 @@ func (s *Store) write(c *commit) (err error) {
 			return err
 		}
 	}
+	hour, changed := s.partitions.widened(p, c.blocks)
+	if changed {
+		if err := batch.Set(key(p, kindBounds), hour.encode(), nil); err != nil {
+			return err
+		}
+	}
 	for i, data := range small {
 		k := seqKey(p, kindPart, s.nextPart+uint32(i))
 		c.parts[i].key, c.parts[i].hour = k, p
@@ -148,9 +154,10 @@ func (s *Store) write(c *commit) (err error) {
 	}
 	s.nextSeq += uint32(len(ready))
 	s.nextPart += uint32(len(small))
+	if len(ready) > 0 {
+		s.partitions.set(p, hour)
+	}
 	for _, e := range ready {
-		first, last := e.Starts()
-		s.partitions.widen(p, first, last)
 		for service, op := range e.Operations() {
 			s.names.add(service, Operation(op), p)
 		}
@@ -178,13 +185,6 @@ func (s *Store) fill(batch *pebble.Batch, p partition, seq uint32, b encoded) er
 	number := binary.BigEndian.AppendUint32(nil, seq)
 	for _, h := range b.hashes {
 		if err := batch.Merge(traceKey(p, h), number, nil); err != nil {
-			return err
-		}
-	}
-	first, last := b.Starts()
-	if bo, changed := s.partitions.widened(p, first, last); changed {
-		v := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, bo.min), bo.max)
-		if err := batch.Set(key(p, kindBounds), v, nil); err != nil {
 			return err
 		}
 	}

@@ -106,12 +106,12 @@ func TestWildTraces(t *testing.T) {
 		all = append(all, spantest.Random(r))
 	}
 	byTrace := map[pcommon.TraceID][]string{}
-	seen := map[pcommon.TraceID]map[spanIdentity]bool{}
 	type spanIdentity struct {
 		id    pcommon.SpanID
 		start uint64
 		kind  uint8
 	}
+	seen := map[pcommon.TraceID]map[spanIdentity]bool{}
 	for _, td := range all {
 		for _, rs := range td.ResourceSpans().All() {
 			for _, ss := range rs.ScopeSpans().All() {
@@ -621,5 +621,25 @@ func TestSearchOfLongTraces(t *testing.T) {
 		if id := found[i].ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID(); id != traceID(want) || found[i].SpanCount() != 20 {
 			t.Errorf("trace %d is %s of %d spans; want %d, the newest first, of 20", i, id, found[i].SpanCount(), want)
 		}
+	}
+}
+
+// Sampling writes several blocks in one batch. The hour's bounds on disk must
+// cover all of them, or a search by time misses spans after a restart.
+func TestBoundsCoverAllBlocksOfABatch(t *testing.T) {
+	now, fs := base, vfs.NewMem()
+	s := openStore(t, fs, &now)
+	early, late := block.New(), block.New()
+	add(early, makeTraces(spec{service: "a", trace: 1, id: 1, at: -3 * time.Hour}))
+	add(late, makeTraces(spec{service: "a", trace: 2, id: 1}))
+	if err := s.write(&commit{partition: partitionOf(now), blocks: []*block.Block{early, late}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	found, err := openStore(t, fs, &now).Search(t.Context(), Query{End: base.Add(-time.Hour)})
+	if err != nil || len(found) != 1 {
+		t.Errorf("search for the early span: got %d traces, %v; want 1", len(found), err)
 	}
 }
