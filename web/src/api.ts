@@ -1,6 +1,6 @@
 // The JSON shapes of the operator API, as the Go package api writes them. Times
 // are RFC 3339 strings, durations seconds. A field that Go omits when it is
-// empty is optional here.
+// empty is optional here. TestAPITypes (go test ./web) holds both sides equal.
 
 /** Live aggregates. null in place of it means that there are no data. */
 export interface Activity {
@@ -75,9 +75,17 @@ export interface Node {
   conditions: Condition[] | null;
   enrolled?: string;
   last_poll?: string;
-  lease: { issued: string; expires: string; state?: "valid" | "warning" | "fallen" } | null;
+  lease: LeaseInfo | null;
   ledger: Ledger | null;
   activity: Activity | null;
+  series?: number;
+  series_limit?: number;
+}
+
+export interface LeaseInfo {
+  issued: string;
+  expires: string;
+  state?: "valid" | "warning" | "fallen";
 }
 
 export interface Backend {
@@ -139,6 +147,8 @@ export interface NewRollout {
   revision: number;
   strategy: string;
   steps?: NewStep[];
+  max_unavailable?: number;
+  when_busy?: string;
 }
 
 export type StepState = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed";
@@ -322,7 +332,14 @@ export interface EndpointDiff {
   endpoint: string;
   change: string;
   fields?: FieldDiff[];
-  traffic: { requests: number; requests_per_second: number; error_ratio: number; last_seen?: string } | null;
+  traffic: Traffic | null;
+}
+
+export interface Traffic {
+  requests: number;
+  requests_per_second: number;
+  error_ratio: number;
+  last_seen?: string;
 }
 
 export interface FieldDiff {
@@ -350,6 +367,8 @@ export interface License extends LicenseSummary {
   /** Requests per second per node; null means no limit. */
   fallback_rate: number | null;
   problem?: string;
+  /** Seconds until it expires, negative during the grace; null if it never does. */
+  left: number | null;
 }
 
 export interface Token {
@@ -384,6 +403,8 @@ export interface AuditRecord {
   after?: Record<string, string>;
   /** How many further refusals of the same kind the record stands for. */
   repeated?: number;
+  prev: string;
+  hash: string;
 }
 
 export interface AuditVerdict {
@@ -391,6 +412,8 @@ export interface AuditVerdict {
   records: number;
   head?: string;
   fault?: string;
+  first?: number;
+  last?: number;
 }
 
 export interface CreatedToken extends Token {
@@ -510,6 +533,7 @@ export interface Event {
   actor: string;
   message: string;
   data?: unknown;
+  node_name?: string;
 }
 
 export interface List<T> {
@@ -521,6 +545,7 @@ export interface Me {
   name: string;
   role: "nobody" | "viewer" | "operator" | "admin";
   rights: string[] | null;
+  expires?: string;
 }
 
 /** RFC 9457 problem document. */
@@ -531,4 +556,5 @@ export interface Problem {
   /** Every reason why a configuration was refused. */
   faults?: Fault[];
   warnings?: Fault[];
+  type?: string;
 }
