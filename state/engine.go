@@ -15,6 +15,16 @@ type Engine interface {
 	Close() error
 }
 
+// Replicated is an Engine that several managers share, and whose Feed may lag
+// behind the commits.
+type Replicated interface {
+	Engine
+	// Head returns the version of the newest commit, as a quorum knows it.
+	Head(ctx context.Context) (int64, error)
+	// HasQuorum reports whether a quorum answered in the last few seconds.
+	HasQuorum() bool
+}
+
 // Feed is where an engine tells of commits. It never blocks.
 type Feed interface {
 	// Publish gives the changes of one commit, or of a few. The engine may use

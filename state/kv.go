@@ -23,10 +23,16 @@ func (s *Store) Get(ctx context.Context, key string) (KV, error) {
 // List returns all keys with the prefix, ordered by key, as of one moment. An
 // empty prefix means all. The caller owns the slice.
 func (s *Store) List(ctx context.Context, prefix string) ([]KV, error) {
+	return s.ListFrom(ctx, prefix, prefix)
+}
+
+// ListFrom is List without the keys that sort before first.
+func (s *Store) ListFrom(ctx context.Context, prefix, first string) ([]KV, error) {
 	if err := s.checkOpen(); err != nil {
 		return nil, fmt.Errorf("list %s: %w", prefix, err)
 	}
 	from, end := prefixRange(prefix)
+	from = max(from, first)
 	kvs := []KV{}
 	err := s.eng.Scan(ctx, from, end, func(kv KV) error {
 		kvs = append(kvs, kv)

@@ -14,7 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
+	"sync/atomic"
 
 	"github.com/VictoriaMetrics/metrics"
 )
@@ -36,6 +36,12 @@ var (
 	// before the caller's own deadline. A write that ends so may have happened
 	// or may still happen, once or not at all.
 	ErrUnavailable = errors.New("control state does not answer")
+	// ErrNoQuorum is returned at once by writes while too few members of a
+	// replicated engine answer. Nothing was written. It is an ErrUnavailable.
+	ErrNoQuorum = fmt.Errorf("%w: it has no quorum", ErrUnavailable)
+	// ErrNotLeader is returned by writes of a manager that does not lead its
+	// group. Nothing was written.
+	ErrNotLeader = errors.New("this manager does not lead its group")
 	// ErrDamaged is returned by Open when the log on disk cannot be trusted.
 	ErrDamaged = errors.New("control state on disk is damaged")
 )
@@ -79,8 +85,8 @@ type Store struct {
 	epoch uint64
 	m     storeMetrics
 
-	mu     sync.Mutex // guards what follows
-	closed bool
+	closed *atomic.Bool          // shared with Unfenced
+	fence  atomic.Pointer[fence] // nil: this is the only manager
 }
 
 type storeMetrics struct {
@@ -110,7 +116,7 @@ func (o *Options) setDefaults() {
 // OpenOn returns a Store on the engine that open returns. Only engines call it.
 func OpenOn(ctx context.Context, o Options, open func(Feed) (Engine, error)) (*Store, error) {
 	o.setDefaults()
-	s := &Store{log: o.Log, m: newStoreMetrics(o.Metrics)}
+	s := &Store{log: o.Log, m: newStoreMetrics(o.Metrics), closed: new(atomic.Bool)}
 	s.hub = newHub(s.m.resyncs)
 	var err error
 	if s.eng, err = open(s.hub); err != nil {
@@ -132,13 +138,9 @@ func OpenMemory(ctx context.Context, o Options) (*Store, error) {
 // Close ends all watches and closes the state. It may be called twice; calls
 // under way end with ErrClosed or another error.
 func (s *Store) Close() error {
-	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
+	if s.closed.Swap(true) {
 		return nil
 	}
-	s.closed = true
-	s.mu.Unlock()
 	s.hub.close()
 	if err := s.eng.Close(); err != nil {
 		return fmt.Errorf("close control state: %w", err)
@@ -147,10 +149,15 @@ func (s *Store) Close() error {
 }
 
 func (s *Store) checkOpen() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
+	if s.closed.Load() {
 		return ErrClosed
 	}
 	return nil
+}
+
+// HasQuorum reports whether the state can be changed. Without quorum, reads
+// return this manager's own copy, which may be out of date.
+func (s *Store) HasQuorum() bool {
+	r, ok := s.eng.(Replicated)
+	return !ok || r.HasQuorum()
 }

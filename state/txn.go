@@ -69,13 +69,13 @@ func (s *Store) commit(ctx context.Context, conds []Cond, ops []Op) (int64, erro
 	if err := s.checkOpen(); err != nil {
 		return 0, err
 	}
-	v, err := s.eng.Commit(ctx, conds, ops)
+	v, err := s.commitFenced(ctx, conds, ops)
 	switch {
 	case err == nil:
 		s.m.writes.Inc()
 	case errors.Is(err, ErrConflict):
 		s.m.conflicts.Inc()
-	case errors.Is(err, ErrReadOnly):
+	case errors.Is(err, ErrReadOnly), errors.Is(err, ErrNotLeader):
 		s.m.refused.Inc()
 	default:
 		s.m.failed.Inc()

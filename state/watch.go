@@ -29,7 +29,7 @@ const watchBuffer = 64
 // The channel closes with ctx, or on Close. A slow reader blocks nobody: its
 // batches are dropped and replaced by one with a single Resync.
 func (s *Store) Watch(ctx context.Context, prefix string) <-chan []Change {
-	return s.hub.subscribe(ctx, prefix)
+	return s.hub.subscribe(ctx, prefix).ch
 }
 
 // hub hands each batch of changes to all watchers. etcd sees a single watch,
@@ -38,31 +38,36 @@ func (s *Store) Watch(ctx context.Context, prefix string) <-chan []Change {
 type hub struct {
 	resyncs *metrics.Counter
 
-	mu     sync.Mutex // guards what follows, and sending on and closing channels
-	subs   map[*subscriber]struct{}
-	closed bool
+	mu      sync.Mutex // guards what follows, and sending on and closing channels
+	subs    map[*subscriber]struct{}
+	closed  bool
+	version int64         // of the newest commit that was published
+	moved   chan struct{} // closed when version rises or a Follower advances; nil while nobody waits
 }
 
 type subscriber struct {
 	prefix string
 	ch     chan []Change
+	// awaited marks the subscriber of a Follower. sent and applied count its batches.
+	awaited       bool
+	sent, applied uint64
 }
 
 func newHub(resyncs *metrics.Counter) *hub {
 	return &hub{subs: make(map[*subscriber]struct{}), resyncs: resyncs}
 }
 
-func (h *hub) subscribe(ctx context.Context, prefix string) <-chan []Change {
+func (h *hub) subscribe(ctx context.Context, prefix string) *subscriber {
 	sub := &subscriber{prefix: prefix, ch: make(chan []Change, watchBuffer)}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed || ctx.Err() != nil {
 		close(sub.ch)
-		return sub.ch
+		return sub
 	}
 	h.subs[sub] = struct{}{}
 	context.AfterFunc(ctx, func() { h.drop(sub) })
-	return sub.ch
+	return sub
 }
 
 func (h *hub) drop(sub *subscriber) {
@@ -78,6 +83,7 @@ func (h *hub) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closed = true
+	h.movedLocked()
 	for sub := range h.subs {
 		delete(h.subs, sub)
 		close(sub.ch)
@@ -88,10 +94,14 @@ func (h *hub) close() {
 func (h *hub) Publish(changes []Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	for _, c := range changes {
+		h.version = max(h.version, c.Version)
+	}
+	h.movedLocked()
 	for sub := range h.subs {
 		var mine []Change
 		for _, c := range changes {
-			if strings.HasPrefix(c.Key, sub.prefix) {
+			if strings.HasPrefix(c.Key, sub.prefix) && c.Key < Reserved {
 				c.Value = append([]byte(nil), c.Value...)
 				mine = append(mine, c)
 			}
@@ -114,6 +124,7 @@ func (h *hub) Resync() {
 func (h *hub) sendLocked(sub *subscriber, batch []Change) {
 	select {
 	case sub.ch <- batch:
+		sub.sent++
 	default:
 		h.resyncLocked(sub)
 	}
@@ -131,5 +142,6 @@ func (h *hub) resyncLocked(sub *subscriber) {
 		break
 	}
 	sub.ch <- []Change{{Resync: true}}
+	sub.sent++
 	h.resyncs.Inc()
 }

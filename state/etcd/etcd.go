@@ -1,25 +1,27 @@
 // Package etcd is the engine of control state on disk: an etcd server within the
-// process, which opens no socket.
+// process, which opens no socket, or an external etcd cluster. The servers of a
+// manager group replicate through a handler that the manager serves (members.go).
 //
-// It hides etcd entirely, so that a manager group or an external etcd cluster is
-// a matter of this package alone: callers use the Store of package state that
-// Open returns. Only the manager imports it, because it makes a small program 15 MB larger.
+// It hides etcd entirely: callers use the Store of package state that Open returns.
+// Only the manager imports it, because it makes a small program 15 MB larger.
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
@@ -41,13 +43,14 @@ const (
 
 	memberName = "binnacle"
 
-	// tickMs and electionMs suit a group of one, which elects itself: ready
-	// after a quarter of a second instead of up to a second. Each tick wakes
-	// raft: at 10 ms that alone took 1.2 % of a core, at 50 and at 100 ms nothing
-	// that can be told from the rest. A group over a network needs etcd's own
-	// 100 and 1000.
+	// tickMs and electionMs suit managers up to some 50 ms apart, and a single one
+	// elects itself within half a second. Each tick wakes raft: at 10 ms that alone
+	// takes 1.2 % of a core, at 50 ms nothing that can be measured.
 	tickMs     = 50
-	electionMs = 250
+	electionMs = 500
+	// quorumWithin is how long a member of a group waits for a quorum at its start.
+	// Then it starts on its own copy.
+	quorumWithin = 5 * time.Second
 	// flushEvery is how often what was written goes from memory into the database
 	// file. The log has it already: a crash has half a second more to replay.
 	flushEvery = 500 * time.Millisecond
@@ -89,6 +92,14 @@ type Options struct {
 	MinFreeBytes uint64
 	// Metrics receives binnacle_state_* metrics; nil means a private set.
 	Metrics *metrics.Set
+
+	// Name tells this manager from the others on the same state. It may be empty
+	// where there are none.
+	Name string
+	// Peering lets the embedded server replicate with those of other managers.
+	Peering Peering
+	// External replaces the embedded server if it has endpoints.
+	External External
 }
 
 func (o *Options) setDefaults() {
@@ -98,6 +109,7 @@ func (o *Options) setDefaults() {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
+	o.Name = cmp.Or(o.Name, memberName)
 	if o.QuotaBytes == 0 {
 		o.QuotaBytes = defaultQuotaBytes
 	}
@@ -111,25 +123,46 @@ func (o *Options) setDefaults() {
 // says how to go on; one of a newer version gives format.ErrNewer. Nothing is
 // changed then.
 func Open(ctx context.Context, o Options) (*state.Store, error) {
-	o.setDefaults()
-	return state.OpenOn(ctx, state.Options{Log: o.Log, Metrics: o.Metrics}, func(f state.Feed) (state.Engine, error) {
-		return openEngine(ctx, o, f)
-	})
+	s, _, err := OpenShared(ctx, o)
+	return s, err
 }
 
-// engine is a state.Engine on an etcd server within this process.
+// OpenShared is Open for a manager that may be one of a group. Members is nil for
+// an external etcd, which manages its own.
+func OpenShared(ctx context.Context, o Options) (*state.Store, *Members, error) {
+	o.setDefaults()
+	var e *engine
+	s, err := state.OpenOn(ctx, state.Options{Log: o.Log, Metrics: o.Metrics}, func(f state.Feed) (_ state.Engine, err error) {
+		e, err = openEngine(ctx, o, f)
+		return e, err
+	})
+	if err != nil || e.server == nil {
+		return s, nil, err
+	}
+	return s, &Members{e}, nil
+}
+
+// Exists reports whether dir holds the state of an embedded server.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "etcd", "member", "wal"))
+	return err == nil
+}
+
+// engine is a state.Replicated on etcd.
 type engine struct {
 	log     *slog.Logger
 	retries *metrics.Counter
 	feed    state.Feed
 	lock    *os.File
-	server  *embed.Etcd
+	server  *embed.Etcd // nil with an external etcd
 	client  *clientv3.Client
 	slots   chan *slot
 	guard   *guard
 	quota   int64
 	// relieve asks the maintenance to make room at the quota.
 	relieve chan struct{}
+	// confirmed is when a quorum last answered.
+	confirmed atomic.Pointer[time.Time]
 
 	gauges []func() // unregister them
 	stop   context.CancelFunc
@@ -158,43 +191,49 @@ func openEngine(ctx context.Context, o Options, f state.Feed) (_ *engine, err er
 	if e.lock, err = lockDir(o.Dir); err != nil {
 		return e, err
 	}
-	if err := e.guard.checkStart(); err != nil {
-		return e, err
+	start := e.start
+	if o.External.Enabled() {
+		start = e.connect
 	}
-	if err := format.Check("control state", o.Dir, formatVersion); err != nil {
-		return e, err
-	}
-	if err := inspect(o.Dir); errors.Is(err, format.ErrNewer) {
-		return e, err
-	} else if err != nil {
-		return e, damaged(o.Dir, err)
-	}
-	if err := e.start(ctx, o); err != nil {
-		return e, err
-	}
-	if err := e.openSlots(ctx); err != nil {
+	if err := start(ctx, o); err != nil {
 		return e, err
 	}
 	background, stop := context.WithCancel(context.Background())
 	e.stop = stop
+	e.wg.Go(func() { e.probeQuorum(background) })
+	if err := e.openSlots(ctx, o.Name); err != nil {
+		return e, err
+	}
 	if err := e.startWatch(ctx, background); err != nil {
 		return e, err
 	}
-	e.wg.Go(func() { e.maintain(background) })
-	e.registerGauges(o.Metrics)
+	if e.server != nil {
+		e.wg.Go(func() { e.maintain(background) })
+		e.registerGauges(o.Metrics)
+	}
 	return e, nil
 }
 
 // start starts the server without any listener.
 func (e *engine) start(ctx context.Context, o Options) error {
+	if err := e.guard.checkStart(); err != nil {
+		return err
+	}
+	if err := format.Check("control state", o.Dir, formatVersion); err != nil {
+		return err
+	}
+	if err := inspect(o.Dir); errors.Is(err, format.ErrNewer) {
+		return err
+	} else if err != nil {
+		return damaged(o.Dir, err)
+	}
+
 	setWALSegment()
 	cfg := embed.NewConfig()
-	cfg.Name = memberName
+	cfg.Name = o.Name
 	cfg.Dir = filepath.Join(o.Dir, "etcd")
 	cfg.ListenPeerUrls, cfg.ListenClientUrls, cfg.AdvertiseClientUrls = nil, nil, nil
-	// A placeholder: nobody connects to it, but a member must have one.
-	cfg.AdvertisePeerUrls = []url.URL{{Scheme: "http", Host: "127.0.0.1:1"}}
-	cfg.InitialCluster = cfg.InitialClusterFromName(memberName)
+	o.Peering.configure(cfg)
 	cfg.EnableGRPCGateway = false
 	cfg.TickMs, cfg.ElectionMs = tickMs, electionMs
 	cfg.BackendBatchInterval = flushEvery
@@ -205,21 +244,47 @@ func (e *engine) start(ctx context.Context, o Options) error {
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZapLogger(o.Log, o.Dir))
 
 	server, err := launch(cfg)
-	if err != nil {
+	if err != nil && len(o.Peering.Join) > 0 {
+		// Nothing was copied yet, and what is left would count as damage.
+		return errors.Join(fmt.Errorf("copy the control state of the other managers: %w", err), os.RemoveAll(cfg.Dir))
+	} else if err != nil {
 		return damaged(o.Dir, err)
 	}
 	e.server = server
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
-	defer cancel()
-	select {
-	case <-server.Server.ReadyNotify():
-	case err := <-server.Err():
+	if o.Peering.Serve != nil {
+		o.Peering.Serve(boundWrites(etcdhttp.NewPeerHandler(server.GetLogger(), server.Server)))
+	}
+	if err := e.awaitReady(ctx); err != nil {
 		return fmt.Errorf("start control state in %s: %w", o.Dir, err)
-	case <-ctx.Done():
-		return fmt.Errorf("start control state in %s: not ready: %w", o.Dir, ctx.Err())
 	}
 	e.client = v3client.New(server.Server)
 	return nil
+}
+
+// awaitReady waits until the server has caught up with a quorum. A server that has
+// been a working member of a group goes on without one.
+func (e *engine) awaitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	s := e.server.Server
+	for {
+		select {
+		case <-s.ReadyNotify():
+			e.confirm(time.Now())
+			return nil
+		case <-s.StoppingNotify():
+			return ErrRemoved
+		case err := <-e.server.Err():
+			return err
+		case <-ctx.Done():
+			return fmt.Errorf("not ready: %w", ctx.Err())
+		case <-time.After(quorumWithin):
+			if self := s.Cluster().Member(s.MemberID()); self != nil && self.IsStarted() && !e.alone() && s.AppliedIndex() >= s.CommittedIndex() {
+				e.log.Warn("too few managers answer: starting on this manager's own copy of the control state")
+				return nil
+			}
+		}
+	}
 }
 
 // launch starts the server. What etcd cannot go on after is an error here.
@@ -255,6 +320,7 @@ func (e *engine) Close() error {
 	}
 	e.wg.Wait()
 	if e.server != nil {
+		e.leaveRaft()
 		e.server.Close()
 	}
 	if e.lock != nil {

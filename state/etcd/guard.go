@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -99,4 +100,18 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("control state in %s is in use by another process: stop it, or use another data directory: %w", dir, err)
 	}
 	return f, nil
+}
+
+// Claim makes dir and returns an error if another process has the state in it open.
+// It lets a manager find that out before it changes any other file.
+func Claim(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("make the directory of control state: %w", err)
+	}
+	f, err := lockDir(dir)
+	if err != nil {
+		return err
+	}
+	// Unlocked by hand: a child that is being started may share the descriptor.
+	return errors.Join(unlock(f), f.Close())
 }

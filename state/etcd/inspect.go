@@ -18,8 +18,10 @@ import (
 	"github.com/binnacle-project/binnacle/state/format"
 )
 
-// formatVersion is the format of control state that this version writes and reads.
-const formatVersion = 1
+// formatVersion is the newest format of control state that this version reads. A
+// single manager writes version 1. Version 2 marks a member of a manager group,
+// which older versions must not run.
+const formatVersion = 2
 
 // inspect reads what etcd is about to read, and changes nothing. etcd ends the
 // whole process where it meets damage, often from goroutines whose panics nobody

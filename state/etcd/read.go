@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -9,11 +11,7 @@ import (
 )
 
 func (e *engine) Get(ctx context.Context, key string) (state.KV, error) {
-	var resp *clientv3.GetResponse
-	err := e.retry(ctx, func(ctx context.Context) (err error) {
-		resp, err = e.client.Get(ctx, key)
-		return err
-	})
+	resp, err := e.read(ctx, key)
 	if err != nil {
 		return state.KV{}, err
 	}
@@ -27,11 +25,7 @@ func (e *engine) Get(ctx context.Context, key string) (state.KV, error) {
 func (e *engine) Scan(ctx context.Context, from, end string, fn func(state.KV) error) error {
 	var rev int64 // that of the first page, for all
 	for {
-		var resp *clientv3.GetResponse
-		err := e.retry(ctx, func(ctx context.Context) (err error) {
-			resp, err = e.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(scanPage), clientv3.WithRev(rev))
-			return err
-		})
+		resp, err := e.read(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(scanPage), clientv3.WithRev(rev))
 		if err != nil {
 			return err
 		}
@@ -43,7 +37,34 @@ func (e *engine) Scan(ctx context.Context, from, end string, fn func(state.KV) e
 		if !resp.More {
 			return nil
 		}
-		rev = resp.Header.Revision
+		rev = cmp.Or(rev, resp.Header.Revision)
 		from = string(resp.Kvs[len(resp.Kvs)-1].Key) + "\x00"
 	}
+}
+
+// read asks a quorum, and without one the embedded server's own copy.
+func (e *engine) read(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	resp, err := e.readQuorum(ctx, key, opts...)
+	if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && e.server != nil && !e.HasQuorum() {
+		return e.client.Get(ctx, key, append(opts, clientv3.WithSerializable())...)
+	}
+	return resp, err
+}
+
+func (e *engine) readQuorum(ctx context.Context, key string, opts ...clientv3.OpOption) (resp *clientv3.GetResponse, err error) {
+	err = e.retry(ctx, func(ctx context.Context) (err error) {
+		resp, err = e.client.Get(ctx, key, opts...)
+		return err
+	})
+	return resp, err
+}
+
+// Head returns the version of the slot that was written last, since every commit
+// writes one. The revision of etcd itself would count the writes of others, too.
+func (e *engine) Head(ctx context.Context) (int64, error) {
+	resp, err := e.readQuorum(ctx, slotPrefix, clientv3.WithLastRev()...)
+	if err != nil || len(resp.Kvs) == 0 {
+		return 0, err
+	}
+	return resp.Kvs[0].ModRevision, nil
 }

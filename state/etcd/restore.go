@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -54,5 +55,22 @@ func fill(ctx context.Context, o Options, r io.Reader) (out state.Restored, err 
 		return out, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	if o.External.Enabled() {
+		return fillExternal(ctx, s, r)
+	}
 	return s.LoadSnapshot(ctx, r)
+}
+
+// fillExternal checks first what cannot be taken back in an external etcd.
+func fillExternal(ctx context.Context, s *state.Store, r io.Reader) (state.Restored, error) {
+	if kvs, err := s.List(ctx, ""); err != nil {
+		return state.Restored{}, err
+	} else if len(kvs) > 0 {
+		return state.Restored{}, errors.New("the external etcd has keys below --state-prefix: choose another prefix, or delete them")
+	}
+	var whole bytes.Buffer
+	if _, err := state.ReadSnapshot(io.TeeReader(io.LimitReader(r, defaultQuotaBytes), &whole), func(state.KV) error { return nil }); err != nil {
+		return state.Restored{}, err
+	}
+	return s.LoadSnapshot(ctx, &whole)
 }

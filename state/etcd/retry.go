@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,8 +15,14 @@ import (
 )
 
 // retry calls try with a short deadline until it gives an answer, the caller's
-// context ends, or giveUpAfter has passed.
+// context ends, the quorum is lost, or giveUpAfter has passed.
 func (e *engine) retry(ctx context.Context, try func(context.Context) error) error {
+	switch {
+	case e.stopped():
+		return state.ErrClosed
+	case !e.HasQuorum():
+		return state.ErrNoQuorum
+	}
 	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
 	defer cancel()
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 250*time.Millisecond) {
@@ -33,6 +40,9 @@ func (e *engine) retry(ctx context.Context, try func(context.Context) error) err
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %w", state.ErrUnavailable, ctx.Err())
 		}
+		if !e.HasQuorum() { // not ErrNoQuorum: the try may still succeed
+			return fmt.Errorf("%w: %w", state.ErrUnavailable, err)
+		}
 		e.retries.Inc()
 		select {
 		case <-ctx.Done():
@@ -49,6 +59,8 @@ func retryable(err error) bool {
 	switch {
 	case errors.Is(err, rpctypes.ErrStopped), errors.Is(err, rpctypes.ErrNoSpace):
 		return false
+	case strings.HasSuffix(err.Error(), "raft proposal dropped"): // during an election; etcd gives it no code
+		return true
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, rpctypes.ErrNotLeader), errors.Is(err, rpctypes.ErrTooManyRequests):
 		return true
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -35,7 +36,7 @@ type slot struct {
 	rev int64 // revision of key when last seen; 0: absent
 }
 
-func (e *engine) openSlots(ctx context.Context) error {
+func (e *engine) openSlots(ctx context.Context, owner string) error {
 	known := make(map[string]int64)
 	err := e.Scan(ctx, slotPrefix, slotPrefix+"\xff", func(kv state.KV) error {
 		known[kv.Key] = kv.Version
@@ -46,15 +47,17 @@ func (e *engine) openSlots(ctx context.Context) error {
 	}
 	e.slots = make(chan *slot, writeSlots)
 	for i := range writeSlots {
-		key := slotPrefix + memberName + "/" + strconv.Itoa(i)
+		key := slotPrefix + owner + "/" + strconv.Itoa(i)
 		e.slots <- &slot{key: key, rev: known[key]}
 	}
 	return nil
 }
 
 func (e *engine) Commit(ctx context.Context, conds []state.Cond, ops []state.Op) (int64, error) {
-	if err := e.guard.check(); err != nil {
-		return 0, err
+	if e.server != nil {
+		if err := e.guard.check(); err != nil {
+			return 0, err
+		}
 	}
 	var s *slot
 	select {
@@ -77,13 +80,15 @@ func (e *engine) Commit(ctx context.Context, conds []state.Cond, ops []state.Op)
 			then = append(then, clientv3.OpPut(op.Key(), string(op.Value())))
 		}
 	}
-	then = append(then, clientv3.OpPut(s.key, id))
+	then = append(nest(then), clientv3.OpPut(s.key, id))
 	var rev int64
 	err := e.retry(ctx, func(ctx context.Context) (err error) {
 		rev, err = e.tryCommit(ctx, s, id, cmps, then)
 		return err
 	})
 	switch {
+	case errors.Is(err, rpctypes.ErrNoSpace) && e.server == nil:
+		return 0, fmt.Errorf("%w: the quota of the external etcd is used up; compact and defragment it: %w", state.ErrReadOnly, err)
 	case errors.Is(err, rpctypes.ErrNoSpace):
 		e.relieveSoon()
 		return 0, fmt.Errorf("%w: the quota of %d bytes is used up; history is being compacted, try again in a minute, or raise the quota: %w", state.ErrReadOnly, e.quota, err)
@@ -118,4 +123,20 @@ func (e *engine) tryCommit(ctx context.Context, s *slot, id string, cmps []clien
 		}
 		// The slot's last holder gave up on a write that happened after all.
 	}
+}
+
+// opsPerBranch keeps a transaction within etcd's default of 128 operations, which
+// counts the widest branch on each level.
+const opsPerBranch = 100
+
+// nest packs many writes into a few inner transactions. They stay one atomic write.
+func nest(ops []clientv3.Op) []clientv3.Op {
+	if len(ops) <= opsPerBranch {
+		return ops
+	}
+	var nested []clientv3.Op
+	for part := range slices.Chunk(ops, opsPerBranch) {
+		nested = append(nested, clientv3.OpTxn(nil, part, nil))
+	}
+	return nested
 }

@@ -2,66 +2,70 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// startWatch opens the one watch over all callers' keys and gives it to
-// the feed until ctx ends. It returns when the watch has begun.
+// rewatchAfter keeps a watch that ends at once from spinning.
+const rewatchAfter = 100 * time.Millisecond
+
+// startWatch opens the one watch over all keys and gives it to the feed until ctx
+// ends. No commit after its return is missed.
 func (e *engine) startWatch(open, ctx context.Context) error {
-	var rev int64
-	err := e.retry(open, func(ctx context.Context) error {
-		resp, err := e.client.Get(ctx, state.Reserved)
-		if err == nil {
-			rev = resp.Header.Revision
-		}
-		return err
-	})
+	resp, err := e.read(open, state.Reserved)
 	if err != nil {
 		return fmt.Errorf("begin to watch: %w", err)
 	}
-	e.wg.Go(func() { e.watch(ctx, rev+1) })
+	e.wg.Go(func() { e.watch(ctx, resp.Header.Revision) })
 	return nil
 }
 
-// watch follows the store from revision rev on. When etcd ends the watch, it
-// begins a new one and tells all readers to read again.
-func (e *engine) watch(ctx context.Context, rev int64) {
-	for ctx.Err() == nil {
-		for resp := range e.client.Watch(ctx, state.FirstKey, clientv3.WithRange(state.Reserved), clientv3.WithRev(rev)) {
-			if err := resp.Err(); err != nil {
-				if ctx.Err() == nil {
-					e.log.Warn("watch of control state broke; all readers read again", "err", err)
-				}
-				rev = 0
-				break
+// watch follows the commits after revision seen. If etcd has compacted them, it
+// goes on from the present and has all readers read again. The new place is fixed
+// before they read, so nothing falls in between.
+func (e *engine) watch(ctx context.Context, seen int64) {
+	for !e.stopped() {
+		e.feed.Publish([]state.Change{{KV: state.KV{Key: state.Reserved, Version: seen}}})
+		var err error
+		if seen, err = e.publish(ctx, seen); errors.Is(err, rpctypes.ErrCompacted) {
+			if resp, err := e.read(ctx, state.Reserved); err == nil {
+				e.log.Warn("the watch of the control state fell behind; all readers read again")
+				seen = resp.Header.Revision
+				e.feed.Resync()
 			}
-			if len(resp.Events) == 0 {
-				continue
-			}
-			changes := make([]state.Change, len(resp.Events))
-			for i, ev := range resp.Events {
-				changes[i] = state.Change{
-					KV:      state.KV{Key: string(ev.Kv.Key), Value: ev.Kv.Value, Version: ev.Kv.ModRevision},
-					Deleted: ev.Type == clientv3.EventTypeDelete,
-				}
-			}
-			rev = resp.Header.Revision + 1
-			e.feed.Publish(changes)
 		}
-		if ctx.Err() != nil {
-			return
-		}
-		if rev == 0 {
-			e.feed.Resync()
-		}
-		select { // a watch that ends at once must not spin
+		select {
 		case <-ctx.Done():
-		case <-time.After(100 * time.Millisecond):
+			return
+		case <-time.After(rewatchAfter):
 		}
 	}
+}
+
+// publish feeds the commits after seen until the watch ends, and returns the last.
+func (e *engine) publish(ctx context.Context, seen int64) (int64, error) {
+	if e.server == nil {
+		ctx = clientv3.WithRequireLeader(ctx) // leave a member that is cut off
+	}
+	for resp := range e.client.Watch(ctx, state.FirstKey, clientv3.WithRange("\x7f"), clientv3.WithRev(seen+1)) {
+		if err := resp.Err(); err != nil {
+			return seen, err
+		}
+		changes := make([]state.Change, len(resp.Events))
+		for i, ev := range resp.Events {
+			seen = ev.Kv.ModRevision
+			changes[i] = state.Change{
+				KV:      state.KV{Key: string(ev.Kv.Key), Value: ev.Kv.Value, Version: seen},
+				Deleted: ev.Type == clientv3.EventTypeDelete,
+			}
+		}
+		e.feed.Publish(changes)
+	}
+	return seen, nil
 }

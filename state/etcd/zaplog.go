@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/state/diskspace"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/binnacle-project/binnacle/state/diskspace"
 )
 
 // harmless are messages of every normal start and stop of an etcd without
@@ -24,6 +26,15 @@ var harmless = map[string]bool{
 	"Failed to detect schema version":                                                      true,
 	"simple token is not cryptographically signed":                                         true,
 	"Running http and grpc server on single port. This is not recommended for production.": true,
+}
+
+// aboutPeers are repeated every few seconds while a member is away. The manager says
+// that once, and by name, so they are logged as Debug.
+var aboutPeers = []string{
+	"TCP streaming connection with remote peer", "peer became inactive", "prober detected unhealthy", "prober found high clock drift",
+	"failed to reach the peer URL", "failed to get version", "failed to publish local member", "stopped publish because",
+	"ReadIndex response", "read index", "apply request took too long", "dropped internal Raft message",
+	"cluster ID mismatch", "failed to send out heartbeat on time",
 }
 
 // newZapLogger returns the logger that etcd gets: its messages go to log, Info
@@ -90,6 +101,9 @@ func (c *zapCore) With(fields []zapcore.Field) zapcore.Core {
 }
 
 func (c *zapCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	if e.Level == zapcore.WarnLevel && slices.ContainsFunc(aboutPeers, func(s string) bool { return strings.Contains(e.Message, s) }) {
+		e.Level = zapcore.DebugLevel
+	}
 	if c.Enabled(e.Level) && !harmless[e.Message] {
 		return ce.AddCore(e, c)
 	}

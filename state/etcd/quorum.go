@@ -1,0 +1,80 @@
+package etcd
+
+import (
+	"context"
+	"time"
+
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// probeEvery is how often a quorum is asked for a sign of life. Raft's own idea of
+	// its leader would not do: a learner remembers a dead one for ever.
+	probeEvery = 250 * time.Millisecond
+	// quorumFor is how long an answer counts. It outlasts an election.
+	quorumFor = 3 * time.Second
+)
+
+// HasQuorum reports whether a quorum has answered lately.
+func (e *engine) HasQuorum() bool {
+	if at := e.confirmed.Load(); at != nil && time.Since(*at) < quorumFor {
+		return true
+	}
+	return e.alone()
+}
+
+func (e *engine) confirm(at time.Time) { e.confirmed.Store(&at) }
+
+// alone reports whether the embedded server is the only voter.
+func (e *engine) alone() bool {
+	if e.server == nil {
+		return false
+	}
+	for _, m := range e.server.Server.Cluster().Members() {
+		if !m.IsLearner && m.ID != e.server.Server.MemberID() {
+			return false
+		}
+	}
+	return true
+}
+
+// stopped reports whether the embedded server has ended, as after its removal.
+func (e *engine) stopped() bool {
+	if e.server == nil {
+		return false
+	}
+	select {
+	case <-e.server.Server.StoppingNotify():
+		return true
+	default:
+		return false
+	}
+}
+
+// probeQuorum keeps HasQuorum up to date until ctx ends.
+func (e *engine) probeQuorum(ctx context.Context) {
+	for !e.stopped() {
+		if e.alone() {
+			e.confirm(time.Now())
+		} else {
+			_ = e.probe(ctx) // a failure shows in HasQuorum
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(probeEvery):
+		}
+	}
+}
+
+// probe makes one linearizable read.
+func (e *engine) probe(ctx context.Context) error {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, tryFor)
+	defer cancel()
+	_, err := e.client.Get(ctx, state.Reserved)
+	if err == nil {
+		e.confirm(began)
+	}
+	return err
+}
