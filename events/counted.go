@@ -8,7 +8,8 @@ import (
 
 // kinds are all kinds, for the counters that begin at 0.
 var kinds = []string{
-	ManagerStarted, ManagerStopped, StateRestored, StorageDamaged, NodeEnrolled, NodeRefused, NodeJoined,
+	ManagerStarted, ManagerStopped, ManagerJoined, ManagerRemoved, ManagerElected,
+	StateRestored, StorageDamaged, NodeEnrolled, NodeRefused, NodeJoined,
 	NodeAlive, NodeSuspect, NodeUnreachable, NodeDown, NodeLeft, NodeFlapping, NodeIdentityConflict,
 	NodeForgotten, NodeRevoked, NodeDrained, NodeUndrained, NodeRestartOrdered, NodeRestarted, NodeDrifted,
 	NodeSettled, GossipKeyRotated, RevisionCreated, RevisionRefused, RolloutStarted, RolloutNodeRefused,

@@ -7,6 +7,12 @@ const (
 	ManagerStarted = "manager.started"
 	// ManagerStopped: a manager is about to stop, on purpose.
 	ManagerStopped = "manager.stopped"
+	// ManagerJoined: a manager joined the manager group.
+	ManagerJoined = "manager.joined"
+	// ManagerRemoved: a manager was removed from the manager group.
+	ManagerRemoved = "manager.removed"
+	// ManagerElected: a manager took the lead of the manager group.
+	ManagerElected = "manager.elected"
 	// StateRestored: the control state was restored from a backup; the epoch rose.
 	StateRestored = "state.restored"
 	// StorageDamaged: a stored file was damaged and put aside; the message names it and

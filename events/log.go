@@ -15,7 +15,6 @@ import (
 	"log/slog"
 	"regexp"
 	"sort"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -35,6 +34,8 @@ const (
 	MaxEventBytes = 64 << 10
 
 	prefix = "events/"
+	// maxConflicts is how often a batch is tried again because another manager was faster.
+	maxConflicts = 20
 	// batchMax is the number of events stored in one transaction. With as many
 	// deletions of old ones it stays within state.MaxTxnOps.
 	batchMax = state.MaxTxnOps / 2
@@ -55,13 +56,14 @@ type Options struct {
 }
 
 // Log is an open event log. It is safe for concurrent use and needs no closing:
-// it has no goroutine and ends with its Store.
+// it ends with its Store. Every manager of a group may append.
 type Log struct {
-	store *state.Store
-	keep  int
-	name  func(binnacle.NodeID) string
-	log   *slog.Logger
-	set   *metrics.Set
+	store    *state.Store
+	follower *state.Follower
+	keep     int
+	name     func(binnacle.NodeID) string
+	log      *slog.Logger
+	set      *metrics.Set
 
 	// turn is held by the one Append that stores all that wait.
 	turn chan struct{}
@@ -94,55 +96,27 @@ func Open(ctx context.Context, o Options) (*Log, error) {
 		o.Keep = DefaultKeep
 	}
 	l := &Log{
-		store:   o.Store,
-		keep:    o.Keep,
-		name:    o.NodeName,
-		log:     o.Log.With("component", "events"),
-		set:     o.Metrics,
-		turn:    make(chan struct{}, 1),
-		subs:    make(map[chan api.Event]struct{}),
-		counted: make(map[binnacle.Group]bool),
-		dropped: o.Metrics.NewCounter(`binnacle_events_dropped_total`),
+		store:    o.Store.Unfenced(),
+		follower: o.Store.Follow(prefix),
+		keep:     o.Keep,
+		name:     o.NodeName,
+		log:      o.Log.With("component", "events"),
+		set:      o.Metrics,
+		turn:     make(chan struct{}, 1),
+		subs:     make(map[chan api.Event]struct{}),
+		counted:  make(map[binnacle.Group]bool),
+		dropped:  o.Metrics.NewCounter(`binnacle_events_dropped_total`),
 	}
 	o.Metrics.NewGauge(`binnacle_events_subscribers`, func() float64 {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return float64(len(l.subs))
 	})
+	l.beginCountingLocked("")
 	if err := l.load(ctx); err != nil {
 		return nil, fmt.Errorf("open the event log: %w", err)
 	}
 	return l, nil
-}
-
-// load reads all events. One that does not decode is skipped with a warning: a
-// log must not keep a manager from starting.
-func (l *Log) load(ctx context.Context) error {
-	kvs, err := l.store.List(ctx, prefix)
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.events = l.events[:0]
-	l.beginCountingLocked("")
-	for _, kv := range kvs {
-		id, err := strconv.ParseUint(strings.TrimPrefix(kv.Key, prefix), 10, 64)
-		if err != nil {
-			l.log.Warn("skipped a key that is no event", "key", kv.Key)
-			continue
-		}
-		l.last = max(l.last, id)
-		var e api.Event
-		if err := json.Unmarshal(kv.Value, &e); err != nil {
-			l.log.Warn("skipped an event that does not decode", "id", id, "err", err)
-			continue
-		}
-		e.ID = id
-		l.events = append(l.events, e)
-		l.beginCountingLocked(e.Group)
-	}
-	return nil
 }
 
 func key(id uint64) string { return fmt.Sprintf("%s%020d", prefix, id) }
@@ -223,7 +197,7 @@ func (l *Log) storeBatch(ctx context.Context) {
 		return
 	}
 	err := l.commit(ctx, batch)
-	for tries := 0; errors.Is(err, state.ErrConflict) && tries < 5; tries++ {
+	for tries := 0; errors.Is(err, state.ErrConflict) && tries < maxConflicts; tries++ {
 		// Another manager took these ids: see what it stored, and follow on.
 		if err = l.load(ctx); err == nil {
 			err = l.commit(ctx, batch)
@@ -258,11 +232,10 @@ func (l *Log) commit(ctx context.Context, batch []*pending) error {
 	old := l.events[:min(excess, batchMax, len(l.events))]
 	l.mu.Unlock()
 
-	conds := make([]state.Cond, 0, len(batch))
+	conds := []state.Cond{state.IfAbsent(key(first))} // ids have no gaps
 	ops := make([]state.Op, 0, len(batch)+len(old))
 	for i, p := range batch {
 		p.event.ID = first + uint64(i)
-		conds = append(conds, state.IfAbsent(key(p.event.ID)))
 		ops = append(ops, state.OpPut(key(p.event.ID), p.bytes))
 	}
 	for _, e := range old {
@@ -273,13 +246,12 @@ func (l *Log) commit(ctx context.Context, batch []*pending) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.last = first + uint64(len(batch)) - 1
-	l.events = l.events[len(old):] // append below moves them when needed
+	if len(old) > 0 {
+		l.dropLocked(old[len(old)-1].ID)
+	}
 	for _, p := range batch {
-		l.events = append(l.events, p.event)
-		l.beginCountingLocked(p.event.Group)
+		l.addLocked(p.event)
 		l.set.GetOrCreateCounter(counterOf(p.event.Kind, p.event.Group)).Inc()
-		l.publishLocked(p.event)
 	}
 	return nil
 }

@@ -62,13 +62,16 @@ type Keeper struct {
 	o   KeeperOptions
 	log *slog.Logger
 
-	current atomic.Pointer[inForce]
+	follower *state.Follower
+	current  atomic.Pointer[inForce]
 
 	mu      sync.Mutex // guards all below, and serializes changes of current
 	keys    []IssuerPublicKey
 	local   []IssuerPublicKey // those of local issuers, from the store
 	license watched
 	keyFile watched
+	// followed says that another manager has led since the license file was last read.
+	followed bool
 
 	givenMu sync.Mutex
 	given   map[binnacle.NodeID]givenLease // guarded by givenMu
@@ -110,11 +113,12 @@ func OpenKeeper(ctx context.Context, o KeeperOptions) (*Keeper, error) {
 		o.Epoch = o.Store.Epoch
 	}
 	k := &Keeper{
-		o:       o,
-		log:     o.Log.With("component", "licensing"),
-		license: watched{path: o.LicenseFile, limit: maxToken + 1024},
-		keyFile: watched{path: o.KeysFile, limit: maxKeysBytes},
-		given:   map[binnacle.NodeID]givenLease{},
+		o:        o,
+		follower: o.Store.Follow(keyPrefix),
+		log:      o.Log.With("component", "licensing"),
+		license:  watched{path: o.LicenseFile, limit: maxToken + 1024},
+		keyFile:  watched{path: o.KeysFile, limit: maxKeysBytes},
+		given:    map[binnacle.NodeID]givenLease{},
 	}
 	k.current.Store(&inForce{changed: make(chan struct{})})
 	k.register(o.Metrics)
@@ -139,6 +143,9 @@ func (k *Keeper) start(ctx context.Context) error {
 	}
 	if err := k.loadStored(ctx); err != nil {
 		return err
+	}
+	if k.followed = !k.o.Store.Leads(); k.followed {
+		return nil // the leader of a manager group decides on the license
 	}
 	if k.o.LicenseFile != "" {
 		k.checkFile(ctx)

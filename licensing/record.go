@@ -90,7 +90,7 @@ func (k *Keeper) openLocalIssuer(ctx context.Context) error {
 		return fmt.Errorf("open the local issuer: %w", err)
 	}
 	public := issuer.Public()
-	if _, err := k.o.Store.Put(ctx, keyIssuers+public.ID(), public.PEM()); err != nil && !errors.Is(err, state.ErrReadOnly) {
+	if _, err := k.o.Store.Put(ctx, keyIssuers+public.ID(), public.PEM()); err != nil && !errors.Is(err, state.ErrReadOnly) && !errors.Is(err, state.ErrNotLeader) {
 		return fmt.Errorf("keep the local issuer: %w", err)
 	}
 	k.local = []IssuerPublicKey{public}

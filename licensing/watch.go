@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle/events"
@@ -43,17 +44,13 @@ func (w *watched) look() bool {
 func (k *Keeper) Run(ctx context.Context) error {
 	tick := time.NewTicker(k.o.Poll)
 	defer tick.Stop()
-	stored := k.o.Store.Watch(ctx, keyPrefix)
+	var following sync.WaitGroup
+	defer following.Wait()
+	following.Go(func() { k.follower.Run(ctx, k.reload) })
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case _, ok := <-stored:
-			if !ok {
-				stored = nil // the store is closing; ctx ends soon
-				continue
-			}
-			k.reload(ctx)
 		case <-tick.C:
 			k.look(ctx)
 		}
@@ -61,16 +58,14 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // reload takes over what another manager, or this one, has stored.
-func (k *Keeper) reload(ctx context.Context) {
+func (k *Keeper) reload(ctx context.Context, _ []state.Change) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var err error
 	if k.o.KeysFile == "" {
 		err = k.loadIssuers(ctx)
 	}
-	if err = errors.Join(err, k.loadStored(ctx)); err != nil && ctx.Err() == nil {
-		k.log.Warn("the stored license could not be read: the one in force stays", "err", err)
-	}
+	return errors.Join(err, k.loadStored(ctx))
 }
 
 // look looks at the files and at the calendar.
@@ -80,6 +75,15 @@ func (k *Keeper) look(ctx context.Context) {
 	if k.o.KeysFile != "" && k.keyFile.look() {
 		k.checkKeys(ctx)
 	}
+	k.dropEnded(time.Now())
+	if !k.o.Store.Leads() {
+		k.followed = true
+		return
+	}
+	if k.followed {
+		k.followed = false
+		k.skipOlderFile()
+	}
 	if begin := k.license.begin; !begin.IsZero() && !time.Now().Before(begin) {
 		k.license.tried = "" // what was not valid yet is now
 		k.checkFile(ctx)
@@ -87,7 +91,20 @@ func (k *Keeper) look(ctx context.Context) {
 		k.checkFile(ctx)
 	}
 	k.notice(ctx)
-	k.dropEnded(time.Now())
+}
+
+// skipOlderFile keeps a new leader from replacing a renewed license by the older one
+// in its own file.
+func (k *Keeper) skipOlderFile() {
+	have := k.current.Load().license
+	b, err := readCapped(k.license.path, k.license.limit)
+	if err != nil || have == nil || have.Plan == PlanCommunity {
+		return
+	}
+	if l, err := ParseLicense(trimToken(string(b)), k.trusted(), k.o.ClusterFingerprint, time.Now()); err == nil && !l.Issued.After(have.Issued) {
+		sum := sha256.Sum256(b)
+		k.license.tried = hex.EncodeToString(sum[:])
+	}
 }
 
 // dropEnded forgets leases that have ended.
@@ -115,7 +132,7 @@ func (k *Keeper) checkKeys(ctx context.Context) {
 			k.log.Warn("the stored license could not be read", "err", err)
 		}
 	}
-	if k.o.LicenseFile != "" {
+	if k.o.LicenseFile != "" && k.o.Store.Leads() {
 		k.checkFile(ctx)
 	}
 }

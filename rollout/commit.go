@@ -43,7 +43,7 @@ func (s *Service) commit(ctx context.Context, what string, prepare func(*change)
 	}
 	var version int64
 	if err == nil {
-		version, err = s.o.Store.TxnVersion(ctx, c.conds, c.ops)
+		version, err = s.write(ctx, c.conds, c.ops)
 		if errors.Is(err, state.ErrConflict) {
 			err = conflict("another manager changed %s at the same time: try again", what)
 		} else if err != nil {

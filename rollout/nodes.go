@@ -50,6 +50,11 @@ func (s *Service) Report(ctx context.Context, id binnacle.NodeID, g binnacle.Gro
 		Restarts:    st.Restarts,
 	}
 	n.heard, n.unstored = true, true
+	if !s.o.Store.Leads() { // the leader gets the same report
+		s.unobserved = true
+		s.mu.Unlock()
+		return nil
+	}
 	refused := s.observeLocked(id, n)
 	s.mu.Unlock()
 
@@ -57,9 +62,13 @@ func (s *Service) Report(ctx context.Context, id binnacle.NodeID, g binnacle.Gro
 		s.recordEvent(ctx, api.Event{Kind: events.NodeRestarted, Group: g, Node: id, Actor: string(id), Message: string(id) + " restarted, as ordered by " + st.RestartDone})
 	}
 	if refused != "" {
-		s.recordEvent(ctx, api.Event{Kind: events.RolloutNodeRefused, Group: g, Node: id, Actor: string(id), Message: refused})
+		s.recordEvent(ctx, refusalEvent(g, id, refused))
 	}
 	return nil
+}
+
+func refusalEvent(g binnacle.Group, id binnacle.NodeID, message string) api.Event {
+	return api.Event{Kind: events.RolloutNodeRefused, Group: g, Node: id, Actor: string(id), Message: message}
 }
 
 func copyEntry(e *api.LedgerEntry) *api.LedgerEntry {
@@ -150,11 +159,7 @@ func (s *Service) Forget(id binnacle.NodeID) error {
 	s.changes.Lock()
 	defer s.changes.Unlock()
 	s.mu.Lock()
-	if n := s.nodes[id]; n != nil {
-		n.gone, n.unstored = true, false
-		s.wakeLocked(n)
-		delete(s.nodes, id)
-	}
+	s.forgetLocked(id)
 	for _, r := range s.rollouts {
 		if r.active() {
 			r.forget(id)
@@ -162,8 +167,17 @@ func (s *Service) Forget(id binnacle.NodeID) error {
 	}
 	s.mu.Unlock()
 	s.wakeRun()
-	if err := s.o.Store.Txn(ctx, nil, []state.Op{state.OpDelete(orderKey(id)), state.OpDelete(ledgerKey(id))}); err != nil {
+	if _, err := s.write(ctx, nil, []state.Op{state.OpDelete(orderKey(id)), state.OpDelete(ledgerKey(id))}); err != nil {
 		return fmt.Errorf("forget node %s: %w", id, err)
 	}
 	return nil
+}
+
+// forgetLocked drops a node from memory and ends its polls.
+func (s *Service) forgetLocked(id binnacle.NodeID) {
+	if n := s.nodes[id]; n != nil {
+		n.gone, n.unstored = true, false
+		s.wakeLocked(n)
+		delete(s.nodes, id)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/state"
 )
 
 const (
@@ -54,8 +55,9 @@ func (s *Service) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, l *l
 		Serial:    uint64(max(from.common, from.desired, from.steps, from.orders)),
 		Drain:     n.order.Drain,
 		Gossip:    s.common.gossip,
+		Managers:  s.common.record.Managers,
 		Telemetry: api.TelemetryPlan{Interval: exportInterval},
-		Poll:      api.PollPlan{Phase: phase(id)},
+		Poll:      api.PollPlan{Phase: Phase(id) / max(s.common.record.Hurry, 1)},
 	}
 	if l.desired.Fine {
 		p.Telemetry.Interval = fineInterval
@@ -102,9 +104,9 @@ func (l *line) setSteps(r stepsRecord, version int64) {
 	}
 }
 
-// phase is a node's own share of phaseSpan. It depends on the id alone, so that
+// Phase is a node's own share of phaseSpan. It depends on the id alone, so that
 // it never changes a plan.
-func phase(id binnacle.NodeID) float64 {
+func Phase(id binnacle.NodeID) float64 {
 	sum := sha256.Sum256([]byte(id)) // ids may differ in a digit only
 	share := uint64(binary.BigEndian.Uint32(sum[:]))
 	// Whole milliseconds keep the JSON short and quick to make.
@@ -139,7 +141,7 @@ func (s *Service) arrive(id binnacle.NodeID, g binnacle.Group) {
 	}
 	moved := n.group != g
 	s.mu.Unlock()
-	if !moved {
+	if !moved || !s.o.Store.Leads() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
@@ -155,6 +157,7 @@ func (s *Service) order(ctx context.Context, id binnacle.NodeID, edit func(*orde
 	s.changes.Lock()
 	defer s.changes.Unlock()
 	return s.commit(ctx, "node "+string(id), func(c *change) error {
+		c.conds = append(c.conds, state.IfVersion(orderKey(id), s.nodeLocked(id).orderAt))
 		c.order(id, edit)
 		return nil
 	})
@@ -175,31 +178,62 @@ func (s *Service) renewCommon(ctx context.Context) error {
 	if s.o.Gossip != nil {
 		gossip = s.o.Gossip.GossipPlan()
 	}
+	var record commonRecord
+	if s.o.Managers != nil {
+		if record.Managers = s.o.Managers(); len(record.Managers) > 0 {
+			record.Gossip, record.Hurry = &gossip, s.hurry()
+		}
+	}
 	sum := sha256.Sum256(encode(struct {
 		Gossip          api.GossipPlan
 		Interval, Phase float64
-	}{gossip, exportInterval, phaseSpan}))
-	hash := hex.EncodeToString(sum[:])
+		Managers        []string `json:",omitempty"`
+	}{gossip, exportInterval, phaseSpan / max(record.Hurry, 1), record.Managers}))
+	record.Hash = hex.EncodeToString(sum[:])
 
 	s.changes.Lock()
 	defer s.changes.Unlock()
 	s.mu.Lock()
-	same, version := s.common.record.Hash == hash, s.common.version
+	same, leads := s.common.record.Hash == record.Hash, s.o.Store.Leads()
+	if (same || !leads) && s.common.record.Gossip == nil {
+		s.common.gossip = gossip
+	}
 	s.mu.Unlock()
-	record := commonRecord{Hash: hash}
-	if !same {
-		var err error
-		if version, err = s.o.Store.Put(ctx, keyCommon, encode(record)); err != nil {
-			return fmt.Errorf("store the new gossip plan: %w", err)
-		}
+	if same || !leads {
+		return nil
+	}
+	version, err := s.write(ctx, nil, []state.Op{state.OpPut(keyCommon, encode(record))})
+	if err != nil {
+		return fmt.Errorf("store the new gossip plan: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.common.record, s.common.version, s.common.gossip = record, version, gossip
-	if !same {
-		for _, n := range s.nodes {
-			s.wakeLocked(n)
-		}
-	}
+	s.common.gossip = gossip
+	s.setCommonLocked(record, version)
 	return nil
+}
+
+// hurry shortens the phases as far as keeps the nodes of a failed manager below some
+// 500 new connections a second. It has few steps, since each changes all plans.
+func (s *Service) hurry() float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch n := len(s.nodes); {
+	case n <= 1000:
+		return 20
+	case n <= 4000:
+		return 5
+	}
+	return 1
+}
+
+// setCommonLocked replaces what all plans share, and wakes all polls.
+func (s *Service) setCommonLocked(r commonRecord, version int64) {
+	s.common.record, s.common.version = r, version
+	if r.Gossip != nil {
+		s.common.gossip = *r.Gossip
+	}
+	for _, n := range s.nodes {
+		s.wakeLocked(n)
+	}
 }

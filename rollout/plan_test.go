@@ -13,9 +13,9 @@ func TestPhase(t *testing.T) {
 	var buckets [phaseSpan]int
 	for i := range nodes {
 		id := binnacle.NodeID(fmt.Sprintf("n-%04x", i))
-		p := phase(id)
-		if p < 0 || p >= phaseSpan || p != phase(id) {
-			t.Fatalf("phase(%s): got %v; want the same each time, in [0, %d)", id, p, phaseSpan)
+		p := Phase(id)
+		if p < 0 || p >= phaseSpan || p != Phase(id) {
+			t.Fatalf("Phase(%s): got %v; want the same each time, in [0, %d)", id, p, phaseSpan)
 		}
 		buckets[int(p)]++
 	}

@@ -2,13 +2,10 @@ package rollout
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -26,6 +23,7 @@ import (
 //	rollout/orders/<node>            orderRecord
 //	rollout/ledgers/<node>           ledgerRecord
 const (
+	keyAll        = "rollout/"
 	keyCommon     = "rollout/common"
 	keyGroups     = "rollout/groups/"
 	keyDesired    = "rollout/desired/"
@@ -56,6 +54,12 @@ func rolloutKey(number uint64) string { return fmt.Sprintf("%s%010d", keyRollout
 type commonRecord struct {
 	// Hash is over all such things.
 	Hash string `json:"hash"`
+	// Managers and Gossip are set in a manager group, where every manager must make
+	// the same plan from the same records.
+	Managers []string        `json:"managers,omitempty"`
+	Gossip   *api.GossipPlan `json:"gossip,omitempty"`
+	// Hurry divides the phases: a small fleet may move to another manager at once.
+	Hurry float64 `json:"hurry,omitempty"`
 }
 
 type groupRecord struct {
@@ -118,88 +122,6 @@ type ledgerRecord struct {
 	Serving     bool             `json:"serving,omitempty"`
 	Draining    bool             `json:"draining,omitempty"`
 	Restarts    bool             `json:"restarts,omitempty"`
-}
-
-// load fills the service from the state.
-func (s *Service) load(ctx context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := eachRecord(ctx, s, keyCommon, func(_ string, r commonRecord, v int64) error {
-		s.common.record, s.common.version = r, v
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keyGroups, func(name string, r groupRecord, v int64) error {
-		l := s.lineLocked(binnacle.Group(name))
-		l.group, l.version = r, v
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keyDesired, func(name string, r desiredRecord, v int64) error {
-		l := s.lineLocked(binnacle.Group(name))
-		l.desired, l.desiredAt = r, v
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keySteps, func(name string, r stepsRecord, v int64) error {
-		s.lineLocked(binnacle.Group(name)).setSteps(r, v)
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keyRevisions, func(_ string, r revisionRecord, v int64) error {
-		l := s.lineLocked(r.Group)
-		l.revisions = append(l.revisions, &revisionData{r, v})
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keyRollouts, func(name string, r rolloutRecord, v int64) error {
-		n, err := strconv.ParseUint(name, 10, 64)
-		if err != nil {
-			return err
-		}
-		s.rollouts = append(s.rollouts, &rollout{number: n, rec: r, version: v})
-		return nil
-	}); err != nil {
-		return err
-	}
-	if err := eachRecord(ctx, s, keyOrders, func(name string, r orderRecord, v int64) error {
-		n := s.nodeLocked(binnacle.NodeID(name))
-		n.order, n.orderAt, n.group = r, v, r.Group
-		return nil
-	}); err != nil {
-		return err
-	}
-	return eachRecord(ctx, s, keyLedgers, func(name string, r ledgerRecord, _ int64) error {
-		n := s.nodeLocked(binnacle.NodeID(name))
-		n.ledger = r
-		if r.Group != "" {
-			n.group = r.Group
-		}
-		return nil
-	})
-}
-
-// eachRecord calls fn with each record below prefix, in order of the keys.
-func eachRecord[T any](ctx context.Context, s *Service, prefix string, fn func(name string, r T, version int64) error) error {
-	kvs, err := s.o.Store.List(ctx, prefix)
-	if err != nil {
-		return err
-	}
-	for _, kv := range kvs {
-		var r T
-		if err := json.Unmarshal(kv.Value, &r); err != nil {
-			return fmt.Errorf("decode %s: %w", kv.Key, err)
-		}
-		if err := fn(strings.TrimPrefix(kv.Key, prefix), r, kv.Version); err != nil {
-			return fmt.Errorf("read %s: %w", kv.Key, err)
-		}
-	}
-	return nil
 }
 
 // encode is for records, which always marshal.

@@ -35,28 +35,38 @@ func (s *Service) wakeRun() {
 }
 
 // Run moves rollouts on, stores ledgers and follows the gossip plan until ctx
-// ends; what is in memory then is stored before it returns.
+// ends; what is in memory then is stored before it returns. In a manager group only the
+// leader decides and stores. The others follow its writes.
 func (s *Service) Run(ctx context.Context) error {
 	var looking sync.WaitGroup
 	defer looking.Wait()
 	looking.Go(func() { s.watch(ctx) })
+	looking.Go(func() { s.follower.Run(ctx, s.follow) })
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
+			if !s.o.Store.Leads() {
+				return nil
+			}
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
 			s.keepBakes()
 			s.advance(last)
-			return s.flushLedgers(last)
+			if err := s.flushLedgers(last); s.o.Store.Leads() {
+				return err
+			}
+			return nil // the next leader has the same reports
 		case <-s.kick:
 			select {
 			case <-ctx.Done():
 			case <-time.After(s.gatherTime()):
 			}
-			s.advance(ctx)
-			s.followGivenUp(ctx, now())
+			if s.o.Store.Leads() {
+				s.advance(ctx)
+				s.followGivenUp(ctx, now())
+			}
 		case <-s.gossip:
 			if err := s.renewCommon(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("the new gossip plan reaches no node yet", "err", err)
@@ -64,9 +74,15 @@ func (s *Service) Run(ctx context.Context) error {
 				wait(ctx, flushEvery)
 			}
 		case <-tick.C:
+			s.tellBakes()
+			if !s.o.Store.Leads() {
+				continue
+			}
+			if s.o.Managers != nil {
+				s.GossipChanged() // also for what changed while another manager led
+			}
 			s.noteGone(now())
 			s.advance(ctx)
-			s.tellBakes()
 			s.followGivenUp(ctx, now())
 			s.repair(ctx, now())
 			if err := s.flushLedgers(ctx); err != nil && ctx.Err() == nil {
@@ -139,6 +155,7 @@ func (s *Service) noteGone(now time.Time) {
 func (s *Service) advance(ctx context.Context) {
 	s.changes.Lock()
 	defer s.changes.Unlock()
+	s.observeMissed(ctx)
 	s.mu.Lock()
 	var under []*rollout
 	for _, r := range s.rollouts {
@@ -212,7 +229,7 @@ func (s *Service) flushLedgers(ctx context.Context) error {
 		}
 		batch := entries[:len(ops)]
 		entries = entries[len(ops):]
-		if err := s.o.Store.Txn(ctx, nil, ops); err != nil {
+		if _, err := s.write(ctx, nil, ops); err != nil {
 			s.mu.Lock()
 			for _, e := range batch {
 				e.n.unstored = !e.n.gone

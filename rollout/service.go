@@ -71,6 +71,8 @@ type Options struct {
 	Bakes Bakes
 	// Gossip may be nil: plans then carry no keys and no seeds.
 	Gossip GossipPlans
+	// Managers returns the node addresses of a manager group, for plans. It may be nil.
+	Managers func() []string
 	// KeepRevisions is the length of each group's history; 0 means 200. What
 	// is desired, or is or was the other end of a kept rollout, stays beyond it.
 	KeepRevisions int
@@ -94,13 +96,20 @@ type Service struct {
 
 	// changes orders all writes of groups, revisions and rollouts. It is held
 	// over writes to the state, so no poll and no report ever takes it.
-	changes sync.Mutex
+	changes  sync.Mutex
+	follower *state.Follower
+	// own has the versions of this service's writes that the follower is yet to pass, and
+	// loaded is the newest version that load has read. changes guards both.
+	own    []int64
+	loaded int64
 
 	mu       sync.Mutex // guards what follows; never held over a write
 	lines    map[binnacle.Group]*line
 	nodes    map[binnacle.NodeID]*node
 	rollouts []*rollout // by id
 	common   common
+	// unobserved says that ledgers may hold answers that the rollouts have not seen.
+	unobserved bool
 
 	baking map[binnacle.Group]bool // what Bakes was told; Run's alone
 
@@ -169,6 +178,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	}
 	s := &Service{
 		o:         o,
+		follower:  o.Store.Follow(keyAll),
 		log:       o.Log.With("component", "rollout"),
 		blobs:     newBlobs(o.Store, o.Metrics),
 		validator: validate.New(o.GatewayBinary),

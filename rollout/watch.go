@@ -51,6 +51,10 @@ func (s *Service) watch(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		if !s.o.Store.Leads() {
+			clear(w.readers)
+			continue
+		}
 		for _, r := range s.bakesUnderWay() {
 			w.look(ctx, r)
 		}

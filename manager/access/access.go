@@ -45,6 +45,7 @@ type Options struct {
 // Access answers who a request comes from. It is safe for concurrent use.
 type Access struct {
 	store      *state.Store
+	follower   *state.Follower
 	secure     bool
 	anonymous  *Role // nil: viewer from loopback
 	log        *slog.Logger
@@ -55,6 +56,8 @@ type Access struct {
 	tokens   map[string]token   // by id
 	sessions map[string]session // by hash of the cookie
 	codes    map[string]code    // by hash of the code; lost with the process
+	// ended has the keys that this manager has deleted, until the follower sees that.
+	ended map[string]bool
 }
 
 // token is an API token as stored: its secret only as a hash.
@@ -94,8 +97,8 @@ func (t token) principal() (Principal, bool) {
 // Open loads tokens and sessions. The first start makes the three token files.
 func Open(ctx context.Context, o Options) (*Access, error) {
 	a := &Access{
-		store: o.Store, secure: o.Secure, log: o.Log, limiter: newLoginLimiter(),
-		tokens: map[string]token{}, sessions: map[string]session{}, codes: map[string]code{},
+		secure: o.Secure, log: o.Log, limiter: newLoginLimiter(),
+		tokens: map[string]token{}, sessions: map[string]session{}, codes: map[string]code{}, ended: map[string]bool{},
 	}
 	if a.log == nil {
 		a.log = slog.New(slog.DiscardHandler)
@@ -107,8 +110,12 @@ func Open(ctx context.Context, o Options) (*Access, error) {
 		}
 		a.anonymous = &role
 	}
+	a.store, a.follower = o.Store.Unfenced(), o.Store.Follow(prefixAll)
 	if err := a.load(ctx); err != nil {
 		return nil, err
+	}
+	if !o.Store.Leads() {
+		return a, nil // a manager group has its tokens
 	}
 	for _, f := range []struct {
 		file string
@@ -210,7 +217,7 @@ func (a *Access) create(ctx context.Context, n api.NewToken, p *Person) (api.Cre
 		return api.CreatedToken{}, fmt.Errorf("store token %s: %w", id, err)
 	}
 	a.mu.Lock()
-	a.tokens[id] = t.live()
+	a.setTokenLocked(t)
 	a.mu.Unlock()
 	return api.CreatedToken{Token: t.Token, Secret: id + "." + secret}, nil
 }
@@ -263,7 +270,10 @@ func (a *Access) Revoke(ctx context.Context, id string) error {
 		return fmt.Errorf("revoke token %s: %w", id, err)
 	}
 	a.mu.Lock()
-	delete(a.tokens, id)
+	if _, known := a.tokens[id]; known { // else the follower was faster
+		delete(a.tokens, id)
+		a.ended[tokenPrefix+id] = true
+	}
 	a.mu.Unlock()
 	t.end()
 	return a.endSessions(ctx, func(s session) bool { return s.Token == id })

@@ -48,6 +48,14 @@ func (a *Access) ConsoleCode() api.LoginCode {
 	return a.NewCode(p)
 }
 
+// HasCode reports whether this manager made a login code that is still unused.
+func (a *Access) HasCode(c string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, ok := a.codes[hash(c)]
+	return ok
+}
+
 // Errors of logins, each with what to do.
 var (
 	ErrBadCode       = errors.New("this login link was used already or has ended: ask for a new one, or log in with a token")

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -50,21 +51,20 @@ func (a *Access) RenewPerson(ctx context.Context, id string, p Person, n api.New
 	if err != nil {
 		return err
 	}
-	a.mu.Lock()
-	t, ok := a.tokens[id]
-	a.mu.Unlock()
-	if !ok {
+	t, version, err := state.GetJSON[token](ctx, a.store, tokenPrefix+id)
+	if errors.Is(err, state.ErrNotFound) {
 		return ErrNoToken
+	} else if err == nil {
+		t.Name, t.Role, t.Rights, t.Person = n.Name, role.String(), rights, &p
+		_, err = state.UpdateJSON(ctx, a.store, tokenPrefix+id, t, version) // fails if it was revoked meanwhile
 	}
-	t.Name, t.Role, t.Rights, t.Person = n.Name, role.String(), rights, &p
-	if _, err := state.PutJSON(ctx, a.store, tokenPrefix+id, t); err != nil {
+	if err != nil {
 		return fmt.Errorf("renew the login %s: %w", id, err)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, ok := a.tokens[id]; !ok { // revoked meanwhile
-		return a.store.Delete(ctx, tokenPrefix+id)
+	if _, ok := a.tokens[id]; ok {
+		a.setTokenLocked(t)
 	}
-	a.tokens[id] = t
 	return nil
 }

@@ -77,6 +77,9 @@ func (a *Access) cookie(value string, maxAge int) *http.Cookie {
 func (a *Access) begin(s session) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if _, known := a.sessions[s.Hash]; known || a.ended[sessionPrefix+s.Hash] {
+		return known
+	}
 	within := context.Background()
 	if s.Token != "" {
 		t, ok := a.tokens[s.Token]
@@ -221,6 +224,7 @@ func (a *Access) endSessions(ctx context.Context, match func(session) bool) erro
 	for h, s := range a.sessions {
 		if match(s) {
 			delete(a.sessions, h)
+			a.ended[sessionPrefix+h] = true
 			ended = append(ended, s)
 		}
 	}

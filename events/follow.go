@@ -1,0 +1,93 @@
+package events
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// Run follows the events that other managers append, until ctx ends. Only the
+// manager that appended an event counts it, so sums over managers are right.
+func (l *Log) Run(ctx context.Context) error {
+	l.follower.Run(ctx, func(ctx context.Context, batch []state.Change) error {
+		if batch[0].Resync {
+			return l.loadFrom(ctx, 0)
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		for _, c := range batch {
+			l.applyLocked(c)
+		}
+		return nil
+	})
+	return nil
+}
+
+// load reads the events that are newer than all in memory.
+func (l *Log) load(ctx context.Context) error {
+	l.mu.Lock()
+	next := l.last + 1
+	l.mu.Unlock()
+	return l.loadFrom(ctx, next)
+}
+
+// loadFrom reads the events from an id on. From 0, it also forgets those that were
+// deleted.
+func (l *Log) loadFrom(ctx context.Context, first uint64) error {
+	kvs, err := l.store.ListFrom(ctx, prefix, key(first))
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for first == 0 && len(kvs) > 0 && len(l.events) > 0 && key(l.events[0].ID) < kvs[0].Key {
+		l.events = l.events[1:]
+	}
+	for _, kv := range kvs {
+		l.applyLocked(state.Change{KV: kv})
+	}
+	return nil
+}
+
+// applyLocked takes one stored change. An event that does not decode is skipped with
+// a warning: a log must not keep a manager from starting.
+func (l *Log) applyLocked(c state.Change) {
+	id, err := strconv.ParseUint(strings.TrimPrefix(c.Key, prefix), 10, 64)
+	switch {
+	case err != nil:
+		l.log.Warn("skipped a key that is no event", "key", c.Key)
+	case c.Deleted:
+		l.dropLocked(id)
+	case id > l.last:
+		var e api.Event
+		if err := json.Unmarshal(c.Value, &e); err != nil {
+			l.log.Warn("skipped an event that does not decode", "id", id, "err", err)
+			l.last = id
+			return
+		}
+		e.ID = id
+		l.addLocked(e)
+	}
+}
+
+// addLocked shows a stored event, unless it is known already.
+func (l *Log) addLocked(e api.Event) {
+	if e.ID <= l.last {
+		return
+	}
+	l.last = e.ID
+	l.events = append(l.events, e)
+	l.beginCountingLocked(e.Group)
+	l.publishLocked(e)
+}
+
+// dropLocked forgets the events up to an id.
+func (l *Log) dropLocked(id uint64) {
+	for len(l.events) > 0 && l.events[0].ID <= id {
+		l.events = l.events[1:]
+	}
+}
