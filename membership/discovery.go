@@ -81,12 +81,13 @@ func chooseTraffic(all []candidate, now time.Time) []api.Node {
 func (r *Registry) InTraffic(now time.Time, ledger func(binnacle.NodeID) *api.Ledger) []api.Node {
 	r.mu.RLock()
 	all := make([]candidate, 0, len(r.nodes))
+	follows := !r.o.Store.Leads()
 	for _, n := range r.nodes {
 		if !n.rec.Revoked.IsZero() || !n.serving || !n.signs.DrainingSince.IsZero() || !n.signs.LeftAt.IsZero() {
 			continue
 		}
 		v := StateOf(n.signs, now, r.o.Periods)
-		all = append(all, candidate{n.view(v), n.isReady(v)})
+		all = append(all, candidate{n.view(v), n.isReady(v) || follows && n.presentForLeader()})
 	}
 	r.mu.RUnlock()
 	for i := range all {
@@ -95,6 +96,13 @@ func (r *Registry) InTraffic(now time.Time, ledger func(binnacle.NodeID) *api.Le
 	nodes := chooseTraffic(all, now)
 	sortNodes(nodes)
 	return nodes
+}
+
+// presentForLeader reports whether the leader last recorded the node as present, and
+// nothing proves it dead. Silence is no such proof for a follower, which may itself
+// be cut off.
+func (n *node) presentForLeader() bool {
+	return isPresent(n.noted) && (n.signs.PollBroken.IsZero() || !refuses(n.signs))
 }
 
 // HTTPSD lists nodes in the form of Prometheus HTTP service discovery, a target

@@ -84,7 +84,7 @@ func OpenGossipKeys(ctx context.Context, o GossipKeysOptions) (*GossipKeys, erro
 	o.Log = o.Log.With("component", "gossip")
 	g := &GossipKeys{o: o, seeds: []string{}}
 	err := state.CreateJSON(ctx, o.Store, keyGossip, ring{Keys: []api.GossipKey{gossip.NewKey()}})
-	if err == nil || errors.Is(err, state.ErrConflict) {
+	if err == nil || errors.Is(err, state.ErrConflict) || errors.Is(err, state.ErrNotLeader) {
 		err = g.reload(ctx)
 	}
 	if err != nil {
@@ -196,6 +196,9 @@ func (g *GossipKeys) rotating() bool {
 // step takes one step, if it may. Plans in the making when a node reported are
 // no matter: its report names the keys it has.
 func (g *GossipKeys) step(ctx context.Context, reports func() []string) error {
+	if !g.o.Store.Leads() {
+		return g.reload(ctx)
+	}
 	before := g.Keys()
 	took, err := g.change(ctx, func(r ring) (ring, bool) { return r.advance(reports(), gossip.NewKey()) })
 	if err != nil || !took {

@@ -53,14 +53,9 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 	var of *node
 	p := &heldPoll{conn: from, began: now, doubt: doubt}
 	r.sign(id, func(n *node) {
-		switch {
-		case !n.signs.LeaseEnded.IsZero():
-			n.signs.LastPoll, n.signs.PollBroken = now, time.Time{}
-		case now.Sub(n.signs.LeftAt) >= lingering:
-			r.provedLocked(n, now)
-		}
-		n.peer = from.Addr()
-		n.joined = true
+		r.polledLocked(n, from.Addr(), now)
+		n.contact.polledAt, n.contact.silent = "", false
+		r.shareLocked(n)
 		n.lookForCopy(p, now)
 		n.polls = append(n.polls, p)
 		of = n
@@ -76,6 +71,10 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 			of.polls = slices.Delete(of.polls, i, i+1)
 		}
 		of.path.Ended(at.Sub(p.began), broken, at)
+		if of.contact.polledAt != "" {
+			return // it has moved on to another manager
+		}
+		r.shareLocked(of)
 		switch s := &of.signs; {
 		case !broken && !p.doubted && s.LeftAt.IsZero():
 			s.LastPoll = at
@@ -84,6 +83,17 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 			r.touchLocked(of)
 		}
 	}
+}
+
+// polledLocked takes a poll, at whichever manager, as a sign of life.
+func (r *Registry) polledLocked(n *node, peer netip.Addr, at time.Time) {
+	switch {
+	case !n.signs.LeaseEnded.IsZero():
+		n.signs.LastPoll, n.signs.PollBroken = at, time.Time{}
+	case at.Sub(n.signs.LeftAt) >= lingering:
+		r.provedLocked(n, at)
+	}
+	n.peer, n.joined, n.contact.polled = peer, true, at
 }
 
 // PollWait returns how long a poll of the node may be held: want, or less where

@@ -43,7 +43,7 @@ func (n *node) forgetReach() {
 // serves at a new address, and again and again while its poll is broken.
 func (n *node) wantsReach(now time.Time, p Periods) bool {
 	switch {
-	case !n.serving || n.reach.trying || !n.peer.IsValid() || !n.rec.Revoked.IsZero():
+	case !n.serving || n.reach.trying || !n.peer.IsValid() || !n.rec.Revoked.IsZero() || n.contact.polledAt != "":
 		return false
 	case n.reach.tried.IsZero():
 		return true
@@ -97,6 +97,7 @@ func (r *Registry) noteReach(t target, err error) {
 			return // it moved meanwhile
 		}
 		n.reach.tried = now
+		r.shareLocked(n)
 		switch {
 		case err == nil:
 			n.reach.reached = true

@@ -16,6 +16,7 @@ import (
 // the fingerprint of its key, so that neither can be taken twice. What is known
 // of its life is apart, because it changes more often.
 const (
+	prefixAll   = "membership/"
 	PrefixNodes = "membership/nodes/" // of a Record each
 	prefixKeys  = "membership/keys/"
 	prefixLives = "membership/lives/"

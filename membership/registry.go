@@ -53,6 +53,8 @@ type RegistryOptions struct {
 	// function Reach does. A refused connection tells a killed node from a broken
 	// poll. It may be nil: then gossip and time tell them apart.
 	Reach func(ctx context.Context, address string, peer netip.Addr) error
+	// Removed is called for a node that another manager forgot or revoked. It may be nil.
+	Removed func(binnacle.NodeID)
 	// Log and Metrics (binnacle_nodes, binnacle_enrollments_total …) may be nil.
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -68,9 +70,10 @@ type Registry struct {
 	limiter  *peerLimiter
 	refusals *refusalLog
 	count    registryCounters
+	follower *state.Follower
 	kick     chan struct{} // wakes Run: a state may have changed
 
-	tries sync.WaitGroup // counts attempts to connect to nodes
+	tries sync.WaitGroup // counts the goroutines of Run
 
 	enrollMu sync.Mutex // held while a seat is counted and taken
 	lifeMu   sync.Mutex // held while lives are written or a node is forgotten
@@ -83,6 +86,7 @@ type Registry struct {
 	changed  chan struct{}    // closed and replaced when a state or readiness changes
 	touched  []*node          // those of whom a sign came since Run looked last
 	reaching int              // attempts to connect that are under way
+	contacts uint64           // the sequence number of the newest contact
 }
 
 // node is one registered node. Registry.mu guards it.
@@ -102,6 +106,8 @@ type node struct {
 	path    Path          // what its polls tell about the connections to it
 	reach   reach         // what comes of connections to where it serves
 	copied  bool          // that it runs on two machines was told
+
+	contact contact // which manager heard of it last
 
 	overtaken     []overtaken // connections that may belong to a copy of it
 	addressBefore string      // where it served before address
@@ -139,6 +145,7 @@ func OpenRegistry(ctx context.Context, o RegistryOptions) (*Registry, error) {
 	}
 	r := &Registry{
 		o:        o,
+		follower: o.Store.Follow(prefixAll),
 		log:      o.Log.With("component", "membership"),
 		limiter:  newPeerLimiter(),
 		refusals: &refusalLog{told: make(map[refusal]time.Time)},

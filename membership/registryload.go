@@ -58,7 +58,7 @@ func (r *Registry) load(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, n := range nodes {
-		r.applyLocked(n.rec, kvs[i].Version, n.life, now)
+		r.followLifeLocked(r.applyLocked(n.rec, kvs[i].Version, n.life, now), n.life)
 	}
 	for _, id := range known {
 		if !there[id] {
@@ -127,4 +127,56 @@ func (r *Registry) reload(ctx context.Context, id binnacle.NodeID) error {
 	}
 	r.applyLocked(rec, version, life{}, time.Now())
 	return nil
+}
+
+// follow brings memory up to what was written, by whichever manager.
+func (r *Registry) follow(ctx context.Context, batch []state.Change) error {
+	if !r.o.Store.Leads() {
+		defer r.announceChange()
+	}
+	for _, c := range batch {
+		if c.Resync {
+			return r.load(ctx)
+		}
+		if id, ok := strings.CutPrefix(c.Key, PrefixNodes); ok {
+			if err := r.followRecord(ctx, binnacle.NodeID(id)); err != nil {
+				return err
+			}
+		} else if id, ok := strings.CutPrefix(c.Key, prefixLives); ok && !c.Deleted && !r.o.Store.Leads() {
+			var l life
+			if err := json.Unmarshal(c.Value, &l); err != nil {
+				return fmt.Errorf("decode life of %s: %w", id, err)
+			}
+			r.mu.Lock()
+			r.followLifeLocked(r.nodes[binnacle.NodeID(id)], l)
+			r.mu.Unlock()
+		}
+	}
+	return nil
+}
+
+func (r *Registry) followRecord(ctx context.Context, id binnacle.NodeID) error {
+	if err := r.reload(ctx, id); err != nil {
+		return err
+	}
+	if _, member := r.Record(id); !member && r.o.Removed != nil && !r.o.Store.Leads() {
+		r.o.Removed(id)
+	}
+	return nil
+}
+
+// followLifeLocked takes over what the leader has recorded of a node, which may be
+// nil. So the next leader records each change once, and gives the same seats.
+func (r *Registry) followLifeLocked(n *node, l life) {
+	if n == nil || l.State == "" || r.o.Store.Leads() {
+		return
+	}
+	n.noted, n.told, n.signs.Losses = l.State, l.Joined, l.Losses
+	if !l.SeatSince.IsZero() {
+		n.seatSince = l.SeatSince
+	}
+	if n.contact.report == nil || n.contact.silent { // no report reaches this manager
+		n.serving, n.address, n.versionName = l.Serving, l.Address, l.Version
+		n.signs.DrainingSince, n.signs.LeftAt = l.DrainingSince, l.LeftAt
+	}
 }

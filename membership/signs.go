@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"encoding/base64"
-	"net/http"
 	"net/netip"
 	"time"
 
@@ -12,42 +11,60 @@ import (
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
-// Reported takes a node's own account of itself. A leaving node has left when
-// Reported returns, durably. What does not fit is refused with an *api.Problem.
+// Reported is Accept for a status without an order.
 func (r *Registry) Reported(ctx context.Context, id binnacle.NodeID, st api.Status) error {
+	_, err := r.Accept(ctx, id, Report{Status: st})
+	return err
+}
+
+// Accept takes a node's own account of itself, and reports false if a later one is
+// known already. At the leader, a leaving node has left durably when Accept returns.
+// What does not fit is refused with an *api.Problem.
+func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (newest bool, err error) {
+	st := rep.Status
 	if err := checkReported(st.Address, st.GossipAddress, st.Version); err != nil {
-		return err
+		return false, err
 	}
 	now := time.Now()
 	known := r.sign(id, func(n *node) {
-		ended := n.signs.LeaseEnded
-		switch {
-		case st.Leaving:
-			n.signs.LastPoll = now
-			if n.signs.LeftAt.IsZero() {
-				n.signs.LeftAt = now
-			}
-		case st.LeaseEnded:
-			if ended.IsZero() {
-				ended = now
-			}
-			r.provedLocked(n, now)
-			n.signs.LeaseEnded = ended
-		default:
-			r.provedLocked(n, now)
+		order, _ := rep.compare(n.contact.report)
+		if newest = order >= 0; newest {
+			n.contact.report, n.contact.reported, n.contact.reportedAt = rep.bounded(), now, ""
+			r.reportedLocked(n, st, now)
+			r.shareLocked(n)
 		}
-		n.dirty = n.dirty || ended != n.signs.LeaseEnded
-		n.take(st, now)
-		r.noteProcessLocked(n, st.Process)
-		n.signs.GossipExpected = n.gossipAddress != "" && !r.o.GossipOff
 	})
 	if !known {
-		return problem(http.StatusNotFound, "No such node", "no node %.60q is registered", string(id))
+		return false, errNoNode(id)
 	}
 	if st.Leaving {
-		return r.note(ctx, now)
+		err = r.note(ctx, now)
 	}
-	return nil
+	return newest, err
+}
+
+// reportedLocked takes a status that reached whichever manager.
+func (r *Registry) reportedLocked(n *node, st api.Status, now time.Time) {
+	ended := n.signs.LeaseEnded
+	switch {
+	case st.Leaving:
+		n.signs.LastPoll = now
+		if n.signs.LeftAt.IsZero() {
+			n.signs.LeftAt = now
+		}
+	case st.LeaseEnded:
+		if ended.IsZero() {
+			ended = now
+		}
+		r.provedLocked(n, now)
+		n.signs.LeaseEnded = ended
+	default:
+		r.provedLocked(n, now)
+	}
+	n.dirty = n.dirty || ended != n.signs.LeaseEnded
+	n.take(st, now)
+	r.noteProcessLocked(n, st.Process)
+	n.signs.GossipExpected = n.gossipAddress != "" && !r.o.GossipOff
 }
 
 // SetGossip takes a hint of gossip. Hints about members that are no nodes of

@@ -32,11 +32,7 @@ const (
 // with ctx and returns nil then.
 func (r *Registry) Run(ctx context.Context) error {
 	defer r.tries.Wait()
-	changes := r.o.Store.Watch(ctx, PrefixNodes)
-	// What was written between OpenRegistry and the watch.
-	if err := r.load(ctx); err != nil && ctx.Err() == nil {
-		r.log.Error("node registry does not follow control state", "err", err)
-	}
+	r.tries.Go(func() { r.follower.Run(ctx, r.follow) })
 	tick := time.NewTicker(noteEvery)
 	defer tick.Stop()
 	failing := false
@@ -45,13 +41,6 @@ func (r *Registry) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case batch, ok := <-changes:
-			if !ok {
-				changes = nil // the store is closed: what is in memory still counts
-				continue
-			}
-			r.follow(ctx, batch)
-			continue
 		case <-r.kick:
 			err = r.note(ctx, time.Now())
 		case <-tick.C:
@@ -66,21 +55,6 @@ func (r *Registry) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(noteAtMost):
-		}
-	}
-}
-
-// follow brings memory up to what was written, by whomever.
-func (r *Registry) follow(ctx context.Context, batch []state.Change) {
-	for _, c := range batch {
-		var err error
-		if c.Resync {
-			err = r.load(ctx)
-		} else {
-			err = r.reload(ctx, binnacle.NodeID(strings.TrimPrefix(c.Key, PrefixNodes)))
-		}
-		if err != nil && ctx.Err() == nil {
-			r.log.Error("node registry does not follow control state", "key", c.Key, "err", err)
 		}
 	}
 }
@@ -145,6 +119,9 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.untouchLocked()
+	if !r.o.Store.Leads() { // what is noted follows the leader's records
+		return f
+	}
 	for n := range nodes {
 		id := n.rec.ID
 		if !n.rec.Revoked.IsZero() {

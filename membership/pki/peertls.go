@@ -1,0 +1,117 @@
+package pki
+
+import (
+	"crypto/ed25519"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/url"
+	"path/filepath"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+)
+
+// Server names by which managers ask for each other on the port of the nodes. No DNS
+// knows them.
+const (
+	// PeerServerName is for managers that have the cluster key, or an invitation.
+	PeerServerName = "peer.binnacle.invalid"
+	// SecretServerName is for a new manager that knows the shared secret.
+	SecretServerName = "join.binnacle.invalid"
+)
+
+func peerURI(c binnacle.ClusterID) *url.URL {
+	return &url.URL{Scheme: "binnacle", Host: string(c), Path: "/peer"}
+}
+
+// IssuePeer returns, in one PEM text, a new key and the client certificate by which
+// the manager id calls the others. It never expires, because whoever can read it can
+// read the cluster key beside it.
+func (a *Authority) IssuePeer(id string) ([]byte, error) {
+	pub, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, err
+	}
+	der, err := a.issue(&x509.Certificate{
+		Subject:   pkix.Name{CommonName: id},
+		NotBefore: a.cert.NotBefore, NotAfter: noExpiration,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		URIs:        []*url.URL{peerURI(a.cluster)},
+	}, pub)
+	if err != nil {
+		return nil, fmt.Errorf("issue the certificate of manager %s: %w", id, err)
+	}
+	keyPEM, err := KeyPEM(key)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), keyPEM...), err
+}
+
+// VerifyPeer checks that cert comes from IssuePeer of this authority. A node's
+// certificate does not pass.
+func (a *Authority) VerifyPeer(cert *x509.Certificate) error {
+	if err := cert.CheckSignatureFrom(a.cert); err != nil || len(cert.URIs) != 1 || *cert.URIs[0] != *peerURI(a.cluster) {
+		return fmt.Errorf("certificate %q is not that of a manager of cluster %s", cert.Subject.CommonName, a.cluster)
+	}
+	return nil
+}
+
+// PeerServerTLS returns the configuration for PeerServerName. A client shows the
+// certificate of a manager, or none.
+func (a *Authority) PeerServerTLS() (*tls.Config, error) {
+	config, err := a.ServerTLS([]string{PeerServerName})
+	if err != nil {
+		return nil, err
+	}
+	config.SessionTicketsDisabled = true
+	config.VerifyConnection = func(cs tls.ConnectionState) error {
+		if len(cs.PeerCertificates) == 0 {
+			return nil
+		}
+		return a.VerifyPeer(cs.PeerCertificates[0])
+	}
+	return config, nil
+}
+
+// ErrOtherSecret is returned in the handshake when the two ends have different secrets.
+var ErrOtherSecret = errors.New("the other manager does not have the same --join-secret-file")
+
+// SecretTLS returns the configuration of both ends of SecretServerName. Each derives
+// the same key from the secret and accepts no other, so the secret is never sent.
+// It must be random: a stranger can test guesses against the public key.
+func SecretTLS(secret string) (*tls.Config, error) {
+	seed := sha256.Sum256([]byte("binnacle join secret\n" + secret))
+	own, err := NewAuthority(ed25519.NewKeyFromSeed(seed[:]))
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{
+		MinVersion:             tls.VersionTLS13,
+		ServerName:             SecretServerName,
+		Certificates:           []tls.Certificate{{Certificate: [][]byte{own.cert.Raw}, PrivateKey: own.key}},
+		ClientAuth:             tls.RequireAnyClientCert,
+		SessionTicketsDisabled: true,
+		InsecureSkipVerify:     true, // replaced by VerifyConnection
+		VerifyConnection: func(cs tls.ConnectionState) error {
+			if len(cs.PeerCertificates) == 0 || !own.PublicKey().Equal(cs.PeerCertificates[0].PublicKey) {
+				return ErrOtherSecret
+			}
+			return nil
+		},
+	}, nil
+}
+
+// CertFile returns where the authority in dir keeps its certificate.
+func CertFile(dir string) string { return filepath.Join(dir, caCertFile) }
+
+// ImportAuthority stores the cluster key of another manager in dir, which must be
+// missing or empty.
+func ImportAuthority(dir string, keyPEM, certPEM []byte) error {
+	if _, err := parseAuthority(keyPEM, certPEM); err != nil {
+		return err
+	}
+	return atomicfile.WriteFolder(dir, map[string][]byte{caKeyFile: keyPEM, caCertFile: certPEM})
+}
