@@ -21,15 +21,6 @@ type Cluster struct {
 	Health    *Health           `json:"health"`
 }
 
-// Manager is one member of the manager group.
-type Manager struct {
-	Name    string `json:"name"`
-	Address string `json:"address"`
-	// NodeAddress is host:port of the node API: what a node's own file names.
-	NodeAddress string `json:"node_address,omitempty"`
-	Leader      bool   `json:"leader"`
-}
-
 // Backend is a service that nodes call.
 type Backend struct {
 	ID       binnacle.BackendID `json:"id"`

@@ -28,6 +28,9 @@ type Options struct {
 	Dir string
 	// Nodes is the number of gateways, 1 to 50.
 	Nodes int
+	// Managers is the size of the manager group, up to 5; 0 means 1. A Dir that has had
+	// more starts them all again, since they are its quorum.
+	Managers int
 	// PortOffset is added to every port.
 	PortOffset int
 	// BinDir holds binnacle-manager and binnacle-gateway; empty means beside
@@ -41,7 +44,7 @@ type Options struct {
 
 // DefaultOptions are those of `binnacle demo` without flags.
 func DefaultOptions() Options {
-	return Options{Dir: "binnacle-demo", Nodes: 3, RequestsPerSecond: 40, Out: os.Stdout}
+	return Options{Dir: "binnacle-demo", Nodes: 3, Managers: 1, RequestsPerSecond: 40, Out: os.Stdout}
 }
 
 // Validate names the flag at fault.
@@ -51,6 +54,8 @@ func (o Options) Validate() error {
 		return errors.New("--dir is empty: name a folder for the demo's data")
 	case o.Nodes < 1 || o.Nodes > 50:
 		return fmt.Errorf("--nodes %d: want 1 to 50", o.Nodes)
+	case o.Managers < 0 || o.Managers > maxManagers:
+		return fmt.Errorf("--managers %d: want 1 to %d", o.Managers, maxManagers)
 	case o.PortOffset < 0 || o.PortOffset > 50000:
 		return fmt.Errorf("--port-offset %d: want 0 to 50000", o.PortOffset)
 	case o.RequestsPerSecond < 0 || o.RequestsPerSecond > 5000:
@@ -111,14 +116,10 @@ func Run(ctx context.Context, o Options) (err error) {
 		say("stopped     data stays in %s", o.Dir)
 	}()
 
-	if err := procs.start("manager", filepath.Join(o.BinDir, "binnacle-manager"), l.managerArgs(o)...); err != nil {
+	if err := startManagers(ctx, o, l, procs, say); err != nil {
 		return err
 	}
 	base := "http://" + l.http()
-	if err := waitReady(ctx, base, procs); err != nil {
-		return err
-	}
-	say("manager     %s, OTLP on %s and %s, log in %s", base, l.otlpGRPC(), l.otlpHTTP(), procs.logFile("manager"))
 
 	admin, err := os.ReadFile(filepath.Join(l.tokensDir(o), "admin.token"))
 	if err != nil {
@@ -166,6 +167,10 @@ func Run(ctx context.Context, o Options) (err error) {
 	say("    %s --manager %s --token-file %s nodes", filepath.Join(o.BinDir, "binnacle"), base, filepath.Join(l.tokensDir(o), "admin.token"))
 	say("    curl http://%s/home", l.node(0))
 
+	if l.managers > 1 {
+		<-ctx.Done() // the managers of a group are there to be killed
+		return nil
+	}
 	select {
 	case <-ctx.Done():
 		return nil
@@ -175,8 +180,8 @@ func Run(ctx context.Context, o Options) (err error) {
 }
 
 // waitReady polls /readyz until the manager answers 200.
-func waitReady(ctx context.Context, base string, procs *processes) error {
-	return wait(ctx, procs, "manager", func(ctx context.Context) (bool, error) {
+func waitReady(ctx context.Context, name, base string, procs *processes) error {
+	return wait(ctx, procs, name, func(ctx context.Context) (bool, error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 		if err != nil {
 			return false, err

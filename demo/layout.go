@@ -24,10 +24,12 @@ var backendNames = []string{"orders", "search", "billing", "stock"}
 
 // layout says which address every part has.
 type layout struct {
-	offset, nodes int
+	offset, nodes, managers int
 }
 
-func layoutOf(o Options) layout { return layout{offset: o.PortOffset, nodes: o.Nodes} }
+func layoutOf(o Options) layout {
+	return layout{offset: o.PortOffset, nodes: o.Nodes, managers: managerCount(o)}
+}
 
 func (l layout) addr(port int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port+l.offset))
@@ -51,27 +53,15 @@ func (l layout) backend(name string) string {
 
 func (l layout) tokensDir(o Options) string { return filepath.Join(o.Dir, "tokens") }
 
-func (l layout) managerArgs(o Options) []string {
-	return []string{
-		"run",
-		"--data-dir", filepath.Join(o.Dir, "manager"),
-		"--tokens-dir", l.tokensDir(o),
-		"--http-addr", l.http(),
-		"--node-addr", l.nodeAPI(),
-		"--gossip-addr", l.gossip(),
-		"--otlp-grpc-addr", l.otlpGRPC(),
-		"--otlp-http-addr", l.otlpHTTP(),
-		"--gateway-binary", filepath.Join(o.BinDir, "binnacle-gateway"),
-	}
-}
-
 // checkPorts finds every port that something else holds before anything is
 // started, so that the message can name them all.
 func (l layout) checkPorts() error {
 	type port struct{ addr, what string }
-	ports := []port{
-		{l.http(), "page and API"}, {l.nodeAPI(), "node API"}, {l.gossip(), "gossip"},
-		{l.otlpGRPC(), "OTLP over gRPC"}, {l.otlpHTTP(), "OTLP over HTTP"},
+	var ports []port
+	for i := range l.managers {
+		m := l.manager(i)
+		ports = append(ports, port{m.http(), "page and API"}, port{m.nodeAPI(), "node API"}, port{m.gossip(), "gossip"},
+			port{m.otlpGRPC(), "OTLP over gRPC"}, port{m.otlpHTTP(), "OTLP over HTTP"})
 	}
 	for i := range l.nodes {
 		ports = append(ports, port{l.node(i), "node " + nodeName(i)}, port{l.nodeGossip(i), "gossip of " + nodeName(i)})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -118,7 +119,7 @@ func (p *processes) stop() error {
 	p.mu.Unlock()
 	var nodes, managers []*process
 	for _, pr := range list {
-		if pr.name == "manager" {
+		if strings.HasPrefix(pr.name, "manager") {
 			managers = append(managers, pr)
 		} else {
 			nodes = append(nodes, pr)

@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -19,8 +24,13 @@ const keyAuditHead = "manager/audit-head"
 // auditHeadEvery is how often the control state learns of new records.
 const auditHeadEvery = time.Minute
 
+// auditHeadKey is keyAuditHead for this manager: each of a group has a log of its own.
+func (m *Manager) auditHeadKey() string {
+	return strings.TrimSuffix(keyAuditHead+"/"+m.group.JoinedAs(), "/")
+}
+
 func (m *Manager) openAudit(ctx context.Context) error {
-	known, _, err := state.GetJSON[audit.Head](ctx, m.store, keyAuditHead)
+	known, _, err := state.GetJSON[audit.Head](ctx, m.store, m.auditHeadKey())
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return fmt.Errorf("read the last known record of the audit log: %w", err)
 	}
@@ -55,9 +65,22 @@ func (m *Manager) keepAuditHead(ctx context.Context) {
 	if head == m.auditKnown {
 		return
 	}
-	if _, err := state.PutJSON(ctx, m.store, keyAuditHead, head); err != nil {
+	if _, err := state.PutJSON(ctx, m.store.Unfenced(), m.auditHeadKey(), head); err != nil {
 		m.log.Warn("the control state does not know the newest record of the audit log", "err", err)
 		return
 	}
 	m.auditKnown = head
+}
+
+// auditKey notes that a new manager got the cluster key, or was refused it.
+func (m *Manager) auditKey(r *http.Request, err error) {
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	record := api.AuditRecord{Actor: "new manager", From: from, Action: r.Pattern, Target: "cluster key", Status: http.StatusOK}
+	if err != nil {
+		p := httpkit.ProblemOf(err)
+		record.Status, record.Reason = p.Status, p.Detail
+		m.refusals.Add(record)
+	} else if _, err := m.audit.Append(record); err != nil {
+		m.log.Error("a new manager is missing in the audit log", "from", from, "err", err)
+	}
 }

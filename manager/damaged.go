@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/damage"
 )
@@ -27,6 +28,9 @@ func (m *Manager) damaged(r damage.Report) {
 func (o Options) wayBack(err error) error {
 	if !errors.Is(err, state.ErrDamaged) {
 		return err
+	}
+	if peering.IsMember(o.DataDir) {
+		return fmt.Errorf("%w. But do not restore while other managers of its group work: move %s/state away and start this one with --join", err, o.DataDir)
 	}
 	newest, backupErr := backup.Newest(o.backupDir())
 	if backupErr != nil {

@@ -29,6 +29,9 @@ func (m *Manager) forgetGhosts(ctx context.Context) error {
 }
 
 func (m *Manager) forgetOnce(ctx context.Context) error {
+	if !m.store.Leads() {
+		return nil
+	}
 	var errs []error
 	forgot := false
 	for _, id := range m.registry.Ghosts(time.Now(), m.opts.ForgetAfter) {
@@ -56,8 +59,13 @@ func (m *Manager) drop(ctx context.Context, id binnacle.NodeID) error {
 
 // dropNode is drop without the key.
 func (m *Manager) dropNode(id binnacle.NodeID) error {
+	m.forgetLocally(id)
+	return m.rollout.Forget(id)
+}
+
+// forgetLocally drops what each manager of a group has of a node in memory alone.
+func (m *Manager) forgetLocally(id binnacle.NodeID) {
 	m.activity.Forget(id)
 	m.keeper.Forget(id)
 	m.nodeAPI.Forget(id)
-	return m.rollout.Forget(id)
 }

@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 // keyFolder is a folder of keys below the data directory, all of which are in each
@@ -36,10 +38,28 @@ var keyFolders = []keyFolder{
 		"a new authority is made for the page, and browsers warn until they trust it"},
 }
 
+// openKeys reads the cluster key. A new manager gets it from its group, or makes one.
+func (m *Manager) openKeys(ctx context.Context, report damage.Reporter) (err error) {
+	o := &m.opts
+	if err := etcd.Claim(filepath.Join(o.DataDir, "state")); err != nil {
+		return fmt.Errorf("open the control state: %w", err)
+	}
+	if err := m.mendKeys(report); err != nil {
+		return fmt.Errorf("mend damaged keys: %w", err)
+	}
+	if o.Join, err = o.join().FetchKey(ctx, o.DataDir, m.log); err != nil {
+		return err
+	}
+	if m.authority, err = pki.OpenAuthority(filepath.Join(o.DataDir, "ca")); err != nil {
+		return fmt.Errorf("open the cluster key: %w", err)
+	}
+	return nil
+}
+
 // mendKeys puts damaged keys aside and takes those of the newest backup that has them
 // whole. They never change, so an old backup is as good as a new one. Without one the
 // cluster key stays as it is, and the start ends with what is wrong with it.
-func (m *Manager) mendKeys() error {
+func (m *Manager) mendKeys(report damage.Reporter) error {
 	for _, k := range keyFolders {
 		dir := filepath.Join(m.opts.DataDir, k.name)
 		entries, err := os.ReadDir(dir)
@@ -68,7 +88,7 @@ func (m *Manager) mendKeys() error {
 			}
 			lost = "nothing is missing, for the keys were taken from the backup " + from
 		}
-		damage.Reporter(m.damaged).Report(m.log, damage.Report{Store: k.name, KeptAt: aside, Lost: lost, Err: found})
+		report.Report(m.log, damage.Report{Store: k.name, KeptAt: aside, Lost: lost, Err: found})
 	}
 	return nil
 }

@@ -9,14 +9,14 @@ import (
 	"syscall"
 )
 
-// listen opens every socket; an address in use is told with its flag.
+// listen opens every socket but that of the nodes, which openState needs first;
+// an address in use is told with its flag.
 func (m *Manager) listen() error {
 	for _, l := range []struct {
 		flag, addr string
 		ln         *net.Listener
 	}{
 		{"--http-addr", m.opts.HTTPAddr, &m.httpLn},
-		{"--node-addr", m.opts.NodeAddr, &m.nodeLn},
 		{"--otlp-grpc-addr", m.opts.OTLPGRPCAddr, &m.grpcLn},
 		{"--otlp-http-addr", m.opts.OTLPHTTPAddr, &m.otlpLn},
 	} {
@@ -35,6 +35,7 @@ func (m *Manager) listen() error {
 			return nil
 		})
 	}
+	m.admitNodes()
 	return m.listenDNS()
 }
 

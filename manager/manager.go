@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -28,6 +29,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
+	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/revocations"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
@@ -37,7 +39,7 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/forward"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/etcd"
+	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/telemetry/traces"
@@ -51,6 +53,7 @@ type Manager struct {
 	started time.Time
 	set     *metrics.Set
 
+	group       *peering.Group
 	store       *state.Store
 	events      *events.Log
 	authority   *pki.Authority
@@ -82,6 +85,8 @@ type Manager struct {
 	pageTLS                        *tls.Config        // of httpLn, nil for plain HTTP
 	pageCA                         *pagetls.Authority // nil unless --tls=auto
 
+	admitNodes func() // lets them in at nodeLn
+
 	ready atomic.Bool
 
 	stops    []stop // undone last to first
@@ -101,11 +106,14 @@ func (m *Manager) onStop(what string, do func(context.Context) error) {
 
 // New opens the disks and the sockets of a manager and wires its parts. On an
 // error everything that was opened is closed again.
+func New(o Options) (*Manager, error) { return Open(context.Background(), o) }
+
+// Open is New, but ends early with ctx. Joining a manager group may take minutes.
 //
 // It is one straight story, in the order of need: state, identity, rights,
 // stores, the features over them, and the listeners last, so that no request
 // ever meets a part that is not there yet.
-func New(o Options) (_ *Manager, err error) {
+func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
@@ -117,7 +125,7 @@ func New(o Options) (_ *Manager, err error) {
 		host = "manager"
 	}
 	m := &Manager{
-		opts: o, log: o.Log.With("component", "manager"), name: host, started: time.Now().UTC(),
+		opts: o, log: o.Log.With("component", "manager"), name: cmp.Or(o.Name, host), started: time.Now().UTC(),
 		set: metrics.NewSet(),
 	}
 	defer func() {
@@ -125,29 +133,26 @@ func New(o Options) (_ *Manager, err error) {
 			err = errors.Join(err, m.Stop(context.Background()))
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-
-	// Control state and the log of what happened.
-	if m.store, err = etcd.Open(ctx, etcd.Options{Dir: filepath.Join(o.DataDir, "state"), Log: o.Log, Metrics: m.set}); err != nil {
-		return nil, fmt.Errorf("open the control state: %w", o.wayBack(err))
+	// The cluster key, the control state, and the log of what happened.
+	var damagedKeys []damage.Report
+	if err := m.openKeys(ctx, func(r damage.Report) { damagedKeys = append(damagedKeys, r) }); err != nil {
+		return nil, err
 	}
-	m.onStop("state", func(context.Context) error { return m.store.Close() })
+	if err := m.openState(ctx); err != nil {
+		return nil, err
+	}
 	if m.events, err = events.Open(ctx, events.Options{Store: m.store, NodeName: m.nodeName, Log: o.Log, Metrics: m.set}); err != nil {
 		return nil, fmt.Errorf("open the event log: %w", err)
 	}
 
+	for _, r := range damagedKeys {
+		m.damaged(r)
+	}
 	if err := m.openAudit(ctx); err != nil {
 		return nil, err
 	}
 
-	// Identity: the cluster key, join tokens, and who may call the API.
-	if err := m.mendKeys(); err != nil {
-		return nil, fmt.Errorf("mend damaged keys: %w", err)
-	}
-	if m.authority, err = pki.OpenAuthority(filepath.Join(o.DataDir, "ca")); err != nil {
-		return nil, fmt.Errorf("open the cluster key: %w", err)
-	}
+	// Rights: join tokens, and who may call the API.
 	m.revocations = revocations.Open(revocations.Options{Store: m.store, DataDir: o.DataDir, Cluster: m.authority.Cluster(), Log: o.Log})
 	if err := m.shutOut(ctx); err != nil {
 		return nil, err
@@ -185,7 +190,8 @@ func New(o Options) (_ *Manager, err error) {
 	}
 	if m.registry, err = membership.OpenRegistry(ctx, membership.RegistryOptions{
 		Store: m.store, Events: m.events, Authority: m.authority, Tokens: m.tokens, Seats: m.keeper,
-		DownAfter: o.DownAfter, SeatHold: o.SeatHold, GossipOff: o.GossipAddr == GossipOff, Reach: membership.Reach, Log: o.Log, Metrics: m.set,
+		DownAfter: o.DownAfter, SeatHold: o.SeatHold, GossipOff: o.GossipAddr == GossipOff, Reach: membership.Reach, Removed: m.forgetLocally,
+		Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the node registry: %w", err)
 	}
@@ -243,7 +249,7 @@ func New(o Options) (_ *Manager, err error) {
 	if m.rollout, err = rollout.Open(ctx, rollout.Options{
 		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(),
 		GatewayBinary: o.gatewayBinary(), Nodes: members{m.registry, m.tokens}, Labels: nodeLabels{m.registry},
-		Telemetry: m.metrics, Bakes: m.activity, Gossip: m.keys, Log: o.Log, Metrics: m.set,
+		Telemetry: m.metrics, Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the configurations: %w", err)
 	}
@@ -259,7 +265,7 @@ func New(o Options) (_ *Manager, err error) {
 
 	m.nodeAPI = nodeapi.New(nodeapi.Options{
 		Authority: m.authority, Registry: m.registry, Keeper: m.keeper, Rollout: m.rollout, Receiver: m.receiver, Audit: m.audit, Refusals: m.refusals,
-		MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
+		Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
 	})
 
 	var provider *sso.Provider
@@ -269,7 +275,7 @@ func New(o Options) (_ *Manager, err error) {
 		}
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO:   provider,
+		SSO: provider, Group: m.group,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,

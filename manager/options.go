@@ -13,9 +13,11 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/otlp/forward"
+	"github.com/binnacle-project/binnacle/state/etcd"
 	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
@@ -43,6 +45,17 @@ type Options struct {
 	// gossip. Empty means the one of GossipAddr, or, where that is unspecified,
 	// the address of the default route.
 	Advertise string
+
+	// Name is that of this manager in its group; empty means the host name.
+	Name string
+	// AdvertiseAddr is HOST[:PORT] at which other managers and their nodes reach
+	// NodeAddr. Empty means the host of Advertise, of NodeAddr, or the first address of
+	// this machine.
+	AdvertiseAddr string
+	// Join says how a new manager gets into a group.
+	Join peering.Join
+	// State names an external etcd for the control state, in place of the embedded one.
+	State etcd.External
 
 	// License is a license file; empty means the local community license.
 	License string
@@ -147,6 +160,7 @@ func DefaultOptions() Options {
 	port := func(p int) string { return ":" + strconv.Itoa(p) }
 	return Options{
 		DataDir:          "binnacle-data",
+		State:            etcd.External{Prefix: "/binnacle/"},
 		HTTPAddr:         net.JoinHostPort("127.0.0.1", strconv.Itoa(binnacle.PortHTTP)),
 		NodeAddr:         port(binnacle.PortNode),
 		GossipAddr:       port(binnacle.PortGossip),
@@ -226,6 +240,7 @@ func (o Options) Validate() error {
 			bad("--anonymous-role: %w", err)
 		}
 	}
+	errs = append(errs, o.validateGroup())
 	if err := o.SSO.Validate(); err != nil {
 		errs = append(errs, err)
 	}

@@ -15,5 +15,14 @@ import (
 // state has a higher epoch, so that nodes take its plans although they are older
 // than what they hold.
 func Restore(ctx context.Context, dataDir string, from io.Reader, log *slog.Logger) (state.Restored, error) {
-	return etcd.Restore(ctx, etcd.Options{Dir: filepath.Join(dataDir, "state"), Log: log}, from)
+	return RestoreInto(ctx, dataDir, etcd.External{}, from, log)
+}
+
+// RestoreInto is Restore for a state that may be in an external etcd, whose prefix must
+// then be empty too.
+func RestoreInto(ctx context.Context, dataDir string, external etcd.External, from io.Reader, log *slog.Logger) (state.Restored, error) {
+	if err := external.Validate(); err != nil {
+		return state.Restored{}, err
+	}
+	return etcd.Restore(ctx, etcd.Options{Dir: filepath.Join(dataDir, "state"), External: external, Log: log}, from)
 }

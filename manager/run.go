@@ -12,10 +12,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
 
 // Run serves until ctx ends, then stops everything and returns. It may be
@@ -45,6 +45,10 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	if m.forward != nil {
 		run("forwarding", m.forward.Run)
 	}
+	run("manager group", m.runGroup)
+	run("nodes of other managers", m.nodeAPI.FollowGroup)
+	run("events", m.events.Run)
+	run("tokens and sessions", m.access.Run)
 	run("node registry", m.registry.Run)
 	run("license", m.keeper.Run)
 	run("license changes", m.nodeAPI.FollowLicense)
@@ -63,10 +67,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("gossip keys", func(ctx context.Context) error { return m.keys.Run(ctx, m.registry.GossipReports, m.gossipKeysChanged) })
 
 	operator := httpkit.Server(m.self.instrument(m.operatorAPI.Handler()), m.log)
-	serverTLS, err := m.authority.ServerTLS(m.hosts())
-	if err != nil {
-		return fmt.Errorf("make the certificate of the node API: %w", err)
-	}
+	m.group.HandleForwarded(operatorapi.ForwardedPrefix, operator.Handler)
 	httpLn := m.httpLn
 	if m.pageTLS != nil {
 		httpLn = tls.NewListener(httpLn, m.pageTLS)
@@ -74,7 +75,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 		m.log.Warn("the page and the API are plain HTTP on an address beyond this machine: give --tls-cert and --tls-key, or --tls=auto", "addr", m.HTTPAddr())
 	}
 	run("operator API", serving(operator, httpLn))
-	nodes, nodeConns := m.nodeAPI.Server(m.nodeLn, serverTLS)
+	nodes, nodeConns := m.nodeAPI.Server(m.nodeLn, nil)
 	run("node API", serving(nodes, nodeConns))
 	servers := []*http.Server{operator, nodes}
 	if m.otlpLn != nil {
@@ -87,7 +88,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 		grpcServer = m.receiver.GRPCServer(m.identifyUnmanaged)
 		run("OTLP over gRPC", func(context.Context) error { return grpcServer.Serve(m.receiver.LimitConnections(m.grpcLn, "grpc")) })
 	}
-	m.record(ctx, api.Event{Kind: events.ManagerStarted, Actor: "manager", Message: "the manager " + binnacle.Version + " started"})
+	m.record(ctx, api.Event{Kind: events.ManagerStarted, Actor: "manager", Message: m.title() + " started"})
 	m.ready.Store(true)
 	m.log.Info("ready", "http", m.HTTPAddr(), "nodes", m.NodeAddr(), "otlp_grpc", m.OTLPGRPCAddr(), "otlp_http", m.OTLPHTTPAddr(), "cluster", m.authority.Cluster())
 
@@ -120,6 +121,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	}
 	shut.Go(func() { m.nodeAPI.AwaitPolls(shutCtx) })
 	shut.Wait()
+	m.group.Resign(context.WithoutCancel(ctx))
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
 	}
@@ -145,5 +147,5 @@ func serving(s *http.Server, ln net.Listener) func(context.Context) error {
 func (m *Manager) recordStop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	m.record(ctx, api.Event{Kind: events.ManagerStopped, Actor: "manager", Message: "the manager " + binnacle.Version + " stops"})
+	m.record(ctx, api.Event{Kind: events.ManagerStopped, Actor: "manager", Message: m.title() + " stops"})
 }

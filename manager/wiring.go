@@ -119,6 +119,7 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 		Bind: m.opts.GossipAddr, Advertise: m.opts.Advertise, Keys: plan.Keys,
 		Identity: id, CAPub: m.authority.PublicKey(), Cluster: m.authority.Cluster(),
 		PeersFile: filepath.Join(m.opts.DataDir, "peers.json"),
+		Seeds:     func() []string { _, seeds := m.group.Addresses(); return seeds },
 		OnEvent:   m.registry.SetGossip,
 		Allow:     m.registry.GossipAllow,
 		Manager:   true, Log: log, Metrics: m.set,
@@ -130,7 +131,7 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 		return fmt.Errorf("start gossip: %w", err)
 	}
 	m.onStop("gossip", func(context.Context) error { return m.gossip.Close() })
-	m.keys.SetSeeds([]string{m.gossip.Addr().String()})
+	m.setSeeds()
 	return nil
 }
 
@@ -149,7 +150,7 @@ func (m *Manager) gossipKeysChanged() {
 // check the cluster's identity and not the name; people with curl do.
 func (m *Manager) hosts() []string {
 	hosts := []string{"localhost", "127.0.0.1", "::1", m.name}
-	for _, a := range []string{m.opts.NodeAddr, m.opts.Advertise} {
+	for _, a := range []string{m.opts.NodeAddr, m.opts.Advertise, m.opts.AdvertiseAddr} {
 		h, _, err := net.SplitHostPort(a)
 		if err != nil {
 			h = a

@@ -64,6 +64,7 @@ func Pages() []string {
 		"/traces",
 		"/traces/{id}",
 		"/license",
+		"/managers",
 		"/tokens",
 		"/events",
 		"/audit",

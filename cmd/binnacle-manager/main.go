@@ -53,7 +53,7 @@ func newRoot(stderr io.Writer) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(newRun(stderr), newRestore())
+	root.AddCommand(newRun(stderr), newRestore(), newRecover())
 	return root
 }
 
@@ -82,7 +82,10 @@ join.token, admin.token, reader.token and otlp.token.`,
 			}
 			o.Log = log
 			manager.LimitMemory(o.Log)
-			m, err := manager.New(o)
+			m, err := manager.Open(cmd.Context(), o)
+			if errors.Is(err, context.Canceled) {
+				return nil // stopped while it started
+			}
 			if err != nil {
 				return err
 			}
@@ -146,6 +149,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&o.DNSAddr, "dns-addr", o.DNSAddr, "`ADDR` of discovery by DNS, UDP and TCP, e.g. 127.0.0.1:53535; empty leaves it off")
 	f.StringVar(&o.DNSZone, "dns-zone", o.DNSZone, "`DOMAIN` that discovery by DNS answers")
 	f.DurationVar(&o.DNSTTL, "dns-ttl", o.DNSTTL, "`DURATION` for which DNS answers may be kept, in whole seconds")
+	groupFlags(f, &o)
 	f.StringVar(&logLevel, "log-level", "info", "`LEVEL`: debug, info, warn or error")
 	f.StringVar(&logFormat, "log-format", "text", "`FORMAT`: text or json")
 	return cmd
@@ -158,13 +162,20 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 		dir = filepath.Join(o.DataDir, "tokens")
 	}
 	base, ca, sum := m.PageURL()
-	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s (join, admin, reader, otlp)\n", base, m.NodeAddr(), dir)
+	if m.Joined() {
+		fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         those of the other managers work here too\n", base, m.NodeAddr())
+	} else {
+		fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s (join, admin, reader, otlp)\n", base, m.NodeAddr(), dir)
+	}
 	if ca != "" {
 		fmt.Fprintf(w, "authority      %s (SHA-256 %s): let browsers and clients trust it\n", ca, sum)
 	}
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		fmt.Fprintf(w, "one-time login %s/login?code=%s\n", base, m.LoginCode())
 		return
+	}
+	if m.Joined() {
+		dir = ""
 	}
 	// Logs are read by more people than may be admin.
 	fmt.Fprintf(w, "login          binnacle login --manager %s --token-file %s prints a link\n", base, filepath.Join(dir, "admin.token"))

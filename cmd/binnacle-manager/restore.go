@@ -12,7 +12,8 @@ import (
 )
 
 func newRestore() *cobra.Command {
-	dir := manager.DefaultOptions().DataDir
+	defaults := manager.DefaultOptions()
+	dir, external := defaults.DataDir, defaults.State
 	var from string
 	cmd := &cobra.Command{
 		Use:   "restore --data-dir DIR --from FILE",
@@ -38,7 +39,7 @@ enroll again, by their token.`,
 			if err != nil {
 				return err
 			}
-			done, err := manager.Restore(cmd.Context(), dir, f, log)
+			done, err := manager.RestoreInto(cmd.Context(), dir, external, f, log)
 			if err != nil {
 				return err
 			}
@@ -49,5 +50,6 @@ enroll again, by their token.`,
 	}
 	cmd.Flags().StringVar(&dir, "data-dir", dir, "`DIR` of the manager")
 	cmd.Flags().StringVar(&from, "from", "", "the snapshot `FILE`")
+	stateFlags(cmd.Flags(), &external)
 	return cmd
 }

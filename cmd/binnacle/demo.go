@@ -23,6 +23,7 @@ func newDemo(conn *connection) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Dir, "dir", o.Dir, "`DIR` for data, tokens and logs; a second start continues with it")
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "`NUMBER` of gateways")
+	f.IntVar(&o.Managers, "managers", o.Managers, "`NUMBER` of managers; 3 make a group of which any one may fail")
 	f.IntVar(&o.PortOffset, "port-offset", o.PortOffset, "`NUMBER` added to every port")
 	f.Float64Var(&o.RequestsPerSecond, "rate", o.RequestsPerSecond, "requests per second of the traffic source, 0 for none (`NUMBER`)")
 	f.StringVar(&o.BinDir, "bin-dir", o.BinDir, "`DIR` of binnacle-manager and binnacle-gateway (default beside this program)")

@@ -34,6 +34,8 @@ type Seen struct {
 	Rollouts []api.Rollout
 	License  api.LicenseSummary
 	Activity *api.Activity
+	// Managers is what the manager group says is wrong with itself.
+	Managers []api.Trouble
 }
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
@@ -57,6 +59,7 @@ func Troubles(s *Seen) []api.Trouble {
 		}
 	}
 	out = append(out, licenseTroubles(&s.License)...)
+	out = append(out, s.Managers...)
 	order(out)
 	return out
 }

@@ -42,6 +42,10 @@ func ProblemOf(err error) *api.Problem {
 		return Fail(http.StatusInsufficientStorage, "the manager's disk is nearly full: nothing was written; free some space and try again")
 	case errors.Is(err, state.ErrConflict):
 		return Fail(http.StatusConflict, "somebody else changed this at the same time: look at it again and repeat")
+	case errors.Is(err, state.ErrNotLeader):
+		return Fail(http.StatusServiceUnavailable, "another manager took the lead during this call: look at what was done, then repeat it")
+	case errors.Is(err, state.ErrNoQuorum):
+		return Fail(http.StatusServiceUnavailable, "the control state has no quorum: `binnacle managers` says what is needed")
 	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
 		return Fail(http.StatusServiceUnavailable, "the manager's state does not answer in time: try again; its log says why")
 	}

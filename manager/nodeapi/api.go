@@ -19,13 +19,14 @@ import (
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// Options of New. All but MemoryInUse are needed.
+// Options of New. All but Group and MemoryInUse are needed.
 type Options struct {
 	Authority *pki.Authority
 	Registry  *membership.Registry
@@ -34,6 +35,7 @@ type Options struct {
 	Receiver  *otlp.Receiver
 	Audit     *audit.Log
 	Refusals  *audit.Refusals
+	Group     *peering.Group
 
 	// MaxPolls is how many polls are held at once. Few file descriptors lower it.
 	MaxPolls int
@@ -54,6 +56,7 @@ type API struct {
 	receiver  *otlp.Receiver
 	audit     *audit.Log
 	refusals  *audit.Refusals
+	group     *peering.Group // may be nil
 	log       *slog.Logger
 	set       *metrics.Set
 
@@ -73,16 +76,28 @@ func New(o Options) *API {
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,
-		audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
+		group: o.Group, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
 		leases: newLeases(), polls: newPolls(mostPolls, o.MemoryInUse, o.Metrics), maxConns: mostConns,
 	}
 }
 
+// Listen takes the connections of other managers from raw before there is an API,
+// since the control state of a group cannot open without them. Nodes are refused
+// until admitNodes is called.
+func Listen(raw net.Listener, config *tls.Config, group *peering.Group, maxPolls int, log *slog.Logger, set *metrics.Set) (_ net.Listener, admitNodes func()) {
+	_, most := nodeBounds(maxPolls, openFiles())
+	l := listenForNodes(raw, config, group, most, log, set)
+	return l, func() { l.starting.Store(false) }
+}
+
 // Server begins to take connections from raw, and returns the server of the API
-// with the listener that it is to serve. It is called once.
+// with the listener that it is to serve. If raw comes from Listen, config is not
+// needed. It is called once.
 func (a *API) Server(raw net.Listener, config *tls.Config) (*http.Server, net.Listener) {
-	a.conns = listenForNodes(raw, config, a.maxConns, a.log, a.set)
-	s := httpkit.Server(a.handler(), a.log)
+	if a.conns, _ = raw.(*nodeListener); a.conns == nil {
+		a.conns = listenForNodes(raw, config, nil, a.maxConns, a.log, a.set)
+	}
+	s := httpkit.Server(a.inGroup(a.handler()), a.log)
 	s.ConnState = a.conns.connState
 	return s, a.conns
 }

@@ -15,7 +15,7 @@ import (
 // hold is one poll that is held.
 type hold struct {
 	poll
-	phase float64 // of the plan that the node has
+	phase float64 // of the node
 
 	plan    *rollout.PlanWatch
 	end     func(broken bool) // tells the registry
@@ -137,6 +137,7 @@ func (a *API) endPoll(h *hold, broken bool) {
 		return
 	}
 	out := newAnswer()
+	a.markBehind(out.header)
 	cs := h.conn.ConnectionState()
 	if err := a.answerPoll(&h.poll, out, &cs); err != nil {
 		a.log.Debug("poll refused", "node", h.node.ID, "err", err)

@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 	"github.com/binnacle-project/binnacle/otlp"
+	"github.com/binnacle-project/binnacle/rollout"
 )
 
 // maxWait bounds a long poll. It stays under the minute after which many
@@ -29,7 +30,7 @@ const maxWait = 50 * time.Second
 func (a *API) handler() http.Handler {
 	mux := http.NewServeMux()
 	handle := func(pattern string, h httpkit.HandlerFunc) { mux.Handle(pattern, httpkit.Serve(a.log, h)) }
-	handle("POST /v1/enroll", a.handleEnroll)
+	handle("POST /v1/enroll", a.atLeader(a.handleEnroll))
 	handle("POST /v1/renew", a.handleRenew)
 	handle("GET /v1/nodes/{id}/plan", a.node(a.handlePlan))
 	handle("PUT /v1/nodes/{id}/status", a.node(a.handleStatus))
@@ -129,6 +130,9 @@ func (a *API) handlePlan(w http.ResponseWriter, r *http.Request, n membership.Re
 		p.held = t
 	}
 	wait := a.registry.PollWait(n.ID, preferWait(r.Header, maxWait))
+	if a.behind() {
+		wait = min(wait, behindWait)
+	}
 	license := a.polls.seen() // first, so that no change is missed
 	lease, in, err := a.leaseFor(n, p.held, time.Now())
 	if err != nil {
@@ -143,7 +147,7 @@ func (a *API) handlePlan(w http.ResponseWriter, r *http.Request, n membership.Re
 		return p.write(w, plan, etag, lease)
 	}
 	now := time.Now()
-	h := &hold{poll: p, phase: plan.Poll.Phase, due: now.Add(wait)}
+	h := &hold{poll: p, phase: rollout.Phase(n.ID), due: now.Add(wait)}
 	if err := a.polls.take(h, license, now); err != nil {
 		a.registry.Polled(n.ID, p.from.Addr()) // it lives
 		w.Header().Set("Connection", "close")
@@ -189,10 +193,11 @@ func (a *API) handleStatus(w http.ResponseWriter, r *http.Request, n membership.
 	if err != nil {
 		return err
 	}
-	if err := a.registry.Reported(r.Context(), n.ID, st); err != nil {
-		return err
+	newest, err := a.registry.Accept(r.Context(), n.ID, membership.Report{Status: st, Order: r.Header.Get(api.HeaderReport)})
+	if err == nil && newest {
+		err = a.rollout.Report(r.Context(), n.ID, n.Group, st)
 	}
-	if err := a.rollout.Report(r.Context(), n.ID, n.Group, st); err != nil {
+	if err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -203,6 +208,11 @@ func (a *API) handleStatus(w http.ResponseWriter, r *http.Request, n membership.
 // is no capability.
 func (a *API) handleNodeConfig(w http.ResponseWriter, r *http.Request, n membership.Record) error {
 	zipped, groups, err := a.rollout.Config(r.Context(), r.PathValue("sha256"))
+	if !slices.Contains(groups, n.Group) && a.grouped() { // the plan may be that of a faster manager
+		if err = a.group.Sync(r.Context()); err == nil {
+			zipped, groups, err = a.rollout.Config(r.Context(), r.PathValue("sha256"))
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
 // Bounds of handshakes with nodes.
@@ -28,6 +30,9 @@ const (
 	// works at once. A push makes all nodes come in one moment, and each that the
 	// server works for takes some 40 KiB.
 	maxPlaces = 512
+	// reservedHandshakes and reservedTimeout let other managers in while nodes are shed.
+	reservedHandshakes = 64
+	reservedTimeout    = 2 * time.Second
 )
 
 // nodeListener gives connections whose handshake is done to an http.Server, and
@@ -42,6 +47,11 @@ type nodeListener struct {
 	config *tls.Config
 	max    int64
 	log    *slog.Logger
+	// group gets the connections of other managers; nil without one. While starting
+	// is set, nobody else gets in.
+	group    *peering.Group
+	starting atomic.Bool
+	reserve  chan struct{} // handshakes beyond the bounds, for managers alone
 
 	ready  chan net.Conn
 	turns  chan struct{} // of handshakes
@@ -58,14 +68,17 @@ type nodeListener struct {
 }
 
 // listenForNodes begins to accept on raw; the caller closes what it returns.
-func listenForNodes(raw net.Listener, config *tls.Config, most int, log *slog.Logger, set *metrics.Set) *nodeListener {
+func listenForNodes(raw net.Listener, config *tls.Config, group *peering.Group, most int, log *slog.Logger, set *metrics.Set) *nodeListener {
 	l := &nodeListener{
-		raw: raw, config: config, max: int64(most), log: log,
+		group: group, reserve: make(chan struct{}, reservedHandshakes),
+		raw: raw, config: config.Clone(), max: int64(most), log: log,
 		ready: make(chan net.Conn), turns: make(chan struct{}, maxHandshakes), places: make(chan struct{}, maxPlaces), resting: make(map[*tls.Conn]struct{}),
 		shed: set.GetOrCreateCounter(`binnacle_node_shed_total{what="connection"}`),
 	}
 	l.ctx, l.close = context.WithCancel(context.Background())
 	set.GetOrCreateGauge(`binnacle_node_connections`, func() float64 { return float64(l.open.Load()) })
+	l.config.GetConfigForClient = l.configFor
+	l.starting.Store(group != nil)
 	l.wg.Go(l.acceptAll)
 	return l
 }
@@ -122,11 +135,10 @@ func (l *nodeListener) acceptAll() {
 		pause = 0
 		counted := &countedConn{Conn: c, open: &l.open}
 		if l.open.Add(1) > l.max || !l.turn() {
-			l.shed.Inc()
-			counted.Close()
+			l.shedNode(counted)
 			continue
 		}
-		l.wg.Go(func() { l.handshake(counted) })
+		l.wg.Go(func() { l.handshake(counted, false) })
 	}
 }
 
@@ -148,19 +160,63 @@ func (l *nodeListener) turn() bool {
 	return false
 }
 
-func (l *nodeListener) handshake(raw net.Conn) {
+// shedNode closes a connection beyond the bounds, unless it may be another manager's.
+func (l *nodeListener) shedNode(c *countedConn) {
+	if l.group != nil && l.group.HasPeers() {
+		select {
+		case l.reserve <- struct{}{}:
+			l.wg.Go(func() { l.handshake(c, true) })
+			return
+		default:
+		}
+	}
+	l.shed.Inc()
+	c.Close()
+}
+
+// managerTLS returns the configuration for a manager's server name, else nil.
+func (l *nodeListener) managerTLS(serverName string) *tls.Config {
+	if l.group == nil {
+		return nil
+	}
+	return l.group.TLSFor(serverName)
+}
+
+// configFor chooses by the client's first message, before any cryptography.
+func (l *nodeListener) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	switch config := l.managerTLS(hello.ServerName); {
+	case config != nil:
+		return config, nil
+	case hello.Conn.(*countedConn).reserved:
+		l.shed.Inc()
+		return nil, errors.New("too many connections")
+	case l.starting.Load():
+		return nil, errors.New("the manager is starting")
+	}
+	return nil, nil // that of nodes, with its session tickets
+}
+
+func (l *nodeListener) handshake(raw *countedConn, reserved bool) {
+	timeout, turn := handshakeTimeout, l.turns
+	if raw.reserved = reserved; reserved {
+		timeout, turn = reservedTimeout, l.reserve
+	}
 	c := tls.Server(raw, l.config)
-	_ = raw.SetDeadline(time.Now().Add(handshakeTimeout))
+	_ = raw.SetDeadline(time.Now().Add(timeout))
 	stop := context.AfterFunc(l.ctx, func() { raw.Close() })
 	err := c.Handshake()
 	stop()
-	<-l.turns
+	<-turn
 	if err != nil {
 		l.log.Debug("handshake with a node", "peer", raw.RemoteAddr(), "err", err)
 		raw.Close()
 		return
 	}
 	_ = raw.SetDeadline(time.Time{})
+	if l.managerTLS(c.ConnectionState().ServerName) != nil {
+		l.group.Serve(c)
+		return
+	}
 	select {
 	case l.ready <- c:
 	case <-l.ctx.Done():
@@ -173,6 +229,8 @@ type countedConn struct {
 	net.Conn
 	open *atomic.Int64
 	once sync.Once
+	// reserved marks a connection beyond the bounds.
+	reserved bool
 }
 
 func (c *countedConn) Close() error {

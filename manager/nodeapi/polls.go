@@ -151,6 +151,17 @@ func (p *polls) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stopping = true
+	p.answerAllLocked()
+}
+
+// answerAll has all polls answered now.
+func (p *polls) answerAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answerAllLocked()
+}
+
+func (p *polls) answerAllLocked() {
 	now := time.Now()
 	for h := range p.held {
 		h.answerBy(now)

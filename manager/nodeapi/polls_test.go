@@ -56,7 +56,7 @@ func TestConnectionsAreShed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := listenForNodes(raw, &tls.Config{}, 0, slog.New(slog.DiscardHandler), metrics.NewSet())
+	l := listenForNodes(raw, &tls.Config{}, nil, 0, slog.New(slog.DiscardHandler), metrics.NewSet())
 	defer l.Close()
 	c, err := tls.Dial("tcp", l.Addr().String(), &tls.Config{InsecureSkipVerify: true})
 	if err == nil {

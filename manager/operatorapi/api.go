@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/rollout"
@@ -40,6 +41,8 @@ type Options struct {
 	Refusals *audit.Refusals
 	// SSO is the identity provider; nil when single sign-on is off.
 	SSO *sso.Provider
+	// Group is the manager group; nil is a manager that can have none.
+	Group *peering.Group
 
 	// Cluster is the id of the cluster, Name that of this manager in it, and
 	// Started when it started.
@@ -80,7 +83,7 @@ type API struct {
 func New(o Options) *API {
 	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{})}
 	a.hub = newHub(a.overview)
-	a.people = &people{provider: o.SSO, access: o.Access, log: o.Log, by: map[string]lastAnswer{}}
+	a.people = &people{provider: o.SSO, access: o.Access, leads: o.Store.Leads, log: o.Log, by: map[string]lastAnswer{}}
 	return a
 }
 

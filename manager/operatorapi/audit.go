@@ -120,6 +120,8 @@ func (a *API) target(rt Route, r *http.Request) string {
 		return "token " + tokenText(a.tokenByID(r.Context(), id))
 	case strings.Contains(rt.Pattern, "/rollouts/{id}"):
 		return "rollout " + id
+	case strings.Contains(rt.Pattern, "/managers/{name}"):
+		return "manager " + r.PathValue("name")
 	case strings.Contains(rt.Pattern, "/sessions/{id}"):
 		return "session " + id
 	}

@@ -39,6 +39,9 @@ func (a *API) cluster(nodes []api.Node) api.Cluster {
 		License:  a.Keeper.Summary(),
 		Rollouts: a.Rollout.Running(),
 	}
+	if a.Group != nil && a.Group.HasPeers() {
+		c.Managers = a.managers().Managers
+	}
 	for _, n := range nodes {
 		if n.Managed {
 			c.Nodes[n.State]++

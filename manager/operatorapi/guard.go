@@ -17,7 +17,7 @@ import (
 func (a *API) Handler() http.Handler {
 	mux := http.NewServeMux()
 	for _, rt := range append(a.Routes(), Route{"/", access.Viewer, "", wholeCluster, handleUnknown}) {
-		mux.Handle(rt.Pattern, httpkit.Serve(a.Log, a.audited(rt, a.guard(rt))))
+		mux.Handle(rt.Pattern, httpkit.Serve(a.Log, a.atLeader(rt, a.audited(rt, a.guard(rt)))))
 	}
 	return securityHeaders(compressed(mux), a.StrictTransport)
 }

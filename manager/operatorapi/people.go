@@ -22,6 +22,7 @@ const askProviderEvery = 5 * time.Minute
 type people struct {
 	provider *sso.Provider // nil when single sign-on is off
 	access   *access.Access
+	leads    func() bool // nil means yes
 	log      *slog.Logger
 
 	mu sync.Mutex            // guards by
@@ -90,6 +91,9 @@ func (p *people) check(ctx context.Context, now time.Time) {
 		p.mu.Unlock()
 		if now.Before(login.Until) && (!known || !last.person.Renewable() || now.Sub(last.at) < askProviderEvery) {
 			continue
+		}
+		if !known && p.leads != nil && !p.leads() {
+			continue // the leader may be able to renew it
 		}
 		err := sso.ErrEnded
 		if known {

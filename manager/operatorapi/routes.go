@@ -103,6 +103,9 @@ func (a *API) Routes() []Route {
 		{"DELETE /v1/nodes/{id}", access.Admin, "", wholeCluster, a.handleForget},
 		{"POST /v1/nodes/{id}/revoke", access.Admin, "", wholeCluster, a.handleRevoke},
 	}
+	if a.Group != nil {
+		table = append(table, a.managerRoutes()...)
+	}
 	for _, p := range web.Open() {
 		h := page
 		if p == "/login" {

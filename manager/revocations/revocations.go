@@ -175,6 +175,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			// The last changes may not have come.
+			if !k.o.Store.HasQuorum() {
+				return nil
+			}
 			if err := k.load(context.WithoutCancel(ctx)); err != nil {
 				return err
 			}

@@ -466,6 +466,34 @@ export interface Manager {
   /** host:port of the node API: what a node's own file names. */
   node_address?: string;
   leader: boolean;
+  role?: "leader" | "follower" | "copy";
+  /** It gave this answer. */
+  self?: boolean;
+  silent_since?: string;
+  version?: string;
+  nodes?: number;
+  /** By how many seconds its clock is ahead of the group's. */
+  clock?: number;
+  history?: ManagerHistory;
+}
+
+export interface ManagerHistory {
+  /** In seconds. */
+  lag: number;
+  catching_up?: boolean;
+  holes?: TimeRange[];
+}
+
+export interface TimeRange {
+  from: string;
+  to: string;
+}
+
+export interface ManagerGroup {
+  managers: Manager[];
+  writable: boolean;
+  summary: string;
+  attention: Trouble[];
 }
 
 export interface Cluster {

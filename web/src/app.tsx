@@ -13,6 +13,7 @@ import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { LicensePage } from "./pages/license";
 import { BackendsPage, NodesPage } from "./pages/lists";
+import { ManagersPage } from "./pages/managers";
 import { MatrixPage } from "./pages/matrix";
 import { OverviewPage } from "./pages/overview";
 import { RolloutPage } from "./pages/rollout";
@@ -29,6 +30,7 @@ const NAV: readonly { href: string; label: string; pages: readonly [Page, ...Pag
   { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "diff", "rollout"] },
   { href: "/traces?service=binnacle-gateway", label: "Traces", pages: ["traces", "trace"] },
   { href: "/events", label: "Events", pages: ["events"] },
+  { href: "/managers", label: "Managers", pages: ["managers"] },
   { href: "/license", label: "License", pages: ["license"] },
   { href: "/tokens", label: "Tokens", pages: ["tokens"] },
   { href: "/audit", label: "Audit", pages: ["audit"] },
@@ -105,6 +107,8 @@ function view(store: Store, route: Route) {
       return <TracesPage store={store} />;
     case "trace":
       return <TracePage store={store} id={route.id} key={route.id} />;
+    case "managers":
+      return <ManagersPage store={store} />;
     case "license":
       return <LicensePage store={store} />;
     case "tokens":

@@ -167,8 +167,8 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Nodes", "Backends", "Events", "License"]);
-    expect(links(page("/", o, NOW, me("operator")))).toEqual(["Overview", "Nodes", "Backends", "Configuration", "Traces", "Events", "License"]);
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Nodes", "Backends", "Events", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("operator")))).toEqual(["Overview", "Nodes", "Backends", "Configuration", "Traces", "Events", "Managers", "License"]);
     expect(links(page("/", o, NOW, me("admin")))).toContain("Tokens");
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).toContain("Drain gw-1");
@@ -240,10 +240,11 @@ describe("hostile values from other parts of the API stay text", () => {
     "/jaeger/api/services": { data: [evil] },
     "/jaeger/api/traces?limit=50&lookback=300s": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], processID: "p1" }], warnings: [evil] }] },
     "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [{ key: evil, type: "string", value: evil }] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], logs: [{ timestamp: 1, fields: [{ key: evil, type: "string", value: evil }] }], processID: "p1", warnings: [evil] }] }] },
+    "/v1/managers": { writable: false, summary: evil, managers: [{ name: evil, address: evil, node_address: evil, version: evil, leader: true }], attention: [{ key: evil, severity: "warning", subject: evil, text: evil, link: "/managers" }] },
     "/v1/license": { plan: evil, state: "valid", seats: 1, seats_used: 1, id: evil, customer: evil, issuer: evil, features: [evil], grace: 1, fallback_rate: 5, problem: evil },
     "/v1/tokens": { items: [{ id: evil, kind: "api", name: evil, role: evil, rights: [evil], created: iso(NOW), uses: 0, uses_max: 0 }] },
   };
-  test.each(["/matrix", "/config", "/config/eu", "/config/eu?rollout=2", "/config/eu/upload", "/config/eu/diff?from=1&to=2", "/rollouts/r1", "/traces", "/traces/t1", "/license", "/tokens"])("on %s", (path) => {
+  test.each(["/matrix", "/config", "/config/eu", "/config/eu?rollout=2", "/config/eu/upload", "/config/eu/diff?from=1&to=2", "/rollouts/r1", "/traces", "/traces/t1", "/license", "/managers", "/tokens"])("on %s", (path) => {
     const html = page(path, o, NOW, admin, data);
     expect(html).toContain("&lt;img src=x");
     const markup = html.replaceAll(/"[^"]*"/g, '""');

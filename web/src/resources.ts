@@ -4,7 +4,7 @@
 
 import type { Session } from "./access";
 import { lacks } from "./access";
-import type { ActivityList, AuditRecord, AuditVerdict, Backend, Diff, Event, Group, JaegerList, JaegerTrace, License, List, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
+import type { ActivityList, AuditRecord, AuditVerdict, Backend, Diff, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
 import { parseTime } from "./format";
 import { parseWindow, type Route } from "./routes";
 import { type Matrix, promString, type Range, SPARK_QUERY, stepFor } from "./series";
@@ -42,6 +42,7 @@ const esc = encodeURIComponent;
 export const groupsPath: Path<List<Group>> = "/v1/groups";
 export const rolloutsPath: Path<List<Rollout>> = "/v1/rollouts";
 export const licensePath: Path<License> = "/v1/license";
+export const managersPath: Path<ManagerGroup> = "/v1/managers";
 export const tokensPath: Path<List<Token>> = "/v1/tokens";
 export const auditPath: Path<List<AuditRecord>> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
@@ -231,6 +232,8 @@ export function needs(s: NeedsOf): Need[] {
     }
     case "trace":
       return [once(tracePath(id))];
+    case "managers":
+      return [each(managersPath, FAST)];
     case "license":
       return [each(licensePath)];
     case "audit":

@@ -4,7 +4,7 @@
 export type Page =
   | "overview" | "nodes" | "node" | "backends" | "backend" | "matrix"
   | "config" | "group" | "upload" | "diff" | "rollout"
-  | "traces" | "trace" | "license" | "tokens" | "events" | "audit";
+  | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
 
 /**
  * Patterns as Go's http.ServeMux has them. web.go's Pages lists the same ones,
@@ -25,6 +25,7 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/traces", page: "traces" },
   { pattern: "/traces/{id}", page: "trace" },
   { pattern: "/license", page: "license" },
+  { pattern: "/managers", page: "managers" },
   { pattern: "/tokens", page: "tokens" },
   { pattern: "/events", page: "events" },
   { pattern: "/audit", page: "audit" },

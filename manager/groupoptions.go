@@ -1,0 +1,116 @@
+package manager
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/peering"
+)
+
+func (o Options) validateGroup() error {
+	errs := []error{o.State.Validate()}
+	if o.Name != "" {
+		if err := binnacle.CheckName("manager", o.Name); err != nil {
+			errs = append(errs, fmt.Errorf("--name: %w", err))
+		}
+	}
+	if o.AdvertiseAddr != "" {
+		errs = append(errs, checkManagerAddr("--advertise-addr", o.AdvertiseAddr))
+	}
+	for _, addr := range o.Join.Addrs {
+		errs = append(errs, checkManagerAddr("--join", addr))
+	}
+	if len(o.Join.Addrs) == 0 && o.Join.InvitationFile != "" {
+		errs = append(errs, errors.New("--invitation-file needs --join: the address of a manager of the group"))
+	}
+	return errors.Join(errs...)
+}
+
+func checkManagerAddr(flag, addr string) error {
+	full := withPort(addr, binnacle.PortNode)
+	u, err := url.Parse("https://" + full)
+	if err != nil || u.Host != full || u.Hostname() == "" || u.Port() == "" || strings.ContainsAny(full, ",=") || net.ParseIP(u.Hostname()).IsUnspecified() {
+		return fmt.Errorf("%s %q: want HOST or HOST:PORT, where the node port of a manager is reached", flag, addr)
+	}
+	return nil
+}
+
+// withPort completes an address that has no port.
+func withPort(addr string, port int) string {
+	addr = strings.TrimSpace(addr)
+	if _, _, err := net.SplitHostPort(addr); err == nil {
+		return addr
+	}
+	return net.JoinHostPort(strings.Trim(addr, "[]"), strconv.Itoa(port))
+}
+
+// join returns Join with its defaults. A manager that joins has no join token to copy,
+// so a file given for that can only be meant as its invitation.
+func (o Options) join() peering.Join {
+	j := o.Join
+	j.Addrs = nil
+	for _, addr := range o.Join.Addrs {
+		j.Addrs = append(j.Addrs, withPort(addr, binnacle.PortNode))
+	}
+	if j.InvitationFile == "" && j.SecretFile == "" {
+		j.InvitationFile = o.JoinTokenFile
+	}
+	return j
+}
+
+// advertised returns host:port at which others reach the node port, which listens at
+// bound.
+func (o Options) advertised(bound *net.TCPAddr) string {
+	host := o.Advertise
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h // the port is that of gossip
+	}
+	switch {
+	case o.AdvertiseAddr != "":
+		host = o.AdvertiseAddr
+	case host != "":
+	case !bound.IP.IsUnspecified():
+		host = bound.IP.String()
+	default:
+		host = firstAddress()
+	}
+	return withPort(host, bound.Port)
+}
+
+// firstAddress returns an address of this machine that others may reach.
+func firstAddress() string {
+	addrs, _ := net.InterfaceAddrs() // without any, loopback is all there is
+	for _, a := range addrs {
+		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
+			return n.IP.String()
+		}
+	}
+	return "127.0.0.1"
+}
+
+// sharedSettings are the flags that would make answers depend on which manager gives
+// them. Every viewer may read their values.
+func (o Options) sharedSettings() map[string]string {
+	given := map[bool]string{true: "(given)", false: "(none)"}
+	return map[string]string{
+		"down-after":         o.DownAfter.String(),
+		"seat-hold":          o.SeatHold.String(),
+		"forget-after":       o.ForgetAfter.String(),
+		"lease-life":         o.LeaseLife.String(),
+		"metrics-retention":  o.MetricsRetention.String(),
+		"metrics-histograms": o.MetricsHistograms,
+		"traces-retention":   o.TracesRetention.String(),
+		"traces-sample":      strconv.Quote(strings.Join(o.TracesSample, "; ")),
+		"anonymous-role":     cmp.Or(o.AnonymousRole, given[false]),
+		"oidc-issuer":        cmp.Or(o.SSO.Issuer, given[false]),
+		"gossip-addr":        given[o.GossipAddr != GossipOff],
+		"license-keys":       given[o.LicenseKeys != ""],
+		"forward-otlp":       given[o.ForwardOTLP != ""],
+	}
+}

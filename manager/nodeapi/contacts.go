@@ -1,0 +1,109 @@
+package nodeapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/membership"
+)
+
+const (
+	pathContacts = "/peer/v1/contacts"
+	// contactsWithin bounds the exchange of one page.
+	contactsWithin = 3 * time.Second
+)
+
+// contactPage is news of nodes from one manager for another.
+type contactPage struct {
+	// Run names the process whose sequence numbers these are.
+	Run      string          `json:"run"`
+	Contacts []leasedContact `json:"contacts"`
+	More     bool            `json:"more,omitempty"`
+}
+
+type leasedContact struct {
+	membership.Contact
+	Lease *api.LeaseInfo `json:"lease,omitempty"`
+}
+
+// contactCursor is how far the contacts of another manager have been read.
+type contactCursor struct {
+	run   string
+	after uint64
+}
+
+// serveContacts answers from the beginning unless the caller knows this run.
+func (a *API) serveContacts(run string) httpkit.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var after uint64
+		if q := r.URL.Query(); q.Get("run") == run {
+			after, _ = strconv.ParseUint(q.Get("after"), 10, 64)
+		}
+		contacts, more := a.registry.Contacts(after)
+		page := contactPage{Run: run, More: more}
+		for _, c := range contacts {
+			page.Contacts = append(page.Contacts, leasedContact{c, a.leases.of(c.Node)})
+		}
+		return httpkit.WriteJSON(w, page)
+	}
+}
+
+// followContacts reads the contacts of p until ctx ends.
+func (a *API) followContacts(ctx context.Context, p peering.Peer) {
+	defer a.registry.ManagerSilent(p.ID)
+	var at contactCursor
+	for ctx.Err() == nil {
+		more, err := a.readContacts(ctx, p, &at)
+		if err != nil {
+			a.log.Debug("no contacts from another manager", "name", p.Name, "err", err)
+			a.registry.ManagerSilent(p.ID)
+		}
+		if !more {
+			select {
+			case <-ctx.Done():
+			case <-time.After(peering.HeartbeatEvery):
+			}
+		}
+	}
+}
+
+// readContacts merges one page and reports whether there is another.
+func (a *API) readContacts(ctx context.Context, p peering.Peer, at *contactCursor) (more bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, contactsWithin)
+	defer cancel()
+	var page contactPage
+	asked := time.Now()
+	if err := a.group.Get(ctx, p.Addr, fmt.Sprintf("%s?run=%s&after=%d", pathContacts, url.QueryEscape(at.run), at.after), &page); err != nil {
+		return false, err
+	}
+	if page.Run != at.run {
+		*at = contactCursor{run: page.Run}
+	}
+	if slices.ContainsFunc(page.Contacts, func(c leasedContact) bool { return !a.registry.IsNode(c.Node) }) {
+		if err := a.group.Sync(ctx); err != nil { // the node is newer than this copy of the state
+			return false, err
+		}
+	}
+	for _, c := range page.Contacts {
+		at.after = c.Sequence
+		rec, ok := a.registry.Record(c.Node)
+		if !ok {
+			continue
+		}
+		if c.Lease != nil && c.Polled > 0 {
+			a.leases.set(c.Node, *c.Lease)
+		}
+		if a.registry.Merge(p.ID, c.Contact, asked) {
+			_ = a.rollout.Report(ctx, c.Node, rec.Group, c.Report.Status) // p has refused a bad one to the node
+		}
+	}
+	return page.More, nil
+}

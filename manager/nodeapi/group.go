@@ -1,0 +1,104 @@
+package nodeapi
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/membership/pki"
+)
+
+const (
+	// forwardedPrefix is where the leader serves the enrollments of other managers.
+	forwardedPrefix = "/peer/v1/node"
+	// behindWait bounds the polls of a manager that is behind, so that its nodes keep
+	// looking for a better one.
+	behindWait = 5 * time.Second
+	// absentAfter is the gap from which a manager counts as having been away.
+	absentAfter = 2 * time.Second
+)
+
+func (a *API) grouped() bool { return a.group != nil && a.group.HasPeers() }
+func (a *API) behind() bool  { return a.group != nil && a.group.Behind() }
+
+func (a *API) markBehind(h http.Header) {
+	if a.behind() {
+		h.Set(api.HeaderBehind, "true")
+	}
+}
+
+func (a *API) atLeader(h httpkit.HandlerFunc) httpkit.HandlerFunc {
+	if a.group == nil {
+		return h
+	}
+	return a.group.AtLeader(forwardedPrefix, h)
+}
+
+// inGroup adds to the API what it needs beside other managers.
+func (a *API) inGroup(next http.Handler) http.Handler {
+	if a.group == nil {
+		return next
+	}
+	a.group.HandleForwarded(forwardedPrefix, next)
+	return httpkit.Serve(a.log, func(w http.ResponseWriter, r *http.Request) error {
+		if a.grouped() {
+			a.markBehind(w.Header())
+			if err := a.checkCurrent(r); err != nil {
+				return err
+			}
+		}
+		next.ServeHTTP(w, r)
+		return nil
+	})
+}
+
+// checkCurrent keeps this manager from answering a node that knows more than it does.
+// A node that has just enrolled elsewhere would take a 401 as the order to enroll anew.
+func (a *API) checkCurrent(r *http.Request) error {
+	if epoch, _ := strconv.ParseUint(r.Header.Get(api.HeaderEpoch), 10, 64); epoch > a.group.Epoch() {
+		return httpkit.Fail(http.StatusServiceUnavailable, "this manager's group was replaced by a recovery: ask another manager")
+	}
+	if len(r.TLS.PeerCertificates) > 0 {
+		if id, err := pki.NodeOf(r.TLS.PeerCertificates[0], a.authority.Cluster()); err == nil && !a.registry.IsNode(id) {
+			return a.group.Sync(r.Context())
+		}
+	}
+	return nil
+}
+
+// FollowGroup exchanges contacts with the other managers until ctx ends, and sends the
+// nodes away while this manager is behind.
+func (a *API) FollowGroup(ctx context.Context) error {
+	a.group.Handle("GET "+pathContacts, httpkit.Serve(a.log, a.serveContacts(rand.Text())))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { a.group.ForEachPeer(ctx, a.followContacts) })
+
+	tick := time.NewTicker(peering.HeartbeatEvery)
+	defer tick.Stop()
+	for current, wasBehind := time.Now(), false; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		behind := a.behind()
+		switch {
+		case behind && !wasBehind:
+			a.log.Warn("this manager is cut off from its group: it sends its nodes to the others")
+			a.polls.answerAll()
+		case !behind && a.grouped() && time.Since(current) > absentAfter:
+			a.log.Info("this manager is in touch with its group again")
+			a.registry.Rejoined()
+		}
+		if wasBehind = behind; !behind {
+			current = time.Now()
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package peering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+)
+
+const (
+	// HeartbeatEvery is how often managers ask each other for news.
+	HeartbeatEvery = 250 * time.Millisecond
+	// silentAfter is how long a manager may take to answer.
+	silentAfter = 2 * time.Second
+	// leaderlessFor is how long a manager may hear no leader before it counts itself
+	// as behind. It outlasts an election.
+	leaderlessFor = 10 * time.Second
+)
+
+// heartbeat is what a manager says about itself.
+type heartbeat struct {
+	ID      string    `json:"id"`
+	Version string    `json:"version"`
+	Started time.Time `json:"started"`
+	Now     time.Time `json:"now"`
+	// The rest is missing while it starts.
+	Epoch    uint64             `json:"epoch,omitempty"`
+	HTTPAddr string             `json:"http_addr,omitempty"`
+	Ready    bool               `json:"ready,omitempty"`
+	Quorum   bool               `json:"quorum,omitempty"`
+	Leads    bool               `json:"leads,omitempty"`
+	DiskFull bool               `json:"disk_full,omitempty"`
+	History  api.ManagerHistory `json:"history,omitzero"`
+	Settings map[string]string  `json:"settings,omitempty"`
+}
+
+// heard is what is known of another manager from its heartbeats.
+type heard struct {
+	beat     heartbeat
+	at       time.Time // of its last answer
+	answers  bool
+	clock    time.Duration // by how much its clock is ahead
+	replaced bool          // a manager of a later epoch answers at its address
+}
+
+// view is one manager as this one sees it now. Decisions are functions of views.
+type view struct {
+	Peer
+	heard
+	voter bool
+}
+
+func (g *Group) ownHeartbeat() heartbeat {
+	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Started: g.started, Now: time.Now()}
+	local := g.local.Load()
+	if local == nil {
+		return h
+	}
+	h.Epoch, h.HTTPAddr, h.Settings = g.store.Epoch(), local.HTTPAddr, g.o.Settings
+	h.Ready, h.Quorum, h.DiskFull = local.Ready(), g.store.HasQuorum(), g.raft != nil && g.raft.DiskFull()
+	h.Leads = h.Ready && g.takesChanges()
+	if history := g.history.Load(); history != nil {
+		h.History = (*history)()
+	}
+	return h
+}
+
+func (g *Group) handleHeartbeat(w http.ResponseWriter, _ *http.Request) error {
+	return httpkit.WriteJSON(w, g.ownHeartbeat())
+}
+
+func (t *transport) fetchHeartbeat(ctx context.Context, addr string) (h heartbeat, err error) {
+	ctx, cancel := context.WithTimeout(ctx, silentAfter)
+	defer cancel()
+	err = t.Get(ctx, addr, pathHeartbeat, &h)
+	return h, err
+}
+
+// exchangeHeartbeats keeps what is heard of p up to date until ctx ends.
+func (g *Group) exchangeHeartbeats(ctx context.Context, p Peer) {
+	for g.hear(ctx, p); pause(ctx, HeartbeatEvery); {
+		g.hear(ctx, p)
+	}
+}
+
+// hear asks p for one heartbeat.
+func (g *Group) hear(ctx context.Context, p Peer) heard {
+	asked := time.Now()
+	beat, err := g.fetchHeartbeat(ctx, p.Addr)
+	if ctx.Err() != nil {
+		return heard{}
+	}
+	if err == nil && beat.ID != p.ID {
+		err = errors.New("another manager has its address")
+	}
+	now := time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	h := g.heard[p.ID]
+	if err != nil && h.answers {
+		g.log.Warn("a manager does not answer", "name", p.Name, "addr", p.Addr, "err", err)
+	} else if err == nil && !h.answers {
+		g.log.Info("a manager answers", "name", p.Name, "addr", p.Addr)
+	}
+	h.answers, h.replaced = err == nil, beat.Epoch > g.store.Epoch()
+	if took := now.Sub(asked); h.answers && took < silentAfter {
+		h.beat, h.at, h.clock = beat, now, beat.Now.Sub(asked.Add(took/2))
+		if beat.Leads {
+			g.lastLed = now
+		}
+	}
+	g.heard[p.ID] = h
+	return h
+}
+
+func (g *Group) heardOf(id string) heard {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.heard[id]
+}
+
+// Reachable reports whether the manager id answered the last heartbeat.
+func (g *Group) Reachable(id string) bool { return g.heardOf(id).answers }
+
+// Behind reports whether this manager is cut off from the quorum or from the leader
+// of its group. Its nodes are then better off with another.
+func (g *Group) Behind() bool {
+	g.mu.Lock()
+	grouped, led := len(g.members) > 1, g.lastLed
+	g.mu.Unlock()
+	return grouped && (!g.store.HasQuorum() || !g.store.Leads() && time.Since(led) > leaderlessFor)
+}
+
+// view returns all managers by name. Their clocks are compared with the median.
+func (g *Group) view() []view {
+	all := []view{{Peer: g.Self(), heard: heard{beat: g.ownHeartbeat(), answers: true}}}
+	for _, p := range g.Peers() {
+		all = append(all, view{Peer: p, heard: g.heardOf(p.ID)})
+	}
+	slices.SortFunc(all, func(a, b view) int { return cmp.Compare(a.Name, b.Name) })
+	var clocks []time.Duration
+	for i, v := range all {
+		m, _ := g.inRaft(v.Peer)
+		if all[i].voter = g.raft == nil || m.Voter; all[i].voter && v.beat.ID != "" {
+			clocks = append(clocks, v.clock)
+		}
+	}
+	if slices.Sort(clocks); len(clocks) > 0 {
+		for i := range all {
+			all[i].clock -= clocks[len(clocks)/2]
+		}
+	}
+	return all
+}

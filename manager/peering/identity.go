@@ -1,0 +1,107 @@
+package peering
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/membership/pki"
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+)
+
+// Files below the data directory. The identity lies with the control state, so a
+// manager whose state was emptied or restored is a new one, as raft demands.
+const (
+	stateFolder  = "state"
+	caFolder     = "ca"
+	identityFile = "state/manager.json"
+	certFile     = "state/manager.pem"
+	// joinedFile holds the id with which this data directory first joined a group.
+	joinedFile = "joined"
+)
+
+// identity is the content of identityFile.
+type identity struct {
+	ID string `json:"id"`
+	// Addr is where this manager last was a member; it is empty if it never was one.
+	Addr     string `json:"addr,omitempty"`
+	External bool   `json:"external,omitempty"`
+}
+
+// readIdentity returns the zero identity for a file that is missing or damaged.
+// OpenState finds out whether a group misses it.
+func readIdentity(dataDir string) (id identity, err error) {
+	b, err := os.ReadFile(filepath.Join(dataDir, identityFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return id, err
+	}
+	if json.Unmarshal(b, &id) != nil || binnacle.CheckName("manager", id.ID) != nil {
+		return identity{}, nil
+	}
+	return id, nil
+}
+
+func openIdentity(dataDir string) (identity, error) {
+	id, err := readIdentity(dataDir)
+	if err != nil || id.ID != "" {
+		return id, err
+	}
+	id.ID = newID()
+	return id, id.write(dataDir)
+}
+
+func (id identity) write(dataDir string) error {
+	b, err := json.Marshal(id)
+	if err == nil {
+		err = atomicfile.Write(filepath.Join(dataDir, identityFile), append(b, '\n'), 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("store the identity of this manager: %w", err)
+	}
+	return nil
+}
+
+func newID() string { return "m-" + strings.ToLower(rand.Text()[:12]) }
+
+// IsMember reports whether the manager of dataDir has been part of a group.
+func IsMember(dataDir string) bool {
+	id, _ := readIdentity(dataDir)
+	return id.Addr != ""
+}
+
+// Joined reports whether this data directory came into the cluster by joining.
+func (g *Group) Joined() bool { return g.JoinedAs() != "" }
+
+// JoinedAs returns a name of this data directory that outlasts its control state. It
+// is empty for the one that founded the cluster.
+func (g *Group) JoinedAs() string {
+	b, _ := os.ReadFile(filepath.Join(g.o.DataDir, joinedFile))
+	if id := strings.TrimSpace(string(b)); binnacle.CheckName("manager", id) == nil {
+		return id
+	}
+	return ""
+}
+
+// openCertificate returns the client certificate of manager id. etcd wants it in a
+// file.
+func openCertificate(dataDir string, a *pki.Authority, id string) (tls.Certificate, error) {
+	path := filepath.Join(dataDir, certFile)
+	if cert, err := tls.LoadX509KeyPair(path, path); err == nil && a.VerifyPeer(cert.Leaf) == nil && cert.Leaf.Subject.CommonName == id {
+		return cert, nil
+	}
+	b, err := a.IssuePeer(id)
+	if err == nil {
+		err = atomicfile.Write(path, b, 0o600)
+	}
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("store the certificate of this manager: %w", err)
+	}
+	return tls.X509KeyPair(b, b)
+}

@@ -1,0 +1,128 @@
+package peering
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/membership"
+	"github.com/binnacle-project/binnacle/membership/pki"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	prefixInvitations = "managers/invitations/"
+	invitationLife    = time.Hour
+	maxInvitationLife = 7 * 24 * time.Hour
+)
+
+// invitation is stored under its id. Its text has the form of a join token.
+type invitation struct {
+	Hash    []byte    `json:"hash"`
+	Expires time.Time `json:"expires"`
+	// Epoch keeps a restored backup from reviving an invitation that was used.
+	Epoch uint64 `json:"epoch"`
+	// Token is the id of the API token that made it, and with which it ends.
+	Token string `json:"token,omitempty"`
+}
+
+type keyRequest struct {
+	Invitation string `json:"invitation,omitempty"`
+}
+
+// clusterKey is what makes a manager one of the cluster, as PEM.
+type clusterKey struct {
+	Key  []byte `json:"key"`
+	Cert []byte `json:"cert"`
+}
+
+// Invite makes an invitation for one manager. token is the id of the caller's API
+// token, if there is one.
+func (g *Group) Invite(ctx context.Context, n api.NewInvitation, token string) (api.Invitation, error) {
+	if n.ExpiresIn < 0 || n.ExpiresIn > maxInvitationLife.Seconds() {
+		return api.Invitation{}, httpkit.Fail(http.StatusBadRequest, "expires_in is %v: want seconds, up to seven days", n.ExpiresIn)
+	}
+	if err := g.sweepInvitations(ctx); err != nil {
+		return api.Invitation{}, err
+	}
+	secret := make([]byte, 32)
+	rand.Read(secret) // never fails
+	t := membership.JoinToken{ID: newID(), Secret: base64.RawURLEncoding.EncodeToString(secret), Fingerprint: g.o.Authority.Fingerprint()}
+	hash := sha256.Sum256([]byte(t.Secret))
+	expires := time.Now().UTC().Add(cmp.Or(time.Duration(n.ExpiresIn*float64(time.Second)), invitationLife))
+	err := state.CreateJSON(ctx, g.store, prefixInvitations+t.ID, invitation{hash[:], expires, g.store.Epoch(), token})
+	return api.Invitation{Token: t.String(), Expires: expires, Join: g.o.Addr}, err
+}
+
+// sweepInvitations deletes those that expired long ago.
+func (g *Group) sweepInvitations(ctx context.Context) error {
+	kvs, err := g.store.List(ctx, prefixInvitations)
+	for _, kv := range kvs {
+		var inv invitation
+		if json.Unmarshal(kv.Value, &inv) != nil || time.Since(inv.Expires) > maxInvitationLife {
+			err = errors.Join(err, g.store.Delete(ctx, kv.Key))
+		}
+	}
+	return err
+}
+
+// handleKey gives the cluster key to a manager that has an invitation, or that has
+// proved the shared secret in the handshake.
+func (g *Group) handleKey(w http.ResponseWriter, r *http.Request) error {
+	q, err := readRequest[keyRequest](w, r)
+	if err == nil && r.TLS.ServerName != pki.SecretServerName {
+		err = g.redeem(r.Context(), q.Invitation)
+	}
+	g.local.Load().AuditKey(r, err)
+	if err != nil {
+		return err
+	}
+	key, err := pki.KeyPEM(g.o.Authority.Key())
+	if err != nil {
+		return err
+	}
+	return httpkit.WriteJSON(w, clusterKey{key, g.o.Authority.CAPEM()})
+}
+
+// redeem uses an invitation up.
+func (g *Group) redeem(ctx context.Context, text string) error {
+	refuse := func(why string) error {
+		return httpkit.Fail(http.StatusForbidden, "the invitation %s: make another with `binnacle managers invite`", why)
+	}
+	t, err := membership.ParseJoinToken(text)
+	if err != nil {
+		return refuse("is incomplete")
+	}
+	key, hash := prefixInvitations+t.ID, sha256.Sum256([]byte(t.Secret))
+	inv, version, err := state.GetJSON[invitation](ctx, g.store, key)
+	switch {
+	case err != nil && !errors.Is(err, state.ErrNotFound):
+		return err
+	case subtle.ConstantTimeCompare(hash[:], inv.Hash) != 1 || inv.Epoch != g.store.Epoch():
+		return refuse("is unknown or was used already")
+	case time.Now().After(inv.Expires):
+		return refuse("expired at " + inv.Expires.Format(time.RFC3339))
+	}
+	if inv.Token != "" {
+		if _, err := g.store.Get(ctx, access.PrefixTokens+inv.Token); errors.Is(err, state.ErrNotFound) {
+			return refuse("ended with the token that made it")
+		} else if err != nil {
+			return err
+		}
+	}
+	err = g.store.Unfenced().Txn(ctx, []state.Cond{state.IfVersion(key, version)}, []state.Op{state.OpDelete(key)})
+	if errors.Is(err, state.ErrConflict) {
+		return refuse("was used already")
+	}
+	return err
+}

@@ -1,0 +1,173 @@
+package peering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/binnacle-project/binnacle/membership/pki"
+	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/state/etcd"
+)
+
+// keyCluster names the cluster whose state an external etcd holds.
+const keyCluster = "managers/cluster"
+
+// OpenState joins the group if this manager is new, and opens the control state. In
+// a group of several, the Store takes no writes until this manager leads.
+func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
+	o := etcd.Options{
+		Dir: filepath.Join(g.o.DataDir, stateFolder), Name: g.id.ID, External: g.o.External, Log: g.o.Log, Metrics: g.o.Metrics,
+		Peering: etcd.Peering{
+			CertFile: filepath.Join(g.o.DataDir, certFile), CAFile: pki.CertFile(filepath.Join(g.o.DataDir, caFolder)),
+			ServerName: pki.PeerServerName, Addr: g.o.Addr, Serve: func(h http.Handler) { g.Handle("/", h) },
+		},
+	}
+	embedded := etcd.Exists(o.Dir)
+	switch external := o.External.Enabled(); {
+	case external && embedded:
+		return nil, fmt.Errorf("--state-endpoints: %s has a control state of its own: take a backup, move that folder away, and run `binnacle-manager restore --state-endpoints …`", o.Dir)
+	case !external && g.id.External:
+		return nil, errors.New("--state-endpoints is missing: this manager keeps its control state in an external etcd")
+	case embedded || g.id.External:
+		err = g.checkSurroundings(ctx)
+	default:
+		o.Peering.Join, err = g.join(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if g.store, g.raft, err = etcd.OpenShared(ctx, o); errors.Is(err, etcd.ErrRemoved) {
+		return nil, g.errNoMember("was removed from its group")
+	} else if err != nil {
+		return nil, err
+	}
+	members := g.store.Follow(prefixMembers)
+	if err := g.enter(ctx); err != nil {
+		return nil, errors.Join(err, g.store.Close())
+	}
+	g.watch(ctx, members)
+	return g.store, nil
+}
+
+// watch follows the members and their heartbeats until Close. When it returns, each
+// has been asked once.
+func (g *Group) watch(open context.Context, members *state.Follower) {
+	var first sync.WaitGroup
+	for _, p := range g.Peers() {
+		first.Go(func() { g.hear(open, p) })
+	}
+	first.Wait()
+	ctx, stop := context.WithCancel(context.Background())
+	g.stop = stop
+	g.watching.Go(func() {
+		members.Run(ctx, func(ctx context.Context, _ []state.Change) error { return g.loadMembers(ctx) })
+	})
+	g.watching.Go(func() { g.ForEachPeer(ctx, g.exchangeHeartbeats) })
+}
+
+// checkSurroundings refuses, before raft starts, to run as the twin of a running
+// manager, or as a cluster of its own that was meant to join another.
+func (g *Group) checkSurroundings(ctx context.Context) error {
+	if g.id.Addr == "" {
+		for _, addr := range g.o.Join.Addrs {
+			if _, err := g.fetchHeartbeat(ctx, addr); errors.Is(err, pki.ErrNotManager) {
+				return errOtherCluster(addr)
+			}
+		}
+	} else if h, err := g.fetchHeartbeat(ctx, g.id.Addr); err == nil && h.ID == g.id.ID && !h.Started.Equal(g.started) {
+		return fmt.Errorf("%s is a copy of the data directory of the manager that runs at %s: give each manager an empty one and --join", g.o.DataDir, g.id.Addr)
+	}
+	return nil
+}
+
+// join has the leader admit this manager, and returns the members of raft.
+func (g *Group) join(ctx context.Context) ([]etcd.Member, error) {
+	j := g.o.Join
+	j.Addrs = slices.DeleteFunc(slices.Clone(j.Addrs), func(addr string) bool { return addr == g.o.Addr })
+	if len(j.Addrs) == 0 {
+		if g.Joined() && !g.o.External.Enabled() {
+			return nil, errors.New("this manager belongs to a group and has no control state: start it with --join, or restore a backup")
+		}
+		return nil, nil
+	}
+	j.OrCreate = j.OrCreate && !g.Joined()
+	var admitted admission
+	err := j.ask(ctx, g.client, pathMembers, application{g.Self(), g.o.External.Enabled()}, &admitted, g.log)
+	if j.OrCreate && errors.Is(err, errNobody) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	g.id.Addr = g.o.Addr
+	return admitted.Raft, nil
+}
+
+// enter reads the members and finds this manager's place among them.
+func (g *Group) enter(ctx context.Context) error {
+	if err := g.loadMembers(ctx); err != nil {
+		return err
+	}
+	if g.raft == nil {
+		if err := g.claimExternal(ctx); err != nil {
+			return err
+		}
+	}
+	if err := g.checkMembership(); err != nil {
+		return err
+	}
+	switch {
+	case g.HasPeers():
+		g.store.Fence()
+		g.election.begun = true
+		return g.rememberMembership()
+	case g.raft == nil || len(g.all()) == 1:
+		return g.register(ctx)
+	}
+	return nil
+}
+
+// claimExternal makes sure that an external etcd holds the state of this cluster.
+func (g *Group) claimExternal(ctx context.Context) error {
+	ours := string(g.o.Authority.Cluster())
+	kv, err := g.store.Get(ctx, keyCluster)
+	switch {
+	case errors.Is(err, state.ErrNotFound) && g.id.Addr != "":
+		return errors.New("the external etcd has no control state below --state-prefix: check that flag and --state-endpoints, or restore a backup")
+	case errors.Is(err, state.ErrNotFound):
+		return g.store.Create(ctx, keyCluster, []byte(ours))
+	case err == nil && string(kv.Value) != ours:
+		return fmt.Errorf("the external etcd holds cluster %s, and this manager has the key of %s: start it with an empty --data-dir and --join, or with another --state-prefix", kv.Value, ours)
+	}
+	return err
+}
+
+// rememberMembership notes in the data directory that it is that of a member.
+func (g *Group) rememberMembership() error {
+	id := identity{ID: g.id.ID, Addr: g.o.Addr, External: g.raft == nil}
+	if have, err := readIdentity(g.o.DataDir); err == nil && have == id {
+		return nil
+	}
+	return id.write(g.o.DataDir)
+}
+
+// checkMembership returns why this manager must not go on, or nil.
+func (g *Group) checkMembership() error {
+	if _, ok := g.member(g.id.ID); !ok && len(g.all()) > 0 || g.raft != nil && g.raft.Removed() {
+		return g.errNoMember("was removed from its group")
+	}
+	for _, p := range g.Peers() {
+		if g.heardOf(p.ID).replaced {
+			return g.errNoMember("belongs to a group that was replaced by a recovery at " + p.Addr)
+		}
+	}
+	return nil
+}
+
+func (g *Group) errNoMember(why string) error {
+	return fmt.Errorf("this manager %s: to use it again, move %s away and start it with --join", why, filepath.Join(g.o.DataDir, stateFolder))
+}

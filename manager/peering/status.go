@@ -1,0 +1,156 @@
+package peering
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// quorum counts the managers that vote.
+type quorum struct{ voters, answering int }
+
+func quorumOf(all []view) (q quorum) {
+	for _, v := range all {
+		if v.voter {
+			if q.voters++; v.answers {
+				q.answering++
+			}
+		}
+	}
+	return q
+}
+
+func (q quorum) needed() int { return q.voters/2 + 1 }
+
+// Status describes the group as this manager sees it. nodes counts the nodes by the
+// id of their manager, this one's under the empty id.
+func (g *Group) Status(nodes map[string]int) api.ManagerGroup {
+	all := g.view()
+	s := api.ManagerGroup{Writable: g.writable(all), Summary: tolerance(all, g.raft == nil), Attention: []api.Trouble{}}
+	if !s.Writable {
+		s.Summary = g.refusal(all)
+		s.Attention = append(s.Attention, api.Trouble{
+			Key: "managers/quorum", Severity: api.Critical, Subject: "Nothing", Text: "can be changed: " + g.obstacle(all), Link: "/managers",
+		})
+	}
+	for _, v := range all {
+		m := api.Manager{
+			Name: v.Name, Address: v.beat.HTTPAddr, NodeAddress: v.Addr, Leader: v.leads() || len(all) == 1, Role: api.ManagerCopy,
+			Version: v.beat.Version, Nodes: nodes[v.ID], Clock: v.clock.Round(100 * time.Millisecond).Seconds(), History: v.beat.History,
+		}
+		if m.Self = v.ID == g.id.ID; m.Self {
+			m.Nodes = nodes[""]
+		}
+		if m.Leader {
+			m.Role = api.ManagerLeader
+		} else if v.voter {
+			m.Role = api.ManagerFollower
+		}
+		if !v.answers {
+			m.SilentSince = cmp.Or(v.at, g.started).UTC()
+		}
+		s.Managers = append(s.Managers, m)
+		if len(all) > 1 {
+			s.Attention = append(s.Attention, troubles(v, m.SilentSince, g.Self().Name, g.o.Settings)...)
+		}
+	}
+	return s
+}
+
+func (g *Group) writable(all []view) bool {
+	return g.store.HasQuorum() && (g.store.Leads() || slices.ContainsFunc(all, view.leads))
+}
+
+// tolerance says how many more managers may fail.
+func tolerance(all []view, external bool) string {
+	q := quorumOf(all)
+	spare := q.answering - q.needed()
+	if external {
+		spare = q.answering - 1
+	}
+	text := fmt.Sprintf("%d managers: ", len(all))
+	copyAt := slices.IndexFunc(all, func(v view) bool { return !v.voter })
+	switch {
+	case len(all) == 1:
+		return "1 manager: nothing can be changed while it is away. `binnacle managers invite` adds another."
+	case len(all) == 2 && copyAt >= 0:
+		return text + all[copyAt].Name + " is a copy. Add a third, and any one may fail."
+	case len(all) == 2 && !external:
+		return text + "both vote, so changes need both. Add a third, and any one may fail."
+	case q.voters == 1:
+		return text + "the copies get their votes once they have caught up."
+	case spare < 1:
+		return text + "one more failure stops all changes."
+	case spare == 1:
+		return text + "any one may fail."
+	}
+	return text + fmt.Sprintf("any %d may fail.", spare)
+}
+
+func (g *Group) refusal(all []view) string {
+	return "Nothing can be changed: " + g.obstacle(all) + ". Gateways keep serving."
+}
+
+// obstacle says what keeps the group from taking changes.
+func (g *Group) obstacle(all []view) string {
+	q := quorumOf(all)
+	switch {
+	case g.raft == nil && !g.store.HasQuorum():
+		return "the external etcd does not answer"
+	case g.raft != nil && q.voters == 1 && q.answering == 0:
+		return "the leader does not answer, and this manager is only its copy; start the leader, or run `binnacle-manager recover` here"
+	case g.raft != nil && q.answering == 1 && q.needed() > 1:
+		return fmt.Sprintf("1 of %d managers answers, %d are needed", q.voters, q.needed())
+	case g.raft != nil && q.answering < q.needed():
+		return fmt.Sprintf("%d of %d managers answer, %d are needed", q.answering, q.voters, q.needed())
+	case len(candidates(all)) == 0 && slices.ContainsFunc(all, func(v view) bool { return v.beat.DiskFull }):
+		return "every manager that could lead has a full disk"
+	}
+	return "this manager reaches no leader at the moment"
+}
+
+// troubles lists what is wrong with one manager. self has the settings to compare.
+func troubles(v view, silentSince time.Time, self string, settings map[string]string) (out []api.Trouble) {
+	add := func(kind, format string, args ...any) {
+		out = append(out, api.Trouble{
+			Key: "managers/" + v.Name + "/" + kind, Severity: api.Warning, Link: "/managers", Since: silentSince,
+			Subject: "Manager " + v.Name, Text: fmt.Sprintf(format, args...),
+		})
+	}
+	if !v.answers {
+		add("silent", "does not answer at %s", v.Addr)
+		return out
+	}
+	if v.beat.DiskFull {
+		add("disk", "has a nearly full disk and cannot lead")
+	}
+	if v.clockIsOff() {
+		add("clock", "has a clock that is wrong by %v: synchronize it", v.clock.Abs().Round(time.Second))
+	}
+	for _, flag := range slices.Sorted(maps.Keys(settings)) {
+		if theirs, ok := v.beat.Settings[flag]; ok && theirs != settings[flag] {
+			add(flag, "has --%s=%s, and %s has --%[1]s=%[4]s: give all managers the same", flag, theirs, self, settings[flag])
+		}
+	}
+	return out
+}
+
+func (g *Group) registerMetrics() {
+	gauge := func(name string, holds func() bool) {
+		g.o.Metrics.NewGauge(name, func() float64 {
+			if holds() {
+				return 1
+			}
+			return 0
+		})
+	}
+	gauge(`binnacle_manager_leader`, g.store.Leads)
+	gauge(`binnacle_manager_writable`, func() bool { return g.writable(g.view()) })
+	g.o.Metrics.NewGauge(`binnacle_manager_peers_silent`, func() float64 {
+		return float64(len(slices.DeleteFunc(g.Peers(), func(p Peer) bool { return g.Reachable(p.ID) })))
+	})
+}
