@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-// Characters of the four backends.
+// The behavior of the four backends.
 const (
 	billingFailShare = 0.03             // of requests answered with 500
-	stockPeriod      = time.Minute      // stock goes away once in each
+	stockPeriod      = time.Minute      // stock has one outage per period
 	stockAway        = 10 * time.Second // for so long
 	searchMedian     = 60 * time.Millisecond
 	searchTailAlpha  = 1.6 // Pareto shape: small means a long tail
@@ -46,8 +46,7 @@ func Backends(ctx context.Context, addr string, out io.Writer) error {
 	return nil
 }
 
-// startBackends listens for all four, each at its address, and returns what
-// stops them.
+// startBackends starts the four backends and returns a function that stops them.
 func startBackends(at func(i int) string) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -66,7 +65,7 @@ func startBackends(at func(i int) string) (stop func(), err error) {
 		}
 		wg.Go(func() {
 			if name == "stock" {
-				b.comeAndGo(ctx)
+				b.runOutages(ctx)
 			}
 			<-ctx.Done()
 			b.close()
@@ -92,11 +91,11 @@ func (b *backend) open() error {
 	return nil
 }
 
-// close cuts everything at once: the demo shows what a dead backend looks like.
+// close drops all connections at once, as a crashed backend would.
 func (b *backend) close() { _ = b.srv.Close() }
 
-// comeAndGo is away for stockAway at the end of each stockPeriod.
-func (b *backend) comeAndGo(ctx context.Context) {
+// runOutages takes the backend down for stockAway at the end of each stockPeriod.
+func (b *backend) runOutages(ctx context.Context) {
 	up := true
 	t := time.NewTimer(stockPeriod - stockAway)
 	defer t.Stop()

@@ -42,8 +42,8 @@ func writeNodeConfig(o Options, l layout, i int) (path string, err error) {
 	return path, nil
 }
 
-// Config returns a gateway configuration over backends, by name to host:port,
-// without port and cluster block: what a revision of the demo looks like.
+// Config returns a revision for the demo, without port or cluster block. backends
+// maps names to host:port.
 func Config(backends map[string]string) map[string]any {
 	be := func(name, pattern string, more ...func(map[string]any)) map[string]any {
 		m := map[string]any{"host": []string{"http://" + backends[name]}, "url_pattern": pattern, "method": "GET"}

@@ -1,9 +1,7 @@
-// Package demo starts a whole cluster on one machine and keeps it under
-// traffic: one manager and a few gateways as real processes, four small
-// backends with characters of their own, and a steady source of requests that
-// finds the gateways through the manager's discovery endpoint. It is what
-// `binnacle demo` and `make run` show, and it leaves everything it shows to the
-// binaries that it starts.
+// Package demo runs a cluster with traffic on one machine, for `binnacle demo` and
+// `make run`. It starts a manager and a few gateways as real processes, and four
+// backends that behave differently. A load generator finds the gateways through the
+// manager's discovery endpoint.
 package demo
 
 import (
@@ -67,8 +65,8 @@ func (o Options) Validate() error {
 // startTimeout bounds each wait for a part of the cluster to come up.
 const startTimeout = 60 * time.Second
 
-// Run starts the cluster and serves until ctx ends, then stops everything.
-// Whatever way this process ends, nothing that it started goes on.
+// Run starts the cluster and stops it when ctx ends. On Linux, its children end even
+// if this process is killed.
 func Run(ctx context.Context, o Options) (err error) {
 	if err := o.Validate(); err != nil {
 		return err
@@ -195,7 +193,7 @@ func waitReady(ctx context.Context, name, base string, procs *processes) error {
 	})
 }
 
-// waitAlive waits until n nodes are alive and says each as it comes.
+// waitAlive waits until n nodes are alive, and prints each as it joins.
 func waitAlive(ctx context.Context, c *api.Client, n int, procs *processes, say func(string, ...any)) error {
 	seen := map[string]bool{}
 	return wait(ctx, procs, nodeName(0), func(ctx context.Context) (bool, error) {

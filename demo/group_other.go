@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// There are no process groups here, and no gateways to start: only the backends
-// and the traffic of the demo are of use.
+// This system has no process groups and runs no gateways. Only the demo's backends
+// and traffic work here.
 
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{} }
 

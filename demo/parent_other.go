@@ -4,6 +4,5 @@ package demo
 
 import "syscall"
 
-// endWithParent does nothing: only Linux can. A child is stopped in order, and
-// outlives a parent that was killed.
+// endWithParent does nothing outside Linux, so children outlive a killed parent.
 func endWithParent(*syscall.SysProcAttr) {}

@@ -99,7 +99,7 @@ func (p *processes) ended(name string) <-chan struct{} {
 	return nil
 }
 
-// manager delivers how the manager ended, when it does.
+// manager returns a channel that receives the manager's exit status.
 func (p *processes) manager() <-chan error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

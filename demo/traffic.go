@@ -14,10 +14,10 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// discoverEvery is how often the traffic source asks who is ready.
+// discoverEvery is how often the load generator refreshes its list of nodes.
 const discoverEvery = 2 * time.Second
 
-// maxInFlight bounds requests under way; what would exceed it is not sent.
+// maxInFlight limits concurrent requests. Further ones are skipped.
 const maxInFlight = 256
 
 // traffic sends requests to the ready nodes in turn, as a load balancer fed by
@@ -96,7 +96,8 @@ func (t *traffic) discover(ctx context.Context) {
 	}
 }
 
-// send makes one request; its outcome is for the gateway's telemetry to tell.
+// send makes one request and ignores the result, which the gateway's telemetry
+// records.
 func (t *traffic) send(ctx context.Context, url string) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -9,10 +9,9 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// This file decides whose data a resource is. The connection outweighs the
-// payload: a node's certificate names the node whatever its payload says, and
-// a sender without one may neither use the names of Binnacle's own attributes
-// nor pass for a node.
+// This file decides which sender a resource belongs to. A node's certificate
+// overrides whatever its payload claims. A sender without a certificate may not use
+// Binnacle's own attributes or pose as a node.
 
 // Resource attributes that make up an identity.
 //
@@ -23,19 +22,19 @@ const (
 	unknownService      = "unknown_service"
 )
 
-// attribution is the rule for one sender.
+// attribution applies one sender's identity to a request.
 type attribution struct {
 	origin  binnacle.Origin
 	trusted bool // the process itself
 	isNode  func(binnacle.NodeID) bool
-	// writers looks for two senders of one identity; nil does not. conflicts is what it
-	// found.
+	// writers detects two senders with one identity, and may be nil. conflicts
+	// collects its findings.
 	writers   *writers
 	conflicts []string
 }
 
-// resource attributes one resource. It returns "" or the reason why all of the
-// resource is refused; then it has not changed it.
+// resource sets the identity of one resource. If it refuses the resource, it leaves
+// it unchanged and returns the reason.
 func (a *attribution) resource(attrs attributes) (refused string) {
 	switch {
 	case a.trusted:
@@ -61,7 +60,7 @@ func (a *attribution) managedResource(attrs attributes) {
 	attrs.put(binnacle.AttrGroup, string(a.origin.Group))
 }
 
-// trustedResource adds what the origin says to the process's own data.
+// trustedResource adds the origin's identity to the manager's own data.
 func (a *attribution) trustedResource(attrs attributes) {
 	set := func(key, value string) {
 		if value != "" {
@@ -73,9 +72,8 @@ func (a *attribution) trustedResource(attrs attributes) {
 	set(binnacle.AttrGroup, string(a.origin.Group))
 }
 
-// unmanagedResource gives a resource without service.instance.id one of its
-// service.name and peer address, so that two anonymous senders do not write
-// one stream.
+// unmanagedResource derives a missing service.instance.id from service.name and the
+// peer address, so that two anonymous senders do not share a stream.
 func (a *attribution) unmanagedResource(attrs attributes) (refused string) {
 	if key := attrs.reserved(); key != "" {
 		return fmt.Sprintf("resource attribute %q is reserved: only enrolled nodes have attributes that start with %q", key, binnacle.AttrPrefix)
@@ -97,13 +95,12 @@ func (a *attribution) unmanagedResource(attrs attributes) (refused string) {
 	return ""
 }
 
-// reservedItem says why an item of an unmanaged sender must go that has the
-// reserved key.
+// reservedItem returns the reason for refusing a span or point with a reserved key.
 func reservedItem(key string) (refused string) {
 	return fmt.Sprintf("attribute %q is reserved: only enrolled nodes have attributes that start with %q", key, binnacle.AttrPrefix)
 }
 
-// attributes are those of a resource.
+// attributes wraps the attributes of a resource.
 type attributes struct{ *wire.Attrs }
 
 // get returns a value as text.
@@ -138,19 +135,19 @@ func (a *attribution) metrics(m *wire.Metrics) (r Result) {
 		}
 		if unmanaged {
 			a.points(res, &r)
-			a.look(res)
+			a.checkConflict(res)
 		}
 		return false
 	})
 	return r
 }
 
-// look finds out whether two senders have the identity of a resource.
-func (a *attribution) look(res *wire.Resource) {
+// checkConflict checks whether another sender uses this resource's identity.
+func (a *attribution) checkConflict(res *wire.Resource) {
 	if a.writers == nil {
 		return
 	}
-	if c := a.writers.look(res, a.origin.Peer, time.Now()); c != "" {
+	if c := a.writers.observe(res, a.origin.Peer, time.Now()); c != "" {
 		a.conflicts = append(a.conflicts, c)
 	}
 }
@@ -182,7 +179,7 @@ func (a *attribution) traces(t *wire.Traces) (r Result) {
 	return r
 }
 
-// refuse books n refused items; the first reason is kept for each batch.
+// refuse counts n refused items. Only the first reason is kept.
 func (r *Result) refuse(n int, why string) {
 	r.Rejected += n
 	if r.Message == "" {

@@ -12,24 +12,24 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// batch is one export request of either signal, so that everything between
-// the socket and the sink is written once.
+// batch is one export request, of metrics or spans. It lets both signals share the
+// code between socket and sink.
 type batch interface {
-	// decode reads a body, within the limits and with the share for what it
-	// takes. What it read may lie in body.
+	// decode reads a body within the limits, and charges its memory to sh. The batch
+	// may refer to body afterwards.
 	decode(ctx context.Context, body []byte, json bool, lim limits, sh *share) error
 	// instance returns the service.instance.id that all resources have, or "".
 	instance() string
 	attribute(*attribution) Result
 	items() int
 	write(context.Context, Sink, binnacle.Origin) (Result, error)
-	// response encodes the answer of a success.
+	// response encodes a full or partial success.
 	response(r Result, json bool) ([]byte, error)
-	// release gives memory back; the batch and its items are over.
+	// release returns the batch to its pool. It must not be used afterwards.
 	release()
 }
 
-// signal names what an exporter sends, in paths and labels.
+// signal is an OTLP signal's name, as used in paths and labels.
 type signal string
 
 const (
@@ -47,21 +47,21 @@ func newBatch(s signal) batch {
 
 // metricsBatch is read in place, see package wire.
 type metricsBatch struct {
-	m    wire.Metrics
-	less Result // what was left out while it was read
+	m       wire.Metrics
+	omitted Result // what trim left out
 }
 
 var metricsBatches = sync.Pool{New: func() any { return new(metricsBatch) }}
 
-// keepPoints and keepSpans are the largest memory for points and spans that goes
-// back to a pool. Collectors send 8,192 spans at a time.
+// maxPooledMetrics and maxPooledTraces are the largest batches, in bytes, that return to a pool.
+// Collectors send 8,192 spans at a time.
 const (
-	keepPoints = 1 << 20
-	keepSpans  = 4 << 20
+	maxPooledMetrics = 1 << 20
+	maxPooledTraces  = 4 << 20
 )
 
 func (b *metricsBatch) release() {
-	if b.m.Bytes() <= keepPoints {
+	if b.m.Bytes() <= maxPooledMetrics {
 		metricsBatches.Put(b)
 	}
 }
@@ -75,8 +75,8 @@ func (b *metricsBatch) decode(ctx context.Context, body []byte, json bool, lim l
 		}
 		body = again
 	}
-	less, err := readInPlace(ctx, body, metricsRequest, lim, sh, b.m.Read, wire.Normal)
-	b.less = less
+	omitted, err := readInPlace(ctx, body, metricsRequest, lim, sh, b.m.Read, wire.Normal)
+	b.omitted = omitted
 	return err
 }
 
@@ -89,14 +89,14 @@ func (b *metricsBatch) instance() (id string) {
 	return id
 }
 
-func (b *metricsBatch) attribute(a *attribution) Result { return b.less.and(a.metrics(&b.m)) }
-func (b *metricsBatch) items() int                      { return b.less.Rejected + b.m.Points() }
+func (b *metricsBatch) attribute(a *attribution) Result { return b.omitted.plus(a.metrics(&b.m)) }
+func (b *metricsBatch) items() int                      { return b.omitted.Rejected + b.m.Points() }
 
 func (b *metricsBatch) write(ctx context.Context, s Sink, o binnacle.Origin) (Result, error) {
 	return s.WriteMetrics(ctx, o, &b.m)
 }
 
-// allStored is the usual answer.
+// allStored is the encoded response for a full success.
 var allStored, _ = pmetricotlp.NewExportResponse().MarshalProto()
 
 func (b *metricsBatch) response(r Result, json bool) ([]byte, error) {
@@ -116,14 +116,14 @@ func (b *metricsBatch) response(r Result, json bool) ([]byte, error) {
 
 // tracesBatch is read in place, too.
 type tracesBatch struct {
-	t    wire.Traces
-	less Result
+	t       wire.Traces
+	omitted Result
 }
 
 var tracesBatches = sync.Pool{New: func() any { return new(tracesBatch) }}
 
 func (b *tracesBatch) release() {
-	if b.t.Bytes() <= keepSpans {
+	if b.t.Bytes() <= maxPooledTraces {
 		tracesBatches.Put(b)
 	}
 }
@@ -137,8 +137,8 @@ func (b *tracesBatch) decode(ctx context.Context, body []byte, json bool, lim li
 		}
 		body = again
 	}
-	less, err := readInPlace(ctx, body, tracesRequest, lim, sh, b.t.Read, wire.NormalTraces)
-	b.less = less
+	omitted, err := readInPlace(ctx, body, tracesRequest, lim, sh, b.t.Read, wire.NormalTraces)
+	b.omitted = omitted
 	return err
 }
 
@@ -151,8 +151,8 @@ func (b *tracesBatch) instance() (id string) {
 	return id
 }
 
-func (b *tracesBatch) attribute(a *attribution) Result { return b.less.and(a.traces(&b.t)) }
-func (b *tracesBatch) items() int                      { return b.less.Rejected + b.t.Spans() }
+func (b *tracesBatch) attribute(a *attribution) Result { return b.omitted.plus(a.traces(&b.t)) }
+func (b *tracesBatch) items() int                      { return b.omitted.Rejected + b.t.Spans() }
 
 func (b *tracesBatch) write(ctx context.Context, s Sink, o binnacle.Origin) (Result, error) {
 	return s.WriteTraces(ctx, o, &b.t)
@@ -173,7 +173,8 @@ func (b *tracesBatch) response(r Result, json bool) ([]byte, error) {
 	return resp.MarshalProto()
 }
 
-// sameInstance returns the instance id of resource i, if those before had it, too.
+// sameInstance returns the instance ID of resource i, or "" if it differs from that
+// of the previous resources.
 func sameInstance(before string, i int, attrs *wire.Attrs) string {
 	id, _ := attributes{attrs}.get(attrServiceInstance)
 	if i > 0 && id != before {
@@ -182,10 +183,10 @@ func sameInstance(before string, i int, attrs *wire.Attrs) string {
 	return id
 }
 
-// readInPlace reads a body within the limits and with the share for what it takes.
-// One span or point that is too much is left out, and less says so. What read finds
-// odd then, normal writes anew.
-func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *share, read func([]byte, wire.Limits) error, normal func([]byte) ([]byte, error)) (less Result, err error) {
+// readInPlace reads a body with read, and charges its memory to sh. If that fails,
+// it trims the body and tries again; omitted reports what was left out. If the encoding
+// is unusual, it has normal re-encode the body for a third attempt.
+func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *share, read func([]byte, wire.Limits) error, normal func([]byte) ([]byte, error)) (omitted Result, err error) {
 	within := func(body []byte) error {
 		return read(body, wire.Limits{
 			Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth,
@@ -209,9 +210,9 @@ func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *sh
 	if err != nil {
 		return Result{}, err
 	}
-	less = left.result(lim)
+	omitted = left.result(lim)
 	if err = within(body); !errors.Is(err, wire.ErrOdd) {
-		return less, err
+		return omitted, err
 	}
 	if cost > lim.cost {
 		return Result{}, tooCostly(lim.cost)
@@ -226,5 +227,5 @@ func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *sh
 	if err = within(again); errors.Is(err, wire.ErrOdd) || isOver(err) {
 		return Result{}, refuse(badRequest, "the request is not OTLP protobuf: %w", err)
 	}
-	return less, err
+	return omitted, err
 }

@@ -17,9 +17,9 @@ import (
 // firstRead is the size of the first buffer of a body; most bodies fit.
 const firstRead = 64 << 10
 
-// keepBody is the largest buffer that goes back to the pool, so that one large
-// request does not pin its memory for good.
-const keepBody = 1 << 20
+// maxPooledBody is the largest buffer that returns to the pool, so that one large request
+// does not pin its memory forever.
+const maxPooledBody = 1 << 20
 
 // bodyPool reads bodies, and recycles buffers and decompressors.
 type bodyPool struct {
@@ -38,21 +38,21 @@ func (p *bodyPool) get() []byte {
 }
 
 func (p *bodyPool) put(b []byte) {
-	if cap(b) > 0 && cap(b) <= keepBody {
+	if cap(b) > 0 && cap(b) <= maxPooledBody {
 		p.buf.Put(&b)
 	}
 }
 
-// read returns the inflated body of req, at most limit bytes on the wire and
-// inflated. Its memory comes from the pool and goes back by put.
+// read returns the inflated body of req, which may have limit bytes before and after
+// inflating. Return the buffer with put.
 //
-// The share grows with what has come, not with what Content-Length announces:
-// a sender that announces much and sends nothing holds nothing.
+// The share grows with the bytes received and ignores Content-Length, so a sender
+// cannot reserve memory without sending.
 func (p *bodyPool) read(ctx context.Context, w http.ResponseWriter, req *http.Request, limit int64, sh *share) ([]byte, error) {
 	if req.ContentLength > limit {
 		return nil, refuse(tooLarge, "the body has %d bytes, more than %d: send smaller batches", req.ContentLength, limit)
 	}
-	wire := http.MaxBytesReader(w, &movingBody{ReadCloser: req.Body, rc: http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}, limit)
+	wire := http.MaxBytesReader(w, &deadlineBody{ReadCloser: req.Body, rc: http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}, limit)
 	switch enc := req.Header.Get("Content-Encoding"); enc {
 	case "", "identity":
 		return p.readAll(ctx, wire, limit, sh)
@@ -66,35 +66,36 @@ func (p *bodyPool) read(ctx context.Context, w http.ResponseWriter, req *http.Re
 }
 
 const (
-	// bodyTime is how long a body may take: 16 MiB in 30 s ask for 4.5 Mbit/s;
-	// slower senders send smaller batches.
+	// bodyTime is how long a body may take. 16 MiB in 30 s needs 4.5 Mbit/s; slower
+	// senders must send smaller batches.
 	bodyTime = 30 * time.Second
-	// stallTime is how long it may stop coming: what has come takes memory that
-	// others wait for.
+	// stallTime is how long a body may pause. Its received part holds memory that
+	// others need.
 	stallTime = 5 * time.Second
 )
 
-// movingBody is a body that must keep coming.
-type movingBody struct {
+// deadlineBody is a request body that fails if it stalls.
+type deadlineBody struct {
 	io.ReadCloser
 	rc    *http.ResponseController
 	stall time.Duration
 	end   time.Time
-	set   time.Time // when the deadline was moved last
+	set   time.Time // when the deadline was last extended
 }
 
-func (b *movingBody) Read(p []byte) (int, error) {
+func (b *deadlineBody) Read(p []byte) (int, error) {
 	if now := time.Now(); now.Sub(b.set) > b.stall/5 {
 		b.set = now
 		by := now.Add(b.stall)
 		if by.After(b.end) {
 			by = b.end
 		}
-		_ = b.rc.SetReadDeadline(by) // what has no deadline does not stall
+		_ = b.rc.SetReadDeadline(by) // a body that supports no deadline cannot stall
 	}
 	n, err := b.ReadCloser.Read(p)
 	if err == io.EOF {
-		// The server reads on, to see the sender leave: that may take longer.
+		// Clear the deadline, because the server keeps reading to notice a
+		// disconnect.
 		_ = b.rc.SetReadDeadline(time.Time{})
 	}
 	return n, err
@@ -158,7 +159,7 @@ func (p *bodyPool) readAll(ctx context.Context, rd io.Reader, limit int64, sh *s
 			return nil, readError("body", err)
 		}
 		if len(b) == cap(b) {
-			size := min(2*int64(cap(b)), limit+1) // one more, to see that it is too much
+			size := min(2*int64(cap(b)), limit+1) // one extra byte reveals an oversized body
 			if err := sh.grow(ctx, size); err != nil {
 				return nil, err
 			}
@@ -167,7 +168,7 @@ func (p *bodyPool) readAll(ctx context.Context, rd io.Reader, limit int64, sh *s
 	}
 }
 
-// readError classes an error of reading a body.
+// readError turns an error from reading a body into a refusal.
 func readError(what string, err error) error {
 	if over, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return refuse(tooLarge, "the body has more than %d bytes: send smaller batches", over.Limit)

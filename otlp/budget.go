@@ -11,51 +11,52 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// budget shares the memory that requests in decoding may take together. It is
-// first come, first served: a large request is not starved by small ones. One
-// peer gets half of it at most, so that a sender of large bodies that never end
-// leaves room for the others.
+// budget limits the total memory of requests that are being decoded. It is first
+// come, first served, so small requests cannot starve a large one. One peer gets at
+// most half, which leaves room for the others.
 type budget struct {
 	sem    *semaphore.Weighted
 	size   int64
 	wait   time.Duration
 	used   atomic.Int64
 	busy   *busyMeters
-	waited func(time.Time) // notes a wait that began then
+	waited func(time.Time) // records a wait, given its start
 
 	mu    sync.Mutex // guards peers
 	peers map[netip.Addr]*account
 }
 
-// account is what one peer may hold, as long as it holds something.
+// account limits one peer's use of the budget. It exists only while the peer holds
+// memory.
 type account struct {
 	sem    *semaphore.Weighted // half of the budget
 	shares int
 }
 
-// smallShare is what a request may hold without an account: honest ones mostly.
+// smallShare is how much a request may hold without charging its peer's account.
+// Most requests stay below it.
 const smallShare = 1 << 20
 
 func newBudget(size int64, wait time.Duration, busy *busyMeters, waited func(time.Time)) *budget {
 	return &budget{sem: semaphore.NewWeighted(size), size: size, wait: wait, busy: busy, waited: waited, peers: map[netip.Addr]*account{}}
 }
 
-// reserve starts a share of zero bytes for a peer; the zero Addr is nobody in
-// particular. The caller releases it.
+// reserve returns an empty share for a peer, or for no peer if the Addr is zero. The
+// caller must release it.
 func (b *budget) reserve(peer netip.Addr) *share { return &share{b: b, peer: peer} }
 
-// share is what one request has of the budget. It is used by one goroutine.
+// share is one request's part of the budget. It is not safe for concurrent use.
 type share struct {
 	b       *budget
 	peer    netip.Addr
 	held    int64
 	account *account
-	charged int64 // of held, on the account
+	charged int64 // the part of held that is on the peer's account
 }
 
-// grow raises the share to n bytes, or to the whole budget where n is more. It
-// waits for its turn as long as the budget's wait, then refuses as retryable;
-// waits are bounded, so requests that grow cannot block each other for good.
+// grow raises the share to n bytes, or to the whole budget if n is larger. If that
+// takes too long, it refuses as retryable. The timeout keeps growing requests from
+// deadlocking.
 func (s *share) grow(ctx context.Context, n int64) error {
 	n = min(n, s.b.size)
 	if n <= s.held {
@@ -75,7 +76,7 @@ func (s *share) grow(ctx context.Context, n int64) error {
 	return nil
 }
 
-// charge raises what stands on the account of the peer to n bytes.
+// charge raises this request's charge on the peer's account to n bytes.
 func (s *share) charge(ctx context.Context, n int64) error {
 	n = min(n, s.b.size/2)
 	if n <= smallShare || n <= s.charged || !s.peer.IsValid() {
@@ -94,7 +95,7 @@ func (s *share) charge(ctx context.Context, n int64) error {
 	return nil
 }
 
-// acquire reports whether it got n of sem in time. The error is ctx's.
+// acquire takes n from sem, and returns false on a timeout. An error comes from ctx.
 func (b *budget) acquire(ctx context.Context, sem *semaphore.Weighted, n int64) (bool, error) {
 	if sem.TryAcquire(n) {
 		return true, nil
@@ -111,7 +112,7 @@ func (b *budget) acquire(ctx context.Context, sem *semaphore.Weighted, n int64) 
 	return true, nil
 }
 
-// open returns the account of a peer; close follows.
+// open returns a peer's account. The caller must call close.
 func (b *budget) open(peer netip.Addr) *account {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -12,17 +12,16 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// Limits of connections for each listener. A sender needs one or two; a fleet
-// behind one address, hundreds.
+// Connection limits of each listener. A sender needs one or two, but a fleet behind
+// one address needs hundreds.
 const (
 	maxConnections        = 4096
 	maxConnectionsPerPeer = 1024
 )
 
-// LimitConnections returns ln with bounds on the connections that are open at
-// once, in all and from one address. One over them is closed before anything is
-// read of it, and counted: senders take that for an outage, and try again.
-// name is the value of the label listener.
+// LimitConnections limits the open connections of ln, in total and per address. An
+// excess connection is counted and closed unread, so the sender retries. name is the
+// value of the metric label "listener".
 func (r *Receiver) LimitConnections(ln net.Listener, name string) net.Listener {
 	set := r.meters.set
 	l := &limitedListener{
@@ -46,7 +45,7 @@ type limitedListener struct {
 	told  time.Time
 }
 
-// Accept waits for the next connection that may stay.
+// Accept returns the next connection that is within the limits.
 func (l *limitedListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()

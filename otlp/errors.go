@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// ErrUnauthenticated answers 401 or UNAUTHENTICATED: the sender proved nothing.
-// It is also the class of an Identify error of no other class.
+// ErrUnauthenticated makes the response 401 or UNAUTHENTICATED. Any unclassified
+// error from Identify has the same effect.
 var ErrUnauthenticated = errors.New("the sender is not authenticated")
 
-// ErrForbidden answers 403 or PERMISSION_DENIED: the sender is known, and may
-// not send.
+// ErrForbidden makes the response 403 or PERMISSION_DENIED, for a known sender that
+// may not send.
 var ErrForbidden = errors.New("the sender may not send telemetry")
 
-// Retry marks err as one that will pass: the sender is asked to send the same
-// batch again after the given time (503 with Retry-After, or UNAVAILABLE with
-// RetryInfo). Any error with a method RetryAfter() time.Duration means the
-// same; a store need not import this package for it.
+// Retry marks err as temporary. The sender is asked to resend the batch after the
+// given time (503 with Retry-After, or UNAVAILABLE with RetryInfo). Any error with a
+// method RetryAfter() time.Duration has the same effect, so a store need not import
+// this package.
 func Retry(err error, after time.Duration) error { return &retryError{err, after} }
 
 // Permanent marks err as the batch's own fault: it is answered with 400 or

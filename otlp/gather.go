@@ -7,71 +7,68 @@ import (
 	"time"
 )
 
-// gatherer lets the requests of many senders that come seldom wait for each other a
-// moment, and works on them in one go.
+// gatherer delays small requests briefly and processes them in batches (ADR 13).
 //
-// In a fleet at its own pace a request comes every few milliseconds and finds the
-// processor asleep: the code and all that it works with are far away then, and a
-// request costs twice of what it costs right after another one (BenchmarkPace of
-// telemetry/metrics). What waits is small, came on a connection that brought nothing
-// for a while, and is one of so many that others will come: a sender of one request
-// after another, as of a backlog, never waits, and neither does a small fleet. Safe
-// for concurrent use.
+// A fleet sends a request every few milliseconds, and each finds the processor
+// asleep. That doubles its cost (BenchmarkPace in telemetry/metrics). A request
+// waits only if it is small, its connection has been idle, and others are likely to
+// follow. So backlogs and small fleets are never delayed. It is safe for concurrent
+// use.
 type gatherer struct {
-	wait time.Duration // how long the first may wait for others; 0 gathers nothing
-	busy func() bool   // says that work may have to wait for memory, which nothing else should then
+	wait time.Duration // the longest delay; 0 turns batching off
+	busy func() bool   // reports that a request might block on memory and hold up its batch
 
 	seed maphash.Seed
-	last [gatherSlots]atomic.Int64 // by connection: when it brought its newest, Unix ns
+	last [gatherSlots]atomic.Int64 // time of each connection's last request, Unix ns
 
-	mu      sync.Mutex // guards the rest
-	recent  [16]int64  // when the newest that could wait came, Unix ns
-	at      int        // of the oldest of them
-	apart   int64      // until then none waits, Unix ns: one waited, and no other came
-	waiting []*gathered
+	mu          sync.Mutex // guards the rest
+	recent      [16]int64  // arrival times of the last eligible requests, Unix ns
+	at          int        // index of the oldest in recent
+	pausedUntil int64      // nothing waits until then, Unix ns; see gatherPause
+	waiting     []*gathered
 }
 
-// gathered is one request.
+// gathered is one waiting request.
 type gathered struct {
 	work     func()
-	done     chan bool // gets whether work was done
+	done     chan bool // receives whether the batch ran the work
 	panicked any       // what work panicked with, read after done
 }
 
-// run does the work. A panic is its own request's, not that of all that wait.
+// run does the work and saves any panic for the request's own goroutine.
 func (one *gathered) run() {
 	defer func() { one.panicked = recover() }()
 	one.work()
 }
 
 const (
-	// gatherMost is how many wait at most.
-	gatherMost = 64
+	// maxGathered is the number of waiting requests that starts a batch at once.
+	maxGathered = 64
 	// gatherBytes is the largest body that waits.
 	gatherBytes = 128 << 10
-	// gatherSeldom is how long a connection that may wait brought nothing: less than
-	// the usual interval of exports.
-	gatherSeldom = 2 * time.Second
-	// gatherSlots is the size of the table of connections. Two that share a slot look
-	// like one that comes more often.
+	// gatherIdle is how long a connection must have been idle for its request to
+	// wait. It is shorter than the usual export interval.
+	gatherIdle = 2 * time.Second
+	// gatherSlots is the size of the hash table of connections. Two that collide
+	// look like one busier connection.
 	gatherSlots = 1 << 13
-	// gatherApart is for how long none waits after one waited alone, as that of a
-	// sender does who waits for each answer before it sends more, on a new connection.
-	gatherApart = 10 * time.Second
+	// gatherPause is how long batching pauses after a request waited alone. This
+	// protects a serial sender that opens a new connection each time.
+	gatherPause = 10 * time.Second
 )
 
 func newGatherer(wait time.Duration, busy func() bool) *gatherer {
 	return &gatherer{wait: wait, busy: busy, seed: maphash.MakeSeed()}
 }
 
-// do does work, at once or within g's wait, and returns when it is done, or panics as
-// work does. conn names the connection that brought it, size is that of its body.
+// do runs work, at once or in a batch, and returns when it is done. If work panics,
+// do panics. conn names the connection, and size is the length of the body.
 func (g *gatherer) do(conn string, size int, work func()) {
-	if g.wait == 0 || size > gatherBytes || !g.seldom(conn) {
+	if g.wait == 0 || size > gatherBytes || !g.wasIdle(conn) {
 		work()
 		return
 	}
-	one := g.hold(work)
+	one := g.enqueue(work)
 	if one == nil || !<-one.done {
 		work()
 	} else if one.panicked != nil {
@@ -79,23 +76,24 @@ func (g *gatherer) do(conn string, size int, work func()) {
 	}
 }
 
-// seldom notes that a connection brings a request, and reports whether it brought
-// none for a while.
-func (g *gatherer) seldom(conn string) bool {
+// wasIdle records a request on a connection and reports whether the connection was
+// idle.
+func (g *gatherer) wasIdle(conn string) bool {
 	now := time.Now().UnixNano()
 	last := g.last[maphash.String(g.seed, conn)%gatherSlots].Swap(now)
-	return now-last > int64(gatherSeldom)
+	return now-last > int64(gatherIdle)
 }
 
-// hold lets work wait, or returns nil where too few come: two at least should meet.
-func (g *gatherer) hold(work func()) *gathered {
+// enqueue queues work for the next batch. It returns nil if requests are too rare for
+// two to meet.
+func (g *gatherer) enqueue(work func()) *gathered {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now().UnixNano()
 	took := now - g.recent[g.at]
 	g.recent[g.at] = now
 	g.at = (g.at + 1) % len(g.recent)
-	if now < g.apart || took > int64(g.wait)*int64(len(g.recent))/2 {
+	if now < g.pausedUntil || took > int64(g.wait)*int64(len(g.recent))/2 {
 		return nil
 	}
 	one := &gathered{work: work, done: make(chan bool, 1)}
@@ -103,20 +101,20 @@ func (g *gatherer) hold(work func()) *gathered {
 	switch len(g.waiting) {
 	case 1:
 		time.AfterFunc(g.wait, g.run)
-	case gatherMost:
+	case maxGathered:
 		go g.run()
 	}
 	return one
 }
 
-// run works on all that wait. They are told together, so that their goroutines do
-// not take the processor in turns with the work.
+// run processes the waiting requests. It wakes them all at the end, so that their
+// responses do not interrupt the work.
 func (g *gatherer) run() {
 	g.mu.Lock()
 	all := g.waiting
 	g.waiting = nil
 	if len(all) == 1 {
-		g.apart = time.Now().UnixNano() + int64(gatherApart)
+		g.pausedUntil = time.Now().UnixNano() + int64(gatherPause)
 	}
 	g.mu.Unlock()
 	done := 0

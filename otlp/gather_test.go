@@ -65,7 +65,7 @@ func (r *gatherRun) bring(name string, size int) {
 // fleet brings so many requests that the next ones wait for each other.
 func (r *gatherRun) fleet() {
 	for range r.g.recent {
-		r.g.hold(func() {})
+		r.g.enqueue(func() {})
 	}
 	r.g.mu.Lock()
 	r.g.waiting = nil
@@ -92,7 +92,7 @@ func TestGather(t *testing.T) {
 			time.Sleep(gatherWait + 50*time.Millisecond)
 			r.bring("a", 1000)
 			r.bring("a", 1000)
-			time.Sleep(gatherApart) // the first waited alone
+			time.Sleep(gatherPause) // the first waited alone
 			r.fleet()
 			r.bring("a", 1000)
 		}, []string{"a 100ms", "a 150ms", "a 150ms", "a 10.25s"}},
@@ -165,9 +165,9 @@ func TestGatherMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newGatherRun(time.Minute, false)
 		r.fleet()
-		for i := range 2 * gatherMost {
+		for i := range 2 * maxGathered {
 			r.bring(fmt.Sprint("n-", i), 1000)
-			if want := (i + 1) / gatherMost * gatherMost; len(r.done) != want {
+			if want := (i + 1) / maxGathered * maxGathered; len(r.done) != want {
 				t.Fatalf("%d requests, %d worked on; want %d", i+1, len(r.done), want)
 			}
 		}

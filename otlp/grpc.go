@@ -22,25 +22,24 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// An interceptor of gRPC runs after decoding, and the handler of a unary method
-// after its message was read and inflated, so guards that stand there protect
-// nothing. Ours stand in the tap handle, which sees the headers before the stream
-// exists; before the reading of the message, for which the methods are registered
-// as streams (on the wire there is no difference); and in the codec, which is
-// given the bytes: generated services are not used, the request type is our own.
+// gRPC runs interceptors and unary handlers after it has read the message, which is
+// too late for limits. So we enforce them in three other places. The tap handle sees
+// the headers before the stream exists. The methods are registered as streams, which
+// look the same on the wire and let us act before reading. Our own codec receives
+// the raw bytes, in place of generated services.
 
-// GRPCServer returns a server of the OTLP services for senders that identify
-// knows. extra adds options such as credentials; the caller serves and stops
+// GRPCServer returns a server for the OTLP services, which authenticates senders
+// with identify. extra adds options such as credentials. The caller starts and stops
 // it.
 func (r *Receiver) GRPCServer(identify Identify, extra ...grpc.ServerOption) *grpc.Server {
 	opts := append([]grpc.ServerOption{
 		grpc.InTapHandle(r.tap(identify)),
-		grpc.StatsHandler(watch{r}),
+		grpc.StatsHandler(callStats{r}),
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(proto.Name)}),
 		grpc.MaxRecvMsgSize(int(r.o.MaxBytes)), // on the wire and inflated
 		grpc.MaxConcurrentStreams(100),
-		// What of a message may come before it has its place in reading. Where
-		// it has one, gRPC opens the window for all of the message.
+		// This limits the bytes that arrive before a message has a slot in reading.
+		// Once it has one, gRPC opens the window for the whole message.
 		grpc.StaticStreamWindowSize(64 << 10),
 		grpc.StaticConnWindowSize(1 << 20),
 		grpc.MaxHeaderListSize(16 << 10),
@@ -55,15 +54,15 @@ func (r *Receiver) GRPCServer(identify Identify, extra ...grpc.ServerOption) *gr
 	return s
 }
 
-// originKey is the context key of what the tap handle found out, an admitted.
+// originKey is the context key under which the tap handle stores an admitted.
 type originKey struct{}
 
 type admitted struct {
 	origin binnacle.Origin
-	done   context.CancelFunc // ends the time that the message may take
+	done   context.CancelFunc // cancels the message's timeout
 }
 
-// tap identifies the sender and turns it away before the stream exists.
+// tap authenticates the sender, and can refuse it before the stream exists.
 func (r *Receiver) tap(identify Identify) tap.ServerInHandle {
 	return func(ctx context.Context, info *tap.Info) (context.Context, error) {
 		header := func(name string) string {
@@ -81,7 +80,7 @@ func (r *Receiver) tap(identify Identify) tap.ServerInHandle {
 		}
 		o, err := runIdentify(identify, ctx, s)
 		if err == nil {
-			err = r.gate.check()
+			err = r.admission.check()
 		}
 		if err != nil {
 			ref := classify(err)
@@ -130,12 +129,11 @@ func (r *Receiver) serviceDesc(name string, sig signal) *grpc.ServiceDesc {
 	}
 }
 
-// watch counts the calls of gRPC from their first byte to their last: gRPC
-// reads and inflates a message before it calls a handler, and answers one that
-// is too large without calling any.
-type watch struct{ r *Receiver }
+// callStats is a stats.Handler that counts gRPC calls from first byte to last. A method
+// handler could not, because gRPC answers some calls without it.
+type callStats struct{ r *Receiver }
 
-// call is one call of gRPC, in its context.
+// call is the state of one gRPC call, kept in its context.
 type call struct {
 	sig     signal
 	start   time.Time
@@ -145,7 +143,7 @@ type call struct {
 type callKey struct{}
 
 // TagRPC implements stats.Handler.
-func (w watch) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
+func (w callStats) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
 	sig, ok := signalOf(info.FullMethodName)
 	if !ok {
 		return ctx
@@ -154,12 +152,12 @@ func (w watch) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Conte
 }
 
 // HandleRPC implements stats.Handler.
-func (w watch) HandleRPC(ctx context.Context, s stats.RPCStats) {
+func (w callStats) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	switch s := s.(type) {
 	case *stats.Begin:
-		w.r.gate.inFlight.Add(1)
+		w.r.admission.inFlight.Add(1)
 	case *stats.End:
-		w.r.gate.leave()
+		w.r.admission.leave()
 		if c, ok := ctx.Value(callKey{}).(*call); ok && !c.handled && s.Error != nil {
 			w.r.meters.done(c.sig, overGRPC, c.start, Result{}, classify(classifyReceive(s.Error)).reason)
 		}
@@ -167,12 +165,12 @@ func (w watch) HandleRPC(ctx context.Context, s stats.RPCStats) {
 }
 
 // TagConn implements stats.Handler.
-func (watch) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (callStats) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
 
 // HandleConn implements stats.Handler.
-func (watch) HandleConn(context.Context, stats.ConnStats) {}
+func (callStats) HandleConn(context.Context, stats.ConnStats) {}
 
-// export takes one request and answers it.
+// export handles one Export call.
 func (r *Receiver) export(stream grpc.ServerStream, sig signal) error {
 	start := time.Now()
 	if c, ok := stream.Context().Value(callKey{}).(*call); ok {
@@ -217,8 +215,7 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	b := newBatch(sig)
 	defer b.release()
 	req := &grpcRequest{ctx: ctx, r: r, sig: sig, origin: from.origin, b: b, sh: sh}
-	// RecvMsg gives the bytes of the message to the codec, which gives them to
-	// grpcRequest.take.
+	// RecvMsg passes the message's bytes through the codec to grpcRequest.receive.
 	if err := stream.RecvMsg(req); err != nil {
 		return nil, none, classifyReceive(err)
 	}
@@ -229,8 +226,8 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	return &grpcResponse{body}, req.res, err
 }
 
-// enterReading waits for a place among the messages that are read, as long as
-// a request waits for its share of the budget. The caller leaves it.
+// enterReading waits up to DecodeWait for a slot in r.reading. The caller must
+// release it.
 func (r *Receiver) enterReading(ctx context.Context) error {
 	select {
 	case r.reading <- struct{}{}:
@@ -252,8 +249,8 @@ func (r *Receiver) enterReading(ctx context.Context) error {
 	}
 }
 
-// classifyReceive classes an error of gRPC's own reading of a message. The
-// sender has gRPC's words for it.
+// classifyReceive classifies an error that gRPC met while reading a message. gRPC
+// has already sent it to the client.
 func classifyReceive(err error) error {
 	switch st := grpcstatus.Convert(err); st.Code() {
 	case codes.ResourceExhausted:
@@ -278,8 +275,8 @@ type grpcRequest struct {
 	err error // kept here, since gRPC would flatten it to INTERNAL
 }
 
-// take receives the message. The bytes are only valid during the call.
-func (q *grpcRequest) take(data mem.BufferSlice) {
+// receive processes the message. Its bytes are valid only during the call.
+func (q *grpcRequest) receive(data mem.BufferSlice) {
 	if q.err = q.sh.grow(q.ctx, int64(data.Len())); q.err != nil {
 		return
 	}
@@ -304,7 +301,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if req, ok := v.(*grpcRequest); ok {
-		req.take(data)
+		req.receive(data)
 		return nil
 	}
 	return c.CodecV2.Unmarshal(data, v)

@@ -22,9 +22,9 @@ const (
 	mediaJSON  = "application/json"
 )
 
-// HTTPHandler serves OTLP/HTTP for senders that identify knows: POST
-// /v1/metrics and /v1/traces, protobuf and JSON, plain, gzip and zstd. POST
-// /v1/logs answers that logs are not supported.
+// HTTPHandler serves OTLP/HTTP and authenticates senders with identify. It accepts
+// POST /v1/metrics and /v1/traces, as protobuf or JSON, plain or with gzip or zstd.
+// POST /v1/logs answers that logs are not supported.
 func (r *Receiver) HTTPHandler(identify Identify) http.Handler {
 	mux := http.NewServeMux()
 	for _, sig := range []signal{metricsSignal, tracesSignal, logsSignal} {
@@ -39,7 +39,7 @@ func (r *Receiver) HTTPServer(identify Identify) *http.Server {
 	return &http.Server{
 		Handler:           r.HTTPHandler(identify),
 		ReadHeaderTimeout: 5 * time.Second,
-		ReadTimeout:       bodyTime + 5*time.Second, // bodies have their own, see movingBody
+		ReadTimeout:       bodyTime + 5*time.Second, // bodies have their own, see deadlineBody
 		WriteTimeout:      60 * time.Second,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
@@ -89,7 +89,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	h.r.meters.done(h.sig, overHTTP, start, res, why)
 }
 
-// serve takes one request and returns the body of the answer.
+// serve handles one request and returns the response body.
 func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool) ([]byte, Result, error) {
 	var none Result
 	ctx := req.Context()
@@ -100,10 +100,10 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	if h.sig == logsSignal {
 		return nil, none, errLogs
 	}
-	if err := h.r.gate.enter(); err != nil {
+	if err := h.r.admission.enter(); err != nil {
 		return nil, none, err
 	}
-	defer h.r.gate.leave()
+	defer h.r.admission.leave()
 	sh := h.r.budget.reserve(origin.Peer)
 	defer sh.release()
 	body, err := h.r.bodies.read(ctx, w, req, h.r.o.MaxBytes, sh)
@@ -132,7 +132,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 
 var errLogs = refuse(unsupported, "logs are not supported: Binnacle keeps metrics and traces; turn the exporter of logs off")
 
-// identifyHTTP asks who sends req.
+// identifyHTTP authenticates the sender of req.
 func identifyHTTP(identify Identify, req *http.Request) (binnacle.Origin, error) {
 	peer, _ := netip.ParseAddrPort(req.RemoteAddr) // zero where it is none
 	return runIdentify(identify, req.Context(), Sender{Peer: peer, TLS: req.TLS, Header: req.Header.Get})

@@ -8,8 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Sender is what a connection and the headers of one request show of whoever
-// sends it, alike for HTTP and gRPC.
+// Sender is the connection and headers of one request, over HTTP or gRPC.
 type Sender struct {
 	// Peer is the remote address; the zero AddrPort where there is none.
 	Peer netip.AddrPort
@@ -19,15 +18,13 @@ type Sender struct {
 	Header func(name string) string
 }
 
-// Identify says who sends a request. The manager gives one for each listener:
-// by client certificate on the node API, by loopback or bearer token
-// elsewhere. It fills Origin.Peer too; where it leaves it zero, the receiver
-// sets it from Sender.Peer.
+// Identify authenticates a request. The manager has one for each listener: client
+// certificates on the node API, loopback or a bearer token elsewhere. If it leaves
+// Origin.Peer zero, the receiver sets it from Sender.Peer.
 //
-// It runs before anything of the body is read, over gRPC in the connection's
-// reading goroutine: it must not block. Its error is answered by class:
-// ErrForbidden, a retryable one (Retry), else ErrUnauthenticated. The text of
-// the error is shown to the sender.
+// It runs before the body is read, for gRPC in the connection's reader, so it must
+// not block. An error counts as ErrUnauthenticated unless it is ErrForbidden or
+// retryable. The sender sees its text.
 type Identify func(ctx context.Context, s Sender) (binnacle.Origin, error)
 
 // runIdentify identifies one request and fills in the peer.

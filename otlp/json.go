@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// idField matches an id as JSON has it. Within a string its quotes would be escaped.
+// idField matches an ID field in JSON. It cannot match inside a string, where quotes
+// are escaped.
 var idField = regexp.MustCompile(`"(traceId|trace_id|spanId|span_id|parentSpanId|parent_span_id)"\s*:\s*"([^"\\]*)"`)
 
-// withoutBadIDs empties the ids that are none: the decoder would refuse the whole
-// request for one of them. A span without its id is refused alone.
+// withoutBadIDs empties malformed IDs, because the decoder would refuse the whole
+// request for one. The store then refuses only that span.
 func withoutBadIDs(b []byte) []byte {
 	return idField.ReplaceAllFunc(b, func(field []byte) []byte {
 		m := idField.FindSubmatch(field)
@@ -68,9 +69,8 @@ func jsonCost(b []byte, lim limits) (int64, error) {
 	return cost, nil
 }
 
-// throughJSON decodes JSON and returns the same request as protobuf. JSON is what
-// people and browsers send, seldom and little: to encode it once more is the
-// cheapest way to hold it to the very same limits.
+// throughJSON converts a JSON request to protobuf. JSON requests are rare and small,
+// and converting them is the simplest way to apply the same limits.
 func throughJSON(ctx context.Context, body []byte, lim limits, sh *share, unmarshal func([]byte) error, marshal func() ([]byte, error)) ([]byte, error) {
 	cost, err := jsonCost(body, lim)
 	if err != nil {

@@ -17,8 +17,7 @@ type meters struct {
 	by     map[signal]*signalMeters
 }
 
-// busyMeters count what was refused as retryable by the receiver itself, by its
-// cause.
+// busyMeters count the receiver's own retryable refusals, by cause.
 type busyMeters struct {
 	memory   *metrics.Counter // soft memory limit
 	inFlight *metrics.Counter // requests in work
@@ -88,13 +87,13 @@ func newMeters(set *metrics.Set) *meters {
 	return m
 }
 
-// watch adds what is read when asked for.
-func (m *meters) watch(r *Receiver) {
-	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.gate.inFlight.Load()) })
+// registerGauges registers the gauges that read the receiver's state.
+func (m *meters) registerGauges(r *Receiver) {
+	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.admission.inFlight.Load()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 { return float64(r.budget.used.Load()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_messages_reading", func() float64 { return float64(len(r.reading)) })
 	m.set.GetOrCreateGauge("binnacle_otlp_memory_short", func() float64 {
-		if r.gate.memoryShort() {
+		if r.admission.memoryShort() {
 			return 1
 		}
 		return 0

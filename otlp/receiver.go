@@ -18,20 +18,20 @@ import (
 
 // Options configures a Receiver. Zero numbers take the defaults named here.
 type Options struct {
-	// Sink takes what was received; use Fan for several. Required.
+	// Sink receives the data; use Fan for several. Required.
 	Sink Sink
 	// IsNode reports whether an id is that of an enrolled node. Unmanaged
 	// senders that claim one are refused. nil knows no nodes.
 	IsNode func(binnacle.NodeID) bool
 
-	// NodeOf returns the node at which a process of that service.instance.id serves on
-	// the machine of peer. A supervised program may send here and not by its agent. nil
-	// knows none.
+	// NodeOf returns the node that supervises the process with this
+	// service.instance.id at peer. A supervised program may send here directly
+	// instead of through its agent. It may be nil.
 	NodeOf func(process string, peer netip.Addr) (binnacle.Origin, bool)
 
-	// MaxBytes bounds a request on the wire and, apart from that, inflated.
-	// Default 16 MiB. Raising it lets one request take more memory: decoded
-	// data take about seven times their size.
+	// MaxBytes limits a request, both before and after inflating. Default 16 MiB.
+	// Raising it lets one request take more memory: decoded data take about seven
+	// times their size.
 	MaxBytes int64
 	// MaxElements bounds the resources, scopes, metrics, data points, spans,
 	// events, links and exemplars of one request, all together. Default
@@ -46,10 +46,10 @@ type Options struct {
 	// MaxDepth bounds the nesting of array and map values; deeper ones are left
 	// out. Default 12.
 	MaxDepth int
-	// DecodeBytes bounds the memory that requests in decoding take together,
-	// by estimate. A request that does not get its share within DecodeWait is
-	// refused as retryable, one that alone would cost more for good. One peer
-	// gets half of it at most. Default 256 MiB.
+	// DecodeBytes limits the estimated memory of all requests being decoded. A
+	// request that does not get its share within DecodeWait is refused as retryable.
+	// One that exceeds the limit alone is refused permanently. One peer gets at most
+	// half. Default 256 MiB.
 	DecodeBytes int64
 	// DecodeWait is how long a request may wait for its share. Default 2 s.
 	DecodeWait time.Duration
@@ -58,13 +58,13 @@ type Options struct {
 	// of the memory limit of the Go runtime (GOMEMLIMIT), and no check where
 	// there is none; negative turns the check off.
 	SoftMemory int64
-	// MaxInFlight bounds the requests in work at once. Default 512.
+	// MaxInFlight limits the requests in progress. Default 512.
 	MaxInFlight int
-	// Gather is how long metrics over HTTP of a sender that comes seldom may wait for
-	// those of others, to be worked on in one go, which costs less. 0 is not at all.
+	// Gather is how long a small HTTP export of metrics may wait to be processed
+	// with others, which saves CPU. 0 turns this off.
 	Gather time.Duration
 
-	// Events is told of two senders that have one identity; it may be nil.
+	// Events records that two senders share an identity. It may be nil.
 	Events  Events
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -105,18 +105,18 @@ func (o Options) withDefaults() Options {
 // Receiver takes OTLP from any number of listeners. Its methods are safe for
 // concurrent use.
 type Receiver struct {
-	o      Options
-	log    *slog.Logger
-	lim    limits
-	gate   *gate
-	budget *budget
-	meters *meters
-	gather *gatherer
-	// writers knows the unmanaged senders of metrics.
+	o         Options
+	log       *slog.Logger
+	lim       limits
+	admission *admission
+	budget    *budget
+	meters    *meters
+	gather    *gatherer
+	// writers tracks the identities of unmanaged senders of metrics.
 	writers *writers
 	bodies  bodyPool
-	// reading holds an element for each gRPC message being read and inflated,
-	// which gRPC does in memory of its own, before it can be counted.
+	// reading is a semaphore for gRPC messages being read. gRPC inflates them in its
+	// own memory, which the budget cannot count.
 	reading chan struct{}
 }
 
@@ -141,22 +141,21 @@ func New(o Options) *Receiver {
 		bodies:  bodyPool{total: bodyTime, stall: stallTime},
 		reading: make(chan struct{}, max(4, o.DecodeBytes/o.MaxBytes)),
 	}
-	r.gate = newGate(o.MaxInFlight, o.SoftMemory, &r.meters.busy)
+	r.admission = newAdmission(o.MaxInFlight, o.SoftMemory, &r.meters.busy)
 	r.budget = newBudget(o.DecodeBytes, o.DecodeWait, &r.meters.busy, r.meters.waits.UpdateDuration)
 	r.gather = newGatherer(o.Gather, func() bool { return r.budget.used.Load() > r.budget.size/2 })
-	r.meters.watch(r)
+	r.meters.registerGauges(r)
 	return r
 }
 
-// ReceiveMetrics takes the process's own metrics, without a socket. The origin
-// is believed: its cluster, node and group are set where they are not empty,
-// and nothing is refused.
+// ReceiveMetrics accepts the process's own metrics, without a socket. It trusts the
+// origin, sets its cluster, node and group if present, and refuses nothing.
 func (r *Receiver) ReceiveMetrics(ctx context.Context, o binnacle.Origin, md pmetric.Metrics) (Result, error) {
 	m, err := wire.FromPdata(md)
 	if err != nil {
 		return Result{}, fmt.Errorf("read own metrics: %w", err)
 	}
-	return r.keep(ctx, metricsSignal, &attribution{origin: o, trusted: true}, &metricsBatch{m: *m})
+	return r.store(ctx, metricsSignal, &attribution{origin: o, trusted: true}, &metricsBatch{m: *m})
 }
 
 // ReceiveTraces takes the process's own spans, as ReceiveMetrics does metrics.
@@ -165,12 +164,11 @@ func (r *Receiver) ReceiveTraces(ctx context.Context, o binnacle.Origin, td ptra
 	if err != nil {
 		return Result{}, fmt.Errorf("read own spans: %w", err)
 	}
-	return r.keep(ctx, tracesSignal, &attribution{origin: o, trusted: true}, &tracesBatch{t: *t})
+	return r.store(ctx, tracesSignal, &attribution{origin: o, trusted: true}, &tracesBatch{t: *t})
 }
 
-// receive takes the inflated body of one request: scan, share of the decoding
-// budget, decode, attribute, write. sh already holds the body's own size; the
-// caller releases it when the answer is made.
+// receive decodes, attributes and stores the inflated body of one request. sh
+// already holds the body's size, and the caller releases it after responding.
 func (r *Receiver) receive(ctx context.Context, sig signal, o binnacle.Origin, body []byte, json bool, b batch, sh *share) (Result, error) {
 	r.meters.bytes(sig, len(body))
 	if err := r.decode(ctx, body, json, b, sh); err != nil {
@@ -181,10 +179,10 @@ func (r *Receiver) receive(ctx context.Context, sig signal, o binnacle.Origin, b
 			o = node
 		}
 	}
-	return r.keep(ctx, sig, &attribution{origin: o, isNode: r.o.IsNode, writers: r.writers}, b)
+	return r.store(ctx, sig, &attribution{origin: o, isNode: r.o.IsNode, writers: r.writers}, b)
 }
 
-// decode is the only way to a decoded batch; the guards are in it.
+// decode decodes a batch within the limits, and turns a panic into a refusal.
 func (r *Receiver) decode(ctx context.Context, body []byte, json bool, b batch, sh *share) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -196,8 +194,8 @@ func (r *Receiver) decode(ctx context.Context, body []byte, json bool, b batch, 
 	return b.decode(ctx, body, json, r.lim, sh)
 }
 
-// keep attributes a decoded batch and gives it to the sink.
-func (r *Receiver) keep(ctx context.Context, sig signal, a *attribution, b batch) (res Result, err error) {
+// store attributes a decoded batch and gives it to the sink.
+func (r *Receiver) store(ctx context.Context, sig signal, a *attribution, b batch) (res Result, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			r.meters.panics.Inc()
@@ -207,13 +205,13 @@ func (r *Receiver) keep(ctx context.Context, sig signal, a *attribution, b batch
 	}()
 	total := b.items()
 	refused := b.attribute(a)
-	r.tellConflicts(ctx, a.conflicts)
+	r.recordConflicts(ctx, a.conflicts)
 	if total > refused.Rejected {
 		kept, err := b.write(ctx, r.o.Sink, a.origin)
 		if err != nil {
 			return Result{}, fmt.Errorf("write %s: %w", sig, err)
 		}
-		res = refused.and(kept)
+		res = refused.plus(kept)
 		res.Rejected = min(res.Rejected, total)
 	} else {
 		res = refused // nothing is left, or the request was empty: success

@@ -315,7 +315,7 @@ func TestHTTPOnly(t *testing.T) {
 	if got := r.budget.used.Load(); got != 0 {
 		t.Errorf("%d bytes of the decoding budget were not given back", got)
 	}
-	if got := r.gate.inFlight.Load(); got != 0 {
+	if got := r.admission.inFlight.Load(); got != 0 {
 		t.Errorf("%d requests did not leave", got)
 	}
 }
@@ -397,7 +397,7 @@ func TestEveryRequestIsCounted(t *testing.T) {
 			}
 		}
 	}
-	if got := r.gate.inFlight.Load(); got != 0 {
+	if got := r.admission.inFlight.Load(); got != 0 {
 		t.Errorf("%d requests did not leave", got)
 	}
 }
@@ -452,7 +452,7 @@ func TestBudget(t *testing.T) {
 
 func TestTooManyInFlight(t *testing.T) {
 	busyMeters := newBusyMeters(metrics.NewSet())
-	g := newGate(1, -1, &busyMeters)
+	g := newAdmission(1, -1, &busyMeters)
 	if err := g.enter(); err != nil {
 		t.Fatal(err)
 	}
@@ -640,7 +640,7 @@ func FuzzHTTP(f *testing.F) {
 		default:
 			t.Fatalf("status %d", w.status)
 		}
-		if r.budget.used.Load() != 0 || r.gate.inFlight.Load() != 0 {
+		if r.budget.used.Load() != 0 || r.admission.inFlight.Load() != 0 {
 			t.Fatal("the request left something behind")
 		}
 		if r.meters.panics.Get() != 0 {

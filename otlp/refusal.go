@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// reason is why a request was refused; it is a label of
-// binnacle_otlp_requests_total and decides both answers.
+// reason is why a request was refused. It decides the HTTP and gRPC codes, and
+// labels binnacle_otlp_requests_total.
 type reason uint8
 
 const (
@@ -52,8 +52,7 @@ var reasons = [numReasons]struct {
 	internal:        {"internal", http.StatusInternalServerError, codes.Internal},
 }
 
-// refusal is an error with its answer. Over both protocols a sender sees its
-// message.
+// refusal is an error with a response code. The sender sees its message.
 type refusal struct {
 	reason reason
 	retry  time.Duration // 0: not retryable
@@ -71,8 +70,8 @@ func refuseBusy(format string, args ...any) error {
 	return &refusal{reason: busy, retry: time.Second, err: fmt.Errorf(format, args...)}
 }
 
-// classify turns any error into a refusal: the one place where errors become
-// answers. The message of an internal error stays here; the caller logs it.
+// classify turns any error into a refusal. It hides the message of an internal error
+// from the sender; the caller logs it.
 func classify(err error) *refusal {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r
@@ -88,7 +87,7 @@ func classify(err error) *refusal {
 	return &refusal{reason: internal, err: errors.New("the manager could not keep the batch; its log says why")}
 }
 
-// classifyIdentity classes the error of an Identify.
+// classifyIdentity turns an error from Identify into a refusal.
 func classifyIdentity(err error) *refusal {
 	if after := retryAfter(err); after > 0 {
 		return &refusal{reason: busy, retry: after, err: err}

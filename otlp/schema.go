@@ -52,10 +52,9 @@ const (
 	numKinds
 )
 
-// schema says, for each kind, what one costs and which fields hold messages or
-// numbers that grow when decoded. Costs are the sizes of the decoded structs,
-// with the pointer to them, and for those that stand in slices by value twice
-// that, since a growing slice is copied.
+// schema gives each kind's decoded size, and the fields that hold messages or grow
+// when decoded. A cost is the size of pdata's struct plus a pointer. Structs stored
+// by value in slices count twice, because a growing slice is copied.
 //
 // Source: opentelemetry-proto v1, and the structs of collector/pdata v1.68.
 var schema = [numKinds]struct {
@@ -90,7 +89,7 @@ var schema = [numKinds]struct {
 	summary:         {name: "summary", cost: 40, element: true, child: fields{1: summaryPoint}},
 	numberPoint:     {name: "data point", cost: 128, element: true, item: true, perField: 8, child: fields{7: keyValue, 5: exemplar}},
 	histogramPoint:  {name: "data point", cost: 192, element: true, item: true, child: fields{9: keyValue, 8: exemplar}},
-	// Its buckets stand in it by value: fields of 8 and 9 cost nothing more.
+	// The cost includes its buckets, fields 8 and 9, which are embedded by value.
 	expHistogramPoint: {name: "data point", cost: 256, element: true, item: true, child: fields{1: keyValue, 8: expBuckets, 9: expBuckets, 11: exemplar}},
 	expBuckets:        {name: "buckets", numbers: 2},
 	summaryPoint:      {name: "data point", cost: 120, element: true, item: true, child: fields{7: keyValue, 6: quantile}},
@@ -108,5 +107,5 @@ var schema = [numKinds]struct {
 
 type fields = map[protowire.Number]kind
 
-// arrayElementCost is added for values in arrays, which stand there by value.
+// arrayElementCost is the extra cost of each value in an array.
 const arrayElementCost = 40

@@ -7,40 +7,40 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// Sink is what the receivers ask of a store.
+// Sink is a store to which the receiver writes.
 //
 // The data are already attributed: service.instance.id is set, and binnacle.*
-// attributes can be believed. A sink reads them during the call and neither
-// changes nor keeps them: they lie in the bytes of the request, strings too, and
-// these bytes are used again when it is over. It may be called from many goroutines at once.
+// attributes can be trusted. A sink must not change them, and must copy what it
+// keeps. Even strings point into the request's buffer, which is reused. Calls may be
+// concurrent.
 //
-// A nil error acknowledges the batch, less Result.Rejected items, to the
-// sender. Errors are classed by Retry and Permanent; any other error is
-// internal: the sender is told so, and will not send the batch again.
+// A nil error acknowledges the batch, except for Result.Rejected items. Retry and
+// Permanent classify errors. Any other error is internal, and the sender will not
+// resend.
 type Sink interface {
 	WriteMetrics(ctx context.Context, o binnacle.Origin, m *wire.Metrics) (Result, error)
 	WriteTraces(ctx context.Context, o binnacle.Origin, t *wire.Traces) (Result, error)
 }
 
-// Result is how a sink accepted a batch. The zero Result means all of it.
+// Result says how much of a batch a sink accepted. The zero value means all.
 type Result struct {
 	// Rejected counts data points or spans that were refused for good; the
 	// sender must not send them again.
 	Rejected int
-	// Message says why, or warns, in a sentence for the sender's operator.
+	// Message is a reason or a warning for the sender's operator.
 	Message string
 }
 
-// add merges the results of two stores for one batch. The larger count stands,
-// since the same item may be refused by both; messages are joined.
-func (r Result) add(o Result) Result {
+// merge merges the results of two stores for one batch. It keeps the larger count,
+// because both may refuse the same item, and joins the messages.
+func (r Result) merge(o Result) Result {
 	r.Rejected = max(r.Rejected, o.Rejected)
 	r.Message = joinMessages(r.Message, o.Message)
 	return r
 }
 
-// and adds the result of others of the same batch.
-func (r Result) and(o Result) Result {
+// plus sums the results for different items of one batch.
+func (r Result) plus(o Result) Result {
 	return Result{Rejected: r.Rejected + o.Rejected, Message: joinMessages(r.Message, o.Message)}
 }
 
@@ -79,10 +79,9 @@ func (f SinkFuncs) WriteTraces(ctx context.Context, o binnacle.Origin, t *wire.T
 
 // Fan gives every batch to each of sinks in turn and merges their results.
 //
-// All are called even when one fails, so that a full disk under one store does
-// not blind the others; the first error is the answer. A sender that retries
-// then sends the others the same batch again: sinks must take a duplicate as
-// no news.
+// It calls all sinks even if one fails, so that one full disk does not starve the
+// others, and returns the first error. A retry then reaches the others twice, so
+// sinks must ignore duplicates.
 func Fan(sinks ...Sink) Sink { return fan(sinks) }
 
 type fan []Sink
@@ -110,7 +109,7 @@ func (f fan) each(write func(Sink) (Result, error)) (Result, error) {
 			}
 			continue
 		}
-		all = all.add(r)
+		all = all.merge(r)
 	}
 	if first != nil {
 		return Result{}, first

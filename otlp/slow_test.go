@@ -153,7 +153,7 @@ func TestMessageThatStops(t *testing.T) {
 	if got := r.send(t, viaGRPC, "", sampleTraces(1)); got != (answer{}) {
 		t.Errorf("afterwards: %+v; want success", got)
 	}
-	if n := r.gate.inFlight.Load(); n > 1 || len(r.reading) != 0 && errors.Is(err, nil) {
+	if n := r.admission.inFlight.Load(); n > 1 || len(r.reading) != 0 && errors.Is(err, nil) {
 		t.Errorf("%d requests in work, %d being read; want none", n, len(r.reading))
 	}
 }

@@ -21,14 +21,14 @@ import (
 // Source: OpenTelemetry specification, "Attribute Limits"; opentelemetry-proto v1,
 // partial success.
 
-// trimmed is what was left out of a request.
+// trimmed counts what trim left out of a request.
 type trimmed struct {
 	items int    // spans or points, which are refused
 	why   string // of the first
 	parts int    // attributes, ids, events, links and exemplars of those that are kept
 }
 
-// result tells the sender.
+// result describes the losses as a partial success.
 func (t trimmed) result(lim limits) Result {
 	r := Result{Rejected: t.items, Message: t.why}
 	if t.parts > 0 {
@@ -54,7 +54,7 @@ type trimmer struct {
 	cost     int64
 }
 
-// What a message can lose, and counts.
+// The kinds of parts for which a message has a dropped count.
 const (
 	lostAttributes = iota
 	lostEvents
@@ -62,8 +62,7 @@ const (
 	numLost
 )
 
-// droppedCounts are the fields in which messages say how much of it they lost on
-// the way.
+// droppedCounts gives the field numbers of each message's dropped counts.
 var droppedCounts = [numKinds][numLost]protowire.Number{resource: {2}, scope: {4}, span: {10, 12, 14}, event: {4}, link: {5}}
 
 // openMessage is the state of the message that is being copied.
@@ -230,8 +229,8 @@ func (t *trimmer) embed(num protowire.Number, v []byte, k kind, depth int) (bad 
 	return "", nil
 }
 
-// idFits reports whether a field that holds an id has its size, or none, and whether
-// its message is nothing without that id.
+// idFits reports whether a field has a valid size, if it is an ID. needed means that
+// the message is useless without that ID.
 func idFits(k kind, num protowire.Number, size int) (fits, needed bool) {
 	const traceID, spanID = 16, 8
 	want := 0
@@ -248,8 +247,8 @@ func idFits(k kind, num protowire.Number, size int) (fits, needed bool) {
 	return want == 0 || size == 0 || size == want, needed
 }
 
-// identifying counts the attributes of a resource that say who it is. They are kept
-// wherever they stand.
+// identifying counts a resource's service.* attributes, which are kept in preference
+// to others.
 func identifying(resource []byte) (count int) {
 	for len(resource) > 0 {
 		num, typ, n := protowire.ConsumeField(resource)
@@ -264,8 +263,7 @@ func identifying(resource []byte) (count int) {
 	return count
 }
 
-// isIdentifying reports whether a KeyValue is one of the service.* attributes, of
-// which there are few.
+// isIdentifying reports whether a KeyValue is a service.* attribute.
 func isIdentifying(kv []byte) bool {
 	for len(kv) > 0 {
 		num, typ, n := protowire.ConsumeField(kv)

@@ -13,30 +13,30 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// Two processes that send under one identity write the same series by turns, and one
-// of them is not counted. They give themselves away by the start times of their
-// counters: a process that was started again begins later than before, and stays with
-// it. Here the earlier start comes back, with points made after the later one.
+// This file detects two processes that send under one identity. They overwrite each
+// other's series, so one is not counted. The start times of their counters reveal
+// them: after a restart the start only moves forward, but with two processes the
+// earlier start keeps returning.
 //
 // Nodes are left out: their processes are told apart by binnacle.process.
 //
 // Source: OTLP metrics data model, "Single-Writer".
 
 const (
-	// turnsOfTwo is how often the earlier start comes back before it is told. A
-	// process that ends as its successor begins may send once or twice more.
-	turnsOfTwo = 3
-	// turnsWithin is how long after the last one it counts from the beginning again.
-	turnsWithin = 10 * time.Minute
-	// tellTwoEvery is how often it is told of one identity.
-	tellTwoEvery = time.Hour
+	// conflictFlips is how often the earlier start must return to count as a conflict.
+	// An exiting process may overlap its successor once or twice.
+	conflictFlips = 3
+	// flipWindow is the quiet time after which that count is reset.
+	flipWindow = 10 * time.Minute
+	// conflictEventInterval is the shortest time between two events for one identity.
+	conflictEventInterval = time.Hour
 	// maxWriters bounds the identities that are remembered, and maxProbes the
 	// counters looked at of each request.
 	maxWriters = 10_000
 	maxProbes  = 4
 )
 
-// writers remembers who writes under which identity.
+// writers tracks the senders behind each identity.
 type writers struct {
 	seed maphash.Seed
 	mu   sync.Mutex // guards what follows
@@ -45,18 +45,17 @@ type writers struct {
 
 // writer is one identity.
 type writer struct {
-	starts map[uint64]uint64 // of a counter, by its hash: the latest start
-	turns  int
-	turned time.Time // the last of them
-	told   time.Time
-	peer   netip.Addr // of the last request
+	starts   map[uint64]uint64 // the latest start of each counter, by its hash
+	flips    int
+	turned   time.Time // the last of them
+	reported time.Time
+	peer     netip.Addr // of the last request
 }
 
 func newWriters() *writers { return &writers{seed: maphash.MakeSeed(), by: map[string]*writer{}} }
 
-// look notes who sent a resource. It returns what to tell an operator, which is
-// seldom anything.
-func (w *writers) look(res *wire.Resource, peer netip.Addr, now time.Time) (conflict string) {
+// observe records who sent a resource, and returns a message if it reveals a conflict.
+func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (conflict string) {
 	attrs := attributes{&res.Attrs}
 	service, _ := attrs.get(attrServiceName)
 	instance, _ := attrs.get(attrServiceInstance)
@@ -72,17 +71,17 @@ func (w *writers) look(res *wire.Resource, peer netip.Addr, now time.Time) (conf
 	}
 	before := one.peer
 	one.peer = peer
-	if !one.turn(res, w.seed) {
+	if !one.startWentBack(res, w.seed) {
 		return ""
 	}
-	if now.Sub(one.turned) > turnsWithin {
-		one.turns = 0
+	if now.Sub(one.turned) > flipWindow {
+		one.flips = 0
 	}
 	one.turned = now
-	if one.turns++; one.turns < turnsOfTwo || now.Sub(one.told) < tellTwoEvery {
+	if one.flips++; one.flips < conflictFlips || now.Sub(one.reported) < conflictEventInterval {
 		return ""
 	}
-	one.turns, one.told = 0, now
+	one.flips, one.reported = 0, now
 	from := "both from " + peer.String()
 	if before != peer {
 		from = fmt.Sprintf("from %s and from %s", before, peer)
@@ -91,8 +90,8 @@ func (w *writers) look(res *wire.Resource, peer netip.Addr, now time.Time) (conf
 		"give each a service.instance.id of its own, as by OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME", service, instance, from)
 }
 
-// turn reports whether an earlier start came back.
-func (w *writer) turn(res *wire.Resource, seed maphash.Seed) (back bool) {
+// startWentBack reports whether a counter's start time has gone back.
+func (w *writer) startWentBack(res *wire.Resource, seed maphash.Seed) (back bool) {
 	probes := 0
 	for i := range res.Metrics {
 		m := &res.Metrics[i]
@@ -124,13 +123,13 @@ func (w *writer) turn(res *wire.Resource, seed maphash.Seed) (back bool) {
 	return back
 }
 
-// Events takes what an operator should know. The manager's event log is one.
+// Events records events for operators. The manager's event log implements it.
 type Events interface {
 	Append(context.Context, api.Event) (api.Event, error)
 }
 
-// tellConflicts tells of identities with two writers.
-func (r *Receiver) tellConflicts(ctx context.Context, conflicts []string) {
+// recordConflicts records an event for each identity with two senders.
+func (r *Receiver) recordConflicts(ctx context.Context, conflicts []string) {
 	for _, c := range conflicts {
 		r.log.Warn("two senders have one identity", "conflict", c)
 		if r.o.Events == nil {

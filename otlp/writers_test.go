@@ -61,7 +61,7 @@ func TestTwoSendersOfOneIdentity(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := r.keep(t.Context(), metricsSignal, &attribution{isNode: func(binnacle.NodeID) bool { return false }, writers: r.writers}, &metricsBatch{m: *got}); err != nil {
+			if _, err := r.store(t.Context(), metricsSignal, &attribution{isNode: func(binnacle.NodeID) bool { return false }, writers: r.writers}, &metricsBatch{m: *got}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -8,9 +8,8 @@ import (
 	"google.golang.org/grpc/encoding"
 )
 
-// gRPC knows compressors by name, for the whole process, and lets them be
-// registered in init only. Ours bounds the window of a frame; gRPC itself
-// bounds what comes out.
+// gRPC's compressors are global and can be registered only in init. Ours limits a
+// frame's window, and gRPC limits the output.
 func init() { encoding.RegisterCompressor(ourZstd) }
 
 var ourZstd = &zstdCompressor{}

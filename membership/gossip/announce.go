@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// SetMeta changes what the member says of itself. It returns at once; the news
-// spreads within a second or so. An address that is too long is refused.
+// SetMeta changes this member's metadata. It returns at once, and the change spreads
+// in about a second. It refuses an address that is too long.
 func (g *Gossip) SetMeta(m Metadata) error {
 	g.mu.Lock()
 	old := g.meta
@@ -24,7 +24,7 @@ func (g *Gossip) SetMeta(m Metadata) error {
 	return nil
 }
 
-// reseal makes the newest metadata what NodeMeta gives.
+// reseal signs the current metadata and publishes it to NodeMeta.
 func (g *Gossip) reseal() error {
 	g.sealMu.Lock()
 	defer g.sealMu.Unlock()
@@ -51,8 +51,8 @@ func (g *Gossip) announceSoon() {
 	}
 }
 
-// announceTimeout bounds the wait until a change has been told to somebody,
-// and with it how long Close takes at worst.
+// announceTimeout limits the wait for a change to be sent, and so the duration of
+// Close.
 const announceTimeout = 500 * time.Millisecond
 
 func (g *Gossip) announceChanges() {
@@ -63,7 +63,7 @@ func (g *Gossip) announceChanges() {
 				g.log.Debug("gossip told nobody of a change yet", "err", err)
 			}
 			if g.UDPBlocked() {
-				g.tellManagers()
+				g.syncWithManagers()
 			}
 		case <-g.ctx.Done():
 			return
@@ -71,7 +71,7 @@ func (g *Gossip) announceChanges() {
 	}
 }
 
-// update announces the sealed metadata. memberlist bears only one at a time.
+// update broadcasts the sealed metadata. memberlist allows one update at a time.
 func (g *Gossip) update(timeout time.Duration) error {
 	g.updateMu.Lock()
 	defer g.updateMu.Unlock()

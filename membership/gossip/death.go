@@ -7,35 +7,33 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// A death is looked at twice. Where packets are lost, the word by which a
-// suspect clears itself does not reach everyone in time, and now and then one
-// member alone counts it out: at 30 % loss some eight of fifty members a minute.
-// The dead do not come back within seconds, and the wronged do, because
-// memberlist tells them what is said of them and they deny it. So whoever is
-// called dead is suspect for graceProbes more, and is called upon meanwhile.
+// A reported death is confirmed before it counts. With packet loss, a suspect's
+// refutation does not reach everyone in time. At 30 % loss, about eight of fifty
+// members a minute are wrongly declared dead by someone. A live member refutes that
+// as soon as it hears of it. So it stays suspect for graceProbes longer, and we
+// contact it meanwhile.
 const (
-	// graceProbes is that time in probe intervals.
+	// graceProbes is that grace period, in probe intervals.
 	graceProbes = 3
-	// callers is how many of them are called upon at once, and maxCalls how many
-	// wait for it. In a mass failure the others go without: it is a help and no
-	// need.
+	// callers is how many such members are contacted at once, and maxCalls how many
+	// may queue. In a mass failure the rest are skipped, which is harmless.
 	callers  = 4
 	maxCalls = 16
 )
 
-// condemned is called, under memberlist's lock, for one that left or is called
-// dead.
-func (g *Gossip) condemned(id binnacle.NodeID) {
+// onLeave handles a member that left or was declared dead. It runs under
+// memberlist's lock.
+func (g *Gossip) onLeave(id binnacle.NodeID) {
 	g.change(id, func(m *Member) Kind {
 		now := time.Now()
 		switch {
 		case m.Meta.Leaving:
-			m.State, m.Since, m.condemned = Left, now, time.Time{}
+			m.State, m.Since, m.declaredDead = Left, now, time.Time{}
 		case m.State != Dead:
 			if m.State != Suspect {
 				m.Since = now
 			}
-			m.State, m.condemned = Suspect, now
+			m.State, m.declaredDead = Suspect, now
 			select {
 			case g.calls <- m.Gossip:
 			default:
@@ -45,8 +43,8 @@ func (g *Gossip) condemned(id binnacle.NodeID) {
 	}, "others call it dead")
 }
 
-// call joins those who are called dead, so that they hear of it and deny it.
-func (g *Gossip) call() {
+// confirmDeaths contacts members that were declared dead, so that they can refute it.
+func (g *Gossip) confirmDeaths() {
 	for {
 		select {
 		case a := <-g.calls:
@@ -57,15 +55,15 @@ func (g *Gossip) call() {
 	}
 }
 
-// deliver hands events to OnEvent and lets suspicions end that nobody cleared:
-// a suspect that refutes is not always heard of.
+// deliver passes events to OnEvent. It also expires old suspicions, because
+// memberlist does not report every refutation.
 func (g *Gossip) deliver() {
 	tick := time.NewTicker(g.probeInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-g.queue.wake:
-			for _, e := range g.queue.take() {
+			for _, e := range g.queue.drain() {
 				g.count.event(e.Kind).Inc()
 				if g.opts.OnEvent != nil {
 					g.opts.OnEvent(e)
@@ -84,13 +82,13 @@ const forgetMembers = 24 * time.Hour
 
 func (g *Gossip) tidy(now time.Time) {
 	g.mu.Lock()
-	life := suspicionLife(len(g.members) + 1)
+	life := suspicionTimeout(len(g.members) + 1)
 	var cleared, dead []binnacle.NodeID
 	var blocked []Member
 	for id, m := range g.members {
 		switch {
-		case !m.condemned.IsZero():
-			if now.Sub(m.condemned) >= graceProbes*g.probeInterval {
+		case !m.declaredDead.IsZero():
+			if now.Sub(m.declaredDead) >= graceProbes*g.probeInterval {
 				dead = append(dead, id)
 			}
 		case m.State == Suspect && now.Sub(m.Since) > life:
@@ -103,30 +101,30 @@ func (g *Gossip) tidy(now time.Time) {
 	}
 	g.mu.Unlock()
 	for _, id := range cleared {
-		g.cleared(id)
+		g.clearSuspicion(id)
 	}
 	for _, id := range dead {
-		g.died(id)
+		g.markDead(id)
 	}
 	for _, m := range blocked {
-		g.udpSaid(m)
+		g.onUDPFlag(m)
 	}
 }
 
-// died is called when nothing was heard of a condemned member in its grace.
-func (g *Gossip) died(id binnacle.NodeID) {
+// markDead marks a member as dead when its grace period ends without a refutation.
+func (g *Gossip) markDead(id binnacle.NodeID) {
 	g.change(id, func(m *Member) Kind {
-		if !m.condemned.IsZero() {
-			m.State, m.Since, m.condemned = Dead, time.Now(), time.Time{}
+		if !m.declaredDead.IsZero() {
+			m.State, m.Since, m.declaredDead = Dead, time.Now(), time.Time{}
 		}
 		return m.State
 	}, "")
 }
 
-// suspicionLife is the longest that memberlist suspects one of n members
-// before it is dead, and some more. The LAN profile's formula: 4 x log10(n) x
-// 1 s, up to six times as long without confirmations.
-func suspicionLife(n int) time.Duration {
+// suspicionTimeout is a little more than memberlist's longest suspicion timeout for n
+// members. The LAN profile uses 4 × log10(n) seconds, and up to six times that
+// without confirmations.
+func suspicionTimeout(n int) time.Duration {
 	scale := math.Max(1, math.Log10(math.Max(1, float64(n))))
 	return time.Duration(scale*24*float64(time.Second)) + 5*time.Second
 }

@@ -20,10 +20,9 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Gossip is one life of one member: it starts, leaves or closes, and is then
-// done for. To come back, start another: an instance of memberlist that left
-// says that it joined again, and nobody sees it. Gossip is safe for concurrent
-// use.
+// Gossip is one member's participation, from Start until Leave or Close. To rejoin,
+// start a new one: a memberlist that has left reports a successful join, but stays
+// invisible. It is safe for concurrent use.
 type Gossip struct {
 	opts   Options
 	log    *slog.Logger
@@ -44,7 +43,7 @@ type Gossip struct {
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 
-	sealMu   sync.Mutex // held while metadata are sealed, so that the newest stay
+	sealMu   sync.Mutex // serializes sealing, so that the newest metadata wins
 	updateMu sync.Mutex // held while memberlist announces a change
 
 	keysMu sync.Mutex // guards keys and changes of ring
@@ -54,15 +53,15 @@ type Gossip struct {
 	members map[binnacle.NodeID]Member
 	meta    Metadata
 	closed  bool
-	// tcpOnly are those who answered over TCP only since anyone last answered
-	// over UDP.
+	// tcpOnly holds the members that answered only over TCP since the last UDP
+	// answer from anyone.
 	tcpOnly       map[binnacle.NodeID]bool
 	ownUDPBlocked bool
 }
 
-// Start begins a life: it binds, announces itself and goes on to join
-// seeds and remembered peers until Leave or Close. ctx bounds only the start.
-// That nobody can be joined yet is no error.
+// Start binds the sockets and announces the member. It keeps joining seeds and saved
+// peers until Leave or Close. ctx limits only the start. It is not an error if no
+// peer is reachable yet.
 func Start(ctx context.Context, o Options) (*Gossip, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -106,7 +105,7 @@ func Start(ctx context.Context, o Options) (*Gossip, error) {
 	g.wg.Go(g.announceChanges)
 	g.wg.Go(g.rejoin)
 	for range callers {
-		g.wg.Go(g.call)
+		g.wg.Go(g.confirmDeaths)
 	}
 	g.log.Info("gossip started", "address", g.self)
 	return g, nil
@@ -179,14 +178,12 @@ func (g *Gossip) config(t memberlist.Transport, logger *log.Logger) *memberlist.
 	c.Logger = logger
 	hooks := &hooks{g}
 	c.Delegate, c.Events, c.Alive, c.Conflict, c.Ping = hooks, hooks, hooks, hooks, hooks
-	// Most of a record is signatures, which do not compress, and a receiver
-	// that inflates nothing cannot be made to.
+	// Records are mostly signatures, which do not compress.
 	c.EnableCompression = false
-	// Twice the sends of each piece of news: with 30 % loss every member hears
-	// nearly all of it. News is rare, so this costs next to nothing.
+	// Twice the default, so that nearly all updates arrive even at 30 % loss.
+	// Updates are rare, so it costs little.
 	c.RetransmitMult = 8
-	// A node that died and comes back at another address takes its name again
-	// after this; without it never.
+	// Without this, a dead node could never return at another address.
 	c.DeadNodeReclaimTime = 5 * time.Second
 	// A dial that hangs holds up one round of the rejoin loop.
 	c.TCPTimeout = 5 * time.Second
@@ -204,8 +201,8 @@ func (g *Gossip) config(t memberlist.Transport, logger *log.Logger) *memberlist.
 // Addr returns the advertised gossip address.
 func (g *Gossip) Addr() netip.AddrPort { return g.self }
 
-// Leave says good-bye, so that the others know of it at once, and ends this
-// life as Close does. It waits at most timeout for the news to be sent.
+// Leave announces the departure and then closes. It waits at most timeout for the
+// announcement to be sent.
 func (g *Gossip) Leave(timeout time.Duration) error {
 	g.mu.Lock()
 	closed := g.closed
@@ -215,8 +212,7 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 		return nil
 	}
 	err := g.reseal()
-	// First the record that says so, for those who ask why it is gone, then
-	// the message that takes it off the list.
+	// Send the record with Leaving first, so that others know that it did not die.
 	err = errors.Join(err, g.update(timeout/2), g.list.Leave(timeout/2))
 	if cerr := g.Close(); cerr != nil || err != nil {
 		return fmt.Errorf("leave gossip: %w", errors.Join(err, cerr))
@@ -224,9 +220,9 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 	return nil
 }
 
-// Close ends this life without a good-bye: the others find out. It may be
-// called twice and returns after the last goroutine has, but for a probe of
-// memberlist's that is under way, which ends by itself within seconds.
+// Close stops without an announcement, so others will detect a failure. It is safe
+// to call twice. It waits for all goroutines except a running probe of memberlist,
+// which ends within seconds.
 func (g *Gossip) Close() error {
 	g.mu.Lock()
 	closed := g.closed

@@ -514,12 +514,12 @@ func TestEventQueue(t *testing.T) {
 	q.put(e("b", Alive))
 	q.put(e("a", Dead))
 	q.put(e("a", UDPBlocked)) // another subject, and no room
-	got := q.take()
+	got := q.drain()
 	if len(got) != 2 || got[0].Kind != Dead || got[1].Member.ID != "b" || dropped.Get() != 1 {
 		t.Errorf("got %+v, %d dropped; want the newest of a and b, 1 dropped", got, dropped.Get())
 	}
 	q.put(e("a", Alive))
-	if got := q.take(); len(got) != 1 || got[0].Kind != Alive {
+	if got := q.drain(); len(got) != 1 || got[0].Kind != Alive {
 		t.Errorf("after taking: got %+v", got)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// hooks is what memberlist calls. Much of it runs under memberlist's
-// lock: each returns at once and hands on to the queue.
+// hooks implements memberlist's delegates. Many run under its lock, so each only
+// queues an event and returns.
 type hooks struct{ g *Gossip }
 
 // NodeMeta gives the newest sealed metadata.
@@ -27,8 +27,8 @@ func (h *hooks) LocalState(bool) []byte { return nil }
 
 func (h *hooks) MergeRemoteState([]byte, bool) {}
 
-// NotifyAlive drops the record of anyone who does not prove to be a member: a
-// gossip key alone makes no node.
+// NotifyAlive rejects records that do not prove membership. The gossip key alone is
+// not enough.
 func (h *hooks) NotifyAlive(n *memberlist.Node) error {
 	g := h.g
 	rec, err := g.verify.open(n.Meta)
@@ -56,13 +56,14 @@ func (h *hooks) NotifyAlive(n *memberlist.Node) error {
 }
 
 // NotifyJoin is called for a member that was unknown, dead or left.
-func (h *hooks) NotifyJoin(n *memberlist.Node) { h.g.heard(n) }
+func (h *hooks) NotifyJoin(n *memberlist.Node) { h.g.onAlive(n) }
 
 // NotifyUpdate is called for new metadata.
-func (h *hooks) NotifyUpdate(n *memberlist.Node) { h.g.heard(n) }
+func (h *hooks) NotifyUpdate(n *memberlist.Node) { h.g.onAlive(n) }
 
-// NotifyLeave is called for one that left or died; its last metadata say which.
-func (h *hooks) NotifyLeave(n *memberlist.Node) { h.g.condemned(binnacle.NodeID(n.Name)) }
+// NotifyLeave is called for a member that left or died. Its last metadata says
+// which.
+func (h *hooks) NotifyLeave(n *memberlist.Node) { h.g.onLeave(binnacle.NodeID(n.Name)) }
 
 // NotifyConflict is called when two addresses claim one id.
 func (h *hooks) NotifyConflict(existing, other *memberlist.Node) {
@@ -81,7 +82,7 @@ func (h *hooks) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte
 	m := g.members[id]
 	g.mu.Unlock()
 	if m.State == Suspect {
-		g.cleared(id)
+		g.clearSuspicion(id)
 	}
 	g.udpAnswered(m)
 }

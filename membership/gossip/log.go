@@ -9,10 +9,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// logBridge takes memberlist's log. Two facts stand nowhere else: that a probe
-// of this member's failed, and that a member answers over TCP only; a test
-// holds memberlist to the wording. What anyone on the network can cause is
-// counted instead of logged.
+// logBridge parses memberlist's log. Only the log reveals failed probes and members
+// that answer only over TCP; a test pins its wording. Messages that anyone on the
+// network can trigger are counted, not logged.
 type logBridge struct{ g *Gossip }
 
 const (
@@ -25,7 +24,7 @@ func (b *logBridge) Write(p []byte) (int, error) {
 	line := string(bytes.TrimSpace(p))
 	g := b.g
 	if id, ok := between(line, logSuspectBefore, logSuspectAfter); ok {
-		g.suspected(binnacle.NodeID(id))
+		g.onProbeFailed(binnacle.NodeID(id))
 	} else if id, ok := between(line, logTCPBefore, logTCPAfter); ok {
 		g.udpBlocked(binnacle.NodeID(id))
 	}
@@ -44,9 +43,8 @@ func (b *logBridge) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// logLevel splits memberlist's level off a line. Its errors are things like one
-// refused connection, which a rejoin mends: nothing in gossip needs a person
-// at once.
+// logLevel splits the level off a log line. memberlist's errors, such as a refused
+// connection, heal by themselves and need no operator.
 func logLevel(line string) (slog.Level, string) {
 	tag, message, ok := strings.Cut(line, "] memberlist: ")
 	if !ok {

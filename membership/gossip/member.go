@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Kind is what gossip tells of a member.
+// Kind is the type of a gossip event, or a member's state.
 type Kind string
 
 // The kinds of gossip events.
@@ -25,7 +25,7 @@ const (
 	// UDPOpen that it answers over UDP again.
 	UDPBlocked Kind = "udp_blocked"
 	UDPOpen    Kind = "udp_open"
-	// Conflict says that somebody at another address uses its id.
+	// Conflict means that a process at another address uses the member's ID.
 	Conflict Kind = "conflict"
 )
 
@@ -52,19 +52,19 @@ type Member struct {
 	// UDP works.
 	UDPBlocked time.Time
 
-	condemned time.Time // called dead by others, not yet by this one
+	declaredDead time.Time // when others declared it dead; not yet confirmed
 }
 
-// Members returns the others, whatever their state, ordered by id. The caller
-// owns the slice.
+// Members returns all other members in any state, ordered by ID. The caller owns the
+// slice.
 func (g *Gossip) Members() []Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.SortedFunc(maps.Values(g.members), func(a, b Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
 }
 
-// heard takes a record that NotifyAlive let through.
-func (g *Gossip) heard(n *memberlist.Node) {
+// onAlive applies a record that NotifyAlive has accepted.
+func (g *Gossip) onAlive(n *memberlist.Node) {
 	rec, err := g.verify.open(n.Meta)
 	if err != nil || rec.id == g.opts.Identity.ID {
 		return
@@ -76,18 +76,18 @@ func (g *Gossip) heard(n *memberlist.Node) {
 	}
 	was := m.Meta.udpBlocked
 	m.ID, m.Manager, m.Gossip, m.Meta = rec.id, rec.manager(), rec.gossip, rec.meta
-	m.condemned = time.Time{}
+	m.declaredDead = time.Time{}
 	g.members[rec.id] = m
 	g.mu.Unlock()
 	g.peers.seen(m.ID, m.Gossip, time.Now())
 	g.queue.put(Event{Kind: Alive, Member: m, At: time.Now()})
 	if m.Meta.udpBlocked != was {
-		g.udpSaid(m)
+		g.onUDPFlag(m)
 	}
 }
 
-// suspected is called when a member answered this one in no way.
-func (g *Gossip) suspected(id binnacle.NodeID) {
+// onProbeFailed handles a member that answered no probe.
+func (g *Gossip) onProbeFailed(id binnacle.NodeID) {
 	g.change(id, func(m *Member) Kind {
 		if m.State == Alive {
 			m.State, m.Since = Suspect, time.Now()
@@ -96,17 +96,17 @@ func (g *Gossip) suspected(id binnacle.NodeID) {
 	}, "it answered no probe")
 }
 
-// cleared is called when a suspect turned out to answer.
-func (g *Gossip) cleared(id binnacle.NodeID) {
+// clearSuspicion ends the suspicion of a member that answered.
+func (g *Gossip) clearSuspicion(id binnacle.NodeID) {
 	g.change(id, func(m *Member) Kind {
-		if m.State == Suspect && m.condemned.IsZero() {
+		if m.State == Suspect && m.declaredDead.IsZero() {
 			m.State, m.Since = Alive, time.Now()
 		}
 		return m.State
 	}, "")
 }
 
-// change applies f to a known member and queues the event that f names.
+// change applies f to a known member and queues the event that f returns.
 func (g *Gossip) change(id binnacle.NodeID, f func(*Member) Kind, cause string) {
 	g.mu.Lock()
 	m, ok := g.members[id]
@@ -118,7 +118,7 @@ func (g *Gossip) change(id binnacle.NodeID, f func(*Member) Kind, cause string) 
 	g.members[id] = m
 	g.mu.Unlock()
 	if m.State == Left {
-		g.peers.left(id)
+		g.peers.remove(id)
 	}
 	g.queue.put(Event{Kind: kind, Member: m, At: time.Now(), Cause: cause})
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Metadata is what a member says of itself in gossip. It stands in every
-// record of it that travels, so it is small; the rest goes by the poll.
+// Metadata is what a member publishes about itself. It travels in every record, so
+// it is small; everything else goes through the poll.
 //
 // Wire layout, big endian:
 //
@@ -24,9 +24,8 @@ import (
 //	length | traffic address | length | membership certificate |
 //	signature by the member's key (64)
 //
-// The signature is over a line of purpose and all bytes before it. Signing the
-// gossip address keeps a holder of the gossip key from moving a member to an
-// address of his own.
+// The signature covers a domain-separation prefix and all preceding bytes. Because
+// the gossip address is signed, a holder of the gossip key cannot redirect a member.
 type Metadata struct {
 	// Address is host:port where the member serves traffic, empty for a
 	// manager. At most 100 bytes.
@@ -41,15 +40,14 @@ type Metadata struct {
 	// not tell a member that left from one that died.
 	Leaving bool
 
-	// udpBlocked is set by the member's own Gossip while UDP does not reach it
-	// or does not leave it.
+	// udpBlocked is set by the member itself while its UDP fails in either
+	// direction.
 	udpBlocked bool
 }
 
 const (
 	metadataVersion = 1
-	// maxMetadata is where memberlist's own limit of 512 bytes, past which it
-	// panics, is kept at a distance.
+	// maxMetadata stays well below 512 bytes, above which memberlist panics.
 	maxMetadata = 400
 	maxAddress  = 100
 
@@ -107,8 +105,7 @@ func sealMetadata(m Metadata, gossip netip.AddrPort, id pki.Identity) ([]byte, e
 	return b, nil
 }
 
-// openMetadata decodes and verifies what sealMetadata made. The result refers
-// to none of b.
+// openMetadata decodes and verifies sealed metadata. It keeps no reference to b.
 func openMetadata(b []byte, caPub ed25519.PublicKey, cluster binnacle.ClusterID) (record, error) {
 	if len(b) > maxMetadata {
 		return record{}, fmt.Errorf("%w: %d bytes, at most %d", errMetadata, len(b), maxMetadata)
@@ -116,13 +113,13 @@ func openMetadata(b []byte, caPub ed25519.PublicKey, cluster binnacle.ClusterID)
 	b = append([]byte(nil), b...)
 	d := decoder{rest: b}
 	version, flags := d.byte(), d.byte()
-	rev, hash := d.take(8), d.take(8)
-	ip := d.take(int(d.byte()))
-	port := d.take(2)
-	address := d.take(int(d.byte()))
-	cert := d.take(int(d.byte()))
+	rev, hash := d.next(8), d.next(8)
+	ip := d.next(int(d.byte()))
+	port := d.next(2)
+	address := d.next(int(d.byte()))
+	cert := d.next(int(d.byte()))
 	signed := b[:len(b)-len(d.rest)]
-	sig := d.take(ed25519.SignatureSize)
+	sig := d.next(ed25519.SignatureSize)
 	switch {
 	case version != metadataVersion && !d.short:
 		return record{}, fmt.Errorf("%w: version %d is not known", errMetadata, version)
@@ -157,14 +154,14 @@ func openMetadata(b []byte, caPub ed25519.PublicKey, cluster binnacle.ClusterID)
 	}, nil
 }
 
-// decoder takes bytes off a slice and remembers when there were too few; it
-// then gives zeros.
+// decoder reads from a slice. After running short, it returns zeros and remembers
+// the failure.
 type decoder struct {
 	rest  []byte
 	short bool
 }
 
-func (d *decoder) take(n int) []byte {
+func (d *decoder) next(n int) []byte {
 	if n > len(d.rest) {
 		d.short, d.rest = true, nil
 		return make([]byte, n)
@@ -174,11 +171,10 @@ func (d *decoder) take(n int) []byte {
 	return b
 }
 
-func (d *decoder) byte() byte { return d.take(1)[0] }
+func (d *decoder) byte() byte { return d.next(1)[0] }
 
-// verifier remembers verdicts on metadata by its hash, because memberlist asks
-// for every record of every exchange, under its lock, and two signatures cost
-// some 100 µs.
+// verifier caches the verification of metadata by its hash. memberlist checks every
+// record of every exchange under its lock, and two signatures take about 100 µs.
 type verifier struct {
 	caPub   ed25519.PublicKey
 	cluster binnacle.ClusterID
@@ -192,8 +188,8 @@ type verdict struct {
 	err error
 }
 
-// maxVerdicts bounds the memory of a verifier to some 8 MiB. It exceeds the
-// members of the largest cluster, so that their records stay.
+// maxVerdicts limits a verifier to about 8 MiB, which holds all members of the
+// largest cluster.
 const maxVerdicts = 20_000
 
 func newVerifier(caPub ed25519.PublicKey, cluster binnacle.ClusterID) *verifier {

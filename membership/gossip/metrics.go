@@ -31,8 +31,8 @@ func (c *gossipCounters) event(k Kind) *metrics.Counter {
 	return c.set.GetOrCreateCounter(`binnacle_gossip_events_total{kind="` + string(k) + `"}`)
 }
 
-// registerGauges exports the members by state and memberlist's own health. A
-// set that already has them, from an earlier life, keeps those of the newest.
+// registerGauges exports the members by state, and memberlist's health. It replaces
+// the gauges of an earlier Gossip.
 func (g *Gossip) registerGauges(set *metrics.Set) {
 	gauge := func(name string, f func() float64) {
 		set.UnregisterMetric(name)

@@ -17,7 +17,7 @@ import (
 
 // Options say how a member takes part in the gossip.
 type Options struct {
-	// Identity is who the member is; its id is the name in gossip.
+	// Identity holds the member's credentials. Its ID is the name in gossip.
 	Identity pki.Identity
 	Cluster  binnacle.ClusterID
 	// CAPub is the cluster key, against which all others are checked.
@@ -32,26 +32,26 @@ type Options struct {
 	Advertise string
 	// Label keeps clusters on one network apart; empty means Label(Cluster).
 	Label string
-	// Keys is the keyring, at most two, the one to use first.
+	// Keys is the keyring: the primary key and at most one other.
 	Keys []api.GossipKey
-	// Meta is what the member says of itself at first.
+	// Meta is the initial metadata.
 	Meta Metadata
 
-	// PeersFile is where the peers that were seen are kept, so that a restart
-	// finds the others without the manager. Empty keeps none.
+	// PeersFile stores known peers, so that a restart finds them without the
+	// manager. If it is empty, none are stored.
 	PeersFile string
 	// Seeds returns host:port of managers to join through. It may be nil, and
 	// its answer may change.
 	Seeds func() []string
-	// OnEvent is called, one call at a time and never under a lock, for what
-	// happens to others. It may take its time: only the newest event of each
-	// member waits. It may be nil.
+	// OnEvent receives events about other members, one at a time and without a lock
+	// held. It may be slow, because only each member's newest event is queued. It
+	// may be nil.
 	OnEvent func(Event)
 	// Allow, if not nil, may refuse a member that proves its membership, such
 	// as one that was forgotten. It is called under memberlist's lock and has
 	// to return at once.
 	Allow func(binnacle.NodeID, ed25519.PublicKey) error
-	// Manager sizes queues for one who hears of all nodes at once.
+	// Manager sizes the queues for a member that hears from all nodes at once.
 	Manager bool
 
 	// Log and Metrics (binnacle_gossip_*) may be nil.

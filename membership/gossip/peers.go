@@ -19,13 +19,12 @@ import (
 )
 
 const (
-	// peerLife is how long a peer is remembered that was not heard of: over a
-	// long weekend.
-	peerLife = 7 * 24 * time.Hour
-	// maxPeers bounds the book; the longest unheard go first.
+	// peerTTL is how long a silent peer is remembered. It covers a long weekend.
+	peerTTL = 7 * 24 * time.Hour
+	// maxPeers limits the saved peers. The least recently seen are dropped first.
 	maxPeers = 10_000
-	// savePeersEvery is the least time between two writes of the file, which
-	// is a help and no truth: a crash may lose the last changes.
+	// savePeersEvery is the minimum time between writes. The file is only a hint, so
+	// a crash may lose recent changes.
 	savePeersEvery = 30 * time.Second
 	// maxPeersFile bounds what is read of a peers file, some 100 bytes a peer.
 	maxPeersFile = 4 << 20
@@ -38,7 +37,7 @@ type peer struct {
 	Seen time.Time       `json:"seen"`
 }
 
-// peerBook remembers where members were, over restarts.
+// peerBook stores members' addresses across restarts.
 type peerBook struct {
 	path string // empty: not kept
 	log  *slog.Logger
@@ -53,8 +52,8 @@ type peersFile struct {
 	Peers []peer `json:"peers"`
 }
 
-// openPeerBook reads the file at path. One that is missing or damaged begins an
-// empty book.
+// openPeerBook reads the file at path. It starts empty if the file is missing or
+// damaged.
 func openPeerBook(path string, log *slog.Logger) *peerBook {
 	b := &peerBook{path: path, log: log, peers: make(map[binnacle.NodeID]peer)}
 	if path == "" {
@@ -84,7 +83,7 @@ func parsePeers(b []byte, now time.Time) ([]peer, error) {
 		return nil, err
 	}
 	f.Peers = slices.DeleteFunc(f.Peers, func(p peer) bool {
-		return p.ID == "" || len(p.ID) > pki.MaxMemberID || !p.Addr.IsValid() || p.Addr.Port() == 0 || now.Sub(p.Seen) > peerLife
+		return p.ID == "" || len(p.ID) > pki.MaxMemberID || !p.Addr.IsValid() || p.Addr.Port() == 0 || now.Sub(p.Seen) > peerTTL
 	})
 	return f.Peers[:min(len(f.Peers), maxPeers)], nil
 }
@@ -96,8 +95,8 @@ func (b *peerBook) seen(id binnacle.NodeID, addr netip.AddrPort, at time.Time) {
 	b.dirty = true
 }
 
-// alive is seen for peers that live on: it changes the book once an hour.
-func (b *peerBook) alive(id binnacle.NodeID, addr netip.AddrPort, at time.Time) {
+// refresh refreshes the last-seen time of a live peer, at most once an hour.
+func (b *peerBook) refresh(id binnacle.NodeID, addr netip.AddrPort, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if p := b.peers[id]; p.Addr != addr || at.Sub(p.Seen) > time.Hour {
@@ -106,8 +105,8 @@ func (b *peerBook) alive(id binnacle.NodeID, addr netip.AddrPort, at time.Time) 
 	}
 }
 
-// left strikes out a member that said good-bye: it comes back by itself.
-func (b *peerBook) left(id binnacle.NodeID) {
+// remove removes a member that left cleanly. It will rejoin by itself.
+func (b *peerBook) remove(id binnacle.NodeID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, ok := b.peers[id]; ok {

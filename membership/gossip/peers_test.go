@@ -22,7 +22,7 @@ func TestPeerBook(t *testing.T) {
 	b.seen("n-one", netip.MustParseAddrPort("10.0.0.2:9898"), now.Add(-time.Hour))
 	b.seen("n-two", netip.MustParseAddrPort("[2001:db8::1]:9898"), now)
 	b.seen("n-left", netip.MustParseAddrPort("10.0.0.4:9898"), now)
-	b.left("n-left")
+	b.remove("n-left")
 	if err := b.save(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,10 +12,9 @@ import (
 // cluster.
 const maxQueuedEvents = 40_000
 
-// eventQueue takes events from memberlist's callbacks without ever blocking
-// them. For each member and subject only the newest waits, in the place of the
-// oldest, so that a slow reader misses what is no longer true and nothing else.
-// What does not fit is dropped and counted.
+// eventQueue buffers events from memberlist's callbacks without blocking them. A new
+// event replaces a queued one for the same member and subject, so a slow reader
+// misses only outdated news. Overflow is dropped and counted.
 type eventQueue struct {
 	wake    chan struct{} // has a value when events wait
 	limit   int
@@ -65,8 +64,8 @@ func (q *eventQueue) put(e Event) {
 	}
 }
 
-// take returns all that waits, oldest first.
-func (q *eventQueue) take() []Event {
+// drain removes and returns all events, oldest first.
+func (q *eventQueue) drain() []Event {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	events := q.events

@@ -11,27 +11,25 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Memberlist does not heal a partition by itself, and forgets the other side
-// after 30 s. So each member tries again to join whom it misses, for ever.
+// memberlist does not heal a partition, and forgets the other side after 30 s. So
+// each member keeps trying to join the peers that it misses.
 const (
-	// rejoinEvery is the time between rounds once it has company; with jitter
-	// up to a quarter more. A round costs nothing while nobody is missing.
+	// rejoinEvery is the time between rounds, plus up to a quarter of jitter. A
+	// round costs nothing while no peer is missing.
 	rejoinEvery = 10 * time.Second
-	// aloneFaster is how many times faster rounds follow while it has none.
+	// aloneFaster speeds up the rounds by this factor while the member has no peers.
 	aloneFaster = 5
 	// maxJoins is how many addresses one round tries.
 	maxJoins = 4
-	// settleRounds is the number of rounds at the beginning of a life that join
-	// one of the living, too. Who comes back at a new address soon after a
-	// crash is refused at first by those who still hold its old one, and would
-	// not learn of it.
+	// settleRounds is how many initial rounds also join a live member. After a
+	// crash, peers refuse a member's new address for a while, without telling it.
 	settleRounds = 5
 )
 
 func (g *Gossip) rejoin() {
 	for round := 0; ; round++ {
 		g.joinRound(g.ctx, round < settleRounds)
-		g.rememberLiving()
+		g.refreshPeers()
 		g.peers.saveIfDue(time.Now())
 		wait := g.opts.rejoin
 		if g.alone() {
@@ -46,9 +44,8 @@ func (g *Gossip) rejoin() {
 	}
 }
 
-// joinRound tries those whom joinTargets names, together, and returns when all
-// have answered or timed out. While the life settles, one of the living is
-// among them.
+// joinRound joins the addresses from joinTargets in parallel and waits for them. If
+// settling is true, it includes one live member.
 func (g *Gossip) joinRound(ctx context.Context, settling bool) {
 	var seeds []netip.AddrPort
 	if !g.knowsManager() {
@@ -66,7 +63,7 @@ func (g *Gossip) joinRound(ctx context.Context, settling bool) {
 	wg.Wait()
 }
 
-// join exchanges all that is known with the member at a, over TCP.
+// join exchanges the full state with the member at a, over TCP.
 func (g *Gossip) join(a netip.AddrPort) {
 	if _, err := g.list.Join([]string{a.String()}); err != nil {
 		g.count.joinFailures.Inc()
@@ -76,10 +73,9 @@ func (g *Gossip) join(a netip.AddrPort) {
 	g.count.joins.Inc()
 }
 
-// joinTargets chooses at most limit addresses to join: seeds first, if none of
-// the members is a manager that lives, then missing members and remembered
-// peers in an order that perm shuffles. Those who are alive, who left, and self
-// are passed over. It changes nothing.
+// joinTargets chooses at most limit addresses to join. Seeds come first if no
+// manager is alive. Missing members and saved peers follow, shuffled by perm. It
+// skips itself and members that are alive or have left.
 func joinTargets(seeds []netip.AddrPort, members []Member, peers []peer, self netip.AddrPort, limit int, perm func(int) []int) []netip.AddrPort {
 	skip := map[netip.AddrPort]bool{self: true}
 	gone := map[binnacle.NodeID]bool{}
@@ -142,17 +138,17 @@ func (g *Gossip) resolveSeeds(ctx context.Context) []netip.AddrPort {
 	return out
 }
 
-// rememberLiving keeps peers fresh that have lived long without news.
-func (g *Gossip) rememberLiving() {
+// refreshPeers refreshes the saved entries of live peers.
+func (g *Gossip) refreshPeers() {
 	for _, m := range g.Members() {
 		if m.State == Alive {
-			g.peers.alive(m.ID, m.Gossip, time.Now())
+			g.peers.refresh(m.ID, m.Gossip, time.Now())
 		}
 	}
 }
 
-// knowsManager reports whether a manager is among the living. Others then need
-// no seeds: what is missing is known by name.
+// knowsManager reports whether a manager is alive, in which case seeds are not
+// needed.
 func (g *Gossip) knowsManager() bool {
 	return slices.ContainsFunc(g.Members(), func(m Member) bool { return m.Manager && m.State == Alive })
 }

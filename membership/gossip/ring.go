@@ -14,10 +14,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// maxGossipKeys is two: memberlist moves keys of a longer ring under readers.
+// maxGossipKeys is two, because memberlist reorders a longer keyring while others
+// read it.
 const maxGossipKeys = 2
 
-// KeyBytes makes AES-256.
+// KeyBytes is the size of an AES-256 key.
 const KeyBytes = 32
 
 // KeyID names a keyring, the key in use first, as status reports and
@@ -30,7 +31,7 @@ func KeyID(keys []api.GossipKey) string {
 	return strings.Join(ids, ",")
 }
 
-// NewKey returns a random key; its id tells nothing of it.
+// NewKey returns a random key. Its ID reveals nothing about it.
 func NewKey() api.GossipKey {
 	key := make([]byte, KeyBytes)
 	rand.Read(key) // never fails
@@ -38,8 +39,8 @@ func NewKey() api.GossipKey {
 	return api.GossipKey{ID: hex.EncodeToString(sum[:4]), Key: key}
 }
 
-// SetKeys replaces the keyring by keys, at most two, the one to use first.
-// Nothing is interrupted as long as members share a key.
+// SetKeys replaces the keyring with the primary key and at most one other. Gossip
+// continues as long as members share a key.
 func (g *Gossip) SetKeys(keys []api.GossipKey) error {
 	if err := CheckKeys(keys); err != nil {
 		return err
@@ -64,8 +65,8 @@ func (g *Gossip) KeyID() string {
 	return KeyID(g.keys)
 }
 
-// setRing brings ring to keys without ever holding a third key, and removes
-// only last ones: memberlist shifts keys in place, under its readers.
+// setRing updates ring to keys. It never holds three keys and removes only the last,
+// because memberlist shifts keys in place while others read them.
 func setRing(ring *memberlist.Keyring, keys []api.GossipKey) error {
 	wanted := func(k []byte) bool {
 		return slices.ContainsFunc(keys, func(w api.GossipKey) bool { return bytes.Equal(w.Key, k) })

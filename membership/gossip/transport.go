@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// netTransport is memberlist's own transport with dials that end with ctx, so
-// that Close does not wait for an address that swallows packets.
+// netTransport is memberlist's transport with cancelable dials, so that Close does
+// not wait for an unresponsive address.
 type netTransport struct {
 	*memberlist.NetTransport
 	ctx context.Context
@@ -28,8 +28,8 @@ func (t *netTransport) DialAddressTimeout(a memberlist.Address, timeout time.Dur
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// listenGossip opens the UDP and TCP sockets. With port 0 the kernel chooses a
-// port for TCP that UDP may not have: it tries again.
+// listenGossip opens the UDP and TCP sockets. With port 0 it retries if the TCP port
+// that the kernel chose is taken for UDP.
 func listenGossip(bind netip.AddrPort, logger *log.Logger) (*memberlist.NetTransport, error) {
 	var err error
 	for range 10 {

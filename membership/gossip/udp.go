@@ -6,21 +6,20 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Blocked UDP hides: memberlist goes on over TCP, slowly, and says so in its log
-// only. Whoever probes a member finds out, but one among hundreds is probed by
-// the manager every few minutes. The member itself finds out within seconds,
-// because every probe of its own fails over UDP. It then says so of itself, and
-// tells a manager over TCP.
+// Blocked UDP is easy to miss, because memberlist falls back to TCP and only logs
+// it. In a large cluster, the manager probes each member only every few minutes. But
+// the member notices within seconds, because all its own probes fail over UDP. It
+// then sets a flag in its metadata and tells a manager over TCP.
 
-// udpStreak is how many different members in a row have to answer over TCP only
-// before a member takes it that its own UDP is at fault, and not theirs.
+// udpStreak is how many different members in a row must answer only over TCP before
+// this member blames its own UDP.
 const udpStreak = 3
 
 const causeUDPBlocked = "it answers over TCP but not over UDP: open UDP on the gossip port both ways"
 
 // udpBlocked is called when a member answered over TCP but not over UDP.
 func (g *Gossip) udpBlocked(id binnacle.NodeID) {
-	g.cleared(id)
+	g.clearSuspicion(id)
 	g.mu.Lock()
 	g.tcpOnly[id] = true
 	own := len(g.tcpOnly) >= udpStreak
@@ -46,8 +45,8 @@ func (g *Gossip) udpAnswered(m Member) {
 	}
 }
 
-// udpSaid is called when a member says something new of its own UDP.
-func (g *Gossip) udpSaid(m Member) {
+// onUDPFlag handles a change in a member's own udpBlocked flag.
+func (g *Gossip) onUDPFlag(m Member) {
 	g.change(m.ID, func(m *Member) Kind {
 		if m.Meta.udpBlocked {
 			m.UDPBlocked = time.Now()
@@ -58,12 +57,12 @@ func (g *Gossip) udpSaid(m Member) {
 	}, causeUDPBlocked)
 }
 
-// udpRepeatEvery is how often it is told that a member still says of itself that
-// its UDP is blocked: a finding that is not repeated fades.
+// udpRepeatEvery is how often the event for a member's blocked UDP is repeated, so
+// that the condition does not expire.
 const udpRepeatEvery = time.Minute
 
-// setOwnUDP takes note that this member's UDP is blocked, or is not any more,
-// and has it announced. Those who were blamed at first are cleared.
+// setOwnUDP records and announces whether this member's UDP is blocked. It clears
+// the members that it had blamed.
 func (g *Gossip) setOwnUDP(blocked bool) {
 	g.mu.Lock()
 	if g.ownUDPBlocked == blocked {
@@ -91,15 +90,15 @@ func (g *Gossip) setOwnUDP(blocked bool) {
 	g.announceSoon()
 }
 
-// UDPBlocked reports whether this member takes it that its own UDP is blocked.
+// UDPBlocked reports whether this member believes that its own UDP is blocked.
 func (g *Gossip) UDPBlocked() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ownUDPBlocked
 }
 
-// tellManagers exchanges news with the managers that live, over TCP.
-func (g *Gossip) tellManagers() {
+// syncWithManagers exchanges state with the live managers, over TCP.
+func (g *Gossip) syncWithManagers() {
 	for _, m := range g.Members() {
 		if m.Manager && m.State == Alive {
 			g.join(m.Gossip)

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Attr is one attribute. Its strings are views.
+// Attr is one attribute. Its strings point into the request.
 type Attr struct {
 	Key   string
 	Value Value
@@ -52,8 +52,8 @@ func (v Value) Double() float64 { return math.Float64frombits(v.num) }
 // Bool returns the value of a Bool.
 func (v Value) Bool() bool { return v.num != 0 }
 
-// View returns v as text, as String does. That of a Str shares the memory of
-// the request; only those of other types are built.
+// View is like String, but for a Str it returns a view of the request instead of a
+// copy.
 func (v Value) View() string {
 	switch v.Type {
 	case Str:
@@ -68,12 +68,12 @@ func (v Value) View() string {
 	return asPdata(v)
 }
 
-// String returns v as text of its own: numbers as JSON has them, bytes in
-// base64, arrays and maps as JSON.
+// String returns a copy of v as text: numbers, arrays and maps as JSON, and bytes in
+// base64.
 func (v Value) String() string { return strings.Clone(v.View()) }
 
-// asPdata lets pdata write out a value of the types that are rare: it has the
-// rules for them, and there is no way to it but by a request.
+// asPdata formats a value of a rare type with pdata. It wraps the value in a
+// request, because pdata decodes nothing smaller.
 func asPdata(v Value) string {
 	b := []byte(v.data)
 	if v.Type == Double {
@@ -84,7 +84,7 @@ func asPdata(v Value) string {
 	}
 	req := pmetricotlp.NewExportRequest()
 	if err := req.UnmarshalProto(b); err != nil {
-		return "" // Read took only what pdata takes
+		return "" // unreachable: Read accepts only what pdata accepts
 	}
 	for _, value := range req.Metrics().ResourceMetrics().At(0).Resource().Attributes().All() {
 		return value.AsString()
@@ -92,7 +92,7 @@ func asPdata(v Value) string {
 	return ""
 }
 
-// Raw returns what a value of type Bytes holds, a view.
+// Raw returns a view of the contents of a Bytes value.
 func (v Value) Raw() []byte {
 	if v.Type != Bytes {
 		return nil
@@ -131,8 +131,8 @@ func (v Value) Items() iter.Seq2[string, Value] {
 	}
 }
 
-// Attrs are the attributes of a resource, in the order they came. A key may
-// stand twice; the first counts.
+// Attrs are the attributes of a resource, in their original order. If a key repeats,
+// the first counts.
 type Attrs []Attr
 
 // Get returns the value of a key.
@@ -156,8 +156,8 @@ func (a *Attrs) Put(key, value string) {
 	*a = append(*a, Attr{Key: key, Value: StrValue(value)})
 }
 
-// PointAttrs are the attributes of a point, span, event, link or scope as they
-// came: KeyValue messages, one after the other, each with its tag.
+// PointAttrs are the encoded attributes of a point, span, event, link or scope:
+// consecutive KeyValue fields with their tags.
 type PointAttrs []byte
 
 // All yields the attributes in order.
@@ -176,7 +176,7 @@ func (p PointAttrs) All() iter.Seq[Attr] {
 	}
 }
 
-// Get returns the value of a key, the first where it stands twice.
+// Get returns the first value of a key.
 func (p PointAttrs) Get(key string) (Value, bool) {
 	for a := range p.All() {
 		if a.Key == key {

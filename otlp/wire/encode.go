@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Normal brings a request that Read finds odd into the form that it reads, by
-// way of pdata, whose error it is if it is no OTLP.
+// Normal re-encodes a request with pdata, so that Read accepts it. Use it after
+// ErrOdd. It fails if the request is not OTLP.
 func Normal(b []byte) ([]byte, error) {
 	req := pmetricotlp.NewExportRequest()
 	if err := req.UnmarshalProto(b); err != nil {
@@ -19,7 +19,7 @@ func Normal(b []byte) ([]byte, error) {
 	return req.MarshalProto()
 }
 
-// FromPdata returns what md holds; it is under no limit.
+// FromPdata converts md, without applying limits.
 func FromPdata(md pmetric.Metrics) (*Metrics, error) {
 	b, err := pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
 	if err != nil {
@@ -29,12 +29,12 @@ func FromPdata(md pmetric.Metrics) (*Metrics, error) {
 	return m, m.Read(b, Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Depth: math.MaxInt})
 }
 
-// AppendRequest appends m, as it is now, as an ExportMetricsServiceRequest.
+// AppendRequest encodes m, with any changes, as an ExportMetricsServiceRequest.
 func (m *Metrics) AppendRequest(b []byte) ([]byte, error) {
 	for i := range m.Resources {
 		res := &m.Resources[i]
 		whole := appendResource(nil, res.Attrs, res.desc, res.raw)
-		if !res.thinned {
+		if !res.filtered {
 			b = appendMessage(b, 1, whole)
 			continue
 		}
@@ -47,16 +47,16 @@ func (m *Metrics) AppendRequest(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// appendResource appends a ResourceMetrics or ResourceSpans message raw: the
-// attributes as they are now, all else as it came. desc is the Resource in it.
+// appendResource appends raw, a ResourceMetrics or ResourceSpans message, with its
+// attributes replaced by attrs. desc is the Resource message within raw.
 func appendResource(b []byte, attrs Attrs, desc, raw []byte) []byte {
 	var now []byte
 	for _, a := range attrs {
 		now = appendMessage(now, 1, a.message())
 	}
-	now = appendFieldsBut(now, desc, 1)
+	now = appendFieldsExcept(now, desc, 1)
 	b = appendMessage(b, 1, now)
-	return appendFieldsBut(b, raw, 1)
+	return appendFieldsExcept(b, raw, 1)
 }
 
 // message returns the KeyValue message.
@@ -73,12 +73,12 @@ func appendMessage(b []byte, field protowire.Number, v []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), v)
 }
 
-// appendFieldsBut appends the fields of a message but those of one number.
-func appendFieldsBut(b, message []byte, but protowire.Number) []byte {
+// appendFieldsExcept appends all fields of a message except one field number.
+func appendFieldsExcept(b, message []byte, but protowire.Number) []byte {
 	for len(message) > 0 {
 		num, _, n := protowire.ConsumeField(message)
 		if n < 0 {
-			return b // Read took it: cannot be
+			return b // unreachable: Read has checked the message
 		}
 		if num != but {
 			b = append(b, message[:n]...)

@@ -16,7 +16,7 @@ func NormalTraces(b []byte) ([]byte, error) {
 	return req.MarshalProto()
 }
 
-// TracesFromPdata returns what td holds; it is under no limit.
+// TracesFromPdata converts td, without applying limits.
 func TracesFromPdata(td ptrace.Traces) (*Traces, error) {
 	b, err := ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
 	if err != nil {
@@ -26,12 +26,12 @@ func TracesFromPdata(td ptrace.Traces) (*Traces, error) {
 	return t, t.Read(b, Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Events: math.MaxInt, Depth: math.MaxInt})
 }
 
-// AppendRequest appends t, as it is now, as an ExportTraceServiceRequest.
+// AppendRequest encodes t, with any changes, as an ExportTraceServiceRequest.
 func (t *Traces) AppendRequest(b []byte) ([]byte, error) {
 	for i := range t.Resources {
 		res := &t.Resources[i]
 		whole := appendResource(nil, res.Attrs, res.desc, res.raw)
-		if !res.thinned {
+		if !res.filtered {
 			b = appendMessage(b, 1, whole)
 			continue
 		}

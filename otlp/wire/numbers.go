@@ -18,8 +18,8 @@ func (f Fixed64s) Uint64(i int) uint64 { return binary.LittleEndian.Uint64(f[i*8
 // Float64 returns number i as a float.
 func (f Fixed64s) Float64(i int) float64 { return math.Float64frombits(f.Uint64(i)) }
 
-// Varints is a packed list of numbers of variable length. Those in a Point are
-// whole: Next never meets a cut-off one.
+// Varints is a packed list of varints. Read has checked those in a Point, so none is
+// truncated.
 type Varints []byte
 
 // Len returns how many numbers there are.
@@ -47,9 +47,9 @@ func (v Varints) Next() (uint64, Varints) {
 // view returns b as a string that shares its memory.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// varint reads a number at b[i:] and returns where it ends, or a negative place
-// for one that is cut off or longer than ten bytes. What does not fit into 64
-// bits is lost, as pdata has it.
+// varint reads a varint at b[i:] and returns the offset after it. The offset is
+// negative if the varint is truncated or longer than ten bytes. Bits beyond 64 are
+// dropped, as in pdata.
 func varint(b []byte, i int) (n uint64, next int) {
 	for shift := uint(0); shift < 64; shift += 7 {
 		if i >= len(b) {
@@ -65,8 +65,8 @@ func varint(b []byte, i int) (n uint64, next int) {
 	return 0, -1
 }
 
-// bytesAt reads a size at b[i:] and returns what it counts and where that ends, or
-// a negative place.
+// bytesAt reads a length-prefixed value at b[i:] and returns the offset after it,
+// which is negative if it is malformed.
 func bytesAt(b []byte, i int) (v []byte, next int) {
 	if i < len(b) && b[i] < 0x80 {
 		begin := i + 1

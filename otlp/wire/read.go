@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// ErrOdd says that a request is not in the form that encoders write, or no
-// OTLP at all: pdata knows which.
+// ErrOdd means that a request is either malformed or encoded in an unusual way.
+// Normal tells the two apart.
 var ErrOdd = errors.New("the request is not in the usual form")
 
 // LimitError says which limit a request is over.
@@ -24,8 +24,8 @@ type Limits struct {
 	Attributes int // of one parent
 	Events     int // events and links of one span
 	Depth      int // of nested values
-	// Memory is asked before the request takes more memory; total is all that
-	// it takes then. Its error ends the reading.
+	// Memory is called with the new total before the request takes more memory. An
+	// error stops the read.
 	Memory func(total int64) error
 }
 
@@ -48,7 +48,7 @@ func (m *Metrics) Read(b []byte, lim Limits) error {
 	return err
 }
 
-// reader walks one request: it counts, checks and notes where things lie.
+// reader walks one request of metrics. It checks the fields and keeps views of them.
 //
 // Source: opentelemetry-proto v1, metrics.
 type reader struct {
@@ -56,7 +56,8 @@ type reader struct {
 	m *Metrics
 }
 
-// checker counts and checks what requests of both signals have.
+// checker enforces the limits, and checks the messages that metrics and traces
+// share.
 type checker struct {
 	lim      Limits
 	elements int
@@ -71,8 +72,8 @@ func (c *checker) element() error {
 	return nil
 }
 
-// take asks for more memory.
-func (c *checker) take(more int64) error {
+// reserve asks Limits.Memory for more memory.
+func (c *checker) reserve(more int64) error {
 	c.held += more
 	if c.lim.Memory == nil {
 		return nil
@@ -80,13 +81,14 @@ func (c *checker) take(more int64) error {
 	return c.lim.Memory(c.held)
 }
 
-// room makes room for n more elements of a list, with leave.
-func room[T any](c *checker, list *[]T, n int, size int64) error {
+// grow makes room in a list for n more elements of the given size, if the memory
+// limit allows.
+func grow[T any](c *checker, list *[]T, n int, size int64) error {
 	if len(*list)+n <= cap(*list) {
 		return nil
 	}
 	more := max(n, cap(*list), 16)
-	if err := c.take(int64(more) * size); err != nil {
+	if err := c.reserve(int64(more) * size); err != nil {
 		return err
 	}
 	*list = slices.Grow(*list, more)
@@ -111,7 +113,7 @@ func (r *reader) resourceMetrics(b []byte) error {
 		return err
 	}
 	m := r.m
-	if err := room(&r.checker, &m.Resources, 1, resourceBytes); err != nil {
+	if err := grow(&r.checker, &m.Resources, 1, resourceBytes); err != nil {
 		return err
 	}
 	res := Resource{raw: b}
@@ -146,7 +148,7 @@ func (r *reader) resourceMetrics(b []byte) error {
 // spareAttrs is how many attributes the receiver adds to a resource.
 const spareAttrs = 4
 
-// resource reads a Resource message, whose attributes it puts into list.
+// resource reads a Resource message and appends its attributes to list.
 func (c *checker) resource(list *[]Attr, b []byte) (attrs Attrs, dropped uint32, err error) {
 	from := len(*list)
 	w := walk{b: b}
@@ -159,7 +161,7 @@ func (c *checker) resource(list *[]Attr, b []byte) (attrs Attrs, dropped uint32,
 			if _, err := c.attribute(w.v); err != nil {
 				return nil, 0, err
 			}
-			if err := room(c, list, 1, attrBytes); err != nil {
+			if err := grow(c, list, 1, attrBytes); err != nil {
 				return nil, 0, err
 			}
 			a, ok := parseAttr(w.v)
@@ -180,7 +182,7 @@ func (c *checker) resource(list *[]Attr, b []byte) (attrs Attrs, dropped uint32,
 	if err := w.err(); err != nil {
 		return nil, 0, err
 	}
-	if err := room(c, list, spareAttrs, attrBytes); err != nil {
+	if err := grow(c, list, spareAttrs, attrBytes); err != nil {
 		return nil, 0, err
 	}
 	to := len(*list)
@@ -188,7 +190,7 @@ func (c *checker) resource(list *[]Attr, b []byte) (attrs Attrs, dropped uint32,
 	return Attrs((*list)[from : to : to+spareAttrs]), dropped, nil
 }
 
-// entityRef has strings only: schema URL, type, keys.
+// entityRef checks an EntityRef message, which has only strings.
 func (c *checker) entityRef(b []byte) error {
 	if err := c.element(); err != nil {
 		return err
@@ -268,7 +270,7 @@ func (r *reader) metric(b []byte) error {
 		return err
 	}
 	m := r.m
-	if err := room(&r.checker, &m.metrics, 1, metricBytes); err != nil {
+	if err := grow(&r.checker, &m.metrics, 1, metricBytes); err != nil {
 		return err
 	}
 	met := Metric{}
@@ -310,7 +312,7 @@ func (r *reader) metric(b []byte) error {
 	return nil
 }
 
-// data reads the points of a metric, in whose type the message data is.
+// data reads a Gauge, Sum or other message of type met.Type.
 func (r *reader) data(met *Metric, b []byte) error {
 	if err := r.element(); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 const (
 	tagKey      = 1<<3 | bytesType
 	tagValue    = 2<<3 | bytesType
-	tagKeyIndex = 3<<3 | varintType // of profiles; says nothing here
+	tagKeyIndex = 3<<3 | varintType // used by profiles, ignored here
 
 	tagString = 1<<3 | bytesType
 	tagBool   = 2<<3 | varintType
@@ -24,13 +24,13 @@ const (
 	tagIndex  = 8<<3 | varintType // of profiles
 )
 
-// attrRun notes where the attributes of a message lie: one behind the other, as
-// encoders write them, so that they are one view of it. The zero value has none.
+// attrRun is the byte range of a message's attributes. Encoders write them
+// consecutively, so one view covers them all. The zero value is empty.
 type attrRun struct{ n, first, last int }
 
-// take checks the attribute kv, whose field lies from at to next, and returns its
-// key. parent says in errors what has too many.
-func (a *attrRun) take(c *checker, parent string, kv []byte, at, next int) (key string, err error) {
+// add checks the attribute kv, extends the run by its field from at to next, and
+// returns its key. parent names the message in errors.
+func (a *attrRun) add(c *checker, parent string, kv []byte, at, next int) (key string, err error) {
 	if a.n++; a.n > c.lim.Attributes {
 		return "", tooManyAttributes(parent, c.lim.Attributes)
 	}
@@ -66,8 +66,8 @@ func (c *checker) attribute(kv []byte) (key string, err error) {
 // reserved says whether a key is in Binnacle's own namespace.
 func reserved(key string) bool { return strings.HasPrefix(key, binnacle.AttrPrefix) }
 
-// plainAttribute recognizes, without recursion, what nearly every attribute is:
-// a short key and a short value that is a string, a bool or a number.
+// plainAttribute is the fast path for nearly all attributes: a short key with a
+// short string, a bool or a number.
 func plainAttribute(b []byte) (key string, ok bool) {
 	key, value, ok := plainParts(b)
 	return key, ok && plainValue(value)

@@ -2,10 +2,10 @@ package wire
 
 import "math"
 
-// noRecordedValue is the one flag there is.
+// noRecordedValue is the only flag of a data point.
 const noRecordedValue = 1
 
-// fieldsOf says which field numbers the points of a type use for what all have.
+// fieldsOf gives the numbers of the common fields in each type of point.
 var fieldsOf = [...]struct{ attrs, exemplars, flags byte }{
 	Gauge:       {7, 5, 8},
 	Sum:         {7, 5, 8},
@@ -20,7 +20,7 @@ func (r *reader) point(of Type, b []byte) error {
 		return err
 	}
 	m := r.m
-	if err := room(&r.checker, &m.points, 1, pointBytes); err != nil {
+	if err := grow(&r.checker, &m.points, 1, pointBytes); err != nil {
 		return err
 	}
 	m.points = m.points[:len(m.points)+1]
@@ -54,7 +54,7 @@ func (r *reader) point(of Type, b []byte) error {
 			}
 			switch field {
 			case f.attrs:
-				key, err := attrs.take(&r.checker, "data point", v, i, next)
+				key, err := attrs.add(&r.checker, "data point", v, i, next)
 				if err != nil {
 					return err
 				}
@@ -151,7 +151,7 @@ func (p *Point) fixed64(of Type, field byte, n uint64) bool {
 	return true
 }
 
-// message sets a field that is of one type of points only.
+// message reads a length-delimited field that is specific to the point's type.
 func (r *reader) message(p *Point, of Type, field byte, v []byte) error {
 	switch {
 	case of == Histogram && field == 6 && len(v)%8 == 0:
@@ -170,13 +170,13 @@ func (r *reader) message(p *Point, of Type, field byte, v []byte) error {
 	return nil
 }
 
-// manyBuckets is a row for which leave is asked: its readers take eight bytes for
-// each bucket, which has one here.
+// manyBuckets is the encoded size above which buckets count toward the memory limit.
+// A bucket may take one byte here, but eight in the stores.
 const manyBuckets = 4 << 10
 
 func (r *reader) buckets(u *Buckets, b []byte) error {
 	if len(b) > manyBuckets {
-		if err := r.take(8 * int64(len(b))); err != nil {
+		if err := r.reserve(8 * int64(len(b))); err != nil {
 			return err
 		}
 	}
@@ -208,7 +208,7 @@ func (r *reader) exemplar(b []byte) error {
 		return err
 	}
 	m := r.m
-	if err := room(&r.checker, &m.exemplars, 1, exemplarBytes); err != nil {
+	if err := grow(&r.checker, &m.exemplars, 1, exemplarBytes); err != nil {
 		return err
 	}
 	var e Exemplar
@@ -233,7 +233,7 @@ func (r *reader) exemplar(b []byte) error {
 		case field == 5 && (len(w.v) == 0 || len(w.v) == 16):
 			e.TraceID = w.v
 		case field == 7:
-			if _, err := attrs.take(&r.checker, "exemplar", w.v, at, w.at); err != nil {
+			if _, err := attrs.add(&r.checker, "exemplar", w.v, at, w.at); err != nil {
 				return err
 			}
 		default:
@@ -253,7 +253,7 @@ func (r *reader) quantile(b []byte) error {
 		return err
 	}
 	m := r.m
-	if err := room(&r.checker, &m.quantiles, 1, quantileBytes); err != nil {
+	if err := grow(&r.checker, &m.quantiles, 1, quantileBytes); err != nil {
 		return err
 	}
 	var q Quantile

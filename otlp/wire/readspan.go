@@ -47,7 +47,7 @@ func (r *spanReader) resourceSpans(b []byte) error {
 		return err
 	}
 	t := r.t
-	if err := room(&r.checker, &t.Resources, 1, resourceSpansBytes); err != nil {
+	if err := grow(&r.checker, &t.Resources, 1, resourceSpansBytes); err != nil {
 		return err
 	}
 	res := ResourceSpans{raw: b}
@@ -94,7 +94,7 @@ func (r *spanReader) scopeSpans(b []byte) error {
 		return err
 	}
 	t := r.t
-	if err := room(&r.checker, &t.scopes, 1, scopeSpansBytes); err != nil {
+	if err := grow(&r.checker, &t.scopes, 1, scopeSpansBytes); err != nil {
 		return err
 	}
 	var sc ScopeSpans
@@ -140,7 +140,7 @@ func (r *spanReader) scope(sc *ScopeSpans, b []byte) error {
 		case 2<<3 | bytesType:
 			sc.Version = view(w.v)
 		case 3<<3 | bytesType:
-			if _, err := attrs.take(&r.checker, "scope", w.v, w.from, w.at); err != nil {
+			if _, err := attrs.add(&r.checker, "scope", w.v, w.from, w.at); err != nil {
 				return err
 			}
 		case 4<<3 | varintType:
@@ -158,7 +158,7 @@ func (r *spanReader) span(b []byte) error {
 		return err
 	}
 	t := r.t
-	if err := room(&r.checker, &t.spans, 1, spanBytes); err != nil {
+	if err := grow(&r.checker, &t.spans, 1, spanBytes); err != nil {
 		return err
 	}
 	t.spans = t.spans[:len(t.spans)+1]
@@ -191,7 +191,7 @@ func (r *spanReader) span(b []byte) error {
 			case 5:
 				s.Name = view(v)
 			case 9:
-				key, err := attrs.take(&r.checker, "span", v, i, next)
+				key, err := attrs.add(&r.checker, "span", v, i, next)
 				if err != nil {
 					return err
 				}
@@ -272,7 +272,7 @@ func (r *spanReader) span(b []byte) error {
 	return nil
 }
 
-// id reads an id of the size of dst, or none.
+// id copies an ID to dst. It returns false unless v is empty or has the size of dst.
 func id(dst, v []byte) bool {
 	if len(v) == 0 {
 		clear(dst)
@@ -301,7 +301,7 @@ func (r *spanReader) event(b []byte) error {
 	if err := r.element(); err != nil {
 		return err
 	}
-	if err := room(&r.checker, &r.t.events, 1, eventBytes); err != nil {
+	if err := grow(&r.checker, &r.t.events, 1, eventBytes); err != nil {
 		return err
 	}
 	var e Event
@@ -314,7 +314,7 @@ func (r *spanReader) event(b []byte) error {
 		case 2<<3 | bytesType:
 			e.Name = view(w.v)
 		case 3<<3 | bytesType:
-			if _, err := attrs.take(&r.checker, "event", w.v, w.from, w.at); err != nil {
+			if _, err := attrs.add(&r.checker, "event", w.v, w.from, w.at); err != nil {
 				return err
 			}
 		case 4<<3 | varintType:
@@ -332,7 +332,7 @@ func (r *spanReader) link(b []byte) error {
 	if err := r.element(); err != nil {
 		return err
 	}
-	if err := room(&r.checker, &r.t.links, 1, linkBytes); err != nil {
+	if err := grow(&r.checker, &r.t.links, 1, linkBytes); err != nil {
 		return err
 	}
 	var l Link
@@ -348,7 +348,7 @@ func (r *spanReader) link(b []byte) error {
 		case 3<<3 | bytesType:
 			l.State = view(w.v)
 		case 4<<3 | bytesType:
-			if _, err := attrs.take(&r.checker, "link", w.v, w.from, w.at); err != nil {
+			if _, err := attrs.add(&r.checker, "link", w.v, w.from, w.at); err != nil {
 				return err
 			}
 		case 5<<3 | varintType:

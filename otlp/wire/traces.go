@@ -1,12 +1,12 @@
 package wire
 
-// Traces is one request of spans, as Metrics is one of metrics: all it holds is
-// valid until the next Read or the end of the bytes that were read. The zero value
-// is ready. Not safe for concurrent use, but for reading.
+// Traces is one request of spans. Like Metrics, it is valid only until the next
+// Read, and while the request's bytes are unchanged. The zero value is ready.
+// Concurrent reads are safe.
 type Traces struct {
 	Resources []ResourceSpans
 
-	// What the slices above and below lie in.
+	// Reusable storage for the nested slices.
 	attrs  []Attr
 	scopes []ScopeSpans
 	spans  []Span
@@ -14,9 +14,9 @@ type Traces struct {
 	links  []Link
 }
 
-// ResourceSpans is what one sender says in a request.
+// ResourceSpans holds the spans of one resource.
 type ResourceSpans struct {
-	// Attrs may be changed: it is the reader's own list.
+	// Attrs may be modified without affecting the request's bytes.
 	Attrs   Attrs
 	Dropped uint32 // attributes
 	Schema  string
@@ -24,8 +24,8 @@ type ResourceSpans struct {
 
 	raw  []byte // of the ResourceSpans message
 	desc []byte // of the Resource message in it
-	// thinned says that spans were taken out by RemoveReserved.
-	thinned bool
+	// filtered says that spans were taken out by RemoveReserved.
+	filtered bool
 }
 
 // ScopeSpans are the spans of one scope.
@@ -37,7 +37,7 @@ type ScopeSpans struct {
 	Spans         []Span
 }
 
-// Span is one span. Ids of zeros are those that it does not have.
+// Span is one span. A missing ID is all zeros.
 type Span struct {
 	TraceID    [16]byte
 	ID, Parent [8]byte
@@ -136,7 +136,7 @@ func (r *ResourceSpans) RemoveReserved() (removed int) {
 		}
 		sc.Spans = kept
 	}
-	r.thinned = r.thinned || removed > 0
+	r.filtered = r.filtered || removed > 0
 	return removed
 }
 
@@ -152,7 +152,7 @@ func (t *Traces) reset() {
 	}
 }
 
-// Bytes returns the size of the memory that t holds for requests to come.
+// Bytes returns the size of t's reusable storage.
 func (t *Traces) Bytes() int64 {
 	return int64(cap(t.Resources))*resourceSpansBytes + int64(cap(t.attrs))*attrBytes + int64(cap(t.scopes))*scopeSpansBytes +
 		int64(cap(t.spans))*spanBytes + int64(cap(t.events))*eventBytes + int64(cap(t.links))*linkBytes

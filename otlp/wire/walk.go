@@ -8,16 +8,16 @@ package wire
 //	}
 //	return w.err()
 //
-// Messages of which there are many in a request, or that hold them (points, spans
-// and their scopes), are read by loops of their own.
+// The most frequent messages (points, spans and their scopes) have their own loops,
+// for speed.
 type walk struct {
 	b  []byte
-	at int // of the next field; negative after an odd one
+	at int // offset of the next field; negative after an error
 
 	from int    // where the field begins
 	tag  byte   // of the field that was read: its number and wire type
 	v    []byte // its value, where its type is bytesType
-	n    uint64 // its value, where it is another
+	n    uint64 // its value, for the other types
 }
 
 // next reads a field and reports whether there was one in the usual form.
@@ -43,7 +43,7 @@ func (w *walk) next() bool {
 	return w.at >= 0
 }
 
-// err says whether the message was read to its end.
+// err returns ErrOdd if the walk stopped before the end of the message.
 func (w *walk) err() error {
 	if w.at < 0 {
 		return ErrOdd

@@ -1,17 +1,15 @@
-// Package wire reads OTLP metrics and spans where they lie: in the bytes of the
-// request that brought them. A request becomes a flat list of points, or of spans,
-// in memory that is used again and again, whose strings, attributes and buckets
-// are views of these bytes. Nothing is allocated for a request, and attributes are
-// not decoded at all: senders encode a series the same way each time, so that its
-// readers know it by the bytes (Point.Key).
+// Package wire reads OTLP metrics and spans in place, without allocating. A request
+// becomes a flat, reusable list of points or spans, whose strings, attributes and
+// buckets are views of the request's bytes. Attributes are not decoded: a sender
+// encodes a series the same way each time, so the bytes identify it (Point.Key).
+// BenchmarkRead compares it with pdata, and ADR 8 gives the reasons.
 //
-// It reads the form that encoders write. What is protobuf all the same, but
-// odd (a message in two parts, groups, fields nobody knows), is ErrOdd; the
-// caller then brings it into the usual form by way of pdata. What pdata would
-// refuse is never taken; a fuzz test compares the two.
+// It reads only what ordinary encoders write. For split messages, groups or unknown
+// fields it returns ErrOdd, and the caller re-encodes the request with pdata. It
+// accepts nothing that pdata refuses; fuzz tests compare the two.
 //
-// It leaves to others who the sender is (otlp) and what the points mean
-// (telemetry). It has no dependency on either, so that both may use it.
+// Package otlp identifies the sender, and the stores interpret the data. This
+// package imports neither, so both can use it.
 package wire
 
 // Type is the type of a metric's points.
@@ -37,13 +35,13 @@ const (
 	Cumulative
 )
 
-// Metrics is one request. All it holds, strings too, is valid until the next
-// Read or the end of the bytes that were read: whoever keeps a part copies it.
-// The zero value is ready. Not safe for concurrent use, but for reading.
+// Metrics is one request of metrics. Its contents, including strings, are valid only
+// until the next Read, and while the request's bytes are unchanged. Copy anything
+// you keep. The zero value is ready. Concurrent reads are safe.
 type Metrics struct {
 	Resources []Resource
 
-	// What the slices above and below lie in.
+	// Reusable storage for the nested slices.
 	attrs     []Attr
 	metrics   []Metric
 	points    []Point
@@ -51,16 +49,16 @@ type Metrics struct {
 	quantiles []Quantile
 }
 
-// Resource is what one sender says in a request.
+// Resource holds the metrics of one resource.
 type Resource struct {
-	// Attrs may be changed: it is the reader's own list.
+	// Attrs may be modified without affecting the request's bytes.
 	Attrs   Attrs
 	Metrics []Metric // of all scopes, in order
 
 	raw  []byte // of the ResourceMetrics message
 	desc []byte // of the Resource message in it
-	// thinned says that points were taken out by RemovePoints.
-	thinned bool
+	// filtered means that RemoveReserved has removed points.
+	filtered bool
 }
 
 // Metric is one metric of one scope.
@@ -78,9 +76,8 @@ type Metric struct {
 // Point is one data point of any type. Only the fields of its metric's type are
 // set.
 type Point struct {
-	// Key is the encoded attributes: the identity of the point within its
-	// metric. Equal attributes in another order, or otherwise encoded, have
-	// other bytes.
+	// Key is the encoded attributes, which identify the point within its metric.
+	// Equal attributes in another order or encoding give another key.
 	Key PointAttrs
 	// Reserved says that a key begins with Binnacle's own prefix.
 	Reserved bool
@@ -110,15 +107,15 @@ type Point struct {
 	Exemplars []Exemplar
 	Quantiles []Quantile // of summaries
 
-	// Cell is where a reader that knows the point keeps what another reader
-	// found out about it; nil where no reader does. See Cell.
+	// Cell is set by a sink that has looked up the point's series, for the sinks
+	// after it. It may be nil.
 	Cell *Cell
 }
 
-// A Cell carries what one reader of points knows of a series from request to
-// request, in an entry of another that finds the series by its bytes, for senders
-// of one origin and equal resource attributes, scope, metric and type. Who
-// reads and writes Of guards it by a lock of its own: requests may share a cell.
+// A Cell is a cache slot of one series that lasts across requests. The metrics store
+// lends it to live activity, which saves a second lookup. Points share a cell if
+// their origin, resource attributes, scope, metric, type and key are equal.
+// Concurrent requests may share one, so the user of Of must lock.
 type Cell struct{ Of any }
 
 // Buckets is one side of an exponential histogram.
@@ -202,7 +199,7 @@ func (r *Resource) RemoveReserved() (removed int) {
 		}
 		m.Points = kept
 	}
-	r.thinned = r.thinned || removed > 0
+	r.filtered = r.filtered || removed > 0
 	return removed
 }
 
@@ -218,7 +215,7 @@ func (m *Metrics) reset() {
 	}
 }
 
-// Bytes returns the size of the memory that m holds for requests to come.
+// Bytes returns the size of m's reusable storage.
 func (m *Metrics) Bytes() int64 {
 	return int64(cap(m.Resources))*resourceBytes + int64(cap(m.attrs))*attrBytes + int64(cap(m.metrics))*metricBytes +
 		int64(cap(m.points))*pointBytes + int64(cap(m.exemplars))*exemplarBytes + int64(cap(m.quantiles))*quantileBytes

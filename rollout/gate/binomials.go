@@ -2,13 +2,14 @@ package gate
 
 import "math"
 
-// upperCount is a number of bad requests that is hardly ever exceeded.
+// upperCount returns a number of bad requests that n requests at rate p almost never
+// exceed.
 func upperCount(n int, p float64) int {
 	mean := float64(n) * p
 	return int(mean+4*math.Sqrt(mean)) + 8
 }
 
-// binomials returns the probabilities of 0 to rows-1 bad ones of n.
+// binomials returns P(X = k) for k below rows, where X is binomial(n, p).
 func binomials(n int, p float64, rows int) []float64 {
 	out := make([]float64, rows)
 	for y := range out {
@@ -17,8 +18,8 @@ func binomials(n int, p float64, rows int) []float64 {
 	return out
 }
 
-// tails returns the probabilities of k bad ones or more, of n, for k up to most,
-// and a last one that is 0: what is over most counts with it.
+// tails returns P(X >= k) for k up to most, where X is binomial(n, p). A final 0
+// stands for a threshold that never fails.
 func tails(n int, p float64, most int) []float64 {
 	out := make([]float64, most+2)
 	below := 0.0
@@ -63,10 +64,9 @@ func sum(all []float64) float64 {
 	return s
 }
 
-// conditionally is Fisher's exact test: given x+y, the bad requests are spread
-// over both sides as if drawn from an urn. It returns x if that fails, and the
-// least that would otherwise.
-func conditionally(n, m, x, y int, alpha float64) int {
+// fisherThreshold runs Fisher's exact test on x bad requests of n and y of m. It
+// returns x if the canary fails, and otherwise the lowest count that would fail.
+func fisherThreshold(n, m, x, y int, alpha float64) int {
 	fails := func(x int) bool {
 		all, p := x+y, 0.0
 		whole := logChoose(n+m, all)

@@ -19,11 +19,11 @@ const (
 	whatSlow99    = "slower_than_p99"
 )
 
-// OfStatus reports whether a kind of comparison is of one status of client errors.
+// OfStatus reports whether a kind of comparison is about a single 4xx status.
 func OfStatus(what string) bool { return strings.HasPrefix(what, whatAnyClient+"_4") }
 
-// Tally is what one side served, counted from the begin of the window on.
-// Requests refused by the fallback rate are in none of the numbers.
+// Tally counts what one cohort has served since the start of the window. It excludes
+// requests refused by the fallback rate.
 type Tally struct {
 	Requests, Errors, Client float64
 	// Status has client errors by status: 401, 403, 404.
@@ -56,8 +56,9 @@ func (t Tally) of(what string) Counts {
 	return c
 }
 
-// limits are what a difference must be to count: effect is the least that can
-// fail a gate, in points of one, margin the most that a pass may leave open.
+// limits are the thresholds of a comparison, as differences between shares. effect
+// is the smallest that can fail a gate. margin is the largest that a pass may leave
+// unexcluded.
 type limits struct{ effect, margin float64 }
 
 func limitsOf(what string) limits {
@@ -72,7 +73,7 @@ func limitsOf(what string) limits {
 	return limits{0.01, 0.05}
 }
 
-// compare is the state of one comparison.
+// compare evaluates one comparison on all looks so far.
 func (g *State) compare(r *run, s Sides) api.Comparison {
 	canary := r.Canary.since(r.Begin[0])
 	control := r.Control.since(r.Begin[1])
@@ -85,29 +86,29 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 			c.Threshold = g.Slow[r.Endpoint][1]
 		}
 	}
-	e := r.calm()
+	e := r.trimmedEvidence()
 	against := control
 	if g.Before {
 		control, against = baseline, baseline
 	}
 	if r.What == whatErrors {
-		against = spelled(against, s.Spell)
+		against = withFloor(against, s.Spell)
 	}
 	if g.Before {
-		e = once(canary, against)
+		e = fixedEvidence(canary, against)
 		if latency {
-			e = min(e, once(r.calmly(canary), control))
+			e = min(e, fixedEvidence(r.trimmedCounts(canary), control))
 		}
 	} else if against.Bad > control.Bad {
-		e = min(e, once(canary, against))
+		e = min(e, fixedEvidence(canary, against))
 	}
 	c.Canary, c.Control = api.Sample(canary), api.Sample(control)
 	lim := limitsOf(r.What)
-	enough := canary.Requests >= fewRequests && control.Requests >= fewRequests
+	enough := canary.Requests >= minRequests && control.Requests >= minRequests
 	worse := enough && canary.Share()-against.Share() >= lim.effect
 	failed := worse && e >= math.Log(c.Needed)
-	if !failed && against.Bad > control.Bad && once(canary, control) >= math.Log(c.Needed) {
-		c.Note = spellNote(s.Spell, control, g.Before)
+	if !failed && against.Bad > control.Bad && fixedEvidence(canary, control) >= math.Log(c.Needed) {
+		c.Note = floorNote(s.Spell, control, g.Before)
 	}
 	if r.What == whatErrors && r.Endpoint == "" {
 		if baseline.Requests > 0 && !g.Before {
@@ -136,9 +137,9 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	return c
 }
 
-// margin is the most that the upper bound may leave open. Where bad answers are
-// common the difference that matters is larger: half of them, but never for the
-// errors of all traffic.
+// margin returns the largest upper bound that still passes. If bad answers are
+// common, it grows to half the control's share, except for the errors of all
+// traffic.
 func margin(l limits, endpoint string, control float64) float64 {
 	if l == limitsOf(whatErrors) && endpoint == "" {
 		return l.margin

@@ -1,20 +1,20 @@
-// Package gate judges a canary against its control by what both served: counts of
-// requests, of errors, of client errors and of slow answers. It reads no telemetry
-// and no clock; State.Judge is a function of what it is given, so that a verdict can
-// be computed again from the evidence that is shown with it.
+// Package gate judges a canary against its control, from counts of requests, errors,
+// client errors and slow answers. It reads no telemetry and no clock, so a verdict
+// can be recomputed from its evidence. DESIGN.md has the statistics.
 //
-// A gate fails when one of its comparisons finds the canary worse, passes when
-// there are enough requests and the canary is shown to be no worse by much, and
-// is inconclusive otherwise. Failing and passing are tests of their own:
+// A gate fails if any comparison finds the canary worse. It passes if enough
+// requests show that the canary is not much worse. Otherwise it is inconclusive.
+// Failing and passing are separate tests:
 //
-//   - Each comparison fails when its e-value (sequential.go) exceeds 1/alpha, at
-//     any look. The errors of all traffic fail also by the exact test (exact.go),
-//     which is made once at each milestone of requests. All alphas add up to
-//     0.01, so that a gate whose canary is as good as its control fails with
-//     at most that probability in minutes like the hours before, and with at most
-//     maxCeiling times that whatever happens to both. Where those hours are not
-//     known, it is 0.01 whatever happens to both.
-//   - A pass needs, beside enough requests, that the upper bound of the
-//     difference is under a margin: a canary that is worse by the margin passes
-//     in 2.5 % of looks, whatever the traffic. Thin traffic is not good health.
+//   - A comparison fails at any look if its e-value exceeds 1/alpha (sequential.go).
+//     The errors of all traffic also face an exact test at each milestone
+//     (exact.go). The alphas add up to 0.01, which bounds false failures under
+//     usual conditions. If both cohorts rise to an unusual error rate, the bound
+//     is maxCeiling times that. Without history, it is always 0.01.
+//   - A pass needs enough requests, and an upper bound on the difference below a
+//     margin. A canary that is worse by the margin passes 2.5 % of looks, at any
+//     volume of traffic.
+//
+// A look is one interim analysis, as in sequential testing. In exported names,
+// a side is a cohort and a spell is a window of time.
 package gate

@@ -7,58 +7,54 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// At its milestones a gate asks one question more: are the canary's errors two
-// points over the control's? The test is the one that answers it best, among
-// all that fail at most a share alpha of gates whose sides are equally good.
+// At each milestone, a gate also tests whether the canary's error rate is two points
+// above the control's. It uses the most powerful test that fails at most a share
+// alpha of good canaries.
 //
-// The alternative is a point: the control has the share of errors that is usual,
-// the canary two points more. What is known of the hours before a rollout (usual.go)
-// says which shares both sides are likely to have, equally good as they are. There alpha
-// holds; where it never was, at a moment when errors rise on both sides, a test may
-// fail more, up to maxCeiling times alpha, if it needs that to find wantedPower
-// of bad canaries. Without such hours alpha holds everywhere, and the test takes nothing
-// for evidence but the requests of both sides over the same minutes.
+// The alternative hypothesis is that the control has its usual rate and the canary
+// two points more. The group's history (usual.go) says which rates both cohorts are
+// likely to share, and alpha holds at those. At other rates the test may fail up to
+// maxCeiling times alpha, if it needs that to reach wantedPower. Without history,
+// alpha holds at every rate.
 //
-// A test of x bad requests of the canary and y of the control is a threshold of x
-// for each y, which never falls with y. fillIn (powerful.go) lowers thresholds one by
-// one where the most power is gained for the least risk, until some share of errors of
-// both sides would be failed falsely too often. Risks at different shares are
-// weighed as in the least favorable mixture of them, which mostPowerful looks for by
-// trying. Whatever the weights, the risk is computed exactly, so they decide about
-// power alone.
+// With x bad requests of the canary and y of the control, a test is a nondecreasing
+// threshold on x for each y. lowerThresholds (powerful.go) lowers thresholds greedily, by
+// power gained per risk, until a false-failure limit is reached. mostPowerful
+// iterates toward the least favorable weights for those risks. The risk is always
+// computed exactly, so the weights affect only the power.
 //
 // Source: Neyman, Pearson (1933) on likelihood ratios; Lehmann, Romano, "Testing
 // Statistical Hypotheses", section 3.8, on least favorable mixtures; Barnard,
 // "Significance tests for 2x2 tables" (1947) on the unconditional test.
 
 const (
-	// exactEffect is the difference that the test is the best for.
+	// exactEffect is the difference for which the test is optimized.
 	exactEffect = 0.02
-	// maxExactBad is the number of bad requests to expect, of one side, beyond
-	// which the conditional test is as good, and cheaper: without hours before
-	// that are known, and with.
+	// maxExactBad is the expected number of bad requests in a cohort above which
+	// Fisher's test is as good, and cheaper. maxKnownBad is the same with history.
 	maxExactBad, maxKnownBad = 30, 100
-	// wantedPower is the share of canaries with 2 points more errors to be found.
+	// wantedPower is the share of canaries with 2 points more errors that should
+	// fail.
 	wantedPower = 0.95
 )
 
-// ceilings are how many times alpha a test may fail, at most, of gates whose sides
-// rise together to where they never were. The first that suffices is taken.
+// ceilings are the multiples of alpha that a test may reach when both cohorts rise
+// to an unusual rate. The lowest that gives wantedPower is used.
 var ceilings = [...]float64{1, 1.5, 2, 3, maxCeiling}
 
 const maxCeiling = 5
 
-// milestone is a number of requests on each side at which the exact test is
-// made, once, and its share of the gate's budget.
+// milestone is a number of requests per cohort at which the exact test runs once,
+// with its share of the false-failure budget.
 type milestone struct{ requests, clean, share float64 }
 
-// The first milestone has nearly all of the budget, for there requests are few. In
-// a group without a single error before the step (clean), five bad requests of the
-// canary and none of 500 of the control fail, which takes 0.917 %; and later ones
-// need hardly any. Other groups leave more for the second.
+// The first milestone gets nearly all of the budget, because it has the fewest
+// requests. In a group without earlier errors (clean), five errors against none in
+// 500 must fail, which takes 0.917 %. Other groups leave more for the second
+// milestone.
 var milestones = [...]milestone{{500, 0.0092, 0.0082}, {2000, 0.00005, 0.0008}, {8000, 0.00003, 0.0002}, {32000, 0.00002, 0.0001}}
 
-// alpha is the milestone's share, given the share of errors before the step.
+// alpha returns the milestone's budget, given the error rate before the step.
 func (m milestone) alpha(usual float64) float64 {
 	if usual == 0 {
 		return m.clean
@@ -66,8 +62,8 @@ func (m milestone) alpha(usual float64) float64 {
 	return m.share
 }
 
-// milestoneAt returns the number of milestones reached with so many requests on
-// the side with fewer.
+// milestoneAt returns how many milestones are reached, given the requests of the
+// smaller cohort.
 func milestoneAt(requests float64) int {
 	n := 0
 	for _, m := range milestones {
@@ -83,42 +79,42 @@ type exactResult struct {
 	Canary  Counts  `json:"canary"`
 	Control Counts  `json:"control"`
 	Alpha   float64 `json:"alpha"`
-	// Ceiling is the largest share of equally good canaries that the test fails,
-	// whatever happens to both sides.
+	// Ceiling is the test's highest false-failure rate, at any error rate that both
+	// cohorts share.
 	Ceiling float64 `json:"ceiling,omitempty"`
-	// Usual is the share of errors it was made for, Power the share of canaries with
-	// 2 points more that it finds. Both are missing for the conditional test.
+	// Usual is the error rate for which the test was built, and Power its power
+	// against 2 points more. Both are zero for Fisher's test.
 	Usual float64 `json:"usual,omitempty"`
 	Power float64 `json:"power,omitempty"`
-	// From is the least number of bad requests of the canary that fails, given
-	// those of the control; more than all its requests if none does.
+	// From is the lowest number of bad canary requests that fails, given the
+	// control's. It exceeds the canary's requests if no number fails.
 	From   int  `json:"from"`
 	Failed bool `json:"failed,omitempty"`
 }
 
-// expected is what a test at a milestone goes by, beside the requests of both sides.
+// expected is the prior knowledge from which a milestone's test is built.
 type expected struct {
-	// share is the share of errors to expect, below 0 if nothing was served before.
+	// share is the expected error rate, negative if nothing was served before.
 	share float64
-	// known says what was usual, if the hours before tell.
-	known *known
-	// before says that the control is no other than what was before: the test is
-	// then the conditional one.
+	// prior describes the usual error rates. It is nil without enough history.
+	prior *prior
+	// before means that the baseline serves as the control, which calls for Fisher's
+	// test.
 	before bool
-	// best is bestTest, or gives what it gave.
+	// best is bestTest, or a cache of it.
 	best func(n, m int, alpha float64, e expected) test
 }
 
-// exactly tests both sides at a milestone.
-func exactly(canary, control Counts, alpha float64, e expected) exactResult {
+// exactTest runs the exact test of a milestone.
+func exactTest(canary, control Counts, alpha float64, e expected) exactResult {
 	r := exactResult{Canary: canary, Control: control, Alpha: alpha, Ceiling: alpha}
 	n, m, y := int(math.Round(canary.Requests)), int(math.Round(control.Requests)), int(math.Round(control.Bad))
 	most, bound := max(float64(m)*max(e.share, 0), float64(n)*(max(e.share, 0)+exactEffect)), float64(maxExactBad)
-	if e.known != nil {
+	if e.prior != nil {
 		bound = maxKnownBad
 	}
 	if e.before || most > bound {
-		r.From = conditionally(n, m, int(math.Round(canary.Bad)), y, alpha)
+		r.From = fisherThreshold(n, m, int(math.Round(canary.Bad)), y, alpha)
 	} else {
 		t := e.best(n, m, alpha, e)
 		r.From, r.Power, r.Usual = thresholdAt(t.from, y, n), t.power, max(e.share, 0)
@@ -128,18 +124,18 @@ func exactly(canary, control Counts, alpha float64, e expected) exactResult {
 	return r
 }
 
-// bestTest is the test with the lowest ceiling that finds what is wanted, else the one
-// that finds the most.
+// bestTest returns the test with the lowest ceiling that reaches wantedPower, or
+// else the most powerful one.
 func bestTest(n, m int, alpha float64, e expected) test {
-	t := mostPowerful(n, m, usualShares(e.share), promise{alpha: alpha})
-	if e.known == nil {
+	t := mostPowerful(n, m, usualShares(e.share), riskLimits{alpha: alpha})
+	if e.prior == nil {
 		return t
 	}
 	for _, c := range ceilings[1:] {
 		if t.power >= wantedPower {
 			break
 		}
-		if try := mostPowerful(n, m, usualShares(e.share), promise{alpha, c * alpha, e.known}); try.power > t.power {
+		if try := mostPowerful(n, m, usualShares(e.share), riskLimits{alpha, c * alpha, e.prior}); try.power > t.power {
 			t = try
 		}
 	}
@@ -167,8 +163,8 @@ func (r exactResult) evidence() *api.ExactTest {
 		Alpha: r.Alpha, Ceiling: r.Ceiling, Usual: r.Usual, Power: r.Power}
 }
 
-// usualShares are the shares of errors of the control that the test is made for. A
-// group that served nothing before may have any.
+// usualShares returns the control's error rates for which to optimize the test. For
+// a group without earlier traffic it returns several.
 func usualShares(usual float64) []float64 {
 	if usual < 0 {
 		return []float64{0, 0.002, 0.01}

@@ -16,7 +16,7 @@ import (
 //	sum of w*limit + v*alpha + sum over x, y of max(0, P1(x,y) - sum over q of (w+v*usual)*Pq(x,y)).
 //
 // It looks for weights with a small bound.
-func bestPossible(n, m int, usual float64, pr promise) float64 {
+func bestPossible(n, m int, usual float64, pr riskLimits) float64 {
 	rows, cols := upperCount(m, usual)+4, upperCount(n, usual+exactEffect)+4
 	alt := product(binomials(m, usual, rows), binomials(n, usual+exactEffect, cols))
 	rest := 1 - sum(alt) // what is outside the table may all be caught
@@ -121,17 +121,17 @@ func TestExactPower(t *testing.T) {
 			alpha := milestones[0].alpha(p)
 			if float64(m)*p > maxExactBad || 500*(p+exactEffect) > maxExactBad {
 				t.Logf("control %4d, errors %.2f %%: any test that knows the usual errors, %.1f %%; any that fails no rise of both sides, %.1f %%", m, 100*p,
-					100*knownShare(500, p, gateBudget), 100*bestPossible(500, m, p, promise{alpha: gateBudget}))
+					100*knownShare(500, p, gateBudget), 100*bestPossible(500, m, p, riskLimits{alpha: gateBudget}))
 				continue
 			}
-			from := mostPowerful(500, m, []float64{p}, promise{alpha: alpha}).from
+			from := mostPowerful(500, m, []float64{p}, riskLimits{alpha: alpha}).from
 			worst, at := 0.0, 0.0
 			for q := 0.00005; q < 0.5; q *= 1.01 {
 				if r := powerOf(from, 500, m, q, q); r > worst {
 					worst, at = r, q
 				}
 			}
-			ours, best := powerOf(from, 500, m, p+exactEffect, p), bestPossible(500, m, p, promise{alpha: gateBudget})
+			ours, best := powerOf(from, 500, m, p+exactEffect, p), bestPossible(500, m, p, riskLimits{alpha: gateBudget})
 			t.Logf("control %4d, errors %.2f %%: any test that knows the usual errors, %.1f %%; any that fails no rise of both sides, %.1f %%; ours %.1f %%, which fails falsely %.3f %% at worst (errors of both %.2f %%)", m, 100*p,
 				100*knownShare(500, p, gateBudget), 100*best, 100*ours, 100*worst, 100*at)
 			if worst > alpha*1.002 {
@@ -150,7 +150,7 @@ func TestExactThresholds(t *testing.T) {
 		n, m  int
 		usual float64
 	}{{500, 500, 0}, {700, 523, 0.001}, {500, 4000, 0.002}, {2000, 500, -1}} {
-		from := mostPowerful(tc.n, tc.m, usualShares(tc.usual), promise{alpha: 0.0082}).from
+		from := mostPowerful(tc.n, tc.m, usualShares(tc.usual), riskLimits{alpha: 0.0082}).from
 		for y, k := range from {
 			if k <= tc.n && k*tc.m <= y*tc.n {
 				t.Errorf("%+v: %d bad of the canary fail with %d of the control: it is no worse", tc, k, y)
@@ -176,7 +176,7 @@ func TestConditional(t *testing.T) {
 		{10, 10, 7, 0, 7},
 		{500, 5000, 0, 50, 13},
 	} {
-		got := conditionally(tc.n, tc.m, tc.x, tc.y, 0.005)
+		got := fisherThreshold(tc.n, tc.m, tc.x, tc.y, 0.005)
 		p := func(x int) (p float64) {
 			for k := x; k <= min(tc.n, x+tc.y); k++ {
 				if x+tc.y-k <= tc.m {
@@ -230,7 +230,7 @@ func BenchmarkMostPowerful(b *testing.B) {
 	for _, p := range []float64{0, 0.001, 0.01, 0.05} {
 		b.Run(fmt.Sprintf("errors=%g", p), func(b *testing.B) {
 			for b.Loop() {
-				mostPowerful(500, 500, []float64{p}, promise{alpha: 0.0082})
+				mostPowerful(500, 500, []float64{p}, riskLimits{alpha: 0.0082})
 			}
 		})
 	}

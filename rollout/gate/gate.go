@@ -9,13 +9,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// gateBudget is with which probability a gate fails a canary that is as good as its
-// control.
+// gateBudget is the highest probability that a gate fails a good canary.
 const gateBudget = 0.01
 
-// Shares of the budget. The exact tests have most of it (exact.go), for only
-// they are short of evidence: e-values grow with every request, so that a tenth
-// of a share costs a gate a quarter more traffic.
+// Shares of the budget. The exact tests get most of it (exact.go). E-values grow
+// with every request, so a tenth of the budget costs them only a quarter more
+// traffic.
 const (
 	budgetErrors    = 0.0001
 	budgetStatus    = 0.00005 // each of four classes of client errors
@@ -24,46 +23,45 @@ const (
 )
 
 const (
-	// EnoughRequests on each side are the least for a pass: without a single
-	// error, 190 show that a share is under 2 %.
+	// EnoughRequests is the minimum per cohort for a pass. It takes 190 requests
+	// without an error to show a rate below 2 %.
 	EnoughRequests = 200
-	// fewRequests are the least that a comparison looks at.
-	fewRequests = 20
-	// suspicion keeps a gate from passing: a tenth of what a failure needs.
+	// minRequests is the minimum per cohort for a comparison.
+	minRequests = 20
+	// suspicion blocks a pass once the evidence reaches 1/suspicion of a failure's.
 	suspicion = 10
-	// forgivenLooks is how many looks a comparison leaves out, those with the most
-	// evidence against the canary, for what goes wrong comes in clumps. A node that
-	// stalls for a second slows all that it serves just then. And nodes export by
-	// clocks of their own, so that of an outage of a backend one side shows more at
-	// the look in which it begins, and at the next. What is worse is so at every look.
+	// forgivenLooks is how many of the canary's worst looks each comparison ignores,
+	// because trouble comes in bursts. A node that stalls for a second slows all its
+	// requests. Nodes also export at different moments, so one cohort shows a
+	// backend's outage a look earlier. A bad revision is worse at every look.
 	forgivenLooks = 2
 	// maxGateEndpoints bounds the endpoints that are compared, the busiest
 	// first.
 	maxGateEndpoints = 100
 )
 
-// Sides are both sides of a comparison. Baseline is what the group served
-// before the step. Spell is a share of errors that the canary must be worse than,
-// whatever the control has: where the baseline is the control, that of the worst spell
-// as long as the bake; else what the canary's own nodes had in the hours before.
+// Sides holds both cohorts of a comparison. Baseline is what the group served before
+// the step. Spell is an error rate that the canary must exceed, whatever the control
+// has. It comes from WorstSpell if the baseline is the control, and from OwnShare
+// otherwise.
 type Sides struct {
 	Canary, Control, Baseline Tally
 	Spell                     float64
 }
 
-// Look is one look at the evidence.
+// Look is the data for one interim analysis.
 type Look struct {
 	At  time.Time
 	All Sides
 	// Endpoints by "GET /users/{id}".
 	Endpoints map[string]Sides
-	// History is of the hours before the rollout, nil if it was not read.
+	// History covers the hours before the rollout. It is nil if it was not read.
 	History *History
 }
 
-// State is what a gate remembers between looks. It is stored with the
-// rollout, so that a manager that starts anew goes on where it was; a look that
-// was lost then only makes the next one wider.
+// State is what a gate remembers between looks. It is stored with the rollout, so a
+// restarted manager continues from it. If a look is lost, the next one covers more
+// time.
 type State struct {
 	Looks int `json:"looks"`
 	// Before is true when the minutes before the step are the control.
@@ -72,19 +70,18 @@ type State struct {
 	// "" is all traffic.
 	Slow map[string][2]float64 `json:"slow,omitempty"`
 	Runs []*run                `json:"runs,omitempty"`
-	// Milestones is how many were reached, Due the test that the newest asks for,
-	// until it is made, and Exact the tests that were.
+	// Milestones counts the milestones reached. Due is the test that is still to
+	// run, and Exact holds the finished ones.
 	Milestones int           `json:"milestones,omitempty"`
 	Due        *due          `json:"due,omitempty"`
 	Exact      []exactResult `json:"exact,omitempty"`
 	// Endpoints in the order in which they had enough requests to be compared.
 	Endpoints []string `json:"endpoints,omitempty"`
-	// best is bestTest, where nil: gates that are played by the thousand share what
-	// it found.
+	// best replaces bestTest if it is set. Simulations use it to cache tests.
 	best func(n, m int, alpha float64, e expected) test
 }
 
-// due is a test to be made at the next look, on what the canary had at this one.
+// due is a test to run at the next look, on the canary's counts from this one.
 type due struct {
 	Milestone int    `json:"milestone"`
 	Canary    Counts `json:"canary"`
@@ -102,20 +99,20 @@ func (g *State) Clone() *State {
 	return &c
 }
 
-// Judge takes one look into the state and gives the verdict on all so far. It is
-// a function of its arguments alone; it changes g.
+// Judge adds one look to g and returns the verdict on all looks so far. It depends
+// only on g and l.
 func (g *State) Judge(l Look) api.Verdict {
 	g.Looks++
 	for _, what := range []string{whatErrors, what401, what403, what404, whatClient} {
-		g.take(what, "", l.All)
+		g.observe(what, "", l.All)
 	}
-	g.takeExact(l)
-	g.takeSlow("", l.All)
+	g.runExactTest(l)
+	g.observeLatency("", l.All)
 	for _, name := range g.admit(l.Endpoints) {
 		s := l.Endpoints[name]
-		g.take(whatErrors, name, s)
-		g.take(whatAnyClient, name, s)
-		g.takeSlow(name, s)
+		g.observe(whatErrors, name, s)
+		g.observe(whatAnyClient, name, s)
+		g.observeLatency(name, s)
 	}
 
 	v := api.Verdict{At: l.At, Looks: g.Looks, Budget: gateBudget, Control: controlNodes, Test: testName}
@@ -135,19 +132,18 @@ func (g *State) Judge(l Look) api.Verdict {
 		v.Result, v.Reason = api.VerdictInconclusive, "a test is due at the next look"
 	}
 	v.History = l.History.Evidence(l.All.Baseline.of(whatErrors))
-	v.Comparisons, v.LeftOut = keep(all)
+	v.Comparisons, v.LeftOut = selectEvidence(all)
 	return v
 }
 
-// take adds a look to one comparison, which begins with the first.
-func (g *State) take(what, endpoint string, s Sides) {
-	g.takeFrom(what, endpoint, s, [2]Counts{})
+// observe adds a look to one comparison, starting the comparison if necessary.
+func (g *State) observe(what, endpoint string, s Sides) {
+	g.observeFrom(what, endpoint, s, [2]Counts{})
 }
 
-// takeSlow compares latency, once there is a threshold. A threshold that was
-// found during the bake was chosen by what had come until then, so that only
-// what comes later counts.
-func (g *State) takeSlow(endpoint string, s Sides) {
+// observeLatency adds a look to the latency comparisons, once there are thresholds. If the
+// thresholds came from the bake's own traffic, only later requests count.
+func (g *State) observeLatency(endpoint string, s Sides) {
 	if _, ok := g.Slow[endpoint]; !ok {
 		return
 	}
@@ -156,11 +152,11 @@ func (g *State) takeSlow(endpoint string, s Sides) {
 		if g.find(what, endpoint) == nil && s.Baseline.Requests < EnoughRequests {
 			begin = [2]Counts{s.Canary.of(what), s.Control.of(what)}
 		}
-		g.takeFrom(what, endpoint, s, begin)
+		g.observeFrom(what, endpoint, s, begin)
 	}
 }
 
-func (g *State) takeFrom(what, endpoint string, s Sides, begin [2]Counts) {
+func (g *State) observeFrom(what, endpoint string, s Sides, begin [2]Counts) {
 	r := g.find(what, endpoint)
 	if r == nil {
 		r = &run{What: what, Endpoint: endpoint, Alpha: g.alpha(what, endpoint), Begin: begin, Canary: begin[0], Control: begin[1]}
@@ -168,25 +164,24 @@ func (g *State) takeFrom(what, endpoint string, s Sides, begin [2]Counts) {
 	}
 	if g.Before {
 		canary := s.Canary.of(what)
-		r.note(pair{Canary: canary.since(r.Canary)})
+		r.trackWorst(pair{Canary: canary.since(r.Canary)})
 		r.Canary = canary
 		return
 	}
 	canary, control := s.Canary.of(what), s.Control.of(what)
 	dx, dy := canary.since(r.Canary), control.since(r.Control)
 	if dx.Requests == 0 || dy.Requests == 0 {
-		return // the next look takes both sides of these minutes together
+		return // wait for a look at which both cohorts have new requests
 	}
 	r.Ratios.add(dx, dy)
-	r.note(pair{dx, dy})
+	r.trackWorst(pair{dx, dy})
 	r.Canary, r.Control = canary, control
 }
 
-// takeExact makes the exact test. It is due when a look reaches a new milestone;
-// one that was jumped over is not made up for. Nodes export by clocks of their own, so
-// the control has a look more: what began to fail on both sides just then shows there
-// by then.
-func (g *State) takeExact(l Look) {
+// runExactTest runs the exact test when a look reaches a new milestone. A skipped
+// milestone is not made up. The control is read one look later than the canary, so
+// that it shows any trouble that hit both.
+func (g *State) runExactTest(l Look) {
 	s := l.All
 	if d := g.Due; d != nil {
 		g.Due = nil
@@ -194,13 +189,13 @@ func (g *State) takeExact(l Look) {
 		if b := s.Baseline; b.Requests >= EnoughRequests {
 			e.share = b.Errors / b.Requests
 		}
-		if k := (&known{l.History, s.Baseline.of(whatErrors)}); l.History.Enough() && !k.departed() {
-			e.known, e.share = k, k.share()
+		if k := (&prior{l.History, s.Baseline.of(whatErrors)}); l.History.Enough() && !k.departed() {
+			e.prior, e.share = k, k.share()
 		}
 		if e.best = g.best; e.best == nil {
 			e.best = bestTest
 		}
-		g.Exact = append(g.Exact, exactly(d.Canary, spelled(s.Control.of(whatErrors), s.Spell), milestones[d.Milestone-1].alpha(e.share), e))
+		g.Exact = append(g.Exact, exactTest(d.Canary, withFloor(s.Control.of(whatErrors), s.Spell), milestones[d.Milestone-1].alpha(e.share), e))
 	}
 	control := s.Control
 	if g.Before {
@@ -212,7 +207,7 @@ func (g *State) takeExact(l Look) {
 	}
 	g.Milestones = at
 	if g.Before {
-		g.Exact = append(g.Exact, exactly(s.Canary.of(whatErrors), spelled(control.of(whatErrors), s.Spell), milestones[at-1].alpha(-1), expected{before: true}))
+		g.Exact = append(g.Exact, exactTest(s.Canary.of(whatErrors), withFloor(control.of(whatErrors), s.Spell), milestones[at-1].alpha(-1), expected{before: true}))
 		return
 	}
 	g.Due = &due{at, s.Canary.of(whatErrors)}
@@ -227,9 +222,8 @@ func (g *State) find(what, endpoint string) *run {
 	return nil
 }
 
-// alpha is a comparison's share of the budget. The i-th endpoint to be compared
-// has 1/(i(i+1)) of what is for endpoints, which adds up to all of it however
-// many there are.
+// alpha returns a comparison's share of the budget. The i-th endpoint gets
+// 1/(i(i+1)) of the endpoints' budget, so the sum never exceeds it.
 func (g *State) alpha(what, endpoint string) float64 {
 	if endpoint != "" {
 		i := float64(slices.Index(g.Endpoints, endpoint) + 1)
@@ -248,8 +242,8 @@ func (g *State) alpha(what, endpoint string) float64 {
 	return budgetStatus
 }
 
-// admit returns the endpoints to compare, in their order. The busiest of those
-// that have enough requests by now come next; who is in stays in.
+// admit returns the endpoints to compare. It appends those that now have enough
+// requests, busiest first, and never removes one.
 func (g *State) admit(all map[string]Sides) []string {
 	var fresh []string
 	for name, s := range all {
@@ -257,7 +251,7 @@ func (g *State) admit(all map[string]Sides) []string {
 		if g.Before {
 			control = s.Baseline.Requests
 		}
-		if s.Canary.Requests >= fewRequests && control >= fewRequests && !slices.Contains(g.Endpoints, name) {
+		if s.Canary.Requests >= minRequests && control >= minRequests && !slices.Contains(g.Endpoints, name) {
 			fresh = append(fresh, name)
 		}
 	}

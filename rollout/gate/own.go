@@ -1,17 +1,16 @@
 package gate
 
-// ownZ is the deviation that bounds what the canary's nodes had before from below.
-// Nodes that are as good as the others are then hardly ever held for worse.
+// ownZ is the z-score of the lower bound on the canary nodes' past error rate. It is
+// high enough that ordinary nodes rarely look worse than their group.
 const ownZ = 2.33
 
-// OwnParts is in how many parts the hours before are cut to see whether the canary's
-// own nodes were worse than the group all the time.
+// OwnParts is the number of periods into which the history is split for OwnShare.
 const OwnParts = 3
 
-// OwnShare is what the canary's own nodes had of errors in every part of the hours
-// before, bounded from below, and 0 if that is not more than the group had. Nodes may
-// differ: in their zone, in what is sent to them. One that always had more errors than
-// the rest is no worse for its revision.
+// OwnShare returns a lower bound on the error rate that the canary's nodes had in
+// every period of the history. It returns 0 unless they were worse than the group in
+// each. A node that always has more errors, because of its zone or its traffic,
+// should not fail a revision.
 func OwnShare(own, group []Counts) float64 {
 	least := 1.0
 	for i, c := range own {

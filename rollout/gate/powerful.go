@@ -5,29 +5,28 @@ import (
 	"slices"
 )
 
-// promise is what a test keeps: which share of gates it may fail whose sides are
-// equally good, given the share of errors that both have by now.
-type promise struct {
-	// alpha is the most on average over what was usual, and the most at each
-	// share of errors up to high.
+// riskLimits limits a test's false failures, as a function of the error rate that both
+// cohorts share.
+type riskLimits struct {
+	// alpha is the limit at each usual rate, and on average over their distribution.
 	alpha float64
-	// ceiling is the most at every other share: whatever happens to both sides.
+	// ceiling is the limit at all other rates.
 	ceiling float64
-	// known says what was usual. Without it alpha holds at every share.
-	known *known
+	// prior describes the usual rates. If it is nil, alpha holds at every rate.
+	prior *prior
 }
 
-// limits returns the most that may fail at each share of errors, and the weights
-// of shares over which alpha holds on average, if it does over any.
-func (p promise) limits(shares []float64) (limits, usual []float64) {
+// limits returns the false-failure limit at each error rate, and the weights of the
+// average that alpha limits. The weights are nil without history.
+func (p riskLimits) limits(shares []float64) (limits, usual []float64) {
 	limits = make([]float64, len(shares))
 	for i := range limits {
 		limits[i] = p.alpha
 	}
-	if p.known == nil {
+	if p.prior == nil {
 		return limits, nil
 	}
-	usual, high := p.known.spread(shares)
+	usual, high := p.prior.distribution(shares)
 	for i, q := range shares {
 		if q > high {
 			limits[i] = p.ceiling
@@ -36,25 +35,24 @@ func (p promise) limits(shares []float64) (limits, usual []float64) {
 	return limits, usual
 }
 
-// exactRounds are the tries to find good weights.
+// exactRounds is the number of iterations in the search for good weights.
 const exactRounds = 24
 
-// test is, for each number of bad requests of the control, the least number of the
-// canary's that fails. Beyond the end of the slice it never fails. power is the share
-// of canaries with 2 points more errors that it fails, worst the largest of the shares
-// of equally good ones.
+// test is a decision rule. With y bad requests in the control, the canary fails at
+// from[y] or more, and never if y is beyond the slice. power is its power against 2
+// points more errors, and worst its highest false-failure rate.
 type test struct {
 	from         []int
 	power, worst float64
 }
 
-// mostPowerful returns the test with the most power that keeps a promise. n and m
-// are the requests of the canary and the control, usual the shares of errors of the
-// control that it is made for.
+// mostPowerful searches for the most powerful test within the limits p. n and m are
+// the requests of canary and control. usual holds the control's error rates to
+// optimize for.
 //
-// The weights say how dear the risk is at each share, and on average. A risk that
-// is nearly used up becomes dearer.
-func mostPowerful(n, m int, usual []float64, p promise) test {
+// The weights price the risk at each rate and on average. A risk near its limit gets
+// a higher price in the next round.
+func mostPowerful(n, m int, usual []float64, p riskLimits) test {
 	t := newTable(n, m, usual)
 	limits, mix := p.limits(t.shares)
 	weights := make([]float64, len(t.shares)+1) // the last is the average's
@@ -66,7 +64,7 @@ func mostPowerful(n, m int, usual []float64, p promise) test {
 	}
 	best := test{power: -1}
 	for range exactRounds {
-		try, risks, mean := t.fillIn(weights, limits, mix, p.alpha)
+		try, risks, mean := t.lowerThresholds(weights, limits, mix, p.alpha)
 		if try.power > best.power {
 			best = try
 		}
@@ -91,13 +89,13 @@ func mostPowerful(n, m int, usual []float64, p promise) test {
 	return best
 }
 
-// table has what fillIn needs of the distributions of both sides.
+// table holds the precomputed distributions of both cohorts.
 type table struct {
 	n, m, rows, most int // rows of y; most is the largest threshold looked at
 	// gain[y][k] is the power of y together with x >= k.
 	gain [][]float64
-	// shares are the shares of errors that both sides may have, and for each,
-	// row[y] is the probability of y and tail[k] that of x >= k.
+	// shares is a grid of error rates that both cohorts may have. For each rate,
+	// row[y] is P(y) and tail[k] is P(x >= k).
 	shares []float64
 	row    [][]float64
 	tail   [][]float64
@@ -120,8 +118,9 @@ func newTable(n, m int, usual []float64) *table {
 			}
 		}
 	}
-	// The grid of shares is even in the arcsine of the root, where a deviation is
-	// as wide everywhere; a fifth of one apart, risks between are the same.
+	// The grid is uniform in arcsin(sqrt(q)), where the standard deviation is
+	// constant. Points are a fifth of it apart, so the risk hardly varies between
+	// them.
 	step := 0.1 / math.Sqrt(float64(n+m))
 	for a := step; a < math.Pi/2; a += step {
 		q := math.Pow(math.Sin(a), 2)
@@ -130,15 +129,15 @@ func newTable(n, m int, usual []float64) *table {
 		t.row = append(t.row, row)
 		t.tail = append(t.tail, tails(n, q, t.most))
 		if float64(m)*q > float64(t.rows) && sum(row) < 1e-6 {
-			break // with more, y is always beyond the rows
+			break // at higher rates, y is always beyond the rows
 		}
 	}
 	return t
 }
 
-// fillIn lowers thresholds, best first, while no risk is over its limit, nor the
-// average over mix over alpha. It returns the risks at each share and on average.
-func (t *table) fillIn(weights, limits, mix []float64, alpha float64) (try test, risks []float64, mean float64) {
+// lowerThresholds lowers thresholds greedily while each risk stays within its limit, and
+// their average over mix within alpha. It also returns those risks.
+func (t *table) lowerThresholds(weights, limits, mix []float64, alpha float64) (try test, risks []float64, mean float64) {
 	cost := make([][]float64, t.rows) // of x >= k with y
 	for y := range cost {
 		cost[y] = make([]float64, t.most+2)
@@ -164,8 +163,8 @@ func (t *table) fillIn(weights, limits, mix []float64, alpha float64) (try test,
 	for {
 		best, ratio := -1, 0.0
 		for y, k := range from {
-			// Not under the threshold of the row before, nor where the canary
-			// is no worse.
+			// Keep thresholds nondecreasing, and never fail a canary that is no
+			// worse.
 			if done[y] || k == 0 || y > 0 && from[y-1] > k-1 || (k-1)*t.m <= y*t.n {
 				continue
 			}

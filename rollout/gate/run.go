@@ -1,29 +1,28 @@
 package gate
 
-// run is one comparison through all looks.
+// run is the state of one comparison across looks.
 type run struct {
 	What     string  `json:"what"`
 	Endpoint string  `json:"endpoint,omitempty"`
 	Alpha    float64 `json:"alpha"`
 	Ratios   ratios  `json:"ratios"`
-	// Begin is what had come when the comparison began, Canary and Control what
-	// had come at its last look that counted.
+	// Begin holds both cohorts' counts when the comparison began. Canary and Control
+	// hold them at the last look that counted.
 	Begin   [2]Counts `json:"begin"`
 	Canary  Counts    `json:"canary"`
 	Control Counts    `json:"control"`
-	// Worst are the looks with the most evidence against the canary, the worst
-	// first (calm).
+	// Worst holds the looks with the most evidence against the canary, worst first.
 	Worst [forgivenLooks]pair `json:"worst,omitzero"`
 }
 
-// pair is what one look added on both sides.
+// pair is the increase of both cohorts in one look.
 type pair struct {
 	Canary  Counts `json:"canary"`
 	Control Counts `json:"control"`
 }
 
-// note keeps a look if it is among the worst.
-func (r *run) note(p pair) {
+// trackWorst keeps a look if it is among the worst.
+func (r *run) trackWorst(p pair) {
 	for i := range r.Worst {
 		if p.weight() > r.Worst[i].weight() {
 			p, r.Worst[i] = r.Worst[i], p
@@ -39,7 +38,7 @@ func (p pair) weight() float64 {
 	}
 	most := 0.0
 	if p.Canary.Bad == 0 {
-		return most // nothing speaks against it
+		return most // no evidence against the canary
 	}
 	for _, f := range risks {
 		most = max(most, logRatio(f, p.Canary, p.Control))
@@ -47,9 +46,9 @@ func (p pair) weight() float64 {
 	return most
 }
 
-// calm is the evidence without the worst looks: never more than with
-// them, so that it is an e-value still.
-func (r *run) calm() float64 {
+// trimmedEvidence returns the log e-value without the worst looks. Leaving them out can only
+// lower it, so it remains valid.
+func (r *run) trimmedEvidence() float64 {
 	ratios := r.Ratios
 	for _, w := range r.Worst {
 		if w.Canary.Requests <= 0 || w.Control.Requests <= 0 {
@@ -62,8 +61,8 @@ func (r *run) calm() float64 {
 	return ratios.log()
 }
 
-// calmly is the canary's counts without the worst looks.
-func (r *run) calmly(canary Counts) Counts {
+// trimmedCounts returns the canary's counts without the worst looks.
+func (r *run) trimmedCounts(canary Counts) Counts {
 	for _, w := range r.Worst {
 		canary = Counts{canary.Requests - w.Canary.Requests, canary.Bad - w.Canary.Bad}
 	}

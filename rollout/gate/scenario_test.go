@@ -103,7 +103,7 @@ func (f fleet) past(rnd *rand.Rand, spells int) *played {
 func (p *played) best(n, m int, alpha float64, e expected) test {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	key := [4]float64{float64(n), float64(m), alpha, indicator(e.known != nil)}
+	key := [4]float64{float64(n), float64(m), alpha, indicator(e.prior != nil)}
 	t, ok := p.found[key]
 	if !ok {
 		t = bestTest(n, m, alpha, e)

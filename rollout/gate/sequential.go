@@ -2,8 +2,8 @@ package gate
 
 import "math"
 
-// The gate's test compares two shares, such as the errors of canary and
-// control, and may look as often as it likes.
+// The sequential test compares two rates, such as the errors of canary and control.
+// It stays valid for any number of looks.
 //
 // Take the requests that came since the last look: n of the canary, m of the
 // control, x and y of them bad. If the canary is as good as the control, then,
@@ -24,16 +24,16 @@ import "math"
 // "Probability inequalities for sums of bounded random variables" (1963),
 // theorem 4; Grünwald, de Heide, Koolen, "Safe testing" (2024).
 
-// risks are the f. The smallest is the smallest difference that a gate minds:
-// with less, the ratio falls in the long run.
+// risks are the values of f. The first is the smallest relative difference that
+// matters: for smaller ones, the ratio falls in the long run.
 var risks = [...]float64{1.25, 1.5, 2, 3, 5, 10, 30, 100}
 
 // ratios are the logarithms of the likelihood ratios so far, one for each risk.
 // The zero value is before the first look.
 type ratios [len(risks)]float64
 
-// add takes one look's increase on both sides. An increase with an empty side
-// says nothing.
+// add accumulates one look's increase. It ignores a look in which either cohort had
+// no requests.
 func (r *ratios) add(canary, control Counts) {
 	if canary.Requests <= 0 || control.Requests <= 0 {
 		return
@@ -66,21 +66,20 @@ func (r *ratios) log() float64 {
 	return top + math.Log(sum/float64(len(r)))
 }
 
-// once is the logarithm of the e-value of two samples that are looked at as one:
-// it holds at a look, and not over all looks together. It is for a control that
-// does not grow, such as the minutes before a step.
-func once(canary, control Counts) float64 {
+// fixedEvidence returns the log e-value of two fixed samples. It is valid for one look, not
+// across looks. It suits a control that does not grow, such as the baseline.
+func fixedEvidence(canary, control Counts) float64 {
 	var r ratios
 	r.add(canary, control)
 	return r.log()
 }
 
-// upperZ is the quantile of the bound that a pass needs. One-sided it is 97.5 %,
-// for the bound is looked at more than once when a bake is extended.
+// upperZ is the z-score of the bound that a pass needs. It is a one-sided 97.5 %,
+// because an extended bake checks the bound more than once.
 const upperZ = 1.96
 
-// upperDifference bounds the canary's share of bad requests minus the control's
-// from above, by Newcombe's method 10: Wilson's bounds of each, joined.
+// upperDifference returns an upper confidence bound on the canary's rate minus the
+// control's. It uses Newcombe's method 10, which combines two Wilson intervals.
 //
 // Source: Newcombe, "Interval estimation for the difference between independent
 // proportions" (1998).
@@ -91,8 +90,8 @@ func upperDifference(canary, control Counts) float64 {
 	return pc - pt + math.Hypot(uc-pc, pt-lt)
 }
 
-// wilson returns the score interval of a share, z deviations to each side. No
-// requests bound nothing.
+// wilson returns the Wilson score interval of a rate, for the z-score z. Without
+// requests it is [0, 1].
 func wilson(c Counts, z float64) (lower, upper float64) {
 	n := c.Requests
 	if n <= 0 {
@@ -110,7 +109,7 @@ type Counts struct {
 	Bad      float64 `json:"x"`
 }
 
-// Share is the share of requests that were bad, 0 of none.
+// Share returns the share of bad requests, or 0 without requests.
 func (c Counts) Share() float64 {
 	if c.Requests <= 0 {
 		return 0
@@ -118,7 +117,7 @@ func (c Counts) Share() float64 {
 	return c.Bad / c.Requests
 }
 
-// since returns what came since an earlier count. A count that fell began anew.
+// since returns the increase since an earlier count, or zero after a counter reset.
 func (c Counts) since(before Counts) Counts {
 	d := Counts{c.Requests - before.Requests, c.Bad - before.Bad}
 	if d.Requests < 0 || d.Bad < 0 {

@@ -9,41 +9,38 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// What was usual in the hours before a rollout says more of the share of errors
-// that both sides have during a bake than the requests of the control can, as long
-// as that bake is like the hours before. They are cut into spells as long as
-// a bake. Each spell's share of errors is a draw from what the fleet does: the same
-// always, or drifting over the day, or in bursts. So is the bake's, if nobody chose its
-// moment for what it would meet.
+// The hours before a rollout say more about the error rate during a bake than the
+// control's few requests can. They are split into windows as long as a bake. Each
+// window's rate is a draw from the fleet's behavior, whether steady, drifting or
+// bursty. The bake is another draw, unless its timing depends on the errors.
 //
-// spread estimates where the bake's share may be. Spells are small, so their
-// shares scatter by chance too: how much of the scatter is real is estimated by moments
-// (the beta-binomial's correlation), and each spell is drawn in toward the mean by
-// what is not. A mixture of the spells so drawn keeps the shape of bursts, where one
-// beta distribution would not.
+// The rates of short windows also vary by chance. The method of moments estimates
+// how much of the variation is real (the beta-binomial correlation), and each window
+// is shrunk toward the mean accordingly. A mixture of the shrunk windows keeps the
+// shape of bursts, which one beta distribution would lose.
 //
 // Source: Williams, "Extra-binomial variation in logistic linear models" (1982), for
 // the moments; Efron, Morris (1973) on drawing in; Laird, "Nonparametric maximum
 // likelihood estimation of a mixing distribution" (1978), for mixtures of posteriors.
 
 const (
-	// HistoryFor is how far back the hours before a rollout reach, SpellFor how
-	// long a spell is: as long as a bake is by default.
+	// HistoryFor is how far the history reaches back. SpellFor is the length of its
+	// windows, which is that of a default bake.
 	HistoryFor = 6 * time.Hour
 	SpellFor   = 2 * time.Minute
-	// fewSpells and fewBefore are the least spells and requests that say what is
-	// usual: an hour of them, and ten times what a first milestone has.
-	fewSpells = 30
-	fewBefore = 5000
-	// usualQuantile is up to where shares of errors are held for usual: alpha holds
-	// at each of them, so also in a bake that is all like the worse spells.
+	// minWindows and minHistoryRequests are the minimum history: an hour of windows, and ten
+	// times the requests of the first milestone.
+	minWindows         = 30
+	minHistoryRequests = 5000
+	// usualQuantile is the quantile up to which an error rate counts as usual. Alpha
+	// holds at each such rate.
 	usualQuantile = 0.9
-	// newestSpells are those just before a rollout. upperUsualZ is the deviation that
-	// bounds their shares of errors from above: they may have risen over the hours, or
-	// just now. With departedZ they have risen for certain.
-	newestSpells = 5
-	upperUsualZ  = 1.28
-	departedZ    = 2.33
+	// recentWindows is how many windows count as recent. Their rates may have risen,
+	// so their upper bounds at upperUsualZ count as usual too. A rise beyond
+	// departedZ invalidates the history.
+	recentWindows = 5
+	upperUsualZ   = 1.28
+	departedZ     = 2.33
 )
 
 // History is what a group served in the hours before a rollout. It is read once and
@@ -52,11 +49,12 @@ type History struct {
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
 	Query string    `json:"query"`
-	// Spells are those with requests, in their order; spellFor each.
+	// Spells holds the windows that had requests, oldest first. Each is SpellFor
+	// long.
 	Spells []Counts `json:"spells,omitempty"`
 }
 
-// Sum adds all spells up; nil is a history without any.
+// Sum adds up all windows. h may be nil.
 func (h *History) Sum() Counts {
 	var all Counts
 	if h != nil {
@@ -67,18 +65,18 @@ func (h *History) Sum() Counts {
 	return all
 }
 
-// Enough reports whether the history says what is usual.
+// Enough reports whether the history is long enough to use.
 func (h *History) Enough() bool {
-	return h != nil && len(h.Spells) >= fewSpells && h.Sum().Requests >= fewBefore
+	return h != nil && len(h.Spells) >= minWindows && h.Sum().Requests >= minHistoryRequests
 }
 
-// lacks says why a history is not enough.
-func (h *History) lacks() string {
+// shortfall explains why the history is too short.
+func (h *History) shortfall() string {
 	return fmt.Sprintf("the revision before served %.0f requests in %d spells of two minutes: at least %d in %d are needed, so only the requests of the bake count",
-		h.Sum().Requests, len(h.Spells), fewBefore, fewSpells)
+		h.Sum().Requests, len(h.Spells), minHistoryRequests, minWindows)
 }
 
-// worst is the highest share of errors of a spell.
+// worst returns the highest error rate of any window.
 func (h *History) worst() float64 {
 	most := 0.0
 	for _, s := range h.Spells {
@@ -87,10 +85,9 @@ func (h *History) worst() float64 {
 	return most
 }
 
-// size is how many requests the scatter between spells is worth: the share of errors
-// of the next one is as uncertain as that found by so many. It never exceeds all the
-// requests there were.
-func (h *History) size() float64 {
+// effectiveSize returns the history's effective sample size for predicting the next window.
+// It falls as the windows vary more, and never exceeds the real number of requests.
+func (h *History) effectiveSize() float64 {
 	all := h.Sum()
 	mean := all.Share()
 	if mean <= 0 || mean >= 1 {
@@ -106,50 +103,50 @@ func (h *History) size() float64 {
 	return 1 / (min(1, correlation) + 1/all.Requests)
 }
 
-// known is what is known of the share of errors before a gate looks: by the hours
-// before, and just before.
-type known struct {
+// prior is the prior knowledge of the error rate: the history, and the minutes just
+// before the rollout.
+type prior struct {
 	history *History
 	recent  Counts
 }
 
-// drawnIn is a sample together with the hours before, which count for as much as their
-// scatter is worth: much in a fleet that is always the same, and hardly anything in
-// one that drifts.
-func (k *known) drawnIn(c Counts) Counts {
-	all, size := k.history.Sum(), k.history.size()
+// shrink shrinks a sample toward the history's mean. The history weighs much in a
+// steady fleet, and little in one that drifts.
+func (k *prior) shrink(c Counts) Counts {
+	all, size := k.history.Sum(), k.history.effectiveSize()
 	return Counts{size + c.Requests, all.Share()*size + c.Bad}
 }
 
-// newest are the spells just before the rollout.
-func (h *History) newest() []Counts { return h.Spells[max(0, len(h.Spells)-newestSpells):] }
+// newest returns the windows just before the rollout.
+func (h *History) newest() []Counts { return h.Spells[max(0, len(h.Spells)-recentWindows):] }
 
-// Share is the share of errors to expect: that of the newest spells, but for a burst
-// in some of them.
-func (k *known) share() float64 {
+// share returns the expected error rate: the median of the recent windows, which
+// ignores a burst.
+func (k *prior) share() float64 {
 	var shares []float64
 	for _, s := range k.history.newest() {
-		shares = append(shares, k.drawnIn(s).Share())
+		shares = append(shares, k.shrink(s).Share())
 	}
 	slices.Sort(shares)
 	return shares[len(shares)/2]
 }
 
-// departed reports whether the minutes just before a rollout are unlike the hours
-// before: what is going on then was not usual.
-func (k *known) departed() bool {
-	all, size := k.history.Sum(), k.history.size()
+// departed reports whether the minutes just before the rollout had significantly
+// more errors than the history.
+func (k *prior) departed() bool {
+	all, size := k.history.Sum(), k.history.effectiveSize()
 	lower, _ := wilson(k.recent, departedZ)
 	_, upper := wilson(Counts{size, all.Share() * size}, departedZ)
 	return lower > upper
 }
 
-// spread returns weights of the shares, which add up to 1, and the highest share that
-// is usual. The shares are even in the arcsine of the root.
-func (k *known) spread(shares []float64) (weights []float64, high float64) {
-	all, size := k.history.Sum(), k.history.size()
+// distribution returns the probability of each error rate on the grid, and the highest
+// usual rate. The grid must be uniform in arcsin(sqrt(q)).
+func (k *prior) distribution(shares []float64) (weights []float64, high float64) {
+	all, size := k.history.Sum(), k.history.effectiveSize()
 	mean := all.Share()
-	// No narrower than the shares are apart, which is on the safe side.
+	// Keep each component at least as wide as the grid's spacing, which is
+	// conservative.
 	narrowest := math.Inf(1)
 	if n := len(shares); n > 1 {
 		step := math.Asin(math.Sqrt(shares[1])) - math.Asin(math.Sqrt(shares[0]))
@@ -166,8 +163,8 @@ func (k *known) spread(shares []float64) (weights []float64, high float64) {
 		if f := narrowest / (a + b); f < 1 {
 			a, b = a*f, b*f
 		}
-		// A beta distribution with half a request more of each kind, after
-		// Jeffreys, as a density of the arcsine of the root.
+		// The beta posterior under Jeffreys' prior, as a density over
+		// arcsin(sqrt(q)).
 		top := math.Inf(-1)
 		for i := range one {
 			one[i] = a*logs[i] + b*logs1[i]
@@ -190,25 +187,25 @@ func (k *known) spread(shares []float64) (weights []float64, high float64) {
 		}
 	}
 	for _, s := range k.history.newest() {
-		_, upper := wilson(k.drawnIn(s), upperUsualZ)
+		_, upper := wilson(k.shrink(s), upperUsualZ)
 		high = max(high, upper)
 	}
 	return weights, high
 }
 
-// Evidence is the history as it is told of; recent is what was served just before the
-// rollout.
+// Evidence summarizes the history for a verdict. recent is the traffic just before
+// the rollout.
 func (h *History) Evidence(recent Counts) *api.History {
 	if h == nil {
 		return nil
 	}
-	k := &known{h, recent}
+	k := &prior{h, recent}
 	e := &api.History{From: h.From, To: h.To, Query: h.Query, Spells: len(h.Spells), SpellSeconds: SpellFor.Seconds(),
 		Sum: api.Sample(h.Sum()), Worst: h.worst(), Used: h.Enough() && !k.departed()}
 	switch {
 	case e.Used:
 	case !h.Enough():
-		e.Note = h.lacks()
+		e.Note = h.shortfall()
 	default:
 		e.Note = fmt.Sprintf("the ten minutes before the rollout had %s of errors, more than was usual, so only the requests of the bake count", percent(recent))
 	}

@@ -31,10 +31,10 @@ func TestKnownPower(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, p := range shares {
 		h := steady(rnd, 180, 1200, func(int) float64 { return p })
-		k := &known{h, Counts{6000, math.Round(6000 * p)}}
+		k := &prior{h, Counts{6000, math.Round(6000 * p)}}
 		alpha := milestones[0].alpha(k.share())
 		for _, m := range []int{500, 2000} {
-			got, without := bestTest(500, m, alpha, expected{share: k.share(), known: k}), mostPowerful(500, m, []float64{p}, promise{alpha: alpha})
+			got, without := bestTest(500, m, alpha, expected{share: k.share(), prior: k}), mostPowerful(500, m, []float64{p}, riskLimits{alpha: alpha})
 			usual := powerOf(got.from, 500, m, p, p)
 			worst := 0.0
 			for q := 0.00005; q < 0.5; q *= 1.01 {
@@ -43,7 +43,7 @@ func TestKnownPower(t *testing.T) {
 			power, before := powerOf(got.from, 500, m, p+exactEffect, p), powerOf(without.from, 500, m, p+exactEffect, p)
 			bound := 1.0
 			if m == 500 {
-				bound = bestPossible(500, m, p, promise{gateBudget, maxCeiling * gateBudget, k})
+				bound = bestPossible(500, m, p, riskLimits{gateBudget, maxCeiling * gateBudget, k})
 			}
 			t.Logf("control %4d, errors %.2f %%: finds %.1f %% (any test with 1 and 5 %% at most %.1f %%), without a history %.1f %%; fails falsely %.3f %%, at worst %.2f %%", m, 100*p, 100*power, 100*bound, 100*before, 100*usual, 100*worst)
 			if power > bound+1e-6 {
@@ -66,14 +66,14 @@ func TestUsual(t *testing.T) {
 	for i := range 40 {
 		base, burst := math.Pow(10, -4*rnd.Float64()-1.5), rnd.Float64()*rnd.Float64()
 		often, trend := rnd.Float64()*rnd.Float64(), rnd.Float64()
-		h := steady(rnd, fewSpells+rnd.IntN(150), math.Round(200+3000*rnd.Float64()), func(spell int) float64 {
+		h := steady(rnd, minWindows+rnd.IntN(150), math.Round(200+3000*rnd.Float64()), func(spell int) float64 {
 			if rnd.Float64() < often {
 				return burst
 			}
 			return base * (1 + trend*float64(spell)/30)
 		})
-		k := &known{h, Counts{5000, math.Round(5000 * base)}}
-		if size := h.size(); !(size > 0) || size > h.Sum().Requests+1e-6 {
+		k := &prior{h, Counts{5000, math.Round(5000 * base)}}
+		if size := h.effectiveSize(); !(size > 0) || size > h.Sum().Requests+1e-6 {
 			t.Errorf("history %d: worth %g requests; want at most the %g there were", i, size, h.Sum().Requests)
 		}
 		if e := h.Evidence(k.recent); e.Used && e.Note != "" || !e.Used && e.Note == "" || e.Worst < h.Sum().Share() {
@@ -88,8 +88,8 @@ func TestUsual(t *testing.T) {
 		}
 		alpha := milestones[0].alpha(share)
 		table := newTable(500, 520, []float64{share})
-		weights, high := k.spread(table.shares)
-		got := bestTest(500, 520, alpha, expected{share: share, known: k})
+		weights, high := k.distribution(table.shares)
+		got := bestTest(500, 520, alpha, expected{share: share, prior: k})
 		all, mean, worst, worstUsual := 0.0, 0.0, 0.0, 0.0
 		for i, q := range table.shares {
 			risk := powerOf(got.from, 500, 520, q, q)
@@ -113,12 +113,12 @@ func TestUsual(t *testing.T) {
 func TestDispersion(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	same := steady(rnd, 180, 1000, func(int) float64 { return 0.01 })
-	if size := same.size(); size < 20_000 {
+	if size := same.effectiveSize(); size < 20_000 {
 		t.Errorf("spells that are the same are worth %.0f requests; want most of 180,000", size)
 	}
 	apart := steady(rnd, 180, 1000, func(spell int) float64 { return 0.01 + 0.009*math.Sin(float64(spell)/20) })
 	// Shares of mean 0.01 and deviation 0.0064: 0.01*0.99/0.0064^2 = 242.
-	if size := apart.size(); size < 150 || size > 400 {
+	if size := apart.effectiveSize(); size < 150 || size > 400 {
 		t.Errorf("spells apart are worth %.0f requests; want some 242", size)
 	}
 	for _, tc := range []struct {
@@ -126,8 +126,8 @@ func TestDispersion(t *testing.T) {
 		recent Counts
 		want   bool
 	}{{same, Counts{6000, 60}, false}, {same, Counts{6000, 95}, true}, {apart, Counts{6000, 95}, false}, {same, Counts{}, false}} {
-		if got := (&known{tc.h, tc.recent}).departed(); got != tc.want {
-			t.Errorf("departed(worth %.0f, %v) = %t; want %t", tc.h.size(), tc.recent, got, tc.want)
+		if got := (&prior{tc.h, tc.recent}).departed(); got != tc.want {
+			t.Errorf("departed(worth %.0f, %v) = %t; want %t", tc.h.effectiveSize(), tc.recent, got, tc.want)
 		}
 	}
 	if one := (&History{Spells: []Counts{{10, 10}}}); one.Enough() || one.worst() != 1 {

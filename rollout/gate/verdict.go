@@ -8,7 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// keptComparisons of endpoints are kept as evidence, the strongest first.
+// keptComparisons limits the endpoint comparisons that a verdict shows.
 const keptComparisons = 20
 
 const (
@@ -18,7 +18,7 @@ const (
 	testBefore    = "mixture of likelihood ratios over relative risk, given the number of bad requests, against the same nodes before the step (e-value at each look); errors of all traffic also by Fisher's exact test at 500, 2000, 8000 and 32000 requests"
 )
 
-// conclude sums the comparisons up.
+// conclude combines the comparisons into a result and its reason.
 func conclude(all []api.Comparison, s Sides, before bool) (api.VerdictResult, string) {
 	control, name := s.Control.Requests, "control"
 	if before {
@@ -51,7 +51,7 @@ func conclude(all []api.Comparison, s Sides, before bool) (api.VerdictResult, st
 	return api.VerdictPass, fmt.Sprintf("%s over %.0f requests on the canary and %.0f on %s found nothing worse", comparisons(len(all), ""), s.Canary.Requests, control, name)
 }
 
-// comparisons says how many there are, such as "1 more comparison".
+// comparisons formats a count, such as "1 more comparison".
 func comparisons(n int, more string) string {
 	if n == 1 {
 		return "1 " + more + "comparison"
@@ -59,7 +59,7 @@ func comparisons(n int, more string) string {
 	return fmt.Sprintf("%d %scomparisons", n, more)
 }
 
-// describe says one comparison in words.
+// describe formats one comparison for people.
 func describe(c api.Comparison) string {
 	what := map[string]string{
 		whatErrors: "errors", what401: "answers 401", what403: "answers 403", what404: "answers 404",
@@ -79,9 +79,9 @@ func describe(c api.Comparison) string {
 
 func percent(c Counts) string { return fmt.Sprintf("%.3g %%", 100*c.Share()) }
 
-// keep returns the comparisons of all traffic and, of those of endpoints, the
-// ones with the strongest evidence.
-func keep(all []api.Comparison) (kept []api.Comparison, leftOut int) {
+// selectEvidence returns the comparisons of all traffic, and the endpoint comparisons with the
+// strongest evidence.
+func selectEvidence(all []api.Comparison) (kept []api.Comparison, leftOut int) {
 	var endpoints []api.Comparison
 	for _, c := range all {
 		if c.Endpoint == "" {

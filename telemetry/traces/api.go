@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
-// What is asked of the store has the form that the API gives it.
+// The store's query types are those of the Jaeger API.
 type (
 	Query      = jaegerapi.Query
 	Operation  = jaegerapi.Operation
@@ -24,7 +24,7 @@ func (s *Store) Handler() http.Handler {
 	return jaegerapi.New(jaegerapi.Options{Store: apiStore{s}, Queries: s.o.Queries, Now: s.o.now, Log: s.log, Metrics: s.o.Metrics})
 }
 
-// apiStore is the store as the API reads it.
+// apiStore adapts a Store to jaegerapi.Store.
 type apiStore struct{ *Store }
 
 func (r apiStore) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {

@@ -7,8 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// blockCache keeps blocks that were read, the least recently used going first
-// when they take more than a number of bytes.
+// blockCache is an LRU cache of stored blocks, limited in bytes.
 type blockCache struct {
 	mu    sync.Mutex
 	max   int64

@@ -14,13 +14,13 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// maxDependencySpans bounds the spans that the graph is made of: the newest of
-// the time asked for. The counts are of those, not of all.
+// maxDependencySpans limits the dependency graph to the newest spans of the
+// requested time. Older spans are not counted.
 const maxDependencySpans = 500_000
 
-// Dependencies returns which services call which, as far as spans that started
-// between start and end say so: a span whose parent is of another service is
-// one call. It reads the newest half million spans at most.
+// Dependencies returns which services called which between start and end. A span
+// whose parent belongs to another service counts as one call. It reads at most the
+// newest half million spans.
 func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Dependency, error) {
 	if err := s.beginQuery(); err != nil {
 		return nil, err

@@ -1,8 +1,7 @@
-// Package traces keeps spans on disk and answers Jaeger's query API from them.
-// Spans are gathered for half a second, written as one compressed block of
-// columns into Pebble with small indexes beside it (trace id, service and
-// operation, attribute values), and dropped by whole hours when their time is
-// over. What was acknowledged is durable within one second.
+// Package traces stores spans and answers Jaeger's query API from them. It collects
+// spans for half a second and writes them to Pebble as one compressed block, with
+// small indexes. Retention drops whole hours. An acknowledged span is durable within
+// one second. DESIGN.md has a map of the files.
 //
 // It leaves receiving, attribution and authorization to others. The manager
 // imports it, feeds it from package otlp and mounts Handler.

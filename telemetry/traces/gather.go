@@ -6,33 +6,31 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// A block that a slow stream has filled in half a second is small: dear in bytes for
-// each span, and one more for each search to read. So it goes to disk as a part, which
-// is a block without an index, and its spans stay in memory, in
-// the one block that all parts are gathered in. That is written, with its index, in
-// place of them, once it is large or old.
+// A slow stream produces small blocks, which compress badly and slow searches down.
+// So a small block is written as a part, without an index, and its spans are also
+// gathered into one block in memory. Once that block is large or old, it is written
+// with an index and replaces its parts.
 const (
-	// mergeSpans and mergeBytes are the spans or the bytes of memory from which a block is
-	// not small.
+	// A block below both mergeSpans and mergeBytes is small.
 	mergeSpans = 4 << 10
 	mergeBytes = maxBlockBytes / 4
-	// gatherFor bounds the time that spans are gathered. It bounds nothing but what a
-	// start has to read, since they are durable and found all the while: ten minutes
-	// of eight spans a second make a block of more than mergeSpans.
+	// gatherFor limits how long spans are gathered, and so how many parts a start
+	// must read. The spans are durable and searchable meanwhile. At eight spans a
+	// second, ten minutes exceed mergeSpans.
 	gatherFor = 10 * time.Minute
 )
 
 func isSmall(b *block.Block) bool { return b.Len() < mergeSpans && b.Size() < mergeBytes }
 
-// gathering is what parts are gathered in. Its owner guards it.
+// gathering is the block in memory into which parts are merged. Store.mu guards it.
 type gathering struct {
 	*block.Block
 	parts [][]byte  // their keys
-	hour  partition // in which all of them came
-	since time.Time // when the first of them was added
+	hour  partition // in which all parts arrived
+	since time.Time // when the first part was added
 }
 
-// newGathering has room for as much as the block before.
+// newGathering returns an empty gathering, sized like the previous block.
 func newGathering(before *block.Block) *gathering { return &gathering{Block: block.NewAfter(before)} }
 
 // part is a small block on disk.
@@ -42,8 +40,8 @@ type part struct {
 	hour partition // in which it came
 }
 
-// due reports whether it is large or old. It is old at the end of its hour, too: what
-// is gathered goes into the hour in which it came, and with that.
+// due reports whether the block is full or old enough to be written. It is also due
+// when its hour ends, because a block belongs to one partition.
 func (g *gathering) due(now time.Time) bool {
 	if g.Len() == 0 {
 		return false
@@ -64,7 +62,7 @@ func (g *gathering) add(p part, now time.Time) {
 	g.parts = append(g.parts, p.key)
 }
 
-// gatherLocked takes in parts that are on disk.
+// gatherLocked merges parts that have been written to disk.
 func (s *Store) gatherLocked(parts []part) {
 	for _, p := range parts {
 		now := s.o.now()
@@ -75,15 +73,15 @@ func (s *Store) gatherLocked(parts []part) {
 	}
 }
 
-// rotateGatheringLocked puts what was gathered among the blocks that wait to be written.
+// rotateGatheringLocked queues the gathered block for writing and starts a new one.
 func (s *Store) rotateGatheringLocked() {
 	g := s.gathering
 	s.sealing = append(s.sealing, &sealingBlock{Block: g.Block, merged: g})
 	s.gathering = newGathering(g.Block)
 }
 
-// restoreParts reads the parts that were on disk when the store was closed, or its
-// process killed. Those of hours before wait to be written, and go when their hour does.
+// restoreParts gathers the parts that the last run left on disk. Parts of earlier
+// hours are queued for writing into their own hour.
 func (s *Store) restoreParts() error {
 	s.gathering, s.sealing = newGathering(block.New()), nil
 	return s.restore(kindPart, func(hour partition, seq uint32, b *block.Block) {

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Keys in Pebble. The partition, the hour in which spans came, stands first, so
-// that an hour is one range, and files of the store have whole hours:
+// Keys in Pebble begin with the partition, the hour in which the spans arrived. So
+// an hour is one key range, and Pebble's files hold whole hours:
 //
 //	+-----------+------+
 //	| partition | kind | …
@@ -25,10 +25,10 @@ import (
 //	  'u' seq:4            -> block that waits for the verdict of sampling
 //	  'p' seq:4            -> small block that waits for others to be merged with
 //
-// All numbers are big endian. seq numbers the blocks of the store, rising, and each kind of
-// those that wait. They stand in the hour in which they came, not in a place of their own:
-// files of the store that have a place of their own and this hour reach over all hours
-// between, and compactions rewrite those.
+// All numbers are big endian. seq rises with each block; parts and undecided blocks
+// have their own counters. They are keyed by their hour too. With a separate key
+// range, a file holding both would overlap all hours in between, and compactions
+// would rewrite those.
 const (
 	kindBlock     = 'b'
 	kindDurations = 'd'
@@ -63,9 +63,9 @@ func traceKey(p partition, hash uint64) []byte {
 	return binary.BigEndian.AppendUint64(key(p, kindTrace), hash)
 }
 
-// traceHash halves a trace id for the index: eight bytes are as good as
-// unique, and what is found is checked against the block. Multiplying keeps
-// ids apart that are random in one half only.
+// traceHash shortens a trace ID to eight bytes for the index. Collisions are rare,
+// and lookups check the block. The multiplication separates IDs that are random in
+// only one half.
 func traceHash(id pcommon.TraceID) uint64 {
 	return binary.BigEndian.Uint64(id[:8])*0x9e3779b97f4a7c15 ^ binary.BigEndian.Uint64(id[8:])
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// Trace returns all spans of one trace, from all processes and batches, by
-// start time, each once. ErrNotFound says that there are none.
+// Trace returns all spans of a trace, ordered by start time and without duplicates.
+// It returns ErrNotFound if there are none.
 func (s *Store) Trace(ctx context.Context, id pcommon.TraceID) (ptrace.Traces, error) {
 	return s.traceWithin(ctx, id, anyTime)
 }
 
-// traceWithin is Trace with a hint of when it was.
+// traceWithin is Trace with a time hint.
 func (s *Store) traceWithin(ctx context.Context, id pcommon.TraceID, w timeHint) (ptrace.Traces, error) {
 	if err := s.beginQuery(); err != nil {
 		return ptrace.Traces{}, err
@@ -49,7 +49,7 @@ func assemble(blocks []*block.Block, id pcommon.TraceID) (ptrace.Traces, error) 
 	return td, nil
 }
 
-// beginQuery begins a query, which Close waits for; leave ends it.
+// beginQuery keeps the store open until endQuery.
 func (s *Store) beginQuery() error {
 	s.life.RLock()
 	s.mu.RLock()
@@ -63,12 +63,11 @@ func (s *Store) beginQuery() error {
 
 func (s *Store) endQuery() { s.life.RUnlock() }
 
-// blocksOf returns for each of some traces every block that has spans of it: all
-// blocks are read once, side by side. Blocks may have spans of the other traces,
-// too. It gives up where there are more than maxSpans on disk.
+// blocksOf returns, for each trace, the blocks that hold its spans. It reads each
+// block once, in parallel, so a block may hold the other traces too. ok is false if
+// the disk has more than maxSpans of their spans.
 func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w timeHint, maxSpans int) (blocks [][]*block.Block, ok bool, err error) {
-	// Memory first: a block that is being written is then found in memory or,
-	// later, on disk, or in both.
+	// Read memory first, so that a block on its way to disk is found at least once.
 	blocks = make([][]*block.Block, len(ids))
 	for i, id := range ids {
 		blocks[i] = s.fromMemory(func(b *block.Block) bool { return w.overlaps(b.Starts()) && b.HasTrace(id) }, func(b *block.Block) *block.Block { return b.Pick(id) })
@@ -111,7 +110,7 @@ func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w timeHint,
 	return blocks, spans.Load() <= int64(maxSpans), err
 }
 
-// location is a block on disk and which of some traces it has.
+// location names a block on disk, and the indexes of the requested traces in it.
 type location struct {
 	id blockID
 	of []int
@@ -143,8 +142,8 @@ func (s *Store) locate(ctx context.Context, ids []pcommon.TraceID, w timeHint) (
 	return places, nil
 }
 
-// fromMemory returns the blocks in memory that want wants: those that no longer
-// change as they are, of those that others go on filling what pick copies.
+// fromMemory returns the blocks in memory for which want is true. For a block that
+// is still growing, it returns the copy that pick makes.
 func (s *Store) fromMemory(want func(*block.Block) bool, pick func(*block.Block) *block.Block) []*block.Block {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -178,7 +177,7 @@ func (s *Store) frozenLocked() []*block.Block {
 	return out
 }
 
-// get returns a copy of a value, nil where there is none.
+// get returns a copy of a key's value, or nil if it has none.
 func (s *Store) get(key []byte) ([]byte, error) {
 	v, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -191,8 +190,8 @@ func (s *Store) get(key []byte) ([]byte, error) {
 	return slices.Clone(v), nil
 }
 
-// readBlock returns a block from the cache or the disk, nil where it was
-// dropped or is malformed: one bad block does not spoil a query.
+// readBlock returns a block from the cache or the disk. It returns nil for a dropped
+// or malformed block, so that one bad block does not fail a query.
 func (s *Store) readBlock(id blockID) (*block.Stored, error) {
 	if o := s.cache.get(id); o != nil {
 		return o, nil
@@ -214,7 +213,7 @@ func (s *Store) readBlock(id blockID) (*block.Stored, error) {
 	return o, nil
 }
 
-// reportMalformed counts and tells of a block that cannot be read.
+// reportMalformed counts and logs an unreadable block.
 func (s *Store) reportMalformed(id blockID, err error) {
 	s.meters.corrupt.Inc()
 	s.log.Error("block left out of a query", "block", id.seq, "hour", id.p.time(), "err", err)

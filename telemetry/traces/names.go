@@ -8,9 +8,8 @@ import (
 	"sync"
 )
 
-// maxOperations bounds the operations listed for one service, maxServices the
-// services: the lists are for people to choose from. Spans beyond them are
-// kept and found all the same.
+// maxServices and maxOperations (per service) limit the lists that people choose
+// from. Spans beyond them are still stored and searchable.
 const (
 	maxServices   = 10_000
 	maxOperations = 5_000
@@ -25,7 +24,8 @@ type names struct {
 
 func newNames() *names { return &names{m: map[string]map[Operation]partition{}} }
 
-// isNew reports whether p is the first or a later hour of the operation.
+// isNew reports whether the operation still has to be recorded for hour p. It is
+// false for an operation beyond the limits.
 func (n *names) isNew(service string, op Operation, p partition) bool {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -50,7 +50,7 @@ func (n *names) add(service string, op Operation, p partition) {
 	n.m[service][op] = p
 }
 
-// drop forgets what was last seen in p or before.
+// drop forgets the operations that were last seen in p or earlier.
 func (n *names) drop(p partition) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

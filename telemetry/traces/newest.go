@@ -9,11 +9,12 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
-// newest keeps the limit traces with the newest matching spans.
+// newest collects up to limit traces, preferring those with the newest matching
+// spans.
 type newest struct {
 	limit  int
 	starts map[pcommon.TraceID]uint64
-	floor  uint64 // below it nothing is wanted, once limit traces are known
+	floor  uint64 // the oldest start among them, once limit traces are known
 	grown  bool   // since floor was found
 }
 
@@ -21,7 +22,7 @@ func newNewest(limit int) *newest {
 	return &newest{limit: limit, starts: map[pcommon.TraceID]uint64{}}
 }
 
-// wants reports whether a span that starts at t could come among the newest.
+// wants reports whether a span that starts at t could change the result.
 func (n *newest) wants(t uint64) bool {
 	return len(n.starts) < n.limit || t > n.floor
 }
@@ -35,7 +36,7 @@ func (n *newest) add(id pcommon.TraceID, start uint64) {
 	}
 	n.starts[id] = start
 	n.grown = true
-	// Cut down in bulk: a pass over twice the limit for each limit added.
+	// Trim in bulk, to spread the cost of sorting.
 	if len(n.starts) >= 2*n.limit {
 		n.trim()
 	}

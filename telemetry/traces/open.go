@@ -16,7 +16,7 @@ import (
 // errInUse says that another process has the store open.
 var errInUse = errors.New("another process uses it")
 
-// lenient opens a database of which tables are cut or gone.
+// lenient lets Pebble open a database with truncated or missing tables.
 func lenient(o *pebble.Options) { o.DisableConsistencyCheck = true }
 
 func (s *Store) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
@@ -38,8 +38,8 @@ func (s *Store) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
 	return db, nil
 }
 
-// load reads what is kept in memory: the bounds of the partitions, the names
-// of services and operations, the last block's number, the blocks that wait.
+// load restores the state in memory: partition bounds, service and operation names,
+// the next block number, parts and undecided blocks.
 func (s *Store) load() error {
 	if err := errors.Join(s.restoreUndecided(), s.restoreParts()); err != nil {
 		return err
@@ -68,8 +68,8 @@ func (s *Store) eachPartition(f func(*pebble.Iterator, partition) error) error {
 	return it.Error()
 }
 
-// restore reads the blocks of a kind that wait, hour by hour. One that cannot be read is
-// given up.
+// restore reads all parts or all undecided blocks, oldest hour first. It deletes
+// those that are unreadable.
 func (s *Store) restore(kind byte, found func(hour partition, seq uint32, b *block.Block)) error {
 	var bad [][]byte
 	err := s.eachPartition(func(it *pebble.Iterator, p partition) error {
@@ -107,7 +107,7 @@ func (s *Store) loadPartition(it *pebble.Iterator, p partition) error {
 	if !holdsSpans(it, p) {
 		return nil
 	}
-	b := bounds{0, math.MaxUint64} // where a damaged file took them with it
+	b := bounds{0, math.MaxUint64} // in case the bounds were in a damaged file
 	if it.SeekGE(key(p, kindBounds)) && string(it.Key()) == string(key(p, kindBounds)) {
 		v, err := it.ValueAndErr()
 		if err != nil {
@@ -138,9 +138,10 @@ func (s *Store) loadPartition(it *pebble.Iterator, p partition) error {
 	return it.Error()
 }
 
-// holdsSpans reports whether an hour has more than blocks that wait.
+// holdsSpans reports whether an hour has any keys besides parts and undecided
+// blocks.
 func holdsSpans(it *pebble.Iterator, p partition) bool {
-	for _, from := range []byte{0, kindPart + 1} { // before and between those
+	for _, from := range []byte{0, kindPart + 1} { // the ranges before and between those two kinds
 		if !it.SeekGE(key(p, from)) {
 			continue
 		}

@@ -12,27 +12,27 @@ import (
 
 // Options configures a Store. Zero values take the defaults named here.
 type Options struct {
-	// Dir is the store's own directory; it is made if it is missing. Required.
+	// Dir is the store's own directory, created if it is missing. Required.
 	Dir string
-	// Retention is how long spans are kept after they came, up to an hour
-	// longer. Default 7 days.
+	// Retention is how long spans are kept after they arrive, plus up to an hour.
+	// Default 7 days.
 	Retention time.Duration
-	// MaxBytes bounds the size on disk; beyond it the oldest hours go. 0 is
-	// no bound.
+	// MaxBytes limits the size on disk by dropping the oldest hours. 0 means no
+	// limit.
 	MaxBytes int64
 	// MinFreeBytes is the space left on the disk below which writes are
 	// refused as retryable. Default 64 MiB; negative turns the check off.
 	MinFreeBytes int64
 	// CacheBytes bounds the blocks kept in memory for reading. Default 64 MiB.
 	CacheBytes int64
-	// Queries is how many calls of Handler are worked on at once; as many again
-	// wait, the rest are refused as retryable. Default 4.
+	// Queries is how many requests Handler serves at once. As many again may wait,
+	// and the rest are refused as retryable. Default 4.
 	Queries int
 	// Sampling decides which traces are kept. Default all.
 	Sampling Sampling
 
-	// Damaged takes reports of files that were damaged and put aside; nil leaves
-	// them to the log.
+	// Damaged receives reports of quarantined files. If it is nil, they are only
+	// logged.
 	Damaged damage.Reporter
 
 	Log     *slog.Logger

@@ -10,8 +10,8 @@ import (
 // parallelism is how many blocks one query reads at once.
 func parallelism() int { return min(runtime.GOMAXPROCS(0), 4) }
 
-// parallel calls f with 0 to n-1 from a few goroutines and returns after the last. The
-// first error, that of ctx too, ends it.
+// parallel calls f for 0 to n-1 on a few goroutines and waits for them. It stops at
+// the first error, or when ctx ends.
 func parallel(ctx context.Context, n int, f func(i int) error) error {
 	workers := min(n, parallelism())
 	if workers <= 1 {

@@ -19,8 +19,8 @@ func partitionOf(t time.Time) partition {
 	return partition(max(t.Unix(), 0) / int64(partitionWidth/time.Second))
 }
 
-// bounds are the earliest and latest start of the spans of a partition, Unix
-// nanoseconds: late spans lie in the hour in which they came.
+// bounds are the earliest and latest span start in a partition, in Unix nanoseconds.
+// They can lie outside its hour, because spans are filed by arrival.
 type bounds struct{ min, max uint64 }
 
 func (b bounds) encode() []byte {
@@ -80,7 +80,7 @@ func (ps *partitions) newestFirst(lo, hi uint64) []partition {
 	return all
 }
 
-// expired returns the partitions that end before now less retention.
+// expired returns the partitions that are older than the retention.
 func expired(all []partition, now time.Time, retention time.Duration) []partition {
 	limit := partitionOf(now.Add(-retention))
 	var out []partition
@@ -92,8 +92,8 @@ func expired(all []partition, now time.Time, retention time.Duration) []partitio
 	return out
 }
 
-// oversized returns the oldest partitions that must go for the sum of sizes to
-// fit into maxBytes. The newest never goes.
+// oversized returns the oldest partitions that must be dropped to fit into maxBytes.
+// It never returns the newest.
 func oversized(all []partition, size map[partition]uint64, maxBytes uint64) []partition {
 	all = slices.Sorted(slices.Values(all))
 	var sum uint64
@@ -108,7 +108,7 @@ func oversized(all []partition, size map[partition]uint64, maxBytes uint64) []pa
 	return out
 }
 
-// applyRetention drops the partitions whose time is over or whose room is needed.
+// applyRetention drops the partitions that exceed the age or size limit.
 func (s *Store) applyRetention() {
 	all := s.partitions.newestFirst(0, math.MaxUint64)
 	s.dropAll(expired(all, s.o.now(), s.o.Retention), "age")
@@ -130,7 +130,7 @@ func (s *Store) applyRetention() {
 
 func (s *Store) dropAll(ps []partition, why string) {
 	for _, p := range ps {
-		// Not synced: a drop that a crash undoes is done again.
+		// No sync is needed: after a crash the hour is dropped again.
 		if err := s.db.DeleteRange(key(p, 0), key(p+1, 0), pebble.NoSync); err != nil {
 			s.log.Error("hour not dropped, will try again", "hour", p.time(), "err", err)
 			return

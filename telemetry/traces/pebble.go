@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// memTable is the size of Pebble's memtables, and of the log beside each, of
-	// which two or three files exist.
+	// memTable is the size of one Pebble memtable and of its log file. Two or three
+	// logs exist at a time.
 	memTable = 16 << 20
-	// memTables is the number of them from which writes wait, Pebble's default.
+	// memTables is how many memtables may fill before writes block. It is Pebble's
+	// default.
 	memTables = 2
-	// pageCache is for what Pebble reads: pages of the index, first of all.
+	// pageCache is the size of Pebble's read cache, which mostly holds index pages.
 	pageCache = 32 << 20
 )
 
-// pebbleFormat is named, not "the newest", so that an upgrade of Pebble changes no
-// stored data by itself. Raise it one release after the one whose Pebble reads it.
+// pebbleFormat is pinned, so that upgrading Pebble never changes stored data by
+// itself. Raise it one release after Pebble can read the new format.
 const pebbleFormat = pebble.FormatValueSeparation
 
 // pebbleOptions tunes Pebble for few large values that are compressed already
@@ -29,17 +30,16 @@ func pebbleOptions(o Options, log *slog.Logger, c corruptions) *pebble.Options {
 	opts := &pebble.Options{
 		FS:     o.fs,
 		Logger: pebbleLogger{log},
-		// The default ends the process, at each start anew.
+		// The default listener exits the process, and would do so at every start.
 		EventListener:               &pebble.EventListener{DataCorruption: c.report},
 		FormatMajorVersion:          pebbleFormat,
 		MemTableSize:                memTable,
 		MemTableStopWritesThreshold: memTables,
-		// Pebble takes its memtables out of the size of its cache: where they
-		// are as large, nothing is ever cached.
+		// Pebble subtracts its memtables from the cache size, so add them here.
 		CacheSize:    memTables*memTable + pageCache,
 		MaxOpenFiles: 512,
-		// Blocks are written in order and never again: one compaction at a
-		// time leaves the processor to ingest.
+		// Blocks are written once and in order. Few compactions suffice, and leave
+		// the processor to ingest.
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		Merger:                     pebble.DefaultMerger, // concatenation
 	}
@@ -51,8 +51,8 @@ func pebbleOptions(o Options, log *slog.Logger, c corruptions) *pebble.Options {
 	return opts
 }
 
-// pebbleLogger gives Pebble's messages to slog. What Pebble calls info is for
-// its developers.
+// pebbleLogger passes Pebble's messages to slog. Its info messages are meant for its
+// developers, so they are logged at debug level.
 type pebbleLogger struct{ log *slog.Logger }
 
 // Infof implements pebble.Logger.

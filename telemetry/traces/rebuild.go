@@ -14,12 +14,12 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// formatVersion is the format of the store that this version writes and reads. It
-// stands for the keys and blocks of this package and for pebbleFormat.
+// formatVersion is the store's format on disk. It covers the keys, the blocks and
+// pebbleFormat.
 const formatVersion = 1
 
-// openRepaired opens the database after mending what keeps Pebble from opening it. A
-// database of a newer format is left as it is.
+// openRepaired opens the database, repairing any damage that prevents it. It does
+// not touch a database of a newer format.
 func (s *Store) openRepaired() (*pebble.DB, error) {
 	if err := format.Check("traces", s.o.Dir, formatVersion); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s *Store) openRepaired() (*pebble.DB, error) {
 	if missing, unlisted, _ := s.compareFiles(); missing > 0 && unlisted > 0 {
 		return s.rebuild(fmt.Errorf("its list of files is an old one: %w", err))
 	}
-	// Tables that are cut or gone are mended when they are read, see heal.go.
+	// Truncated or missing tables are repaired when they are read; see repair.go.
 	if db, err := s.openDB(lenient); err == nil {
 		return db, nil
 	}
@@ -57,8 +57,8 @@ func (s *Store) openRepaired() (*pebble.DB, error) {
 	return s.rebuild(err)
 }
 
-// checkManifest returns an error if Pebble's list of files is damaged. Pebble takes what
-// comes before the damage for all, and deletes the files that it does not know.
+// checkManifest returns an error if Pebble's manifest is damaged. Pebble would stop
+// reading at the damage, and delete the files listed after it.
 func (s *Store) checkManifest(there *pebble.DBDesc) error {
 	if !there.Exists {
 		if s.hasFiles() {
@@ -76,15 +76,15 @@ func (s *Store) checkManifest(there *pebble.DBDesc) error {
 	if !found.Torn {
 		return nil
 	}
-	// The end may be that of a process that was killed while it wrote.
+	// A torn end is normal if the process was killed while writing.
 	if _, unlisted, err := s.compareFiles(); err != nil || unlisted > 0 {
 		return errors.Join(fmt.Errorf("%s is cut", filepath.Base(there.ManifestFilename)), err)
 	}
 	return nil
 }
 
-// compareFiles counts the tables that Pebble's list has and the folder has not, and
-// the other way round.
+// compareFiles counts the tables that are in the manifest but not on disk, and those
+// on disk but not in the manifest.
 func (s *Store) compareFiles() (missing, unlisted int, err error) {
 	db, err := s.openDB(lenient, func(o *pebble.Options) { o.ReadOnly = true })
 	if err != nil {
@@ -132,9 +132,8 @@ func (s *Store) filesIn(dir string) (tables, logs []string, err error) {
 	return tables, logs, err
 }
 
-// rebuild puts the store aside and begins a new one with all that can be read of
-// its tables and logs. It is for a store whose list of files is damaged, and takes
-// as long as to read and write them.
+// rebuild recovers from a damaged manifest. It moves the store aside and copies
+// everything readable from its tables and logs into a new one, which can take long.
 func (s *Store) rebuild(cause error) (*pebble.DB, error) {
 	aside := fmt.Sprintf("%s.corrupt-%d", filepath.Clean(s.o.Dir), s.o.now().Unix())
 	s.log.Error("the trace store does not open: a new one is made of its files", "dir", s.o.Dir, "err", cause)
@@ -156,8 +155,8 @@ func (s *Store) rebuild(cause error) (*pebble.DB, error) {
 	return db, nil
 }
 
-// copyAll copies what can be read of the files in dir to db, and removes there what
-// was copied whole.
+// copyAll copies the readable entries of the files in dir to db. It deletes the
+// tables that it copied completely.
 func (s *Store) copyAll(dir string, db *pebble.DB) (lost string, err error) {
 	tables, logs, err := s.filesIn(dir)
 	if err != nil {
@@ -221,7 +220,7 @@ func eachEntry(b []byte, do func(kind pebble.InternalKeyKind, key, value []byte)
 	for r := batchrepr.Read(b); ; {
 		kind, key, value, ok, err := r.Next()
 		if !ok || err != nil {
-			return nil // its checksum was right: nothing that this store wrote
+			return nil // the checksum was right, so a malformed batch is not ours
 		}
 		if err := do(kind, key, value); err != nil {
 			return err
@@ -229,17 +228,16 @@ func eachEntry(b []byte, do func(kind pebble.InternalKeyKind, key, value []byte)
 	}
 }
 
-// salvage copies entries without knowing which came first: of the keys of this store,
-// only the bounds of an hour are ever written twice, and none comes back after it
-// was deleted.
+// salvage copies entries to a new database in any order. That is safe because only
+// an hour's bounds are ever overwritten, and no deleted key is reused.
 type salvage struct {
 	db      *pebble.DB
 	batch   *pebble.Batch
-	deleted map[string]bool   // blocks that waited, and wait no more
+	deleted map[string]bool   // keys of parts and undecided blocks
 	bounds  map[string]bounds // by key
 }
 
-// collectDeletions finds what was deleted.
+// collectDeletions records the keys that were deleted.
 func (c *salvage) collectDeletions(kind pebble.InternalKeyKind, key, _ []byte) error {
 	if kind == pebble.InternalKeyKindDelete || kind == pebble.InternalKeyKindSingleDelete || kind == pebble.InternalKeyKindDeleteSized {
 		c.deleted[string(key)] = true
@@ -255,7 +253,7 @@ func (c *salvage) copy(kind pebble.InternalKeyKind, key, value []byte) error {
 	switch {
 	case err != nil:
 		return nil
-	case what == kindTrace: // a compaction makes one value of several
+	case what == kindTrace: // merge even a set, which a compaction makes of several merges
 		err = c.batch.Merge(key, value, nil)
 	case what == kindBounds:
 		b := bounds{min: ^uint64(0)}

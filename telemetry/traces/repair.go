@@ -13,12 +13,12 @@ import (
 	"github.com/binnacle-project/binnacle/state/damage"
 )
 
-// corruptions are what Pebble's readers and compactions found in its files, on
-// its way from their goroutines to heal.
+// corruptions carries reports of corrupt files from Pebble's goroutines to
+// repairTables.
 type corruptions chan pebble.DataCorruptionInfo
 
-// report is Pebble's listener. It must return at once; what finds no room is
-// found again by the next reader.
+// report is Pebble's listener, and must not block. If the channel is full, the next
+// reader of the file reports it again.
 func (c corruptions) report(info pebble.DataCorruptionInfo) {
 	select {
 	case c <- info:
@@ -26,7 +26,7 @@ func (c corruptions) report(info pebble.DataCorruptionInfo) {
 	}
 }
 
-// drain returns what was found since the last call, by file.
+// drain returns the reports since the last call, by file.
 func (c corruptions) drain() map[string]pebble.DataCorruptionInfo {
 	files := map[string]pebble.DataCorruptionInfo{}
 	for {
@@ -39,12 +39,12 @@ func (c corruptions) drain() map[string]pebble.DataCorruptionInfo {
 	}
 }
 
-// repairPause is how long a file is left alone that could not be mended, as on a full
-// disk: each try closes the store for a moment.
+// repairPause is the delay after a failed repair, for example on a full disk. Each
+// attempt closes the store for a moment.
 const repairPause = time.Minute
 
-// repairTables mends the tables that were found corrupt, and keeps them aside as they were.
-// Queries and writes wait meanwhile. It returns how many it mended.
+// repairTables quarantines and rewrites the tables that were reported corrupt, and
+// returns how many it repaired. Queries and writes wait meanwhile.
 func (s *Store) repairTables() (healed int) {
 	files := s.corruptions.drain()
 	if len(files) == 0 || time.Now().Before(s.nextRepair) {
@@ -70,7 +70,7 @@ func (s *Store) repairTables() (healed int) {
 		healed++
 		s.reportDamage(path, aside, fmt.Sprintf("the spans in its damaged parts are missing from queries, %d entries are whole", kept), info.Details)
 	}
-	s.corruptions.drain() // of the files that were just mended
+	s.corruptions.drain() // stale reports of the files just repaired
 	for {
 		db, err := s.openRepaired()
 		if err == nil {
@@ -86,7 +86,7 @@ func (s *Store) repairTables() (healed int) {
 	}
 }
 
-// setDB makes db the database; nil is none.
+// setDB replaces the database. db may be nil.
 func (s *Store) setDB(db *pebble.DB) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,8 +103,8 @@ func (s *Store) closeDB() error {
 	return errors.Join(db.Close(), s.lock.Close())
 }
 
-// quarantine keeps a copy of a damaged file beside the store, and returns where. Of
-// one that is gone nothing is kept.
+// quarantine keeps a copy of a damaged file beside the store and returns its path.
+// It returns "" if the file is missing.
 func (s *Store) quarantine(path string) (string, error) {
 	folder := filepath.Clean(s.o.Dir) + ".corrupt-files"
 	aside := filepath.Join(folder, fmt.Sprintf("%d-%s", s.o.now().Unix(), filepath.Base(path)))

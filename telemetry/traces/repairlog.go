@@ -15,9 +15,9 @@ import (
 	"github.com/binnacle-project/binnacle/state/recordlog"
 )
 
-// repairLogs writes each damaged log of Pebble anew with its whole records, since
-// Pebble opens no store with a damaged one. A log that ends within a record is in
-// order, unless torn says that Pebble refused it.
+// repairLogs rewrites each damaged log with its intact records, because Pebble
+// refuses to open one. A log that ends within a record counts as damaged only if
+// torn is true.
 func (s *Store) repairLogs(torn bool) (mended int, _ error) {
 	names, err := s.o.fs.List(s.o.Dir)
 	if err != nil {
@@ -93,7 +93,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 //	| CRC: 4 | length:2 | kind:1 | log number:4 | offset:8 | data |
 //	+--------+----------+--------+--------------+----------+------+
 //
-// A log may end in what is left of an older one, whose number is another.
+// A recycled log may end with chunks of an older log, which have another number.
 //
 // Source: Pebble, package record.
 func logChunk(number uint32) recordlog.Format {

@@ -12,14 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Pebble's own way to part with a damaged table is to cut its range of keys out of
-// the whole store, and with it what other tables have there: all traces of an hour.
-// So the table is replaced by one with the keys that can still be read, while the
-// store is closed for a moment.
+// Pebble's own remedy for a damaged table deletes its key range from all tables,
+// which can lose a whole hour of traces. Instead, we close the store briefly and
+// replace the table with its readable keys.
 
-// readTable calls point with the keys of a table, in order, and passes over what
-// lies between the first and the last damaged place. It returns how the damage
-// shows; err is one of point.
+// readTable calls point for each key of a table, in order. It skips everything
+// between the first and the last damage. damage describes the damage, and err comes
+// from point.
 func readTable(fs vfs.FS, path string, o *pebble.Options, point func(pebble.InternalKey, []byte) error) (damage, err error) {
 	r, damage := openTable(fs, path, o)
 	if damage != nil {
@@ -54,7 +53,7 @@ func openTable(fs vfs.FS, path string, o *pebble.Options) (*sstable.Reader, erro
 	return r, nil
 }
 
-// readRange reads from the key on to the end of the table or to the first damage.
+// readRange reads a range of keys, stopping at the first damage.
 func readRange(r *sstable.Reader, from, to []byte, point func(pebble.InternalKey, []byte) error) (damage, err error) {
 	it, damage := r.NewIter(sstable.NoTransforms, from, to, sstable.AssertNoBlobHandles)
 	if damage != nil {
@@ -73,7 +72,7 @@ func readRange(r *sstable.Reader, from, to []byte, point func(pebble.InternalKey
 	return it.Error(), nil
 }
 
-// firstAfterDamage returns the first key behind all damage.
+// firstAfterDamage returns the first key after the last damage.
 func firstAfterDamage(r *sstable.Reader) (key []byte, ok bool) {
 	it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
 	if err != nil {
@@ -96,8 +95,8 @@ func (s *Store) tableOptions() *pebble.Options {
 	return o
 }
 
-// repairTable replaces a table by one with what can be read of it, which may be
-// nothing. The store must be closed.
+// repairTable rewrites a table with its readable keys, if any. The store must be
+// closed.
 func (s *Store) repairTable(path string) (kept int, err error) {
 	o := s.tableOptions()
 	tmp := path + ".tmp" // which Pebble removes
@@ -119,8 +118,8 @@ func (s *Store) repairTable(path string) (kept int, err error) {
 	return kept, s.o.fs.Rename(tmp, path)
 }
 
-// copyDeletions copies which ranges of keys a table deletes: hours that were
-// dropped. Where that cannot be read, they are dropped again.
+// copyDeletions copies a table's range deletions, which are dropped hours. If they
+// are unreadable, retention drops those hours again.
 func copyDeletions(fs vfs.FS, path string, o *pebble.Options, w sstable.RawWriter) error {
 	r, err := openTable(fs, path, o)
 	if err != nil {

@@ -16,27 +16,27 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// Rule says which share of some traces is kept. A trace is of a rule when one
-// of its spans fulfils all conditions; the first rule of the list that a trace
-// is of decides.
+// Rule keeps a share of the traces that it matches. It matches a trace if one span
+// meets all its conditions.
 type Rule struct {
-	// Name stands in metrics: lower-case letters, digits, "-" and "_".
+	// Name is the rule's label in metrics: lower-case letters, digits, "-" and "_".
 	Name string
 	// Share of the traces that are kept, 0 to 1.
 	Share      float64
 	conditions []condition
 }
 
-// Rules are tried in order. A trace that no rule is for is kept.
+// Rules are tried in order, and the first match decides. A trace without a match is
+// kept.
 type Rules []Rule
 
-// condition reports on one span of a block.
+// condition tests one span.
 type condition func(block.Span) bool
 
-// maxRules is the number of bits that a trace under decision has for them.
+// maxRules is the size of the bit set that records a trace's matches.
 const maxRules = 64
 
-// ParseRules reads rules from texts, each with one or more, parted by ";" or
+// ParseRules parses sampling rules. Each text holds one or more, separated by ";" or
 // line breaks:
 //
 //	errors: status=error keep=100%
@@ -77,7 +77,7 @@ func ParseRules(texts ...string) (Rules, error) {
 
 var ruleName = regexp.MustCompile(`^[a-z0-9_-]{1,40}$`)
 
-// unmatched is the name in metrics of traces that no rule is for.
+// unmatched is the rule label in metrics for traces that match no rule.
 const unmatched = "unmatched"
 
 func parseRule(line string) (r Rule, err error) {
@@ -213,8 +213,7 @@ func statusCondition(value string) (condition, error) {
 	}, nil
 }
 
-// compileGlob returns the test of a text against a pattern in which "*" stands for
-// any text.
+// compileGlob returns a matcher for a pattern in which "*" matches any text.
 func compileGlob(pattern string) func(string) bool {
 	parts := strings.Split(pattern, "*")
 	if len(parts) == 1 {
@@ -256,7 +255,7 @@ func splitOutside(text, seps string) []string {
 	})
 }
 
-// matches has a bit set for each rule that the span fulfils.
+// matches returns a bit for each rule that the span matches.
 func (rs Rules) matches(s block.Span) (bits uint64) {
 next:
 	for i := range rs {
@@ -273,15 +272,14 @@ next:
 	return bits
 }
 
-// randomness is the part of a trace id that is random by the W3C's word, as a
-// number below 2^56.
+// randomness returns the 56 bits of a trace ID that are specified to be random.
 //
 // Source: W3C Trace Context level 2, "Random Trace ID Flag".
 func randomness(id pcommon.TraceID) uint64 { return binary.BigEndian.Uint64(id[8:]) & (1<<56 - 1) }
 
-// inShare reports whether a trace belongs to a share. The same trace does for
-// every share that is larger, and alike on all managers and samplers that
-// follow OpenTelemetry's consistent sampling.
+// inShare reports whether a trace is kept when sampling at the given share. It is
+// then also kept at any larger share, and by any sampler that follows
+// OpenTelemetry's consistent sampling.
 //
 // Source: OpenTelemetry specification, "TraceState: Probability Sampling".
 func inShare(id pcommon.TraceID, share float64) bool {

@@ -14,24 +14,22 @@ import (
 // Sampling decides which traces are kept once enough of their spans have come
 // (tail sampling). The zero value keeps all and costs nothing.
 //
-// Spans that wait for a decision are on disk within a second like all others,
-// as blocks of their own, are in every answer, and wait on after a crash: what
-// was acknowledged is lost only where a rule says so, which is counted.
-// docs/adr/ has the reasons.
+// Undecided spans are durable within a second, appear in queries, and survive a
+// crash. An acknowledged span is dropped only by a rule, and the drop is counted.
+// ADR 4 gives the reasons.
 type Sampling struct {
 	Rules Rules
 	// Window is the time from a trace's first span to its decision, which may
 	// come up to a quarter of it later. Spans that come after it follow the
 	// decision. Longer means fewer late spans and more memory. Default 10 s.
 	Window time.Duration
-	// MaxBytes bounds the spans in memory that wait, of which each takes about
-	// 300 bytes. Beyond it the oldest are decided early; beyond twice that,
-	// which only a disk that takes no writes brings about, spans are refused as
-	// retryable. Default 256 MiB.
+	// MaxBytes limits the memory of undecided spans, at about 300 bytes each. Beyond
+	// it the oldest are decided early. At twice the limit, which takes a stalled
+	// disk, spans are refused as retryable. Default 256 MiB.
 	MaxBytes int64
 }
 
-// DefaultSampling has the defaults of all but the rules.
+// DefaultSampling returns the default window and memory limit, without rules.
 func DefaultSampling() Sampling { return Sampling{Window: 10 * time.Second, MaxBytes: 256 << 20} }
 
 func (s Sampling) withDefaults() Sampling {
@@ -45,8 +43,8 @@ func (s Sampling) withDefaults() Sampling {
 	return s
 }
 
-// undecided is a block that waits: it is on disk under its key and in memory, and
-// no longer changes.
+// undecided is an immutable block that awaits the sampling decision. It is both in
+// memory and on disk under key.
 type undecided struct {
 	*block.Block
 	key   []byte
@@ -54,7 +52,7 @@ type undecided struct {
 	bytes int64
 }
 
-// writeUndecided puts a block on disk among the undecided, synced.
+// writeUndecided writes and syncs a block that awaits the sampling decision.
 func (s *Store) writeUndecided(sb *sealingBlock) (u *undecided, err error) {
 	data := block.Encode(nil, sb.Block)
 	s.commits.Lock()
@@ -69,8 +67,8 @@ func (s *Store) writeUndecided(sb *sealingBlock) (u *undecided, err error) {
 	return &undecided{sb.Block, k, now, int64(sb.Size())}, nil
 }
 
-// restoreUndecided reads the blocks that waited when the store was closed, or
-// its process killed. Their window begins anew.
+// restoreUndecided reads the undecided blocks that the last run left on disk, and
+// restarts their window.
 func (s *Store) restoreUndecided() error {
 	s.undecided, s.undecidedBytes, s.verdicts = nil, 0, newVerdicts(s.o.Sampling.Rules)
 	return s.restore(kindUndecided, func(hour partition, seq uint32, b *block.Block) {
@@ -82,8 +80,8 @@ func (s *Store) restoreUndecided() error {
 	})
 }
 
-// due returns the undecided blocks whose time has come, the oldest first, and
-// those that must go early for want of memory.
+// due returns the blocks to decide now, oldest first. early is how many of them are
+// due only because memory is short.
 func due(all []*undecided, now time.Time, o Sampling) (ready []*undecided, early int) {
 	var bytes int64
 	for _, u := range all {
@@ -102,11 +100,10 @@ func due(all []*undecided, now time.Time, o Sampling) (ready []*undecided, early
 	return ready, early
 }
 
-// decide gives every trace of the blocks whose time has come its verdict, writes
-// what is kept and deletes the rest, in one synced batch: a crash comes before
-// all of it or after. It does so at most every quarter of a window, since few
-// large blocks are better than many small ones, or at once where memory or the
-// end of sampling asks for it.
+// decide gives a verdict to every trace in the blocks that are due. It writes the
+// kept spans and deletes those blocks in one atomic, synced batch. To produce large
+// blocks it runs at most every quarter window, unless memory is short or the rules
+// were removed.
 func (s *Store) decide() error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -173,7 +170,7 @@ func (s *Store) decide() error {
 	return nil
 }
 
-// verdictCount counts what got one verdict.
+// verdictCount counts the traces and spans with one verdict.
 type verdictCount struct{ traces, spans int }
 
 // samplingMeters are the metrics of sampling.
@@ -204,7 +201,7 @@ func newSamplingMeters(set *metrics.Set, rules Rules) samplingMeters {
 				v.rule = noRule
 			}
 			if v.rule == noRule && !kept {
-				continue // what no rule is for is kept
+				continue // a trace without a rule is always kept
 			}
 			labels := fmt.Sprintf("{rule=%q,verdict=%q}", rules.name(v), verdictLabel(kept))
 			m.traces[v] = set.GetOrCreateCounter("binnacle_traces_sampling_traces_total" + labels)
@@ -214,7 +211,7 @@ func newSamplingMeters(set *metrics.Set, rules Rules) samplingMeters {
 	return m
 }
 
-// count counts what was decided and is on disk.
+// count adds a committed round of decisions to the metrics.
 func (m *samplingMeters) count(tally map[verdict]*verdictCount, early int) {
 	for v, r := range tally {
 		m.traces[v].Add(r.traces)

@@ -11,11 +11,10 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// seal writes a block that its caller has marked busy: encoded outside of all
-// locks, committed and synced, and only then taken off the list of blocks in
-// memory, so that its spans are readable at every moment. After an error it
-// waits on the list for the next flush. Under sampling it is written to wait for
-// its verdict; a small one, to be merged.
+// seal writes a block that the caller has marked busy. It encodes outside all locks,
+// and removes the block from memory only after the sync, so the spans are always
+// readable. After an error the block waits for the next flush. With sampling it is
+// written as undecided; a small one is written as a part.
 func (s *Store) seal(sb *sealingBlock) (err error) {
 	start := time.Now()
 	var held *undecided
@@ -50,20 +49,20 @@ func (s *Store) seal(sb *sealingBlock) (err error) {
 	return nil
 }
 
-// recoverPebble turns a panic into an error. Pebble cannot go on after a failed
-// write of its log; its logger panics with that, and the store stays, read-only.
+// recoverPebble turns a panic into ErrReadOnly. pebbleLogger panics when Pebble
+// fails to write its log, and the store then stays up for reading.
 func recoverPebble(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("%w: %v", ErrReadOnly, p)
 	}
 }
 
-// encoded is a block as it goes to disk.
+// encoded is a block with everything that is written for it.
 type encoded struct {
 	*block.Block
 	data, sum []byte
 	index     block.Index
-	hashes    []uint64 // of trace ids, sorted: Pebble takes keys in order for half
+	hashes    []uint64 // of trace IDs; sorted keys cost Pebble half as much
 }
 
 // traceHashes returns the hashes of the block's trace ids, sorted.
@@ -76,9 +75,9 @@ func traceHashes(b *block.Block) []uint64 {
 	return out
 }
 
-// commit writes blocks, and deletes what they were decided from, in one synced
-// batch: large ones with their indexes, small ones as parts, which the caller
-// hands to gatherLocked once they are found nowhere else.
+// commit writes blocks and deletes the undecided blocks they came from, in one
+// synced batch. Large blocks get indexes. Small ones are written as parts and
+// returned, and the caller passes them to gatherLocked.
 func (s *Store) commit(blocks []*block.Block, from []*undecided) (small []part, err error) {
 	c := commit{partition: partitionOf(s.o.now())}
 	for _, b := range blocks {
@@ -94,12 +93,12 @@ func (s *Store) commit(blocks []*block.Block, from []*undecided) (small []part, 
 	return c.parts, s.write(&c)
 }
 
-// commitMerged writes a block that was gathered in place of its parts.
+// commitMerged writes a gathered block and deletes its parts.
 func (s *Store) commitMerged(g *gathering) error {
 	return s.write(&commit{partition: g.hour, blocks: []*block.Block{g.Block}, deletes: g.parts})
 }
 
-// commit is what one synced batch does.
+// commit lists the writes and deletes of one synced batch.
 type commit struct {
 	partition partition
 	blocks    []*block.Block
@@ -167,7 +166,7 @@ func (s *Store) write(c *commit) (err error) {
 	return nil
 }
 
-// fill puts everything that a block leaves on disk into batch.
+// fill adds a block, its summary and its indexes to batch.
 func (s *Store) fill(batch *pebble.Batch, p partition, seq uint32, b encoded) error {
 	for _, kv := range []struct {
 		kind  byte

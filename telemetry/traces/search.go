@@ -16,12 +16,11 @@ import (
 
 const (
 	defaultLimit = 20
-	// maxScan bounds the spans that one search reads, about three seconds of
-	// a core: enough for every search that the summaries and filters narrow
-	// down.
+	// maxScan limits the spans that one search reads, to about three CPU seconds.
+	// That is enough for any search that the indexes narrow down.
 	maxScan = 32 << 20
-	// maxAnswerSpans bounds the spans of all traces of an answer, at about a
-	// kilobyte of JSON each: what a browser still draws.
+	// maxAnswerSpans limits the spans in one answer to what a browser can draw. Each
+	// is about a kilobyte of JSON.
 	maxAnswerSpans = 200_000
 )
 
@@ -40,7 +39,7 @@ type truncation struct {
 	spans bool // traces that would make it more than maxAnswerSpans
 }
 
-// warnings are what to tell the person who asked.
+// warnings explains the truncation to the user.
 func (c truncation) warnings(o Options) (out []string) {
 	if c.scan {
 		out = append(out, fmt.Sprintf("the search stopped after %d spans: older traces may be missing; ask for less time", maxScan))
@@ -51,7 +50,7 @@ func (c truncation) warnings(o Options) (out []string) {
 	return out
 }
 
-// search also says what it left out.
+// search is Search, and also reports how the result was truncated.
 func (s *Store) search(ctx context.Context, q Query) (found []ptrace.Traces, left truncation, err error) {
 	if err := s.beginQuery(); err != nil {
 		return nil, left, err
@@ -91,8 +90,8 @@ func (s *Store) search(ctx context.Context, q Query) (found []ptrace.Traces, lef
 	return found, left, err
 }
 
-// byID returns those of the traces that are in the store, and whether some were left
-// out because the answer was full.
+// byID returns the traces that exist among ids. full reports that some did not fit
+// into the answer.
 func (s *Store) byID(ctx context.Context, ids []pcommon.TraceID, w timeHint) (found []ptrace.Traces, full bool, err error) {
 	if err := s.beginQuery(); err != nil {
 		return nil, false, err
@@ -102,8 +101,8 @@ func (s *Store) byID(ctx context.Context, ids []pcommon.TraceID, w timeHint) (fo
 	return s.traceAll(ctx, ids, w)
 }
 
-// traceAll returns those of the traces that are in the store, until the answer
-// is full; the first is always whole.
+// traceAll returns the traces that exist among ids, until the answer is full. It
+// always includes the first.
 func (s *Store) traceAll(ctx context.Context, ids []pcommon.TraceID, w timeHint) (found []ptrace.Traces, full bool, err error) {
 	spans := 0
 	for ids := range slices.Chunk(ids, tracesAtOnce) {
@@ -115,7 +114,7 @@ func (s *Store) traceAll(ctx context.Context, ids []pcommon.TraceID, w timeHint)
 			var td ptrace.Traces
 			if ok {
 				td, err = assemble(blocks[i], id)
-			} else { // there are long ones among them
+			} else { // too many spans to hold at once
 				td, err = s.trace(ctx, id, w)
 			}
 			if errors.Is(err, ErrNotFound) {

@@ -10,8 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// searchDisk goes through the summaries from the newest block to the oldest
-// and reads the blocks that may improve on what is found.
+// searchDisk goes through the summaries, newest first, and searches the blocks that
+// could improve best.
 func (s *Store) searchDisk(ctx context.Context, m *block.Matcher, best *newest) (truncated bool, err error) {
 	scanned := 0
 	for _, p := range s.partitions.newestFirst(m.Starts()) {
@@ -66,8 +66,8 @@ func (s *Store) searchPartition(ctx context.Context, p partition, m *block.Match
 	return round.run(ctx)
 }
 
-// searchRound is some blocks that are searched side by side. The next round is
-// chosen by what this one found.
+// searchRound is a few blocks that are searched in parallel. Its results decide
+// which blocks the next round needs.
 type searchRound struct {
 	s       *Store
 	p       partition
@@ -112,7 +112,7 @@ func (r *searchRound) run(ctx context.Context) (truncated bool, err error) {
 			}
 		}
 	}
-	r.best.trim() // what is known now decides which blocks are read next
+	r.best.trim() // raises the floor for the next round
 	r.blocks = r.blocks[:0]
 	return false, nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// reverseCursor reads the values of one range of keys of a partition that end in the
-// numbers of blocks, the newest block first.
+// reverseCursor reads keys that consist of a prefix and a block number, newest block
+// first.
 type reverseCursor struct {
 	it     *pebble.Iterator
 	prefix []byte
@@ -29,15 +29,15 @@ func newReverseCursor(db *pebble.DB, prefix []byte) (*reverseCursor, error) {
 	return &reverseCursor{it: it, prefix: prefix}, nil
 }
 
-// at returns the value of block seq, valid until the next call, or false where
-// it has none. Blocks are asked for in falling order.
+// at returns the value for block seq, valid until the next call, or false if there
+// is none. seq must not rise from call to call.
 func (d *reverseCursor) at(seq uint32) ([]byte, bool, error) {
 	switch {
 	case !d.begun:
 		d.begun = true
 		d.ok = d.it.SeekLT(d.key(seq + 1))
 	case d.ok && d.seq() > seq:
-		// Most often the one before; else look for it.
+		// It is usually the previous key. Otherwise seek.
 		if d.ok = d.it.Prev(); d.ok && d.seq() > seq {
 			d.ok = d.it.SeekLT(d.key(seq + 1))
 		}
@@ -53,8 +53,7 @@ func (d *reverseCursor) key(seq uint32) []byte {
 	return binary.BigEndian.AppendUint32(slices.Clip(d.prefix), seq)
 }
 
-// seq is the number at the end of the key it stands at; a malformed key is as
-// old as can be.
+// seq returns the block number of the current key, or 0 if the key is malformed.
 func (d *reverseCursor) seq() uint32 {
 	k := d.it.Key()
 	if len(k) != len(d.prefix)+4 {

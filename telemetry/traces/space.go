@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// checkSpace turns writes off and on by the space that is left.
+// checkSpace stops or resumes writes according to the free disk space.
 func (s *Store) checkSpace() {
 	if s.o.MinFreeBytes < 0 {
 		return
@@ -42,13 +42,12 @@ func (s *Store) setFull(full bool, free uint64) {
 	}
 }
 
-// spacePoll is how often a write that found no space looks for some.
+// spacePoll is how often a blocked write checks for free space.
 const spacePoll = 250 * time.Millisecond
 
-// awaitSpace holds every write of Pebble from the first that found the disk full
-// until there is space again: an error in its log or manifest is one that Pebble
-// cannot go on after. Meanwhile spans are refused and all that is written is read
-// as ever. Close ends the wait.
+// awaitSpace blocks Pebble's writes on a full disk until there is space or the store
+// closes. Pebble could not recover from a failed write to its log or manifest.
+// Meanwhile new spans are refused and reads continue.
 func (s *Store) awaitSpace() {
 	s.setFull(true, 0)
 	poll := time.NewTicker(spacePoll)

@@ -16,14 +16,14 @@ import (
 // ErrNotFound says that no span of a trace is in the store.
 var ErrNotFound = errors.New("trace not found")
 
-// ErrReadOnly says that the store takes nothing now: the disk is full, or what
-// was taken before could not be written.
+// ErrReadOnly means that the store refuses writes, because the disk is full or
+// earlier spans could not be written.
 var ErrReadOnly = errors.New("trace store is read-only")
 
 var errClosed = errors.New("trace store is closed")
 
-// flushInterval is how long an acknowledged span stays in memory only, but for
-// the time it takes to write: half of what is promised.
+// flushInterval is how often spans are written. It is half of the promised second,
+// which leaves time for the write.
 const flushInterval = 500 * time.Millisecond
 
 // Store keeps spans. Its methods are safe for concurrent use.
@@ -37,7 +37,7 @@ type Store struct {
 	meters meters
 
 	corruptions corruptions
-	nextRepair  time.Time // not before; Run's alone after Open
+	nextRepair  time.Time // the earliest next attempt; only Run uses it after Open
 
 	closing chan struct{} // closed when Close begins
 
@@ -45,20 +45,20 @@ type Store struct {
 
 	life sync.RWMutex // held for reading by queries and writes, for writing by Close
 
-	// mu guards the blocks in memory. Of sealing blocks it guards the list,
-	// not the blocks, which no longer change.
+	// mu guards the blocks in memory. For sealing it guards only the list, because
+	// those blocks no longer change.
 	mu      sync.RWMutex
 	open    *block.Block
 	sealing []*sealingBlock
 	closed  bool
 	full    bool          // too little space is left
 	halted  chan struct{} // closed while full
-	// Of sampling: the blocks that wait, the oldest first, and what is known of
+	// The blocks that await the sampling decision, oldest first, and the state of
 	// their traces.
 	undecided      []*undecided
 	undecidedBytes int64
 	verdicts       *verdicts
-	// gathering has the spans of blocks that were too small to stay alone.
+	// gathering merges the spans of small blocks.
 	gathering *gathering
 
 	// deciding lets one round of decisions run at a time; decided is when the
@@ -66,8 +66,8 @@ type Store struct {
 	deciding sync.Mutex
 	decided  time.Time
 
-	// commits orders the commits of blocks, so that a number is taken, written
-	// and visible before the next.
+	// commits serializes commits, so that blocks become visible in the order of
+	// their numbers.
 	commits       sync.Mutex
 	nextSeq       uint32
 	nextUndecided uint32
@@ -75,10 +75,9 @@ type Store struct {
 	partitions    partitions
 }
 
-// Open opens or makes the store in o.Dir. Spans become durable and old ones go
-// while Run runs. What is damaged is kept aside beside Dir and reported, and the rest
-// is read. A store of a newer format is left as it is; the error wraps
-// format.ErrNewer.
+// Open opens or creates the store in o.Dir. Flushing and retention need Run. Damaged
+// files are quarantined beside Dir and reported, and the rest is read. A store of a
+// newer format is not touched; the error wraps format.ErrNewer.
 func Open(o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{
@@ -114,8 +113,8 @@ func Open(o Options) (*Store, error) {
 	}
 }
 
-// Run makes what was written durable every half second and applies retention,
-// until ctx ends. It returns nil after a last flush.
+// Run flushes spans every half second and applies retention until ctx ends. It
+// returns the result of a final flush.
 func (s *Store) Run(ctx context.Context) error {
 	flush := time.NewTicker(flushInterval)
 	defer flush.Stop()
@@ -154,7 +153,7 @@ func (s *Store) Close() error {
 	defer s.life.Unlock()
 	s.sealers.Wait()
 	if s.db == nil {
-		return nil // it did not open again after it was mended
+		return nil // it failed to reopen after a repair
 	}
 	return errors.Join(s.flush(), s.closeDB())
 }

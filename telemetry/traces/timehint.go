@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// timeHint is a hint of when a trace was: hours and blocks in memory that have no span
-// which started about then are not looked at. What has one is, and gives all it has.
-type timeHint struct{ from, to uint64 } // Unix nanoseconds, both within
+// timeHint says roughly when a trace happened. A lookup skips the hours and blocks
+// in memory that have no span in this range. From the others it takes all spans of
+// the trace.
+type timeHint struct{ from, to uint64 } // Unix nanoseconds, inclusive
 
-// anyTime is no hint.
+// anyTime is the hint that rules out nothing.
 var anyTime = timeHint{0, math.MaxUint64}
 
-// hintSlack is how much earlier or later than the hint a span of the trace may have
-// started. Those who ask know when a part of the trace was, or round.
+// hintSlack widens a hint, because callers round or know only part of the trace.
 const hintSlack = time.Hour
 
-// newTimeHint makes a hint of two times, of which either may be zero.
+// newTimeHint returns the hint for a range. A zero time leaves that end open.
 func newTimeHint(start, end time.Time) timeHint {
 	w := anyTime
 	if !start.IsZero() {
@@ -28,10 +28,10 @@ func newTimeHint(start, end time.Time) timeHint {
 	return w
 }
 
-// overlaps reports whether it has a moment from lo to hi.
+// overlaps reports whether the hint overlaps the range from lo to hi.
 func (w timeHint) overlaps(lo, hi uint64) bool { return lo <= w.to && hi >= w.from }
 
-// clampTime keeps a time in what Unix nanoseconds can hold.
+// clampTime limits a time to the range of Unix nanoseconds. It keeps a zero time.
 func clampTime(t time.Time) time.Time {
 	switch lo, hi := time.Unix(0, 0), time.Unix(0, math.MaxInt64); {
 	case t.IsZero():

@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// verdict is what became of a trace: the number of the rule that decided, or
-// noRule, and whether it is kept.
+// verdict is the sampling decision for a trace: the index of the deciding rule, or
+// noRule, and whether the trace is kept.
 type verdict struct {
 	rule uint8
 	kept bool
@@ -18,7 +18,8 @@ type verdict struct {
 
 const noRule = maxRules
 
-// judge decides a trace of which the spans so far fulfil the rules in bits.
+// judge returns the verdict for a trace. matched has a bit for each rule that its
+// spans have matched.
 func (rs Rules) judge(id pcommon.TraceID, matched uint64) verdict {
 	if matched == 0 {
 		return verdict{noRule, true}
@@ -34,21 +35,20 @@ func (rs Rules) name(v verdict) string {
 	return rs[v.rule].Name
 }
 
-// verdicts knows the traces under decision and the verdicts of the latest. Its
-// owner guards it.
+// verdicts tracks undecided traces and remembers recent decisions. Store.mu guards
+// it.
 type verdicts struct {
 	rules Rules
-	// pending has the rules that each undecided trace is of so far. It has no more
-	// traces than the undecided blocks.
+	// pending has a bit for each rule that an undecided trace has matched so far.
+	// The undecided blocks bound its size.
 	pending map[pcommon.TraceID]uint64
-	// recent are the latest verdicts, which spans that come late follow, in two
-	// generations.
+	// recent and older are two generations of verdicts, which late spans follow.
 	recent, older map[pcommon.TraceID]verdict
-	rotated       time.Time // when done was begun
+	rotated       time.Time // when recent was started
 }
 
-// Verdicts are remembered until maxVerdicts newer ones are known or maxVerdictAge is
-// over, and at least for two windows: about 60 bytes each.
+// A generation of verdicts ends at maxVerdicts entries or after maxVerdictAge, but
+// lasts at least two windows. A verdict takes about 60 bytes.
 const (
 	maxVerdicts   = 250_000
 	maxVerdictAge = 10 * time.Minute
@@ -67,8 +67,8 @@ func (d *verdicts) known(id pcommon.TraceID) (verdict, bool) {
 	return v, ok
 }
 
-// observe takes the spans of b from number from on and returns how many of them come
-// late, by whether their trace was kept.
+// observe matches the spans of b against the rules, starting at index from. It
+// counts the spans whose trace was already decided.
 func (d *verdicts) observe(b *block.Block, from int) (lateKept, lateDropped int) {
 	for i := from; i < b.Len(); i++ {
 		s := b.Span(i)
@@ -78,7 +78,7 @@ func (d *verdicts) observe(b *block.Block, from int) (lateKept, lateDropped int)
 			d.pending[id] |= d.rules.matches(s)
 			continue
 		}
-		d.recent[id] = v // as young again as the span that will ask for it
+		d.recent[id] = v // keep the verdict until this span's block is decided
 		if v.kept {
 			lateKept++
 		} else {
@@ -88,7 +88,7 @@ func (d *verdicts) observe(b *block.Block, from int) (lateKept, lateDropped int)
 	return lateKept, lateDropped
 }
 
-// decide returns the verdict of a trace. fresh says that it was given now.
+// decide returns the verdict of a trace. fresh is true if this call made it.
 func (d *verdicts) decide(id pcommon.TraceID) (v verdict, fresh bool) {
 	if v, ok := d.known(id); ok {
 		return v, false
@@ -99,7 +99,7 @@ func (d *verdicts) decide(id pcommon.TraceID) (v verdict, fresh bool) {
 	return v, true
 }
 
-// expire lets old verdicts go.
+// expire drops the older generation of verdicts when it is due.
 func (d *verdicts) expire(now time.Time, window time.Duration) {
 	age := now.Sub(d.rotated)
 	if age < max(2*window, time.Minute) || len(d.recent) < maxVerdicts && age < maxVerdictAge {

@@ -11,9 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
-// Limits of the block that is being filled. Larger blocks compress better and
-// are read slower; at less than 30,000 spans a second the flush every half
-// second closes them first, and those of less than mergeSpans are merged.
+// Limits of the open block. Larger blocks compress better but are slower to read.
+// Below 30,000 spans a second, the periodic flush closes a block first.
 const (
 	maxBlockSpans = 16 << 10
 	maxBlockBytes = 8 << 20
@@ -29,12 +28,12 @@ const maxSealing = 8
 type sealingBlock struct {
 	*block.Block
 	busy   bool       // someone is writing it; guarded by Store.mu
-	merged *gathering // of which it is the block; nil where spans came into it
+	merged *gathering // set if the block was merged from parts
 }
 
-// WriteTraces keeps the spans of t, which are readable at once and durable
-// within one second. Spans without a trace id or span id are rejected and
-// counted; message says so. It reads t during the call and keeps nothing of it.
+// WriteTraces stores the spans of t. They are readable at once and durable within
+// one second. Spans without a trace or span ID are rejected, and message says so. It
+// keeps no reference to t.
 //
 // An error with a method RetryAfter says that nothing was kept and that the
 // same batch may be sent again: the disk is full or the store overloaded.
@@ -42,7 +41,7 @@ func (s *Store) WriteTraces(ctx context.Context, _ binnacle.Origin, t *wire.Trac
 	if err := ctx.Err(); err != nil {
 		return 0, "", err
 	}
-	s.life.RLock() // a block that it fills is written before Close goes on
+	s.life.RLock() // Close waits for any block that this call fills
 	defer s.life.RUnlock()
 	full, invalid, err := s.append(t)
 	if err != nil {
@@ -60,10 +59,9 @@ func (s *Store) WriteTraces(ctx context.Context, _ binnacle.Origin, t *wire.Trac
 	return invalid, message, nil
 }
 
-// sealFor writes the block that a sender has filled. The sender waits for it, so
-// that a fast one waits for the disk, but not for a full disk or longer than it
-// wants: what it sent is in memory like what others did, so an error is theirs,
-// too, and the next flush tries again.
+// sealFor writes the block that a sender has filled, and makes the sender wait as
+// backpressure. The wait ends early if the disk is full or ctx ends. An error is not
+// the sender's: the spans stay in memory, and the next flush tries again.
 func (s *Store) sealFor(ctx context.Context, full *sealingBlock) {
 	s.mu.RLock()
 	halted := s.halted
@@ -112,8 +110,8 @@ func (s *Store) append(t *wire.Traces) (full *sealingBlock, invalid int, err err
 	return full, invalid, nil
 }
 
-// rotateLocked starts a new block and returns the one before, which now waits to
-// be written, or nil where it is empty.
+// rotateLocked queues the open block for writing, starts a new one, and returns the
+// queued one. It returns nil if the open block is empty.
 func (s *Store) rotateLocked() *sealingBlock {
 	if s.open.Len() == 0 {
 		return nil
@@ -124,8 +122,8 @@ func (s *Store) rotateLocked() *sealingBlock {
 	return sb
 }
 
-// flush writes all blocks in memory that nobody else is writing, and what has been
-// gathered for long enough.
+// flush writes the open block, all queued blocks that are not busy, and the gathered
+// block if it is due.
 func (s *Store) flush() error {
 	s.mu.Lock()
 	s.rotateLocked()
@@ -147,7 +145,7 @@ func (s *Store) flush() error {
 	return errors.Join(errs...)
 }
 
-// retryable marks an error as one that will pass.
+// retryable marks an error as temporary.
 type retryable struct{ error }
 
 func (e retryable) Unwrap() error { return e.error }

@@ -11,13 +11,11 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 )
 
-// decoder reads the TSDB's chunks of histograms into rows. The format is that of
-// chunkenc.HistogramChunk, whose own iterator takes about four times as long: it
-// asks for each bit, and has the whole histogram ready after each sample. The
-// fuzz test holds both against each other.
+// decoder decodes chunks in the format of chunkenc.HistogramChunk into rows. The
+// TSDB's own iterator is several times slower (BenchmarkDecode), because it reads
+// bit by bit and builds a histogram for each sample. A fuzz test compares the two.
 //
-// What is damaged or of a kind that is not evaluated here is errIrregular: it is
-// for the engine to say so.
+// A damaged or unsupported chunk gives errUnsupported, and the engine reports it.
 //
 // The zero value is ready. Not safe for concurrent use.
 type decoder struct {
@@ -26,16 +24,16 @@ type decoder struct {
 	limit uint   // bits of the chunk
 
 	spans []histogram.Span
-	// Of each stored bucket: its difference to the one before it, and what that
-	// changed by with the last sample.
+	// For each stored bucket: its difference from the previous bucket, and how much
+	// that changed in the last sample.
 	diff, change []int64
-	turns        []byte    // of one sample, see read1
-	place        []int32   // of each stored bucket in a row
+	smallDeltas  []byte    // one sample's small delta-of-deltas; see readDeltas
+	place        []int32   // each stored bucket's index in a row
 	first        int32     // number of the row's first bucket
 	width        int       // of a row
 	bounds       []float64 // of custom buckets
 
-	// before is the last row of the chunk before, for finding resets.
+	// before is the previous chunk's last row, for detecting resets.
 	before      []float64
 	beforeFirst int32
 	beforeCount float64
@@ -44,10 +42,10 @@ type decoder struct {
 	scratch     []float64
 }
 
-// padding is how far behind the end of a chunk a read may reach.
+// padding is how many bytes a read may reach past the end of a chunk.
 const padding = 24
 
-// sizes is how many bits follow a prefix of so many ones.
+// sizes[n] is the number of value bits after a prefix of n ones.
 var sizes = [9]uint8{0, 3, 6, 9, 12, 18, 25, 56, 64}
 
 // peek returns at least 57 bits from d.at on, left-aligned.
@@ -55,8 +53,8 @@ func (d *decoder) peek(at uint) uint64 {
 	return binary.BigEndian.Uint64(d.buf[at>>3:]) << (at & 7)
 }
 
-// take returns the next n bits, 1 to 64.
-func (d *decoder) take(n uint) uint64 {
+// readBits returns the next n bits, 1 to 64.
+func (d *decoder) readBits(n uint) uint64 {
 	if d.at > d.limit {
 		return 0
 	}
@@ -80,7 +78,7 @@ func (d *decoder) uint() uint64 {
 	}
 	ones = min(ones, 8)
 	d.at += min(ones+1, 8)
-	return d.take(uint(sizes[ones]))
+	return d.readBits(uint(sizes[ones]))
 }
 
 // int reads what putVarbitInt writes.
@@ -98,17 +96,18 @@ func (d *decoder) int() int64 {
 		ones = min(ones, 8)
 		d.at += 8
 		size := uint(sizes[ones])
-		return signed(d.take(size), size)
+		return signed(d.readBits(size), size)
 	}
 	size := uint(sizes[ones])
 	d.at += ones + 1 + size
 	return signed(x<<(ones+1)>>(64-size), size)
 }
 
-// signed undoes the two's complement of so many bits; 1<<(size-1) is positive.
+// signed sign-extends a value of size bits. In this encoding 1<<(size-1) is
+// positive.
 func signed(x uint64, size uint) int64 {
 	if x > 1<<(size-1) {
-		x -= 1 << size // of size 64: 0, and x is the number already
+		x -= 1 << size // subtracts 0 for size 64, where x is already right
 	}
 	return int64(x)
 }
@@ -118,36 +117,36 @@ func signed(x uint64, size uint) int64 {
 func (d *decoder) layout(chunk []byte) (schema int32, err error) {
 	const header = 3
 	if len(chunk) < header || chunkenc.CounterResetHeader(chunk[2]&chunkenc.CounterResetHeaderMask) == chunkenc.GaugeType {
-		return 0, errIrregular
+		return 0, errUnsupported
 	}
 	d.buf = append(d.buf[:0], chunk[header:]...)
 	d.buf = append(d.buf, make([]byte, padding)...)
 	d.at, d.limit = 0, uint(len(chunk)-header)*8
-	if d.take(8) != 0 { // the zero threshold
-		return 0, errIrregular
+	if d.readBits(8) != 0 { // the zero threshold
+		return 0, errUnsupported
 	}
 	s := d.int()
 	custom := s == int64(histogram.CustomBucketsSchema)
 	if !custom && (s < int64(histogram.ExponentialSchemaMin) || s > int64(histogram.ExponentialSchemaMax)) {
-		return 0, errIrregular
+		return 0, errUnsupported
 	}
 	n := d.uint()
 	if n > maxWidth {
-		return 0, errIrregular
+		return 0, errUnsupported
 	}
 	d.spans, d.place, d.width, d.first = d.spans[:0], d.place[:0], 0, 0
 	at := int64(0)
 	for i := range n {
 		length, offset := d.uint(), d.int()
 		if d.at > d.limit || length > maxWidth || i > 0 && (offset < 0 || offset > maxWidth) || offset < math.MinInt32 || offset > math.MaxInt32 {
-			return 0, errIrregular
+			return 0, errUnsupported
 		}
 		at += offset
 		if i == 0 {
 			d.first = int32(at)
 		}
 		if at+int64(length)-int64(d.first) > maxWidth || at+int64(length) > math.MaxInt32 {
-			return 0, errIrregular
+			return 0, errUnsupported
 		}
 		for j := range int64(length) {
 			d.place = append(d.place, int32(at+j)-d.first)
@@ -156,19 +155,19 @@ func (d *decoder) layout(chunk []byte) (schema int32, err error) {
 		d.width = int(at) - int(d.first)
 	}
 	if d.uint() != 0 || d.at > d.limit { // negative buckets
-		return 0, errIrregular
+		return 0, errUnsupported
 	}
 	d.bounds = d.bounds[:0]
 	if custom {
 		if n = d.uint(); n > maxWidth || d.first < 0 || d.width+int(d.first) > int(n)+1 {
-			return 0, errIrregular
+			return 0, errUnsupported
 		}
 		for range n {
 			switch b := d.uint(); {
 			case d.at > d.limit:
-				return 0, errIrregular
+				return 0, errUnsupported
 			case b == 0:
-				d.bounds = append(d.bounds, math.Float64frombits(d.take(64)))
+				d.bounds = append(d.bounds, math.Float64frombits(d.readBits(64)))
 			default:
 				d.bounds = append(d.bounds, float64(b-1)/1000)
 			}
@@ -178,11 +177,11 @@ func (d *decoder) layout(chunk []byte) (schema int32, err error) {
 	return int32(s), nil
 }
 
-// read appends the samples from mint to maxt to r, with buckets or without. more
-// is false at the first sample after maxt.
+// read appends the samples from mint to maxt to r, optionally with buckets. more is
+// false if it met a sample after maxt.
 func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, cells int) (more bool, err error) {
 	if len(chunk) < 2 {
-		return false, errIrregular
+		return false, errUnsupported
 	}
 	n := int(binary.BigEndian.Uint16(chunk))
 	if n == 0 {
@@ -196,10 +195,10 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 	var count, zero uint64
 	var sum uint64
 	var leading, trailing uint8
-	last := -1 // the row that d.diff is of
+	last := -1 // the row that d.diff describes
 	for i := range n {
 		if i == 0 {
-			t, count, zero, sum = d.int(), d.uint(), d.uint(), d.take(64)
+			t, count, zero, sum = d.int(), d.uint(), d.uint(), d.readBits(64)
 		} else {
 			tDelta += d.int()
 			t += tDelta
@@ -214,7 +213,7 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 		var row []float64
 		if wanted && buckets {
 			if len(r.all) > cells {
-				return false, errIrregular
+				return false, errUnsupported
 			}
 			row = r.grow(d.width)
 		}
@@ -224,18 +223,18 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 			}
 			err = d.row(row)
 		} else if !stale {
-			d.read1()
+			d.readDeltas()
 			err = d.advance(row)
 		}
 		switch {
 		case d.at > d.limit || err != nil:
-			return false, errIrregular
+			return false, errUnsupported
 		case t > maxt && !stale:
 			return false, nil
 		case !wanted:
 			continue
 		case len(r.t) > 0 && (schema != r.schema || !slices.Equal(d.bounds, r.bounds)):
-			return false, errIrregular
+			return false, errUnsupported
 		}
 		if last = len(r.t); last == 0 {
 			r.schema, r.bounds = schema, append(r.bounds[:0], d.bounds...)
@@ -243,7 +242,7 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 		r.t = append(r.t, t)
 		r.count, r.sum, r.zero = append(r.count, float64(count)), append(r.sum, math.Float64frombits(sum)), append(r.zero, float64(zero))
 		reset := false
-		if i == 0 && d.hasBefore { // within a chunk there is none
+		if i == 0 && d.hasBefore { // a reset always starts a new chunk
 			d.scratch = zeroed(d.scratch, d.width)
 			if err = d.row(d.scratch); err != nil {
 				return false, err
@@ -254,12 +253,12 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 		r.lo = append(r.lo, d.first)
 		r.off = append(r.off, len(r.all))
 	}
-	return true, d.keep(r, last)
+	return true, d.saveLastRow(r, last)
 }
 
-// runs says what bits begin with: as many whole numbers as runBits hold, six at
-// most. The lower six bytes are the numbers, one each, then follow how many they are
-// and how many bits they take. Zero if not even one fits.
+// runs decodes several small numbers in one lookup of the next runBits bits. An
+// entry's low six bytes hold up to six numbers. The next byte is their count, and
+// the top byte their length in bits. It is zero if no number fits.
 var runs = func() (all [1 << runBits]uint64) {
 	for i := range all {
 		x, used, n := uint64(i)<<(64-runBits), uint(0), uint(0)
@@ -280,8 +279,8 @@ var runs = func() (all [1 << runBits]uint64) {
 
 const runBits = 11
 
-// small returns the number that x begins with and its length in bits, which
-// is more than 32 if the number is not there.
+// small decodes the number in the top bits of x and returns its length in bits. A
+// length over 32 means that it is too long to decode here.
 func small(x uint64) (int64, uint) {
 	ones := uint(bits.LeadingZeros64(^x))
 	if ones > 6 {
@@ -294,16 +293,16 @@ func small(x uint64) (int64, uint) {
 	return signed(x<<(ones+1)>>(64-size), size), ones + 1 + size
 }
 
-// read1 reads how much each bucket's change differs from the one before, for one
-// sample that is not a chunk's first: into d.turns, mostly several in one step. What
-// is too large for that is in d.change already.
-func (d *decoder) read1() {
+// readDeltas reads the buckets' delta-of-deltas for any sample but a chunk's first. Small
+// ones go into d.smallDeltas, several at a time. It adds the others to d.change
+// directly.
+func (d *decoder) readDeltas() {
 	change := d.change
 	n := len(change)
-	if cap(d.turns) < n+8 {
-		d.turns = make([]byte, 2*n+8)
+	if cap(d.smallDeltas) < n+8 {
+		d.smallDeltas = make([]byte, 2*n+8)
 	}
-	turns := d.turns[:n+8] // a run may reach behind the last
+	deltas := d.smallDeltas[:n+8] // a run may write past the last bucket
 	buf, at := d.buf, d.at
 	for j := 0; j < n && at <= d.limit; {
 		x := binary.BigEndian.Uint64(buf[at>>3:]) << (at & 7)
@@ -311,7 +310,7 @@ func (d *decoder) read1() {
 		for used <= 57-32 && j < n {
 			run := runs[x>>(64-runBits)]
 			if k := int(run >> 48 & 0xff); k > 0 && j+k <= n {
-				binary.LittleEndian.PutUint64(turns[j:j+8], run)
+				binary.LittleEndian.PutUint64(deltas[j:j+8], run)
 				size := uint(run >> 56)
 				j += k
 				x <<= size & 63
@@ -323,12 +322,12 @@ func (d *decoder) read1() {
 				d.at = at + used
 				v = d.int()
 				at, used = d.at, 0
-				turns[j] = 0
+				deltas[j] = 0
 				change[j] += v
 				j++
 				break
 			}
-			turns[j] = 0
+			deltas[j] = 0
 			change[j] += v
 			j++
 			x <<= size
@@ -339,14 +338,14 @@ func (d *decoder) read1() {
 	d.at = at
 }
 
-// advance goes on by what read1 has read, and puts the buckets into row, which is
-// empty if nobody wants them.
+// advance applies the deltas from readDeltas, and writes the buckets to row unless
+// it is empty.
 func (d *decoder) advance(row []float64) error {
 	diff := d.diff
-	change, turns := d.change[:len(diff)], d.turns[:len(diff)]
+	change, deltas := d.change[:len(diff)], d.smallDeltas[:len(diff)]
 	if len(row) != len(diff) {
-		for j, turn := range turns {
-			c := change[j] + int64(int8(turn))
+		for j, delta := range deltas {
+			c := change[j] + int64(int8(delta))
 			change[j] = c
 			diff[j] += c
 		}
@@ -354,8 +353,8 @@ func (d *decoder) advance(row []float64) error {
 	}
 	row = row[:len(diff)]
 	var sum, all int64
-	for j, turn := range turns {
-		c := change[j] + int64(int8(turn))
+	for j, delta := range deltas {
+		c := change[j] + int64(int8(delta))
 		change[j] = c
 		c += diff[j]
 		diff[j] = c
@@ -363,26 +362,26 @@ func (d *decoder) advance(row []float64) error {
 		all |= sum
 		row[j] = float64(sum)
 	}
-	return counted(all)
+	return checkCounts(all)
 }
 
-// counted is an error if one of the counts that went into all is negative, or more
-// than a float counts.
-func counted(all int64) error {
+// checkCounts checks the bitwise OR of bucket counts. It fails if one is negative or too
+// large for a float64.
+func checkCounts(all int64) error {
 	if uint64(all)>>53 != 0 {
-		return errIrregular
+		return errUnsupported
 	}
 	return nil
 }
 
-// xor reads by which bits a sum differs from the one before.
+// xor reads the XOR of a sample's sum with the previous one.
 func (d *decoder) xor(leading, trailing *uint8) uint64 {
-	if d.take(1) == 0 {
+	if d.readBits(1) == 0 {
 		return 0
 	}
-	if d.take(1) == 1 {
-		*leading = uint8(d.take(5))
-		n := uint8(d.take(6))
+	if d.readBits(1) == 1 {
+		*leading = uint8(d.readBits(5))
+		n := uint8(d.readBits(6))
 		if n == 0 {
 			n = 64
 		}
@@ -392,11 +391,10 @@ func (d *decoder) xor(leading, trailing *uint8) uint64 {
 	if n == 0 {
 		return 0
 	}
-	return d.take(uint(n)) << *trailing
+	return d.readBits(uint(n)) << *trailing
 }
 
-// row puts the buckets as they are now into row, which is zero, and as wide as
-// they are or empty.
+// row writes the current buckets to row, which must be zeroed or empty.
 func (d *decoder) row(row []float64) error {
 	if len(row) == 0 {
 		return nil
@@ -407,11 +405,11 @@ func (d *decoder) row(row []float64) error {
 		all |= sum
 		row[d.place[j]] = float64(sum)
 	}
-	return counted(all)
+	return checkCounts(all)
 }
 
-// keep notes the last row read, for the first of the next chunk.
-func (d *decoder) keep(r *rows, last int) error {
+// saveLastRow saves the last row, to compare it with the next chunk's first.
+func (d *decoder) saveLastRow(r *rows, last int) error {
 	if last < 0 {
 		return nil
 	}
@@ -420,9 +418,8 @@ func (d *decoder) keep(r *rows, last int) error {
 	return d.row(d.before)
 }
 
-// isReset says whether a counter began anew between the row before and one of
-// the present layout. It is what FloatHistogram.DetectReset says of histograms
-// of one schema.
+// isReset reports whether the counter was reset between d.before and row. It matches
+// FloatHistogram.DetectReset for equal schemas.
 func (d *decoder) isReset(count, zero float64, row []float64) bool {
 	if count < d.beforeCount || zero < d.beforeZero {
 		return true

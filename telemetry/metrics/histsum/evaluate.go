@@ -18,9 +18,8 @@ type evaluator struct {
 	start, end, step int64
 }
 
-// eval returns the result of a part: numbers for each group, in the order in
-// which the store has the first series of each, with a stale marker at each step
-// at which there is nothing.
+// eval evaluates a part and returns one series per group, in the store's order. A
+// step without a value has a stale marker.
 func (ev *evaluator) eval(ctx context.Context, p part) ([]result, error) {
 	q, err := ev.from.ChunkQuerier(ev.start-p.window.Milliseconds()+1, ev.end)
 	if err != nil {
@@ -33,18 +32,18 @@ func (ev *evaluator) eval(ctx context.Context, p part) ([]result, error) {
 	}
 	steps := int((ev.end-ev.start)/ev.step) + 1
 	if n := len(src.groups); n > 0 && steps > ev.e.cells/n {
-		return nil, errIrregular
+		return nil, errUnsupported
 	}
 	w := &work{
 		evaluator: ev, part: p, steps: steps, src: src,
-		before: ev.e.kept.get(keptKey{p.text, ev.step, ev.start % ev.step}),
-		groups: make([]*keptGroup, len(src.groups)),
+		before: ev.e.cache.get(cacheKey{p.text, ev.step, ev.start % ev.step}),
+		groups: make([]*cachedGroup, len(src.groups)),
 	}
 	ev.e.helpers.run(len(src.groups), func() { w.run(ctx) })
 	if w.err != nil {
 		return nil, w.err
 	}
-	after := &panel{key: w.before.key, start: ev.start, groups: make(map[string]*keptGroup, len(w.groups))}
+	after := &panel{key: w.before.key, start: ev.start, groups: make(map[string]*cachedGroup, len(w.groups))}
 	var out []result
 	for i, g := range w.groups {
 		m := src.groups[i]
@@ -53,33 +52,32 @@ func (ev *evaluator) eval(ctx context.Context, p part) ([]result, error) {
 			out = append(out, result{m.labels, g.numbers})
 		}
 	}
-	ev.e.kept.put(after)
+	ev.e.cache.put(after)
 	return out, nil
 }
 
-// work is a part that is evaluated by one or several goroutines, each a group at
-// a time.
+// work is one evaluation of a part. Its goroutines each take one group at a time.
 type work struct {
 	*evaluator
 	part   part
 	steps  int
 	before *panel
-	groups []*keptGroup // by number; each is written by who evaluates it
+	groups []*cachedGroup // each is written by the goroutine that evaluates it
 
 	mu  sync.Mutex
 	src *source
 	err error // the first
 }
 
-// take is source.take, and notes the error of the group before.
-func (w *work) take(ctx context.Context, err error, into [][]piece) (group int, series [][]piece) {
+// nextGroup records the previous group's error and returns the next group, or -1.
+func (w *work) nextGroup(ctx context.Context, err error, into [][]piece) (group int, series [][]piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err == nil {
 		err = ctx.Err()
 	}
 	if err == nil && w.err == nil {
-		if group, series, err = w.src.take(into[:0]); err == nil {
+		if group, series, err = w.src.nextGroup(into[:0]); err == nil {
 			return group, series
 		}
 	}
@@ -96,12 +94,12 @@ func (w *work) run(ctx context.Context) {
 	var err error
 	var i int
 	for {
-		if i, s.series = w.take(ctx, err, s.series); i < 0 {
+		if i, s.series = w.nextGroup(ctx, err, s.series); i < 0 {
 			break
 		}
-		w.groups[i], err = w.one(ctx, s, w.before.groups[w.src.groups[i].key])
+		w.groups[i], err = w.evalGroup(ctx, s, w.before.groups[w.src.groups[i].key])
 	}
-	s.forget()
+	s.release()
 }
 
 // scratch is memory for evaluating groups.
@@ -115,8 +113,8 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return &scratch{} }}
 
-// forget drops what points into the store.
-func (s *scratch) forget() {
+// release drops references to the store's chunks.
+func (s *scratch) release() {
 	s.series = s.series[:cap(s.series)]
 	for _, pieces := range s.series {
 		clear(pieces[:cap(pieces)])
@@ -124,19 +122,19 @@ func (s *scratch) forget() {
 	s.series = s.series[:0]
 }
 
-// one returns what is asked of one group, whose series are s.series, at each step.
-func (w *work) one(ctx context.Context, s *scratch, before *keptGroup) (*keptGroup, error) {
-	kept := w.e.kept
-	g := &keptGroup{make([]uint64, w.steps), make(numbers, w.steps)}
+// evalGroup evaluates the group in s.series at each step, reusing cached steps.
+func (w *work) evalGroup(ctx context.Context, s *scratch, before *cachedGroup) (*cachedGroup, error) {
+	cache := w.e.cache
+	g := &cachedGroup{make([]uint64, w.steps), make(numbers, w.steps)}
 	window := w.part.window.Milliseconds()
-	digest(kept.seed, s.series)
+	digest(cache.seed, s.series)
 	windows(g.sums, s.series, w.start, w.step, window)
 	first, last := w.before.stale(before, w.start, w.step, g.sums, g.numbers)
-	kept.reused.Add(uint64(w.steps - max(last-first+1, 0)))
+	cache.reused.Add(uint64(w.steps - max(last-first+1, 0)))
 	if first > last {
 		return g, nil
 	}
-	kept.computed.Add(uint64(last - first + 1))
+	cache.computed.Add(uint64(last - first + 1))
 	start := w.start + int64(first)*w.step
 	s.group.reset(last - first + 1)
 	for _, pieces := range s.series {
@@ -154,7 +152,7 @@ func (w *work) one(ctx context.Context, s *scratch, before *keptGroup) (*keptGro
 func (s *scratch) add(w *work, pieces []piece, start int64) error {
 	r, g := &s.rows, &s.group
 	window := w.part.window.Milliseconds()
-	buckets := w.part.what == "histogram_quantile"
+	buckets := w.part.function == "histogram_quantile"
 	if err := r.read(pieces, start-window+1, start+int64(g.steps-1)*w.step, buckets, w.e.cells); err != nil {
 		return err
 	}
@@ -185,7 +183,7 @@ func (s *scratch) add(w *work, pieces []piece, start int64) error {
 	return nil
 }
 
-// numbers turns the group's histograms into what is asked of them, in out.
+// numbers applies the part's function to the group's histogram at each step.
 func (s *scratch) numbers(p part, start, every int64, out numbers) error {
 	g := &s.group
 	for step := range out {
@@ -195,7 +193,7 @@ func (s *scratch) numbers(p part, start, every int64, out numbers) error {
 			n.v = math.Float64frombits(value.StaleNaN)
 			continue
 		}
-		switch p.what {
+		switch p.function {
 		case "histogram_count":
 			n.v = g.count[step] + g.countC[step]
 		case "histogram_sum":
@@ -207,7 +205,7 @@ func (s *scratch) numbers(p part, start, every int64, out numbers) error {
 			}
 			n.v = v
 		default:
-			return fmt.Errorf("BUG: histsum evaluates %s", p.what)
+			return fmt.Errorf("BUG: histsum evaluates %s", p.function)
 		}
 	}
 	return nil

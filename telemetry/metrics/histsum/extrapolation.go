@@ -1,20 +1,19 @@
 package histsum
 
-// spacing is how samples lie in the window of a step. Most series of a group
-// have theirs at the same times, so that little is left to do for each.
+// spacing caches the extrapolation for one step. Most series of a group have the
+// same timestamps, so they can share it.
 type spacing struct {
 	first, last      int64 // times, milliseconds
 	intervals        int
 	toStart, sampled float64 // seconds
 	toEnd            float64
 	whole            float64 // the factor, if the counter was not near zero
-	near             float64 // a first count below so many increases is
+	near             float64 // a counter is near zero below this multiple of its increase
 }
 
-// factor is by what an increase between samples is multiplied to be that of the
-// whole window, divided by perSecond, as PromQL guesses it: as far as to the ends
-// of the window where a sample is near enough, and never to before the counter was
-// zero.
+// factor returns PromQL's extrapolation factor for an increase, divided by
+// perSecond. It extends to the window's edges if a sample is close enough, but never
+// to before the counter was zero.
 func (s *spacing) factor(first, last, begin, end int64, intervals int, firstCount, increase, perSecond float64) float64 {
 	if s.first != first || s.last != last || s.intervals != intervals {
 		s.first, s.last, s.intervals = first, last, intervals

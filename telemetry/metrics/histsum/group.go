@@ -7,12 +7,13 @@ import (
 	"github.com/prometheus/prometheus/util/kahansum"
 )
 
-// group is the sum of the series with the same labels, one histogram for each
-// step. Like the engine it adds with a compensation for what rounding loses.
+// group sums the series that share the grouping labels, with one histogram per step.
+// It uses Kahan summation, as the engine does.
 type group struct {
 	steps int
 	seen  []bool
-	// schema and bounds are those of all its series; of none yet if !known.
+	// All series must share schema and bounds. known is false until the first is
+	// added.
 	known  bool
 	schema int32
 	bounds []float64
@@ -46,13 +47,12 @@ func zeroed[T any](s []T, n int) []T {
 	return s
 }
 
-// cover makes room for the buckets of r, which must be of the kind of those that
-// are there.
+// cover widens the group to hold the buckets of r, which must have the same schema.
 func (g *group) cover(r *rows, cells int) error {
 	if !g.known {
 		g.known, g.schema, g.bounds = true, r.schema, append(g.bounds[:0], r.bounds...)
 	} else if g.schema != r.schema || !slices.Equal(g.bounds, r.bounds) {
-		return errIrregular
+		return errUnsupported
 	}
 	lo, hi := g.lo, g.lo+g.width
 	for i, off := range r.off[1:] {
@@ -69,7 +69,7 @@ func (g *group) cover(r *rows, cells int) error {
 		return nil
 	}
 	if hi-lo > maxWidth || g.steps*(hi-lo) > cells {
-		return errIrregular
+		return errUnsupported
 	}
 	width := hi - lo
 	g.diff = zeroed(g.diff, width)
@@ -88,9 +88,9 @@ func (g *group) cover(r *rows, cells int) error {
 	return nil
 }
 
-// add adds the rate or increase of rows from … to at a step whose window begins
-// after begin and ends at end, milliseconds; perSecond is what an increase is divided by.
-// The arithmetic, and its order, is that of PromQL's rate.
+// add adds the rate or increase between rows from and to, for a step with the window
+// (begin, end] in milliseconds. It divides by perSecond. It computes in the same
+// order as PromQL's rate, to get the same bits.
 func (g *group) add(step int, r *rows, from, to int, begin, end int64, perSecond float64) {
 	count, sum, zero := r.count[to], r.sum[to], r.zero[to]
 	lo, diff := r.row(to)
@@ -107,7 +107,7 @@ func (g *group) add(step int, r *rows, from, to int, begin, end int64, perSecond
 		lo, diff = g.lo, g.diff[:g.width]
 		clear(diff)
 		g.plus(diff, r, to, 1)
-		if !r.reset[from+1] { // else what was before the first reset is not of this window
+		if !r.reset[from+1] { // after an immediate reset, the first sample does not count
 			g.plus(diff, r, from, -1)
 			count, sum, zero = count-r.count[from], sum-r.sum[from], zero-r.zero[from]
 		}
@@ -123,7 +123,7 @@ func (g *group) add(step int, r *rows, from, to int, begin, end int64, perSecond
 	if len(diff) > 0 {
 		n = n[lo-g.lo:][:len(diff)]
 	}
-	if !g.seen[step] { // to zeros: nothing is lost
+	if !g.seen[step] { // the first series needs no compensation
 		g.seen[step] = true
 		g.count[step], g.sum[step], g.zero[step] = count*factor, sum*factor, zero*factor
 		for i, d := range diff {
@@ -140,8 +140,7 @@ func (g *group) add(step int, r *rows, from, to int, begin, end int64, perSecond
 	c := g.c[step*g.width+lo-g.lo:][:len(diff)]
 	n = n[:len(diff)]
 	for i, d := range diff {
-		// As kahansum.Inc, which looks first which of the two is larger: what the
-		// sum loses is the same. All are finite.
+		// Branch-free two-sum. For finite values it equals kahansum.Inc.
 		x, old := float64(d*factor), n[i]
 		sum := float64(old + x)
 		part := float64(sum - old)
@@ -150,7 +149,7 @@ func (g *group) add(step int, r *rows, from, to int, begin, end int64, perSecond
 	}
 }
 
-// plus adds a row's buckets to diff, or takes them off.
+// plus adds sign times a row's buckets to diff.
 func (g *group) plus(diff []float64, r *rows, row int, sign float64) {
 	lo, b := r.row(row)
 	if len(b) == 0 {
@@ -162,7 +161,7 @@ func (g *group) plus(diff []float64, r *rows, row int, sign float64) {
 	}
 }
 
-// histogram puts the sum of a step into h, which is used again.
+// histogram writes a step's sum into h, reusing its memory.
 func (g *group) histogram(step int, h *histogram.FloatHistogram) {
 	h.Schema, h.CustomValues = g.schema, g.bounds
 	h.Count = g.count[step] + g.countC[step]

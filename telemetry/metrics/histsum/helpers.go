@@ -5,16 +5,14 @@ import (
 	"sync"
 )
 
-// helpers are the goroutines that queries may use beside their own, for all
-// queries together: one for each second processor. So the queries that run take
-// at most that many processors more than one each, and ingest keeps its own. It
-// is safe for concurrent use.
+// helpers limits the extra goroutines of all queries to one per two processors,
+// which leaves CPU for ingest. It is safe for concurrent use.
 type helpers chan struct{}
 
 func newHelpers() helpers { return make(helpers, max(runtime.GOMAXPROCS(0)/2, 1)) }
 
-// run calls f, and at the same time again in each helper that is free, for at
-// most n calls. It returns when all have.
+// run calls f on this goroutine and on each free helper, at most n times in all, and
+// waits for them.
 func (h helpers) run(n int, f func()) {
 	var wg sync.WaitGroup
 	for range n - 1 {

@@ -1,21 +1,18 @@
-// Package histsum evaluates the expressions that dashboards ask of native
-// histograms, in range queries, several times faster than PromQL's own engine,
-// and to the same bits:
+// Package histsum speeds up the range queries that dashboards run on native
+// histograms. It is several times faster than the PromQL engine (make bench-query),
+// with bit-identical results, for these expressions:
 //
 //	histogram_quantile(φ, sum by (…) (rate(x[range])))
 //	histogram_count(sum by (…) (rate(x[range])))
 //	histogram_sum(sum by (…) (rate(x[range])))
 //
-// Where they stand within larger expressions, these are evaluated here and
-// handed to the engine as series. The engine decodes every sample once for each
-// query too, but copies, aligns and allocates a histogram for each series and
-// step; here a series is decoded into rows of numbers (decode.go), which
-// differences and sums go over, several groups at a time (helpers.go), and
-// what came of chunks that did not change since is not computed again (kept.go).
+// Within a larger expression, it evaluates these parts and gives the engine the
+// resulting series. The engine allocates and aligns a histogram for each series and
+// step. This package decodes a series into plain rows (decode.go), sums groups in
+// parallel (helpers.go), and caches results of unchanged chunks (cache.go).
 //
-// Whatever is out of the ordinary (numbers among histograms, custom buckets,
-// negative ones, mixed resolutions, gauges) leaves the whole query to the engine:
-// this package has no opinion of its own on any of it.
+// If the data is unusual, such as floats among histograms, negative buckets, mixed
+// layouts or gauges, the engine runs the whole query.
 //
 // It is imported by package metrics only.
 package histsum
@@ -33,29 +30,28 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// Engine is a query engine in front of another.
+// Engine wraps a PromQL engine with the fast path.
 type Engine struct {
 	promql.QueryEngine
-	parser  parser.Parser
-	timeout time.Duration
-	cells   int
-	helpers helpers
-	kept    *kept
-	taken   atomic.Uint64 // queries answered here
+	parser   parser.Parser
+	timeout  time.Duration
+	cells    int
+	helpers  helpers
+	cache    *resultCache
+	answered atomic.Uint64 // queries answered here
 }
 
-// New returns an engine that leaves to next what it does not know. timeout
-// bounds a query; cells the numbers it holds in memory at once, beyond which the
-// query is left to next and to its limits; keep the bytes of results that are
-// kept for the next time.
+// New returns an engine that falls back to next. timeout limits each query. A query
+// that needs more than cells numbers in memory goes to next. keep is the size of the
+// result cache in bytes.
 func New(next promql.QueryEngine, p parser.Parser, timeout time.Duration, cells, keep int) *Engine {
-	return &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, helpers: newHelpers(), kept: newKept(keep)}
+	return &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, helpers: newHelpers(), cache: newResultCache(keep)}
 }
 
-// Kept returns the bytes of results that are kept, and for how many steps of
-// groups a result was taken from there, and was computed, so far.
+// Kept returns the cache's size in bytes, and its hits and misses so far, counted
+// per group and step.
 func (e *Engine) Kept() (bytes int64, reused, computed uint64) {
-	return e.kept.bytes.Load(), e.kept.reused.Load(), e.kept.computed.Load()
+	return e.cache.bytes.Load(), e.cache.reused.Load(), e.cache.computed.Load()
 }
 
 // NewRangeQuery implements promql.QueryEngine.
@@ -68,7 +64,7 @@ func (e *Engine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts pr
 	if err != nil {
 		return whole, nil
 	}
-	expr, parts := takeOut(expr)
+	expr, parts := extractParts(expr)
 	if len(parts) == 0 {
 		return whole, nil
 	}
@@ -78,8 +74,8 @@ func (e *Engine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts pr
 	}, nil
 }
 
-// query is a range query of which parts are evaluated here. The Query in it is
-// the whole one, for the engine.
+// query is a range query that uses the fast path. The embedded Query is the
+// fallback.
 type query struct {
 	promql.Query
 	e          *Engine
@@ -95,8 +91,8 @@ type query struct {
 	second promql.Query // over the results
 }
 
-// errIrregular says that the data are not what is evaluated here.
-var errIrregular = errors.New("left to the engine")
+// errUnsupported means that the fast path does not support the data.
+var errUnsupported = errors.New("left to the engine")
 
 // Exec implements promql.Query.
 func (q *query) Exec(ctx context.Context) *promql.Result {
@@ -111,7 +107,7 @@ func (q *query) Exec(ctx context.Context) *promql.Result {
 		return &promql.Result{Err: promql.ErrQueryTimeout("expression evaluation")}
 	case errors.Is(err, context.Canceled):
 		return &promql.Result{Err: promql.ErrQueryCanceled("expression evaluation")}
-	case err != nil: // the engine says it in its own words, if it is one
+	case err != nil: // the engine reports any real error itself
 		return q.Query.Exec(ctx)
 	}
 	return res
@@ -121,7 +117,7 @@ func (q *query) exec(ctx context.Context) (*promql.Result, error) {
 	from, ok := q.from.(storage.ChunkQueryable)
 	ev := evaluator{e: q.e, from: from, start: q.start.UnixMilli(), end: q.end.UnixMilli(), step: q.interval.Milliseconds()}
 	if !ok || ev.step <= 0 || ev.end < ev.start {
-		return nil, errIrregular
+		return nil, errUnsupported
 	}
 	over := results{Queryable: q.from, series: map[string][]result{}}
 	for _, p := range q.parts {
@@ -131,8 +127,8 @@ func (q *query) exec(ctx context.Context) (*promql.Result, error) {
 		}
 		over.series[p.name] = series
 	}
-	q.e.taken.Add(1)
-	if _, alone := bare(q.rest).(*parser.VectorSelector); alone {
+	q.e.answered.Add(1)
+	if _, alone := unparen(q.rest).(*parser.VectorSelector); alone {
 		if m, ok := matrix(over.series[q.parts[0].name], q.e.cells); ok {
 			return &promql.Result{Value: m}, nil
 		}

@@ -180,7 +180,7 @@ func TestSameAsTheEngine(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		before, asked := ours.taken.Load(), uint64(0)
+		before, asked := ours.answered.Load(), uint64(0)
 		for _, by := range []string{"", "by (a)", "by (b, a)", "by (n)", "by (nothing)"} {
 			for _, window := range []string{"25s", "1m", "1h"} {
 				for _, expr := range []string{
@@ -197,13 +197,13 @@ func TestSameAsTheEngine(t *testing.T) {
 					if got := ask(t, ours, db, expr, start, start.Add(20*time.Minute), step); got != want {
 						t.Fatalf("seed %d, %s\n got %.3000s\nwant %.3000s", seed, expr, got, want)
 					}
-					if asked++; !odd && ours.taken.Load()-before != asked {
+					if asked++; !odd && ours.answered.Load()-before != asked {
 						t.Fatalf("seed %d: %s was left to the engine", seed, expr)
 					}
 				}
 			}
 		}
-		if taken := ours.taken.Load() - before; odd && taken > asked/2 {
+		if taken := ours.answered.Load() - before; odd && taken > asked/2 {
 			t.Errorf("seed %d: %d of %d answered here", seed, taken, asked)
 		}
 		if err := db.Close(); err != nil {
@@ -243,14 +243,14 @@ func TestWithin(t *testing.T) {
 		`histogram_quantile(NaN, sum(rate(x[1m])))`:                                                    0,
 		`histogram_count(sum(rate(nothing[1m])))`:                                                      1,
 	} {
-		before := ours.taken.Load()
+		before := ours.answered.Load()
 		start := begin.Add(5 * time.Minute)
 		want := ask(t, plain, db, expr, start, start.Add(40*time.Minute), 15*time.Second)
 		got := ask(t, ours, db, expr, start, start.Add(40*time.Minute), 15*time.Second)
 		if got != want {
 			t.Errorf("%s\n got %.2000s\nwant %.2000s", expr, got, want)
 		}
-		if taken := ours.taken.Load() - before; taken != here {
+		if taken := ours.answered.Load() - before; taken != here {
 			t.Errorf("%s: answered here %d times; want %d", expr, taken, here)
 		}
 	}
@@ -269,8 +269,8 @@ func TestLimits(t *testing.T) {
 
 	// Too much to hold in memory: the engine's limits hold.
 	small := New(plain, p, time.Minute, 100, 0)
-	if got, want := ask(t, small, db, expr, begin, begin.Add(time.Hour), 15*time.Second), ask(t, plain, db, expr, begin, begin.Add(time.Hour), 15*time.Second); got != want || small.taken.Load() != 0 {
-		t.Errorf("got %.300s, %d answered here\nwant %.300s", got, small.taken.Load(), want)
+	if got, want := ask(t, small, db, expr, begin, begin.Add(time.Hour), 15*time.Second), ask(t, plain, db, expr, begin, begin.Add(time.Hour), 15*time.Second); got != want || small.answered.Load() != 0 {
+		t.Errorf("got %.300s, %d answered here\nwant %.300s", got, small.answered.Load(), want)
 	}
 	q, err := New(plain, p, time.Nanosecond, 50e6, 0).NewRangeQuery(t.Context(), db, nil, expr, begin, begin.Add(time.Hour), 15*time.Second)
 	if err != nil {

@@ -10,25 +10,25 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// resultName begins the names by which the engine reads results.
+// resultName is the prefix of the metric names under which the engine reads results.
 const resultName = "__binnacle_histsum_"
 
-// part is an expression that is evaluated here.
+// part is a subexpression that the fast path evaluates.
 type part struct {
 	name     string // of its result
 	text     string // the expression
-	what     string // histogram_quantile, histogram_count or histogram_sum
+	function string // histogram_quantile, histogram_count or histogram_sum
 	quantile float64
 	by       []string
 	rate     bool // else increase
 	matchers []*labels.Matcher
 	window   time.Duration
-	// call is the function's, for the hints to the store.
+	// call is "rate" or "increase", for the select hints.
 	call string
 }
 
-// takeOut replaces the parts of an expression by selectors of their results.
-func takeOut(e parser.Expr) (parser.Expr, []part) {
+// extractParts replaces each supported subexpression with a selector for its result.
+func extractParts(e parser.Expr) (parser.Expr, []part) {
 	var parts []part
 	e = replace(e, &parts)
 	return e, parts
@@ -43,7 +43,7 @@ func replace(e parser.Expr, parts *[]part) parser.Expr {
 			LabelMatchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, p.name)},
 		}
 	}
-	// Not into subqueries, which have steps of their own.
+	// Skip subqueries, which have their own steps.
 	switch n := e.(type) {
 	case *parser.ParenExpr:
 		n.Expr = replace(n.Expr, parts)
@@ -61,18 +61,18 @@ func replace(e parser.Expr, parts *[]part) parser.Expr {
 	return e
 }
 
-// partOf reports whether an expression is one that is evaluated here.
+// partOf returns e as a part, if the fast path supports it.
 func partOf(e parser.Expr) (p part, ok bool) {
-	call, ok := bare(e).(*parser.Call)
+	call, ok := unparen(e).(*parser.Call)
 	if !ok {
 		return p, false
 	}
-	p.what = call.Func.Name
+	p.function = call.Func.Name
 	arg := 0
-	switch p.what {
+	switch p.function {
 	case "histogram_count", "histogram_sum":
 	case "histogram_quantile":
-		q, ok := bare(call.Args[0]).(*parser.NumberLiteral)
+		q, ok := unparen(call.Args[0]).(*parser.NumberLiteral)
 		if !ok || !(q.Val >= 0 && q.Val <= 1) { // the engine warns
 			return p, false
 		}
@@ -80,7 +80,7 @@ func partOf(e parser.Expr) (p part, ok bool) {
 	default:
 		return p, false
 	}
-	sum, ok := bare(call.Args[arg]).(*parser.AggregateExpr)
+	sum, ok := unparen(call.Args[arg]).(*parser.AggregateExpr)
 	if !ok || sum.Op != parser.SUM || sum.Without {
 		return p, false
 	}
@@ -90,12 +90,12 @@ func partOf(e parser.Expr) (p part, ok bool) {
 			return p, false
 		}
 	}
-	rate, ok := bare(sum.Expr).(*parser.Call)
+	rate, ok := unparen(sum.Expr).(*parser.Call)
 	if !ok || rate.Func.Name != "rate" && rate.Func.Name != "increase" {
 		return p, false
 	}
 	p.rate, p.call = rate.Func.Name == "rate", rate.Func.Name
-	m, ok := bare(rate.Args[0]).(*parser.MatrixSelector)
+	m, ok := unparen(rate.Args[0]).(*parser.MatrixSelector)
 	if !ok || m.RangeExpr != nil || m.Range <= 0 {
 		return p, false
 	}
@@ -104,7 +104,8 @@ func partOf(e parser.Expr) (p part, ok bool) {
 		return p, false
 	}
 	p.window, p.matchers = m.Range, v.LabelMatchers
-	// Of one name only: the engine complains where two series differ in that.
+	// Require one metric name. The engine reports an error for series that differ
+	// only in their name.
 	for _, m := range p.matchers {
 		if m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual {
 			p.text = e.String()
@@ -114,8 +115,8 @@ func partOf(e parser.Expr) (p part, ok bool) {
 	return p, false
 }
 
-// virtual reports whether a name may be that of a classic series which the
-// store makes when samples are read: its chunks do not have them.
+// virtual reports whether a name may be a classic series that the store derives on
+// read. Such a series has no chunks.
 func virtual(name string) bool {
 	for _, suffix := range []string{"_count", "_sum", "_bucket"} {
 		if strings.HasSuffix(name, suffix) {
@@ -125,7 +126,7 @@ func virtual(name string) bool {
 	return false
 }
 
-func bare(e parser.Expr) parser.Expr {
+func unparen(e parser.Expr) parser.Expr {
 	for {
 		p, ok := e.(*parser.ParenExpr)
 		if !ok {

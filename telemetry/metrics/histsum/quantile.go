@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 )
 
-// quantiler takes quantiles of a group. It keeps the logarithms of the bounds of
-// buckets. The zero value is ready.
+// quantiler computes a group's quantiles and caches the logarithms of its bucket
+// bounds. The zero value is ready.
 type quantiler struct {
 	schema int32
 	lo     int
@@ -17,9 +17,8 @@ type quantiler struct {
 	sum    histogram.FloatHistogram
 }
 
-// of is promql.HistogramQuantile of the group's histogram at a step, of which it
-// takes the usual case here: what it is to find lies in a bucket that is
-// neither the zero bucket nor a custom one.
+// of returns what promql.HistogramQuantile would for the group at a step. It has a
+// fast path for a quantile in an ordinary exponential bucket.
 func (q *quantiler) of(phi float64, g *group, step int) (float64, error) {
 	count := g.count[step] + g.countC[step]
 	sum := g.sum[step] + g.sumC[step]
@@ -70,7 +69,7 @@ func (q *quantiler) of(phi float64, g *group, step int) (float64, error) {
 	return math.Exp2(lower + (upper-lower)*fraction), nil
 }
 
-// cover makes sure of the logarithms that g needs.
+// cover computes the logarithms that g needs, unless they are cached.
 func (q *quantiler) cover(g *group) {
 	if q.schema == g.schema && len(q.logs) > 0 && g.lo >= q.lo && g.lo+g.width < q.lo+len(q.logs) {
 		return
@@ -94,7 +93,7 @@ func (q *quantiler) slow(phi float64, g *group, step int) (float64, error) {
 	g.histogram(step, &q.sum)
 	v, notes := promql.HistogramQuantile(phi, &q.sum, "", posrange.PositionRange{})
 	if len(notes) > 0 {
-		return 0, errIrregular // the engine knows where in the query it is
+		return 0, errUnsupported // only the engine can give the warning's position
 	}
 	return v, nil
 }

@@ -17,14 +17,14 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// result is what came of a group.
+// result is the output series of one group.
 type result struct {
 	labels  labels.Labels
 	numbers numbers
 }
 
-// matrix returns results as the engine would return those of a query for
-// nothing else, or false if they are more samples than that.
+// matrix converts results to the engine's sorted form. It returns false if they
+// exceed the limit on samples.
 func matrix(all []result, samples int) (promql.Matrix, bool) {
 	out := make(promql.Matrix, 0, len(all))
 	for _, r := range all {
@@ -37,7 +37,7 @@ func matrix(all []result, samples int) (promql.Matrix, bool) {
 	return out, true
 }
 
-// results serves results by their names beside what a store has.
+// results is a Queryable that adds the parts' results to a store's series.
 type results struct {
 	storage.Queryable
 	series map[string][]result
@@ -102,12 +102,12 @@ type numbers []number
 func (n numbers) Get(i int) chunks.Sample { return &n[i] }
 func (n numbers) Len() int                { return len(n) }
 
-// any reports whether there is something at any step.
+// any reports whether any step has a value.
 func (n numbers) any() bool {
 	return slices.ContainsFunc(n, func(n number) bool { return !value.IsStaleNaN(n.v) })
 }
 
-// points returns what there is, as the engine has it.
+// points returns the steps that have a value.
 func (n numbers) points() []promql.FPoint {
 	out := make([]promql.FPoint, 0, len(n))
 	for _, n := range n {

@@ -10,13 +10,12 @@ import (
 type rows struct {
 	t                []int64
 	count, sum, zero []float64
-	// reset says that the counter began anew since the row before.
+	// reset marks the rows that follow a counter reset.
 	reset []bool
 	lo    []int32 // number of the first bucket
 	off   []int   // where the row's buckets begin in all; one more at the end
 	all   []float64
-	// schema and, of custom buckets, bounds are those of all rows; only a series
-	// without rows has none.
+	// All rows share schema and, for custom buckets, bounds.
 	schema int32
 	bounds []float64
 
@@ -29,7 +28,7 @@ func (r *rows) empty() {
 	r.decoder.hasBefore = false
 }
 
-// grow returns room for n more buckets, zeros.
+// grow appends n zeroed buckets and returns them.
 func (r *rows) grow(n int) []float64 {
 	from := len(r.all)
 	r.all = slices.Grow(r.all, n)[:from+n]
@@ -37,8 +36,8 @@ func (r *rows) grow(n int) []float64 {
 	return r.all[from:]
 }
 
-// read decodes the samples from mint to maxt of a series. Without buckets the
-// rows have none. cells bounds the buckets.
+// read decodes a series' samples from mint to maxt, optionally with buckets. cells
+// limits the total number of buckets.
 func (r *rows) read(pieces []piece, mint, maxt int64, buckets bool, cells int) error {
 	r.empty()
 	for _, p := range pieces {
@@ -58,7 +57,8 @@ func (r *rows) read(pieces []piece, mint, maxt int64, buckets bool, cells int) e
 	return nil
 }
 
-// iterate reads a chunk of which not all samples may be seen yet.
+// iterate reads a chunk that has uncommitted samples, by re-encoding the visible
+// ones.
 func (r *rows) iterate(it chunkenc.Iterator, mint, maxt int64, buckets bool, cells int) (more bool, err error) {
 	chunk := chunkenc.NewHistogramChunk()
 	app, err := chunk.Appender()
@@ -69,7 +69,7 @@ func (r *rows) iterate(it chunkenc.Iterator, mint, maxt int64, buckets bool, cel
 		t, h := it.AtHistogram(nil)
 		next, _, _, err := app.AppendHistogram(nil, 0, t, h, true)
 		if err != nil || next != nil {
-			return false, errIrregular
+			return false, errUnsupported
 		}
 	}
 	if err := it.Err(); err != nil {

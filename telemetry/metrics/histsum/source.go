@@ -16,10 +16,9 @@ import (
 type piece struct {
 	min, max int64 // times of the first and the last sample
 	chunk    []byte
-	// it, if not nil, has the samples of the chunk that may be seen: a commit is
-	// under way.
+	// it is set during a commit, and yields only the visible samples.
 	it chunkenc.Iterator
-	// sum stands for the content: equal ones are equal.
+	// sum is a digest of the chunk's contents.
 	sum uint64
 }
 
@@ -30,8 +29,8 @@ type members struct {
 	series []storage.ChunkSeries
 }
 
-// source hands out the groups of a part, one after the other. Its reading is not
-// safe for concurrent use: the querier's is not.
+// source hands out a part's groups one at a time. Like the querier, it is not safe
+// for concurrent use.
 type source struct {
 	groups []*members
 	next   int
@@ -40,13 +39,13 @@ type source struct {
 	list   []chunkenc.Chunk  // of one series
 }
 
-// newSource lists the series by the labels that are kept.
+// newSource selects a part's series and groups them by its labels.
 func newSource(ctx context.Context, q storage.ChunkQuerier, p part, start, end, step int64) (*source, error) {
 	window := p.window.Milliseconds()
 	hints := &storage.SelectHints{
 		Start: start - window + 1, End: end, Step: step, Range: window,
 		Func: p.call, Grouping: p.by, By: true,
-		DisableTrimming: true, // which writes the chunks at the ends anew
+		DisableTrimming: true, // trimming would re-encode the first and last chunk
 	}
 	set := q.Select(ctx, false, hints, p.matchers...)
 	s := &source{}
@@ -70,21 +69,20 @@ func newSource(ctx context.Context, q storage.ChunkQuerier, p part, start, end, 
 		return nil, err
 	}
 	if len(set.Warnings()) > 0 {
-		return nil, errIrregular
+		return nil, errUnsupported
 	}
 	return s, nil
 }
 
-// plain is the type of chunks that nobody writes to.
+// plain is the type of immutable chunks.
 var plain = reflect.TypeOf(chunkenc.NewHistogramChunk())
 
-// complete is the type of the iterators over all samples of a chunk.
+// complete is the type of an iterator that hides no samples.
 var complete = reflect.TypeOf(chunkenc.NewHistogramChunk().Iterator(nil))
 
-// take returns the number of the next group and its series in pieces, which are
-// appended to into; none is left when it returns -1. The pieces may be read by
-// another goroutine, until the querier is closed.
-func (s *source) take(into [][]piece) (group int, series [][]piece, err error) {
+// nextGroup returns the next group's index, or -1 at the end, and appends its series'
+// chunks to into. Any goroutine may read them until the querier is closed.
+func (s *source) nextGroup(into [][]piece) (group int, series [][]piece, err error) {
 	if s.next == len(s.groups) {
 		return -1, into, nil
 	}
@@ -93,7 +91,7 @@ func (s *source) take(into [][]piece) (group int, series [][]piece, err error) {
 	for _, m := range s.groups[group].series {
 		var pieces []piece
 		if n := len(into); n < cap(into) {
-			pieces = into[:n+1][n][:0] // what was there before is used again
+			pieces = into[:n+1][n][:0] // reuse the old slice
 		}
 		if pieces, err = s.pieces(m, pieces); err != nil {
 			return -1, into, err
@@ -109,16 +107,15 @@ func (s *source) pieces(m storage.ChunkSeries, into []piece) ([]piece, error) {
 	for s.chunks.Next() {
 		meta := s.chunks.At()
 		if meta.Chunk.Encoding() != chunkenc.EncHistogram {
-			return into, errIrregular
+			return into, errUnsupported
 		}
 		if n := len(into); n > 0 && meta.MinTime <= into[n-1].max {
-			return into, errIrregular // the store has merged those that overlap
+			return into, errUnsupported // the store has merged those that overlap
 		}
 		into = append(into, piece{min: meta.MinTime, max: meta.MaxTime, chunk: meta.Chunk.Bytes()})
 		s.list = append(s.list, meta.Chunk)
 	}
-	// Samples of a commit under way are a series' last: before a chunk of the
-	// head of which all may be seen there are none.
+	// Uncommitted samples come last, so stop at the first fully visible head chunk.
 	for i := len(s.list) - 1; i >= 0; i-- {
 		if reflect.TypeOf(s.list[i]) == plain {
 			continue
@@ -131,7 +128,8 @@ func (s *source) pieces(m storage.ChunkSeries, into []piece) ([]piece, error) {
 	return into, s.chunks.Err()
 }
 
-// digest fills in the sums.
+// digest sets each piece's sum. A piece with uncommitted samples gets a random one,
+// so it never matches the cache.
 func digest(seed maphash.Seed, series [][]piece) {
 	for _, pieces := range series {
 		for i := range pieces {

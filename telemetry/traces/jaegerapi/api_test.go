@@ -104,7 +104,7 @@ func TestQueryPlaces(t *testing.T) {
 		go func() { answers <- ask().Code }()
 	}
 	<-held
-	for deadline := time.Now().Add(5 * time.Second); len(a.places.all) < 2; {
+	for deadline := time.Now().Add(5 * time.Second); len(a.slots.all) < 2; {
 		if time.Now().After(deadline) {
 			t.Fatal("the second call does not wait")
 		}
@@ -122,8 +122,8 @@ func TestQueryPlaces(t *testing.T) {
 			t.Errorf("a call that had or got a place: %d; want 200", code)
 		}
 	}
-	if len(a.places.all) != 0 || len(a.places.running) != 0 {
-		t.Errorf("%d places are still taken", len(a.places.all))
+	if len(a.slots.all) != 0 || len(a.slots.running) != 0 {
+		t.Errorf("%d places are still taken", len(a.slots.all))
 	}
 }
 

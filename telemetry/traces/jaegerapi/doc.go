@@ -1,7 +1,6 @@
-// Package jaegerapi serves Jaeger's query API over HTTP: the JSON that Grafana and
-// older pages of Jaeger ask for, and api_v3, which newer pages do.
+// Package jaegerapi serves Jaeger's HTTP query API: the classic JSON API of Grafana
+// and older Jaeger UIs, and api_v3.
 //
-// It reads parameters, bounds the calls that run at once and writes answers. What is
-// stored, and how it is searched, it leaves to the Store that it is given. Package
-// traces has such a store and mounts the API over it.
+// It parses parameters, limits concurrency and writes responses. It leaves storage
+// and search to a Store, such as that of package traces.
 package jaegerapi

@@ -18,7 +18,7 @@ const queryTimeout = 30 * time.Second
 // Options configures the API. Store is required.
 type Options struct {
 	Store Store
-	// Queries is how many calls are worked on at once; as many again wait, the rest
+	// Queries is how many requests run at once. As many again may wait, and the rest
 	// are refused as retryable. Default 4.
 	Queries int
 	// Now is the clock; default time.Now.
@@ -33,12 +33,12 @@ type api struct {
 	store   Store
 	now     func() time.Time
 	log     *slog.Logger
-	places  places
+	slots   querySlots
 	refused *metrics.Counter
 }
 
-// New returns the handler of both APIs: /api/services and so on, and
-// /api/v3/services and so on. Errors are in the form of each.
+// New returns the handler of both APIs, under /api/ and /api/v3/. Each has its own
+// error format.
 func New(o Options) http.Handler {
 	a := newAPI(o)
 	mux := http.NewServeMux()
@@ -80,13 +80,13 @@ func newAPI(o Options) *api {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	p := newPlaces(o.Queries)
+	p := newQuerySlots(o.Queries)
 	o.Metrics.GetOrCreateGauge("binnacle_traces_query_requests_running", func() float64 { return float64(len(p.running)) })
 	o.Metrics.GetOrCreateGauge("binnacle_traces_query_requests_waiting", func() float64 { return float64(max(len(p.all)-len(p.running), 0)) })
-	return &api{store: o.Store, now: o.Now, log: o.Log, places: p, refused: o.Metrics.GetOrCreateCounter("binnacle_traces_query_requests_refused_total")}
+	return &api{store: o.Store, now: o.Now, log: o.Log, slots: p, refused: o.Metrics.GetOrCreateCounter("binnacle_traces_query_requests_refused_total")}
 }
 
-// apiCall answers a request with what becomes the JSON of its body.
+// apiCall handles a request and returns the value to send as JSON.
 type apiCall func(*http.Request) (any, error)
 
 func unknownCall(r *http.Request) (any, error) {
@@ -106,21 +106,21 @@ func badQuery(format string, args ...any) error {
 	return &queryError{http.StatusBadRequest, fmt.Errorf(format, args...)}
 }
 
-// adapt turns f into a handler: it bounds, answers and logs. failure gives an error the
-// form of its API.
+// adapt turns f into a handler with limits and logging. failure formats an error for
+// f's API.
 func (a *api) adapt(failure func(status int, message string) any, f apiCall) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), queryTimeout)
 		defer cancel()
 		var body any
 		var err error
-		if a.places.enter(ctx) {
+		if a.slots.acquire(ctx) {
 			body, err = f(r.WithContext(ctx))
-			a.places.leave()
+			a.slots.release()
 		} else {
 			a.refused.Inc()
 			w.Header().Set("Retry-After", "1")
-			err = &queryError{http.StatusServiceUnavailable, fmt.Errorf("%d queries are running and as many waiting: try again later", cap(a.places.running))}
+			err = &queryError{http.StatusServiceUnavailable, fmt.Errorf("%d queries are running and as many waiting: try again later", cap(a.slots.running))}
 		}
 		status := http.StatusOK
 		if err != nil {
@@ -138,7 +138,8 @@ func (a *api) adapt(failure func(status int, message string) any, f apiCall) htt
 	}
 }
 
-// statusOf says what the client is told of an error; causes that are ours go to the log.
+// statusOf returns the status and message for an error. It logs internal causes
+// instead of revealing them.
 func (a *api) statusOf(r *http.Request, err error) (status int, message string) {
 	qe, known := errors.AsType[*queryError](err)
 	switch {

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// Store is what the API reads. Its methods are called side by side.
+// Store is the source of traces. Its methods are called concurrently.
 type Store interface {
 	// Services returns the names of all services, sorted.
 	Services(ctx context.Context) ([]string, error)
@@ -20,8 +20,8 @@ type Store interface {
 	// Find returns whole traces that match q, the newest first. An error that wraps
 	// ErrTooMuch says that the search gave up before it found anything.
 	Find(ctx context.Context, q Query) (Answer, error)
-	// ByID returns those of the traces that there are. start and end, which may be
-	// zero, are a hint of when they were.
+	// ByID returns the traces that exist among ids. start and end are a time hint,
+	// and may be zero.
 	ByID(ctx context.Context, ids []pcommon.TraceID, start, end time.Time) (Answer, error)
 }
 
@@ -38,7 +38,7 @@ type Answer struct {
 // MaxTraces bounds the traces of one answer.
 const MaxTraces = 1500
 
-// Query selects traces of which one span at least fulfils all of it.
+// Query selects the traces in which at least one span meets all conditions.
 type Query struct {
 	// Service is the service.name; empty means any.
 	Service string

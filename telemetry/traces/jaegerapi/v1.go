@@ -125,8 +125,8 @@ func (a *api) getTracesByID(r *http.Request, texts []string) (any, error) {
 	return answer(out, len(out), nil)
 }
 
-// toTraces converts traces; each carries the warnings about the whole answer,
-// for which Jaeger's form has no place of its own.
+// toTraces converts an answer. Each trace carries the answer's warnings, because
+// Jaeger's format has no other place for them.
 func toTraces(found Answer) []Trace {
 	out := make([]Trace, 0, len(found.Traces))
 	for _, td := range found.Traces {

@@ -170,7 +170,7 @@ func toReferences(sp ptrace.Span) []Reference {
 	return refs
 }
 
-// toTags are the attributes, and what OTLP keeps in fields and Jaeger in
+// toTags returns a span's attributes, plus the OTLP fields that Jaeger shows as
 // tags.
 func toTags(sp ptrace.Span, scope pcommon.InstrumentationScope) []Tag {
 	tags := make([]Tag, 0, sp.Attributes().Len()+4)

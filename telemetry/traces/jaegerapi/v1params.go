@@ -64,8 +64,8 @@ func parseQuery(f url.Values, now time.Time) (q Query, err error) {
 	return q, parseTags(f, q.Tags)
 }
 
-// parseHint reads the start and end that may stand beside a trace id: in
-// microseconds as everywhere, or in milliseconds, as Grafana sends them.
+// parseHint reads the optional start and end of a lookup by ID. They are in
+// microseconds, or in milliseconds if Grafana sends them.
 func parseHint(f url.Values) (start, end time.Time, err error) {
 	if start, err = parseMicros(f, "start"); err != nil {
 		return start, end, err

@@ -15,7 +15,7 @@ import (
 // Source: jaeger-idl: proto/api_v3/query_service.proto; jaeger:
 // cmd/jaeger/internal/extension/jaegerquery/internal/apiv3.
 
-// failureV3 is the form of an error: that of the gRPC gateway that Jaeger once had.
+// failureV3 formats an error as Jaeger's former gRPC gateway did.
 func failureV3(status int, message string) any {
 	type details struct {
 		HTTPCode   int    `json:"httpCode"`
@@ -48,7 +48,7 @@ func (a *api) getOperationsV3(r *http.Request) (any, error) {
 	out := []Operation{}
 	for _, op := range ops {
 		if op.Kind == "" {
-			op.Kind = "internal" // as Jaeger calls a kind that is not said
+			op.Kind = "internal" // Jaeger's name for an unspecified kind
 		}
 		if want == "" || want == op.Kind {
 			out = append(out, op)
@@ -115,7 +115,7 @@ func (a *api) searchV3(r *http.Request) ([]ptrace.Traces, error) {
 
 // otlpV3 is the envelope of spans.
 func otlpV3(td ptrace.Traces) (any, error) {
-	soften(td)
+	sanitize(td)
 	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(td)
 	return struct {
 		Result json.RawMessage `json:"result"`

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// paramsV3 are the parameters of a call of api_v3. Each has its name as protobuf's
-// JSON spells it, query.serviceName, and as the proto does, query.service_name, which
-// came first and which pages of Jaeger still send. An empty value is none.
+// paramsV3 are the parameters of an api_v3 request. Each has two spellings, such as
+// query.serviceName and the older query.service_name, which Jaeger's UI still sends.
+// An empty value counts as absent.
 type paramsV3 struct{ url.Values }
 
-// get returns a parameter by the name in JSON, and the name under which it came.
+// get returns a parameter by its camel-case name, and the spelling that the client
+// used.
 func (p paramsV3) get(name string) (value, as string) {
 	for _, as := range []string{name, snake(name)} {
 		if v := p.Get(as); v != "" {
@@ -22,7 +23,7 @@ func (p paramsV3) get(name string) (value, as string) {
 	return "", name
 }
 
-// snake spells a name in JSON as the proto does.
+// snake converts a camel-case name to snake case.
 func snake(name string) string {
 	var b strings.Builder
 	for _, c := range name {
@@ -63,7 +64,8 @@ func (p paramsV3) duration(name string) (time.Duration, error) {
 	return d, nil
 }
 
-// bool checks a parameter that changes nothing here: traces are as they came, always.
+// bool validates a flag that has no effect here, because traces are always returned
+// raw.
 func (p paramsV3) bool(name string) error {
 	v, as := p.get(name)
 	if _, err := strconv.ParseBool(v); v != "" && err != nil {
@@ -72,7 +74,7 @@ func (p paramsV3) bool(name string) error {
 	return nil
 }
 
-// span reads two times that must be there and in order.
+// span reads a required time range.
 func (p paramsV3) span(prefix, start, end string) (from, to time.Time, err error) {
 	if from, err = p.time(prefix + start); err != nil {
 		return from, to, err
@@ -89,7 +91,7 @@ func (p paramsV3) span(prefix, start, end string) (from, to time.Time, err error
 	return from, to, nil
 }
 
-// hint reads the times that may stand beside a trace id.
+// hint reads the optional time range of a lookup by ID.
 func (p paramsV3) hint() (start, end time.Time, err error) {
 	if start, err = p.time("startTime"); err != nil {
 		return start, end, err
@@ -100,8 +102,8 @@ func (p paramsV3) hint() (start, end time.Time, err error) {
 	return start, end, inOrder(start, end)
 }
 
-// query reads the parameters of a search. What would narrow it and is not served is
-// refused: an answer of more than was asked for would look right.
+// query reads the parameters of a search. It refuses filters that it does not
+// support, because ignoring them would give a plausible but wrong answer.
 func (p paramsV3) query() (q Query, err error) {
 	for _, name := range []string{"query.filter", "query.pagination.pageSize", "query.pagination.pageToken"} {
 		if v, as := p.get(name); v != "" {

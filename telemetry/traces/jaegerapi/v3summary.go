@@ -9,9 +9,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// traceSummary is a line in a list of traces. The root is the earliest span without a
-// parent; its names are missing where the trace has none. Orphans have a parent that is
-// not there.
+// traceSummary is one row in a list of traces. The root is the earliest span without
+// a parent; without one, the root's names are empty. An orphan is a span whose
+// parent is missing.
 type traceSummary struct {
 	TraceID           string           `json:"traceId"`
 	RootServiceName   string           `json:"rootServiceName,omitempty"`
@@ -30,7 +30,7 @@ type serviceSummary struct {
 	Errors int    `json:"errorSpanCount"`
 }
 
-// summarizeTrace makes the line of a trace that has spans.
+// summarizeTrace returns the summary of a trace, which must not be empty.
 func summarizeTrace(td ptrace.Traces) traceSummary {
 	var out traceSummary
 	var first, last, rootStart pcommon.Timestamp

@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// Append adds the spans of t, of which it keeps nothing, and returns how many lack
-// an id that OTLP demands and were left out.
+// Append copies the spans of t into the block. It skips spans without a trace or
+// span ID, and returns their number.
 func (b *Block) Append(t *wire.Traces) (invalid int) {
 	for i := range t.Resources {
 		rs := &t.Resources[i]
@@ -42,12 +42,12 @@ func (b *Block) addResource(rs *wire.ResourceSpans) uint32 {
 	return b.internResource(r)
 }
 
-// internResource returns the number of a resource whose attributes were added
-// last; it takes them back where the same one is known.
+// internResource returns the index of a resource, adding it if it is new. Its
+// attributes must be the last in b.attrs.
 func (b *Block) internResource(r resource) uint32 {
 	key := b.groupKey('r', r.attrs, r.schema, r.dropped)
 	if i, ok := b.groupIdx[string(key)]; ok {
-		b.attrs = b.attrs[:r.attrs.off] // known: take its attributes back
+		b.attrs = b.attrs[:r.attrs.off] // drop the duplicate attributes
 		return i
 	}
 	i := uint32(len(b.resources))
@@ -97,7 +97,7 @@ func (b *Block) groupKey(kind byte, attrs extent, more ...uint32) []byte {
 
 func (b *Block) internTrace(id pcommon.TraceID) uint32 {
 	if t := b.lastTrace; int(t) < len(b.traces) && b.traces[t] == id {
-		return t // as most often
+		return t // the usual case
 	}
 	t, ok := b.traceIdx[id]
 	if !ok {
@@ -149,8 +149,8 @@ func clampEnum(v int32) uint8 {
 	return uint8(v)
 }
 
-// MaxAttrs bounds the attributes kept of one owner, eight times what receivers
-// let in by default; those beyond are left out.
+// MaxAttrs limits the attributes stored for one span, resource or other element. It
+// is eight times the receiver's default limit.
 const MaxAttrs = 1024
 
 func (b *Block) addAttrs(in wire.PointAttrs) extent {

@@ -12,22 +12,22 @@ import (
 // maxTraceSpans limits the spans that are returned for one trace.
 const maxTraceSpans = 200_000
 
-// assembly puts the spans of one trace together from several blocks. A span
-// that was sent twice, which a retried batch does, stands there once.
+// assembly joins the spans of one trace from several blocks. It drops duplicates,
+// which retried batches cause.
 type assembly struct {
 	td    ptrace.Traces
 	found []spanPosition
 	seen  map[spanIdentity]bool
 }
 
-// spanPosition is where a span is.
+// spanPosition locates a span in a block.
 type spanPosition struct {
 	b   *Block
 	row int
 }
 
-// spanIdentity tells spans of a trace apart. The id alone does not: client and
-// server of old tracers share one.
+// spanIdentity distinguishes the spans of a trace. The ID is not enough, because old
+// tracers use one ID for the client and the server span.
 type spanIdentity struct {
 	id    pcommon.SpanID
 	start uint64
@@ -52,7 +52,7 @@ func Assemble(blocks []*Block, id pcommon.TraceID) (td ptrace.Traces, ok bool) {
 	return a.td, true
 }
 
-// add notes the spans of the trace in b.
+// add collects the trace's spans from b.
 func (a *assembly) add(b *Block, id pcommon.TraceID) {
 	t, ok := b.findTrace(id)
 	if !ok {
@@ -71,7 +71,7 @@ func (a *assembly) add(b *Block, id pcommon.TraceID) {
 	}
 }
 
-// finish copies what was found.
+// finish sorts the collected spans and copies them into a.td.
 func (a *assembly) finish() {
 	slices.SortStableFunc(a.found, func(x, y spanPosition) int {
 		return cmp.Compare(x.b.spans[x.row].start, y.b.spans[y.row].start)
@@ -104,8 +104,8 @@ func (a *assembly) finish() {
 	}
 }
 
-// groupKeys spells out the resources and scopes of a block, whose numbers mean
-// nothing in another.
+// groupKeys makes keys for a block's resources and scopes that can be compared
+// across blocks.
 type groupKeys struct {
 	b                 *Block
 	resources, scopes map[uint32]string

@@ -8,19 +8,17 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
-// A Block is a batch of spans in memory: the one that is being filled, those
-// being written, and those read back. Strings are kept once and everything
-// else refers to them by number, so that a span of ten attributes takes 270
-// bytes where its decoded protobuf takes 2,000.
+// A Block is a batch of spans in memory. It stores each string once and refers to it
+// by number. So a span of ten attributes takes 270 bytes, against 2,000 as decoded
+// protobuf.
 //
-// A block is not safe for concurrent use while spans are appended; the store's
-// lock guards it. After that it never changes.
+// A block is safe for concurrent reads, but not while spans are added.
 type Block struct {
 	strs stringTable
 
 	traces    []pcommon.TraceID
-	traceIdx  map[pcommon.TraceID]uint32 // nil in blocks read back
-	lastTrace uint32                     // that a span was added to
+	traceIdx  map[pcommon.TraceID]uint32 // nil in blocks that come from a Stored
+	lastTrace uint32                     // the trace of the last span added
 	resources []resource
 	scopes    []scope
 	groupIdx  map[string]uint32 // encoded resource or scope -> index; nil in blocks read back
@@ -36,7 +34,7 @@ type Block struct {
 	scratch []byte
 }
 
-// extent is a run of block.attrs.
+// extent is a range within a block's attrs, events or links.
 type extent struct{ off, n uint32 }
 
 // attr is one attribute. n is a string number, or the bits of a number or bool.
@@ -76,14 +74,14 @@ type scope struct {
 type span struct {
 	id, parent      pcommon.SpanID
 	start, end      uint64
-	trace           uint32 // index into block.traces
+	trace           uint32 // index into Block.traces
 	resource, scope uint32
 	name            uint32
 	state           uint32 // tracestate
 	message         uint32 // of the status
 	flags           uint32
 	attrs           extent
-	events, links   extent    // runs of block.events and block.links
+	events, links   extent    // runs of Block.events and Block.links
 	dropped         [3]uint32 // attributes, events, links
 	kind, status    uint8
 }
@@ -104,13 +102,13 @@ type link struct {
 	attrs   extent
 }
 
-// opKey names an operation: what searches and the lists of services ask for.
+// opKey identifies an operation of a service.
 type opKey struct {
 	service, name uint32
 	kind          uint8
 }
 
-// opStat is what a search wants to know of an operation's spans in a block.
+// opStat is the range of durations of an operation's spans.
 type opStat struct {
 	minDuration, maxDuration uint64 // nanoseconds
 }
@@ -118,8 +116,8 @@ type opStat struct {
 // New returns an empty block.
 func New() *Block { return NewAfter(&Block{}) }
 
-// NewAfter makes an empty block with room for a little more than the one
-// before it had: growing to that size anew would cost a fifth of filling it.
+// NewAfter returns an empty block with slightly more capacity than prev used.
+// Growing from nothing would add a fifth to the cost of filling it.
 func NewAfter(prev *Block) *Block {
 	room := func(n int) int { return n + n/16 }
 	return &Block{
@@ -179,7 +177,7 @@ func (b *Block) Size() int {
 	return len(b.spans)*160 + len(b.attrs)*16 + len(b.events)*24 + len(b.links)*48 + b.strs.bytes + len(b.traces)*64
 }
 
-// updateSummary keeps what the summary of the block is made of.
+// updateSummary adds a span to the block's time range and operations.
 func (b *Block) updateSummary(s *span) {
 	b.minStart = min(b.minStart, s.start)
 	b.maxStart = max(b.maxStart, s.start)
@@ -194,7 +192,8 @@ func (b *Block) updateSummary(s *span) {
 	b.ops[k] = st
 }
 
-// rebuildLookups gives a block that was read back what one that is being filled has.
+// rebuildLookups restores traceIdx and ops, which are not stored, in a decoded
+// block.
 func (b *Block) rebuildLookups() {
 	b.traceIdx = make(map[pcommon.TraceID]uint32, len(b.traces))
 	for i, id := range b.traces {
@@ -214,12 +213,12 @@ func (s *span) duration() uint64 {
 	return s.end - s.start
 }
 
-// attrsOf returns the attributes of one owner.
+// attrsOf returns the attributes in an extent.
 func (b *Block) attrsOf(l extent) []attr { return b.attrs[l.off : l.off+l.n] }
 
-// byTrace orders spans by the number of their trace, in linear time: the order
-// of the rows of a block on disk. It also returns for each trace where it
-// begins, and one end more. The slices given are used for what it returns.
+// byTrace sorts span indexes by trace in linear time, which gives the row order on
+// disk. Trace t has the spans order[firsts[t]:firsts[t+1]]. It reuses the given
+// slices.
 func (b *Block) byTrace(order, firsts []uint32) ([]uint32, []uint32) {
 	if cap(firsts) < len(b.traces)+1 {
 		firsts = make([]uint32, len(b.traces)+1)
@@ -241,7 +240,7 @@ func (b *Block) byTrace(order, firsts []uint32) ([]uint32, []uint32) {
 		order[firsts[t]] = uint32(i)
 		firsts[t]++
 	}
-	copy(firsts[1:], firsts) // each was moved to its end, which is the next one's begin
+	copy(firsts[1:], firsts) // each entry has advanced to the start of the next trace
 	firsts[0] = 0
 	return order, firsts
 }

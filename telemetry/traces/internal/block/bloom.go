@@ -7,9 +7,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A bloom is a Bloom filter: 64-bit words, little endian, ten bits for each
-// hash that was put in. Seven probes let about one absent hash in a hundred
-// through.
+// A Bloom filter is stored as little-endian 64-bit words, with ten bits per entry.
+// Seven probes give about 1 % of false positives.
 
 const (
 	bloomBits   = 10
@@ -56,7 +55,7 @@ func bloomEach(h, words uint64, f func(word uint64, bit uint) bool) bool {
 	return true
 }
 
-// tagHash is the hash of a pair of strings by those of both.
+// tagHash combines the hashes of a key and a value.
 func tagHash(key uint64, value uint64) uint64 {
 	hi, lo := bits.Mul64(key^0x9e3779b97f4a7c15, value^0xd1b54a32d192ed03)
 	return hi ^ lo

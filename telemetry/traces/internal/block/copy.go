@@ -2,7 +2,8 @@ package block
 
 import "go.opentelemetry.io/collector/pdata/pcommon"
 
-// CopyTraces adds the spans of src whose trace number keep has to b.
+// CopyTraces copies to b the spans of each trace src.Traces()[t] for which keep[t]
+// is true.
 func (b *Block) CopyTraces(src *Block, keep []bool) {
 	c := copier{from: src, to: b, strs: make([]uint32, len(src.strs.list))}
 	c.resources = make([]uint32, len(src.resources))
@@ -14,8 +15,8 @@ func (b *Block) CopyTraces(src *Block, keep []bool) {
 	}
 }
 
-// copier numbers anew what one block says in numbers of another. In its tables
-// 0 means not yet, other numbers are one more than the new number.
+// copier translates string, resource and scope numbers from one block to another.
+// Its tables hold the new number plus one, or 0 if there is none yet.
 type copier struct {
 	from, to                *Block
 	strs, resources, scopes []uint32

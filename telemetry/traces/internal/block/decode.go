@@ -8,22 +8,22 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
-// decoder is a place in the columns of a block.
+// decoder is a cursor over the columns of a stored block.
 type decoder struct {
 	o         *Stored
 	raw       reader // parents and links
 	cols      [numCols]reader
 	values    []reader // those in open
 	open      []bool
-	read      []int  // values of spans before the place, of columns that are not open
-	chunks    []bool // of strings that are in b
+	read      []int  // values to skip in each column that is not open yet
+	chunks    []bool // which string frames are loaded
 	have      [numCols]bool
 	borrowed  []*[]byte // buffers of columns, see release
 	row       int       // where it stands
-	trace     int       // the number of its trace
+	trace     int       // index of the current trace
 	prevStart uint64    // start of the trace before
 	b         *Block    // what was decoded
-	// grouped says that the values of resources and scopes are what is read.
+	// grouped is true while resources and scopes are being read.
 	grouped bool
 }
 
@@ -42,14 +42,14 @@ func (d *decoder) loadColumns(cols ...int) error {
 	return nil
 }
 
-// inflate returns what a frame holds, until release.
+// inflate returns a frame's contents, which are valid until release.
 func (d *decoder) inflate(number int) ([]byte, error) {
 	buf := buffers.Get().(*[]byte)
 	d.borrowed = append(d.borrowed, buf)
 	return d.o.frames[number].inflate(buf)
 }
 
-// release ends the reading of columns. Strings and numbers that were read stay.
+// release returns the column buffers to the pool. Decoded values stay valid.
 func (d *decoder) release() {
 	for _, buf := range d.borrowed {
 		putBuffer(buf)
@@ -57,7 +57,8 @@ func (d *decoder) release() {
 	d.borrowed = nil
 }
 
-// buffers are for inflated columns, of which a query needs a megabyte for a block.
+// buffers holds memory for inflated columns. A query needs about a megabyte per
+// block.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func putBuffer(buf *[]byte) {
@@ -66,7 +67,7 @@ func putBuffer(buf *[]byte) {
 	}
 }
 
-// value returns the values of a column at the place.
+// value returns the reader of a value column, positioned at the current row.
 func (d *decoder) value(c uint32) *reader {
 	v := &d.values[c]
 	if d.grouped {
@@ -129,8 +130,8 @@ func (d *decoder) attrs(l *extent, r *reader) error {
 		if v.err != nil {
 			return v.err
 		}
-		// A shape of many attributes without bytes of their own could be
-		// repeated to any length by a few bytes of a forged block.
+		// Empty values take no bytes, so a small forged block could claim any number
+		// of them.
 		if len(d.b.attrs) >= maxPacked/16 {
 			return errShort
 		}
@@ -149,7 +150,7 @@ func (d *decoder) err() error {
 	return d.raw.err
 }
 
-// spans decodes the trace that d stands at.
+// spans decodes the spans of the current trace.
 func (d *decoder) spans() error {
 	o, b := d.o, d.b
 	n := int(d.cols[colTraceRows].below(o.spans - d.row + 1))
@@ -179,8 +180,8 @@ func (d *decoder) spans() error {
 	return nil
 }
 
-// parents reads the parents of one trace's spans; links stand among the ids,
-// each span's after its parent, so they are read here too.
+// parents reads the parent IDs of a trace's spans. It also reads their link IDs,
+// which are interleaved with them.
 func (d *decoder) parents(spans []span) error {
 	for i := range spans {
 		s := &spans[i]
@@ -218,7 +219,8 @@ func (d *decoder) span(s *span) error {
 	if err := d.attrs(&s.attrs, &d.cols[colShape]); err != nil {
 		return err
 	}
-	// An event has a byte of its own in colEventName, a link in colLinkRest.
+	// Each event has at least a byte in colEventName, and each link in colLinkRest.
+	// That bounds their counts.
 	s.events = extent{uint32(len(b.events)), d.cols[colEvents].below(len(d.cols[colEventName].b) + 1)}
 	for range s.events.n {
 		ev := event{
@@ -243,7 +245,7 @@ func (d *decoder) span(s *span) error {
 	return nil
 }
 
-// skip moves past n traces, reading as little as that needs.
+// skip moves past n traces without decoding them.
 func (d *decoder) skip(n int) error {
 	o := d.o
 	if n == 0 {
@@ -290,15 +292,15 @@ func (d *decoder) skip(n int) error {
 	return errors.Join(d.err(), d.skipShapes(uses))
 }
 
-// countShape counts the shape that r has next.
+// countShape reads a shape number from r and counts it in uses.
 func (d *decoder) countShape(uses []int, r *reader) {
 	if i := r.below(len(d.o.shapes)); r.err == nil {
 		uses[i]++
 	}
 }
 
-// sum adds up rows numbers of a column, of which each element has a byte of its
-// own in another that has limit left.
+// sum adds up the next rows numbers of a column. The column fails if they exceed
+// limit.
 func (d *decoder) sum(col, rows, limit int) (n int) {
 	for range rows {
 		n += int(d.cols[col].below(limit - n + 1))
@@ -306,7 +308,7 @@ func (d *decoder) sum(col, rows, limit int) (n int) {
 	return n
 }
 
-// skipShapes moves past the values of shapes that were used so many times.
+// skipShapes skips the values of uses[i] elements of each shape i.
 func (d *decoder) skipShapes(uses []int) error {
 	for shape, n := range uses {
 		for _, c := range d.o.shapes[shape] {
@@ -318,7 +320,7 @@ func (d *decoder) skipShapes(uses []int) error {
 	return nil
 }
 
-// skipColumn moves a column past n values, of which it need not see any.
+// skipColumn skips n values of a column, without inflating it if it is not open.
 func (d *decoder) skipColumn(c uint32, n int) error {
 	if d.open[c] {
 		d.values[c].skipValues(d.o.types[c].typ, n)

@@ -17,7 +17,7 @@ func (d *decoder) loadCommonStrings() error {
 	return nil
 }
 
-// loadString reads the frame of a string, unless it was read.
+// loadString loads the frame that holds string i, if it is not loaded yet.
 func (d *decoder) loadString(i uint32) error {
 	n := int(i) / chunkStrings
 	if d.chunks[n] {
@@ -46,7 +46,8 @@ func (d *decoder) loadString(i uint32) error {
 	return nil
 }
 
-// findString looks for a string among all, without keeping any.
+// findString returns the number of a string. It scans all frames without keeping
+// them.
 func (d *decoder) findString(s string) (number uint32, ok bool, err error) {
 	buf := buffers.Get().(*[]byte)
 	defer putBuffer(buf)
@@ -75,7 +76,7 @@ func (d *decoder) findString(s string) (number uint32, ok bool, err error) {
 	return 0, false, nil
 }
 
-// loadStrings reads the strings that what was decoded refers to.
+// loadStrings loads all strings that the decoded spans refer to.
 func (d *decoder) loadStrings() (err error) {
 	b := d.b
 	use := func(all ...uint32) {

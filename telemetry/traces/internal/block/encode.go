@@ -45,8 +45,8 @@ func (e *encoder) reset() {
 	e.shapes = shapeCache{}
 }
 
-// zstdEncoder is safe for concurrent use by EncodeAll. The fastest level: the
-// columns leave little to gain.
+// zstdEncoder is safe for concurrent use by EncodeAll. It uses the fastest level,
+// because higher ones gain little on columns.
 var zstdEncoder = must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(4)))
 
 func must[T any](v T, err error) T {
@@ -56,7 +56,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// Encode appends the block to dst.
+// Encode appends the encoded block to dst.
 func Encode(dst []byte, b *Block) []byte {
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
@@ -91,7 +91,7 @@ func Encode(dst []byte, b *Block) []byte {
 // frame adds a frame that holds c.
 func (e *encoder) frame(c []byte) {
 	start := len(e.frames)
-	if len(c) > 16 { // a frame of zstd has that much of its own
+	if len(c) > 16 { // the overhead of a zstd frame
 		e.frames = zstdEncoder.EncodeAll(c, e.frames)
 	}
 	if n := len(e.frames) - start; n == 0 || n >= len(c) {
@@ -112,8 +112,8 @@ func (e *encoder) strings(list []string) {
 	e.frame(e.chunk)
 }
 
-// names fills colNames: what a search must know to decide on a span, that is
-// services, operations, keys and all of the resources, and what many spans have.
+// names fills colNames with the strings that searches need: services, operations,
+// keys, resource attributes and frequent values.
 func (e *encoder) names(b *Block) {
 	if cap(e.uses) < len(b.strs.list) {
 		e.uses = make([]uint32, len(b.strs.list))
@@ -187,8 +187,8 @@ func (e *encoder) spans(b *Block) {
 	}
 }
 
-// parent writes a span's parent as its place in the trace if it is in this
-// block, which spares the eight random bytes of its id.
+// parent writes a span's parent. If the parent is in this block, it writes its
+// position in the trace instead of its eight-byte ID.
 func (e *encoder) parent(b *Block, s *span, rows []uint32) {
 	if s.parent.IsEmpty() {
 		e.num(colParent, parentNone)
@@ -230,8 +230,8 @@ func (e *encoder) span(b *Block, s *span) {
 	}
 }
 
-// shape writes the values of one owner's attributes into their columns and
-// returns the number of its shape.
+// shape writes a list of attribute values into their columns and returns the number
+// of the list's shape.
 func (e *encoder) shape(b *Block, l extent) uint32 {
 	attrs := b.attrsOf(l)
 	k := e.known(attrs)
@@ -249,8 +249,7 @@ func (e *encoder) shape(b *Block, l extent) uint32 {
 	return k.num
 }
 
-// known returns the shape of attrs, which most often is that of one of the
-// last spans.
+// known returns the shape of attrs, registering it if it is new.
 func (e *encoder) known(attrs []attr) *knownShape {
 	if k := e.shapes.find(attrs); k != nil {
 		return k
@@ -278,7 +277,7 @@ func (e *encoder) column(k colKey) uint32 {
 		c = uint32(len(e.values))
 		e.colOf[k] = c
 		if cap(e.values) > len(e.values) {
-			e.values = e.values[:c+1] // with the buffer of a former use
+			e.values = e.values[:c+1] // reuse the old buffer
 			e.values[c] = e.values[c][:0]
 		} else {
 			e.values = append(e.values, nil)

@@ -6,30 +6,30 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// The format of a block on disk. Numbers are uvarints, spans stand in the order
-// of their traces:
+// The format of a block on disk. Numbers are uvarints, and spans are ordered by
+// trace:
 //
 //	+--------+-------+--------+---------+--------------+-----+-----------+--------+
 //	| "bst2" | spans | traces | strings | value        | len | raw: ids  | frames |
 //	|        |       |        |         | columns      |     |           |        |
 //	+--------+-------+--------+---------+--------------+-----+-----------+--------+
 //
-// Ids are random and do not compress: trace ids (16 bytes each), span ids (8
-// each), then parent and link ids. All else stands in columns, each compressed
-// alone, so that a search inflates few of them:
+// IDs are random, so they are stored raw: trace IDs (16 bytes each), span IDs (8
+// each), then parent and link IDs. Everything else is in columns. Each is compressed
+// separately, so that a search inflates only a few:
 //
 //	+------+--------+------+--------+---   +---------+---------+---
 //	| size | stored | size | stored | …    | frame 0 | frame 1 | …
 //	+------+--------+------+--------+---   +---------+---------+---
 //
-// The frames are the columns in the order of the constants below, then one for
-// each pair of attribute key and type in the order of colKeys, then the strings,
-// 1,024 to a frame: their lengths, then their bytes. A frame is zstd where that is
-// smaller than what it holds; else stored equals size. The strings that many
-// spans use, such as names and keys, stand in colNames as well, since most reads
-// need no others.
+// The first frames are the columns, in the order of the constants below. Then comes
+// one frame for each pair of attribute key and type, in the order of colKeys. The
+// strings come last, 1,024 per frame: first their lengths, then their bytes. A frame
+// is compressed with zstd if that makes it smaller; otherwise stored equals size.
+// Frequent strings are repeated in colNames, because most reads need no others.
 //
-// The set of keys and types of a span, its shape, is one number.
+// A span's list of attribute keys and types is its shape, and is stored as one
+// number.
 const blockMagic = "bst2"
 
 // Columns. The numbers are part of the format.
@@ -67,8 +67,8 @@ const (
 	parentScan = 64
 )
 
-// chunkStrings is the number of strings of a frame, commonUses the number of
-// uses from which a string stands in colNames.
+// chunkStrings is the number of strings per frame. A string with at least commonUses
+// uses is repeated in colNames.
 const (
 	chunkStrings = 1024
 	commonUses   = 8

@@ -2,22 +2,20 @@ package block
 
 import "math/bits"
 
-// The index of a block says in which rows its terms are, so that a search of
-// many blocks reads few of them. A term is an attribute with its value, of the
-// span or its resource, an operation, a service, or one of what Jaeger shows as
-// tags and OTLP has in fields; all of them are 64-bit hashes. A row is a span, in
-// the order of the block on disk.
+// A block's index maps terms to rows, so that a search can skip most blocks. A row
+// is a span, in the order on disk. A term is the 64-bit hash of an operation, a
+// service, a derived tag, or an attribute with its value.
 //
-// The index is cut into pages by the highest bits of the hashes. A page stands
-// beside the same page of all other blocks of its hour, so a search for a term
-// reads one short range of keys, whatever number of blocks there is:
+// The top bits of the hash split the index into pages. The store keeps the same page
+// of all blocks of an hour together, so a search for a term reads one short key
+// range:
 //
 //	+--------------+-------+--------------+------------------------------+---
 //	| size:uvarint | bloom | terms:uvarint| hash:4, size:uvarint, posting | …
 //	+--------------+-------+--------------+------------------------------+---
 //
-// Terms of few rows, which are most, are in the Bloom filter. The others have a
-// posting: their rows, exactly; only the lower half of the hash is kept with it.
+// Most terms occur in few rows and go into the Bloom filter. The others have a
+// posting, the exact set of their rows, under the lower half of their hash.
 //
 //	posting = kind:byte, then by kind:
 //	  0  nothing: in any row
@@ -36,26 +34,27 @@ const (
 const (
 	indexPages = 64
 	smallPage  = indexPages
-	// smallSpans is the number of spans up to which a block has one page: more
-	// would be keys without much in them.
+	// smallSpans is the largest block with a single page. More pages would be nearly
+	// empty.
 	smallSpans = 1024
-	// commonRows is the number of rows from which a term has a posting.
+	// commonRows is how many rows a term needs to get a posting.
 	commonRows = 8
 )
 
 func pageOf(h uint64) int { return int(h >> 58) }
 
-// Terms that are no attributes have keys that no attribute has, it is hoped; one
-// that has will be found in more blocks than need be.
+// Operations and services are hashed under keys that no attribute should have. A
+// collision would only make a search read more blocks.
 func operationTerm(service, name string) uint64 { return tagHashOf("\x00operation\x00"+service, name) }
 func serviceTerm(service string) uint64         { return tagHashOf("\x00service", service) }
 
-// Index is an index as it goes to disk.
+// Index is the encoded index of a block.
 type Index struct {
 	Pages     [][]byte // indexPages of them, or one for all
 	Durations []byte   // a class for each row
 }
 
+// Size estimates the bytes of the index with its keys.
 func (x *Index) Size() int {
 	n := len(x.Durations)
 	for _, p := range x.Pages {
@@ -64,7 +63,7 @@ func (x *Index) Size() int {
 	return n
 }
 
-// PageNumber is the number of page i in keys.
+// PageNumber returns the number under which Pages[i] must be stored.
 func (x *Index) PageNumber(i int) byte {
 	if len(x.Pages) == 1 {
 		return smallPage
@@ -72,8 +71,8 @@ func (x *Index) PageNumber(i int) byte {
 	return byte(i)
 }
 
-// durationClass puts a duration in nanoseconds into one of 256 classes, rising:
-// eight to a doubling, from a microsecond to half an hour.
+// durationClass maps nanoseconds to one of 256 ascending classes. There are eight
+// per doubling, from a microsecond to half an hour.
 func durationClass(d uint64) byte {
 	const lowest = 10 // bits
 	n := bits.Len64(d)

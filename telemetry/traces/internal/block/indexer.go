@@ -7,13 +7,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// indexer makes indexes; it holds the buffers, which are recycled.
+// indexer builds the index of a block. Its buffers are reused.
 type indexer struct {
 	b      *Block
 	order  []uint32
 	firsts []uint32
-	// The terms of spans, an attribute of one type to a column; columns[0] has
-	// their operations.
+	// One column for each attribute key and type. columns[0] holds the operations.
 	columns  []indexColumn
 	colOf    map[colKey]uint32
 	shapes   shapeCache
@@ -22,7 +21,7 @@ type indexer struct {
 	uses     []uint32              // of each value of a column; 0 between columns
 	at       []uint32              // where the rows of a common value go
 	rows     []uint32              // of all common terms
-	common   map[uint64][][]uint32 // rows of terms; nil in place of a list: any
+	common   map[uint64][][]uint32 // the row lists of each common term; nil means any row
 	rare     []uint64
 	mask     []uint64
 	sums     []uint64 // hashes of strings, as they are needed
@@ -76,9 +75,8 @@ func (x *indexer) reset(b *Block) {
 	}
 }
 
-// fillColumns puts the operations and attributes of all rows into columns: what is
-// then looked up in tables are the values of one, which fit into the cache of a
-// processor.
+// fillColumns sorts the operations and attributes of all rows into columns. Counting
+// one column at a time keeps the counters in the CPU cache.
 func (x *indexer) fillColumns() {
 	b := x.b
 	x.newColumn(colKey{})
@@ -119,7 +117,7 @@ func (x *indexer) columnsOf(attrs []attr) []uint32 {
 func (x *indexer) newColumn(k colKey) uint32 {
 	n := len(x.columns)
 	if n < cap(x.columns) {
-		x.columns = x.columns[:n+1] // with the buffers of a former use
+		x.columns = x.columns[:n+1] // reuse the old buffers
 	} else {
 		x.columns = append(x.columns, indexColumn{})
 	}
@@ -128,8 +126,8 @@ func (x *indexer) newColumn(k colKey) uint32 {
 	return uint32(n)
 }
 
-// addColumnTerms lists the rows of the common values of a column and the hashes of all
-// others.
+// addColumnTerms adds the terms of one column: common values with their rows, and
+// rare ones by hash alone.
 func (x *indexer) addColumnTerms(i int) {
 	c := &x.columns[i]
 	of := func(value uint64) uint64 { return x.hash(c.key, value) }
@@ -143,14 +141,14 @@ func (x *indexer) addColumnTerms(i int) {
 	case c.key.typ == typeInt || c.key.typ == typeDouble:
 		numbers = x.dense(c.values)
 	}
-	n := max(len(x.b.strs.list), len(c.values)) // more than any of numbers
+	n := max(len(x.b.strs.list), len(c.values)) // an upper bound of numbers
 	if len(x.uses) < n {
 		x.uses, x.at = make([]uint32, n), make([]uint32, n)
 	}
 	for _, v := range numbers {
 		x.uses[v]++
 	}
-	const met = 1 << 31 // in uses: the value has its place, or its hash is noted
+	const met = 1 << 31 // marks a value in uses whose term has been added
 	for j, v := range numbers {
 		n := x.uses[v]
 		if n&met == 0 {
@@ -174,7 +172,8 @@ func (x *indexer) addColumnTerms(i int) {
 	}
 }
 
-// dense numbers values from 0 on. What it returns is valid until the next call.
+// dense maps values to small consecutive numbers. The result is valid until the next
+// call.
 func (x *indexer) dense(values []uint64) []uint64 {
 	x.numbers.reset(len(values))
 	x.numbered = x.numbered[:0]
@@ -214,7 +213,7 @@ func (x *indexer) add(h uint64, rows []uint32) {
 	}
 }
 
-// addGroupTerms adds what spans have of their resources and scopes.
+// addGroupTerms adds the terms that spans inherit from their resources and scopes.
 func (x *indexer) addGroupTerms() {
 	b := x.b
 	resource := x.bucket(len(b.resources), func(s *span) uint32 { return s.resource })
@@ -232,7 +231,7 @@ func (x *indexer) addGroupTerms() {
 	}
 }
 
-// addFieldTerms adds what Jaeger shows as tags and OTLP has in fields.
+// addFieldTerms adds the derived tags for span kind and status.
 func (x *indexer) addFieldTerms() {
 	b := x.b
 	kinds := x.bucket(256, func(s *span) uint32 { return uint32(s.kind | s.status<<4) })
@@ -256,10 +255,11 @@ func (x *indexer) addFieldTerms() {
 	}
 }
 
-// widenMixedTerms makes terms that are rare as one thing and common as another, such as an
-// attribute that some resource has, too, be in any row.
+// widenMixedTerms handles terms that are both common and rare, such as a resource
+// attribute that a few other spans also carry. A posting would miss the rare rows,
+// so such a term matches any row.
 func (x *indexer) widenMixedTerms() {
-	var maybe [1 << 10]uint64 // by 16 bits of the hashes: most are not
+	var maybe [1 << 10]uint64 // a filter on 16 bits of the hash, which avoids most map lookups
 	for h := range x.common {
 		maybe[h>>22&1023] |= 1 << (h & 63)
 	}
@@ -273,7 +273,7 @@ func (x *indexer) widenMixedTerms() {
 	}
 }
 
-// bucket lists the rows by a number below n.
+// bucket groups the rows by of(span), which must be below n.
 func (x *indexer) bucket(n int, of func(*span) uint32) [][]uint32 {
 	ends := make([]uint32, n+1)
 	for i := range x.b.spans {

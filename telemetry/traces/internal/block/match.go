@@ -23,7 +23,7 @@ type Query struct {
 type Matcher struct {
 	service, operation       string
 	tags                     map[string]string
-	terms                    []uint64 // of the index, that a matching row has all of
+	terms                    []uint64 // index terms that every matching row has
 	start, end               uint64   // Unix nanoseconds, inclusive
 	minDuration, maxDuration uint64   // nanoseconds, inclusive
 }
@@ -54,7 +54,7 @@ func NewMatcher(q Query) *Matcher {
 		}
 	}
 	for k, v := range q.Tags {
-		// What is derived of an empty field is not in the index.
+		// A derived tag with an empty value is not indexed.
 		if _, derived := derivedTags[k]; !derived || v != "" {
 			m.terms = append(m.terms, tagHashOf(k, v))
 		}
@@ -62,8 +62,7 @@ func NewMatcher(q Query) *Matcher {
 	return m
 }
 
-// derivedTags are what Jaeger shows as tags and OTLP keeps in fields of the
-// span.
+// derivedTags computes the tags that Jaeger shows for OTLP's span fields.
 var derivedTags = map[string]func(*Block, *span) string{
 	"error": func(_ *Block, s *span) string {
 		if ptrace.StatusCode(s.status) == ptrace.StatusCodeError {
@@ -103,12 +102,12 @@ func (m *Matcher) Candidates(summary []byte) (RowSet, error) {
 	return RowSet{n: s.spans}, nil
 }
 
-// Overlaps reports whether spans between the two starts may match.
+// Overlaps reports whether a span that starts in the given range may match.
 func (m *Matcher) Overlaps(minStart, maxStart uint64) bool {
 	return minStart <= m.end && maxStart >= m.start
 }
 
-// matchesSummary reports whether a block may have a match, by its operations.
+// matchesSummary reports whether any operation in a summary may match.
 func (m *Matcher) matchesSummary(s *summaryReader) bool {
 	if !s.complete {
 		return true
@@ -120,11 +119,10 @@ func (m *Matcher) matchesSummary(s *summaryReader) bool {
 			return true
 		}
 	}
-	return s.r.err != nil // then the block itself must say
+	return s.r.err != nil // a malformed summary rules out nothing
 }
 
-// Search calls found with every trace that has a matching span in b, and the
-// start of that span; a trace may come more than once.
+// Search calls found with the trace ID and start of each matching span.
 func (b *Block) Search(m *Matcher, found func(id pcommon.TraceID, start uint64)) {
 	bm := blockMatcher{Matcher: m, b: b}
 	if !bm.resolve() {
@@ -145,8 +143,8 @@ type blockMatcher struct {
 	name      uint32
 }
 
-// resolve reports false where a string that every match needs is not in the
-// block at all.
+// resolve looks up the service and the operation. It returns false if the block
+// lacks either.
 func (m *blockMatcher) resolve() bool {
 	if m.operation != "" {
 		n, ok := m.b.strs.find(m.operation)
@@ -169,7 +167,7 @@ func (m *blockMatcher) resolve() bool {
 
 func (m *blockMatcher) span(s *span) bool { return m.fields(s) && m.allTags(s) }
 
-// fields reports whether a span fulfils all but the tags.
+// fields reports whether a span meets all conditions except the tags.
 func (m *blockMatcher) fields(s *span) bool {
 	d := s.duration()
 	return s.start >= m.start && s.start <= m.end &&

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 )
 
-// numbering numbers values in the order in which they come, in open addressing: a
-// map would cost more than all the rest of an index. Where a value stands is seeded,
-// as values are of anybody's choice.
+// numbering gives values consecutive numbers in order of first appearance. It uses
+// open addressing, because a Go map would cost more than the rest of indexing. The
+// hash is seeded, because senders choose the values.
 type numbering struct {
 	slots []numberSlot
 	n     uint32
@@ -20,7 +20,7 @@ type numberSlot struct {
 	n uint32 // from 1 on; 0 marks a free slot
 }
 
-// reset empties it and makes room for n values.
+// reset empties the table and makes room for n values.
 func (s *numbering) reset(n int) {
 	log := bits.Len(uint(2*n + 1))
 	if cap(s.slots) < 1<<log {
@@ -46,7 +46,7 @@ func (s *numbering) number(v uint64) uint32 {
 	}
 }
 
-// home is where v would stand in an empty table.
+// home returns the first slot to probe for v.
 func (s *numbering) home(v uint64) uint64 {
 	h := v * s.seed
 	return (h ^ h>>32) * 0x9e3779b97f4a7c15 >> s.shift

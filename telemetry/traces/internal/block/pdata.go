@@ -85,7 +85,7 @@ func (b *Block) fillScope(ss ptrace.ScopeSpans, i uint32) {
 	b.setAttrs(ss.Scope().Attributes(), s.attrs)
 }
 
-// valueString is the value as pcommon.Value.AsString has it.
+// valueString formats a value as pcommon.Value.AsString does.
 func (b *Block) valueString(a attr) string {
 	if a.typ == typeString {
 		return b.strs.list[a.n]

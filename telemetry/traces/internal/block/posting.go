@@ -5,7 +5,7 @@ import (
 	"math/bits"
 )
 
-// pages writes the pages.
+// pages encodes the collected terms as index pages.
 func (x *indexer) pages() [][]byte {
 	n, page := indexPages, pageOf
 	if len(x.b.spans) <= smallSpans {
@@ -37,7 +37,8 @@ func (x *indexer) pages() [][]byte {
 	return out
 }
 
-// posting appends rows in the shortest form, nil being any.
+// posting appends the union of lists in its shortest form. nil means that any row
+// may match.
 func (x *indexer) posting(dst []byte, lists [][]uint32) []byte {
 	if lists == nil {
 		return append(dst, postingAny)
@@ -76,7 +77,7 @@ func (x *indexer) posting(dst []byte, lists [][]uint32) []byte {
 	dst = append(dst, postingRows)
 	before := -1
 	for _, row := range rows {
-		if int(row) > before { // twice in a row where a span has a key twice
+		if int(row) > before { // a row repeats if its span has a key twice
 			dst = binary.AppendUvarint(dst, uint64(int(row)-before-1))
 			before = int(row)
 		}
@@ -84,7 +85,7 @@ func (x *indexer) posting(dst []byte, lists [][]uint32) []byte {
 	return dst
 }
 
-// maskOf sets the bits of rows.
+// maskOf returns the union of lists as a bitmap, reusing mask.
 func maskOf(mask []uint64, all int, lists [][]uint32) []uint64 {
 	n := (all + 63) / 64
 	if cap(mask) < n {

@@ -6,12 +6,11 @@ import (
 	"math/bits"
 )
 
-// errShort says that an encoding ends before it should, or promises more than
-// it has.
+// errShort means that an encoding is truncated or has a number out of range.
 var errShort = errors.New("unexpected end")
 
-// reader reads an encoding with one check of err at the end: after an error
-// every read gives zero and an empty rest.
+// reader decodes bytes with a sticky error. After an error every read returns zero,
+// so callers check err once at the end.
 type reader struct {
 	b   []byte
 	err error
@@ -57,7 +56,7 @@ func (r *reader) varint() int64 {
 // skip moves past n varints.
 func (r *reader) skip(n int) {
 	i := 0
-	for n >= 8 && len(r.b)-i >= 8 { // eight bytes end at most eight of them
+	for n >= 8 && len(r.b)-i >= 8 { // eight bytes hold at most eight varints
 		ends := ^binary.LittleEndian.Uint64(r.b[i:]) & 0x8080808080808080
 		n -= bits.OnesCount64(ends)
 		i += 8
@@ -84,8 +83,8 @@ func (r *reader) below(limit int) uint32 {
 	return uint32(v)
 }
 
-// count reads a number of elements of which each has at least size bytes, so
-// that a count that cannot be true allocates nothing.
+// count reads a number of elements of at least size bytes each. It fails if they
+// cannot fit into the rest, so a forged count allocates nothing.
 func (r *reader) count(size int) int {
 	v := r.uvarint()
 	if v > uint64(len(r.b)/size) {
@@ -95,7 +94,7 @@ func (r *reader) count(size int) int {
 	return int(v)
 }
 
-// bytes reads a length and as many bytes; they are part of what is read.
+// bytes reads a length-prefixed value without copying it.
 func (r *reader) bytes() []byte { return r.next(r.uvarint()) }
 
 func (r *reader) next(n uint64) []byte {

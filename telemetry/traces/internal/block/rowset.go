@@ -8,7 +8,7 @@ import (
 
 var errBadKind = errors.New("unknown kind of posting")
 
-// RowSet is a set of rows of a block: what the index says may match.
+// RowSet is the set of a block's rows that may match a query.
 type RowSet struct {
 	n     int      // rows of the block
 	words []uint64 // nil: all of them
@@ -18,7 +18,7 @@ func (r *RowSet) has(row int) bool {
 	return r.words == nil || row < r.n && r.words[row/64]>>(row%64)&1 != 0
 }
 
-// atMost reports whether it has at most limit rows.
+// atMost reports whether the set has at most limit rows.
 func (r *RowSet) atMost(limit int) bool {
 	if r.words == nil {
 		return r.n <= limit
@@ -30,7 +30,7 @@ func (r *RowSet) atMost(limit int) bool {
 	return n <= limit
 }
 
-// hasAny reports whether it has one of the rows from … to.
+// hasAny reports whether the set has a row in [from, to).
 func (r *RowSet) hasAny(from, to int) bool {
 	for row := from; row < to; row++ {
 		if r.has(row) {
@@ -53,7 +53,8 @@ func (r *RowSet) Empty() bool {
 	return true
 }
 
-// intersectPosting keeps the rows that a posting has. An error leaves what it cannot decide.
+// intersectPosting removes the rows that are not in a posting. After an error the
+// set is unchanged.
 func (r *RowSet) intersectPosting(posting []byte) error {
 	p := reader{b: posting}
 	kind := p.byte()
@@ -112,8 +113,8 @@ func (r *RowSet) FilterDurations(classes []byte, m *Matcher) {
 	r.filterDurations(classes, durationClass(m.minDuration), durationClass(m.maxDuration))
 }
 
-// filterDurations keeps the rows whose class is between two; classes that are too
-// few decide nothing.
+// filterDurations keeps the rows whose duration class is in [lo, hi]. It ignores a
+// list of classes that is too short.
 func (r *RowSet) filterDurations(classes []byte, lo, hi byte) {
 	if len(classes) < r.n {
 		return
@@ -148,7 +149,7 @@ func (r *RowSet) PageNumber(term uint64) byte {
 	return byte(pageOf(term))
 }
 
-// FilterTerm keeps the rows that may have a term, by the page of its hash.
+// FilterTerm removes the rows that cannot have term h, given the index page for h.
 func (r *RowSet) FilterTerm(page []byte, h uint64) error {
 	p := reader{b: page}
 	bloom := p.bytes()

@@ -6,9 +6,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
-// Search calls found with every trace that has a matching span in the block and
-// the start of that span, as matcher.block does for a block in memory. It reads
-// only the columns that the query asks about, of the rows that the index names.
+// Search calls found with the trace ID and start of each matching span, like
+// Block.Search. It reads only the columns that the query needs, and may skip rows
+// outside may.
 func (o *Stored) Search(m *Matcher, may RowSet, found func(id pcommon.TraceID, start uint64)) error {
 	sc, ok := newScan(o, m)
 	if !ok {
@@ -48,29 +48,29 @@ type scan struct {
 	d    *decoder
 	bm   blockMatcher
 	tags []scanTag
-	// slow says that a tag stands in a column that is not worth a reader of
-	// its own.
+	// slow means that a rarely searched derived tag requires decoding the whole
+	// block.
 	slow bool
 }
 
-// scanTag is a tag with what the block knows of it.
+// scanTag is one tag of the query, resolved against the block.
 type scanTag struct {
-	derived   func(*Block, *span) string // nil: it is an attribute only
+	derived   func(*Block, *span) string // nil for a plain attribute
 	value     string
 	resources []bool   // that have it
 	columns   []uint32 // of values of that key
 	readers   []tagColumn
 }
 
-// candidate is a span that fulfils all but the tags.
+// candidate is a span that meets all conditions except the tags.
 type candidate struct {
 	row, trace int
 	resource   uint32
 	start      uint64
-	kind       byte // as it stands in colKind
+	kind       byte // as encoded in colKind
 }
 
-// newScan reports false where the block has no match for sure.
+// newScan prepares a search. It returns false if the block cannot have a match.
 func newScan(o *Stored, m *Matcher) (*scan, bool) {
 	d := o.cursor()
 	sc := &scan{o: o, d: d, bm: blockMatcher{Matcher: m, b: d.b}}
@@ -103,7 +103,7 @@ func newScan(o *Stored, m *Matcher) (*scan, bool) {
 	return sc, true
 }
 
-// candidates returns the spans among may that fulfil all but the tags.
+// candidates returns the spans in may that meet all conditions except the tags.
 func (sc *scan) candidates(may RowSet) (out []candidate, err error) {
 	d, m := sc.d, &sc.bm
 	if err := d.loadColumns(colTraceRows, colStart, colDuration, colName, colResource, colKind); err != nil {
@@ -146,7 +146,7 @@ func (sc *scan) candidates(may RowSet) (out []candidate, err error) {
 	return out, d.err()
 }
 
-// withTags keeps those of rows, which are in order, that have all tags.
+// withTags returns the candidates that have all tags. rows must be in order.
 func (sc *scan) withTags(rows []candidate) (out []candidate, err error) {
 	w, err := newTagWalk(sc)
 	if err != nil {
@@ -169,13 +169,11 @@ func (sc *scan) withTags(rows []candidate) (out []candidate, err error) {
 	return out, sc.d.err()
 }
 
-// fewRows is the number of rows of a block from which it is worth to go through
-// the values of a tag before all else.
+// fewRows is the number of candidate rows above which it pays to check tags first.
 const fewRows = 256
 
-// narrow keeps the rows that have the tags, as far as the values of the tags alone
-// tell. The index lets all rows of a block through for a value that few have: of
-// the others nothing need be read then.
+// narrow removes rows by reading only the value columns of the tags. This helps with
+// a rare value, for which the Bloom filter lets all rows through.
 func (sc *scan) narrow(may RowSet) (RowSet, error) {
 	if len(sc.tags) == 0 || may.atMost(fewRows) {
 		return may, nil
@@ -184,7 +182,7 @@ func (sc *scan) narrow(may RowSet) (RowSet, error) {
 		return may, err
 	}
 	if len(sc.d.cols[colEventName].b) > 0 || len(sc.d.cols[colLinkRest].b) > 0 {
-		return may, nil // their values stand among those of spans
+		return may, nil // values of events and links are mixed with those of spans
 	}
 	for i := range sc.tags {
 		if t := &sc.tags[i]; t.derived != nil || slices.Contains(t.resources, true) {
@@ -204,8 +202,8 @@ func (sc *scan) narrow(may RowSet) (RowSet, error) {
 	return may, nil
 }
 
-// rowsWith returns the rows whose spans have tag i, of n. It leaves all columns where
-// they are.
+// rowsWith returns an n-bit bitmap of the rows that have tag i. It does not advance
+// any column.
 func (sc *scan) rowsWith(i, n int) ([]uint64, error) {
 	columns, err := sc.columnsOf(i)
 	if err != nil {

@@ -29,14 +29,13 @@ func (k *knownShape) fits(attrs []attr) bool {
 	return true
 }
 
-// shapeCache has the last shapes of a walk over spans, most of which have one of
-// few.
+// shapeCache holds the most recent shapes. Most spans share a few.
 type shapeCache struct {
 	recent [4]knownShape
 	next   int
 }
 
-// find returns the shape of attrs, or nil where it is none of the last.
+// find returns the cached shape of attrs, or nil.
 func (c *shapeCache) find(attrs []attr) *knownShape {
 	for i := range c.recent {
 		if c.recent[i].fits(attrs) {

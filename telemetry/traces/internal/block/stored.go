@@ -13,16 +13,15 @@ import (
 
 var errBadBlock = errors.New("block is malformed")
 
-// maxPacked bounds the columns of a block when inflated. A block is closed at
-// maxBlockBytes, but one batch, of any size a receiver lets in, may go over.
+// maxPacked limits the inflated size of a block's columns. The store closes blocks
+// much earlier, but one large request can overshoot its limit.
 const maxPacked = 256 << 20
 
 // zstdDecoder is safe for concurrent use by DecodeAll.
 var zstdDecoder = must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(4), zstd.WithDecoderMaxMemory(maxPacked)))
 
-// Stored is a block read back: its dictionaries read, its spans still in
-// compressed columns, of which each read inflates what it needs. It never
-// changes and is safe for concurrent use.
+// Stored is a block that was read from disk and is still compressed. Each read
+// inflates only the columns it needs. It is immutable and safe for concurrent use.
 type Stored struct {
 	spans, traces, strings int
 	ids                    []byte
@@ -36,13 +35,13 @@ type Stored struct {
 	groups []int
 }
 
-// frame is a column or some strings.
+// frame is one compressed column or chunk of strings.
 type frame struct {
 	data []byte
 	size int // when inflated
 }
 
-// inflate returns what the frame holds; buf is for it to lie in.
+// inflate returns the frame's contents, using buf as storage.
 func (f frame) inflate(buf *[]byte) ([]byte, error) {
 	if len(f.data) == f.size {
 		return f.data, nil
@@ -57,8 +56,8 @@ func (f frame) inflate(buf *[]byte) ([]byte, error) {
 	return out, err
 }
 
-// Open reads what Encode made and keeps no reference to data. Columns
-// that are malformed are found when they are read.
+// Open reads the header and dictionaries of an encoded block, and keeps no reference
+// to data. A malformed column is reported by the first read that needs it.
 func Open(data []byte) (*Stored, error) {
 	o, err := tryOpen(bytes.Clone(data))
 	if err != nil {
@@ -72,7 +71,8 @@ func tryOpen(data []byte) (*Stored, error) {
 	if string(r.next(uint64(len(blockMagic)))) != blockMagic {
 		return nil, errors.New("unknown format")
 	}
-	// Spans and traces have ids; a string or a column has a byte of its own.
+	// The input's size bounds each count: spans and traces have IDs, and a column
+	// has at least a byte.
 	o := &Stored{spans: r.count(8), traces: r.count(16)}
 	o.strings = int(r.below(maxPacked))
 	values := r.count(1)
@@ -112,7 +112,7 @@ func tryOpen(data []byte) (*Stored, error) {
 // Len returns the number of spans.
 func (o *Stored) Len() int { return o.spans }
 
-// Size is the memory the block takes, about.
+// Size estimates the memory that the block takes, in bytes.
 func (o *Stored) Size() int64 {
 	n := len(o.ids) + 16*len(o.base.strs.list) + 16*len(o.base.attrs) + 48*len(o.frames)
 	for _, f := range o.frames {
@@ -121,7 +121,7 @@ func (o *Stored) Size() int64 {
 	return int64(n)
 }
 
-// readDictionaries reads what all spans refer to.
+// readDictionaries reads the keys, shapes, common strings, resources and scopes.
 func (o *Stored) readDictionaries(values int) error {
 	o.groups = make([]int, values)
 	d := o.cursor()
@@ -157,8 +157,8 @@ func (o *Stored) readDictionaries(values int) error {
 	return nil
 }
 
-// Decode decodes all spans of a block. The block has what reading needs:
-// not the indexes of a block being filled.
+// Decode decodes a whole block. The result can be read and copied from, but not
+// appended to.
 func Decode(data []byte) (*Block, error) {
 	o, err := Open(data)
 	if err != nil {
@@ -183,7 +183,7 @@ func (o *Stored) find(id pcommon.TraceID) (t int, ok bool) {
 	return 0, false
 }
 
-// Pick decodes the spans of some traces, nil where there are none.
+// Pick decodes the spans of the given traces. It returns nil if the block has none.
 func (o *Stored) Pick(ids ...pcommon.TraceID) (*Block, error) {
 	var traces []int
 	for _, id := range ids {
@@ -207,7 +207,7 @@ func (o *Stored) Decode() (*Block, error) {
 	return o.decodeTraces(all...)
 }
 
-// decodeTraces decodes the spans of traces, whose numbers rise.
+// decodeTraces decodes the traces with the given indexes, which must be ascending.
 func (o *Stored) decodeTraces(traces ...int) (*Block, error) {
 	b, err := o.readTraces(traces)
 	if err != nil {

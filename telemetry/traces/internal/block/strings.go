@@ -7,30 +7,29 @@ import (
 	"strings"
 )
 
-// stringTable numbers strings and keeps copies of them. Number 0 is the empty
-// one.
+// stringTable interns strings. Number 0 is the empty string.
 type stringTable struct {
 	list []string
-	// hashes has that of each string, slots the numbers by these, in open addressing,
-	// 0 being free. The hash is seeded: strings are of anybody's choice. Both are nil
-	// in blocks read back.
+	// hashes holds each string's hash. slots is an open-addressing table of string
+	// numbers, where 0 is free. The hash is seeded, because senders choose the
+	// strings. Both are nil in a decoded block.
 	hashes []uint64
 	slots  []uint32
 	bytes  int
-	// recent has the last string added for each value of a hash that costs a
-	// tenth of the table's: most strings of spans come again and again.
+	// recent caches string numbers by quickHash, which costs a tenth of the real
+	// hash. Most strings repeat.
 	recent *[recentStrings]uint32
-	text   strings.Builder // what the latest strings lie in
-	// Of a block read back: the numbers of the strings that are in list, where it
-	// has not all, and whether list is another's.
+	text   strings.Builder // backs the latest strings
+	// In a partly decoded block, loaded lists the strings that list holds. shared
+	// means that list belongs to the Stored block.
 	loaded []uint32
 	shared bool
 }
 
 const (
 	recentStrings = 1 << 10
-	// textBytes is the memory taken at once for strings; longer than a quarter of
-	// it has memory of its own.
+	// textBytes is the size of each allocation for strings. A string longer than a
+	// quarter of it gets its own.
 	textBytes = 64 << 10
 )
 
@@ -51,7 +50,7 @@ func (t *stringTable) resize(n int) {
 	}
 }
 
-// slot returns where the number of s, whose hash is h, is or would be.
+// slot returns the slot that holds s, whose hash is h, or the free slot for it.
 func (t *stringTable) slot(h uint64, s string) *uint32 {
 	mask := uint64(len(t.slots) - 1)
 	for at := h & mask; ; at = (at + 1) & mask {
@@ -61,7 +60,7 @@ func (t *stringTable) slot(h uint64, s string) *uint32 {
 	}
 }
 
-// add returns the number of s, of which it keeps a copy.
+// add returns the number of s, copying s if it is new.
 func (t *stringTable) add(s string) uint32 {
 	if s == "" {
 		return 0
@@ -87,7 +86,7 @@ func (t *stringTable) add(s string) uint32 {
 	return *slot
 }
 
-// clone copies s to where many strings share one allocation.
+// clone copies s into an allocation that many strings share.
 func (t *stringTable) clone(s string) string {
 	if len(s) > textBytes/4 {
 		return strings.Clone(s)
@@ -140,7 +139,7 @@ func (t *stringTable) find(s string) (uint32, bool) {
 	return 0, false
 }
 
-// unshare makes the list one that more strings may be written to.
+// unshare makes list writable, copying it if it is shared.
 func (t *stringTable) unshare() {
 	if t.shared {
 		t.list, t.shared = slices.Clone(t.list), false

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// A summary says what a search needs to know of a block before it reads it:
+// A summary lets a search rule out a block without reading it:
 //
 //	summary = minStart:8 maxStart:8 (big endian) spans:uvarint complete:byte
 //	          operations:uvarint (service:string name:string kind:byte
@@ -15,8 +15,8 @@ import (
 type summary struct {
 	minStart, maxStart uint64
 	spans              uint64
-	// complete is false where the block has more operations than fit: then
-	// ops proves nothing.
+	// complete is false if the block has more than maxSummaryOps operations. ops is
+	// then empty.
 	complete bool
 	ops      []opSummary
 }
@@ -27,8 +27,8 @@ type opSummary struct {
 	opStat
 }
 
-// maxSummaryOps bounds the operations of a summary. A sender that puts ids
-// into span names makes every block match by name, not the index huge.
+// maxSummaryOps limits the size of a summary. If a sender puts IDs into span names,
+// its blocks match any name instead.
 const maxSummaryOps = 512
 
 // Summary returns the encoded summary of a block.
@@ -67,22 +67,22 @@ func (s *summary) encode() []byte {
 	return out
 }
 
-// SummaryTimes reads only the times, which decide most cases.
+// SummaryTimes returns the earliest and latest span start of an encoded summary.
 func SummaryTimes(b []byte) (minStart, maxStart uint64) {
 	if len(b) < 16 {
-		return 0, math.MaxUint64 // malformed: let it be decoded, and complained about
+		return 0, math.MaxUint64 // malformed; Matcher.Candidates will report it
 	}
 	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
 }
 
-// summaryReader reads a summary without copying what it says.
+// summaryReader reads an encoded summary in place.
 type summaryReader struct {
 	spans    int
 	complete bool
 	left     int // operations
 	r        reader
 
-	// Of the operation that next has read.
+	// The current operation.
 	service, name []byte
 	kind          byte
 	op            opStat

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// tagWalk goes through the shapes of the spans and keeps the columns of tags in
-// step with them.
+// tagWalk iterates over rows and keeps the value columns of the query's tags in
+// step.
 type tagWalk struct {
 	d       *decoder
 	row     int
@@ -15,12 +15,12 @@ type tagWalk struct {
 	events  bool      // any span has events or links
 }
 
-// tagColumn is a column of values with what is searched in it.
+// tagColumn is a value column with the test for one tag.
 type tagColumn struct {
 	values *reader
 	typ    valueType
 	tag    int
-	behind int                  // values that are yet to skip
+	behind int                  // values still to be skipped
 	is     func(v *reader) bool // reads one value
 }
 
@@ -57,7 +57,7 @@ func newTagColumn(d *decoder, column uint32, tag int, value string) (tagColumn, 
 	switch c.typ {
 	case typeString:
 		want, ok := d.b.strs.find(value)
-		if !ok { // it is not among those that many spans use
+		if !ok { // not a common string
 			var err error
 			if want, ok, err = d.findString(value); err != nil {
 				return c, err
@@ -88,8 +88,7 @@ func newTagColumn(d *decoder, column uint32, tag int, value string) (tagColumn, 
 	return c, nil
 }
 
-// next moves over one row. Where has is not nil, it marks the tags that the
-// span's attributes have.
+// next advances by one row. If has is not nil, it marks the tags that the span has.
 func (w *tagWalk) next(has []bool) {
 	d := w.d
 	w.shape(&d.cols[colShape], has)

@@ -10,8 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// Values that are neither string nor number, bytes, arrays and maps, are rare
-// on spans and are kept in an encoding of their own:
+// Bytes, arrays and maps are rare in spans. They are stored as strings in this
+// encoding:
 //
 //	value  = type:byte payload
 //	string, bytes = length:uvarint data
@@ -19,7 +19,7 @@ import (
 //	array  = count:uvarint value…
 //	map    = count:uvarint (length:uvarint key value)…
 
-// maxValueDepth bounds the nesting of what is read back; receivers allow less.
+// maxValueDepth limits the nesting of decoded values. The receiver's limit is lower.
 const maxValueDepth = 32
 
 var errBadValue = errors.New("attribute value is malformed")

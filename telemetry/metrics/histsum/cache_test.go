@@ -79,11 +79,11 @@ func TestRefresh(t *testing.T) {
 			`histogram_sum(sum by (n) (rate(x[1m])))`,
 		} {
 			want := ask(t, plain, db, expr, end.Add(-30*time.Minute), end, step)
-			taken := ours.taken.Load()
+			taken := ours.answered.Load()
 			if got := ask(t, ours, db, expr, end.Add(-30*time.Minute), end, step); got != want {
 				t.Fatalf("%s: %s\n got %.3000s\nwant %.3000s", what, expr, got, want)
 			}
-			if ours.taken.Load() == taken {
+			if ours.answered.Load() == taken {
 				t.Fatalf("%s: %s was left to the engine", what, expr)
 			}
 		}
@@ -174,11 +174,11 @@ func TestRefreshWhileWritten(t *testing.T) {
 // TestKeptIsBounded checks that results make place for newer ones, by size and
 // by age.
 func TestKeptIsBounded(t *testing.T) {
-	k := newKept(10_000)
+	k := newResultCache(10_000)
 	of := func(text string, steps int) *panel {
-		return &panel{key: keptKey{text: text}, groups: map[string]*keptGroup{"{}": {make([]uint64, steps), make(numbers, steps)}}}
+		return &panel{key: cacheKey{text: text}, groups: map[string]*cachedGroup{"{}": {make([]uint64, steps), make(numbers, steps)}}}
 	}
-	has := func(text string) bool { return k.get(keptKey{text: text}).groups != nil }
+	has := func(text string) bool { return k.get(cacheKey{text: text}).groups != nil }
 	k.put(of("a", 100))
 	k.put(of("b", 100))
 	k.put(of("a", 100)) // in place of the first
@@ -196,7 +196,7 @@ func TestKeptIsBounded(t *testing.T) {
 	}
 	k.put(of("e", 1))
 	for e := k.order.Front(); e != nil; e = e.Next() {
-		e.Value.(*panel).used = time.Now().Add(-keptFor)
+		e.Value.(*panel).used = time.Now().Add(-cacheTTL)
 	}
 	k.put(of("f", 1))
 	if has("e") || !has("f") || len(k.byKey) != 1 || k.order.Len() != 1 {

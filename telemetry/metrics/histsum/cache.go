@@ -9,19 +9,16 @@ import (
 	"time"
 )
 
-// Results are kept, because a dashboard asks for the same again every few
-// seconds, and of an hour only the last minutes are new. What was computed for a
-// step is taken again if all the chunks in its window have the same content as
-// then: nothing needs to be told when samples come late, or are deleted, or
-// chunks are merged into a block. Only the chunks that are still written to,
-// one of each series, change between two refreshes.
+// A dashboard repeats its queries every few seconds, and only the last minutes
+// change. So a step's result is reused if all chunks in its window have the same
+// contents as before. Late samples, deletions and compactions need no invalidation.
+// Between two refreshes, usually only each series' head chunk changes (ADR 10).
 
-// keptFor is how long the results of an expression that nobody asks for are kept.
-const keptFor = 10 * time.Minute
+// cacheTTL is how long an unused entry stays in the cache.
+const cacheTTL = 10 * time.Minute
 
-// kept are results by expression, the longest unused one first in order. It is
-// safe for concurrent use.
-type kept struct {
+// resultCache is an LRU cache of results by expression. It is safe for concurrent use.
+type resultCache struct {
 	seed  maphash.Seed
 	limit int
 
@@ -29,38 +26,38 @@ type kept struct {
 	reused, computed atomic.Uint64 // steps of groups
 
 	mu    sync.Mutex
-	byKey map[keptKey]*list.Element // of *panel
+	byKey map[cacheKey]*list.Element // of *panel
 	order list.List
 }
 
-// keptKey is what results are of. phase is where the steps lie: start modulo step.
-type keptKey struct {
+// cacheKey identifies an expression and its steps. phase is start modulo step.
+type cacheKey struct {
 	text        string
 	step, phase int64
 }
 
-// panel is the result of one expression. It does not change.
+// panel is the immutable cached result of one expression.
 type panel struct {
-	key    keptKey
+	key    cacheKey
 	start  int64
-	groups map[string]*keptGroup
+	groups map[string]*cachedGroup
 	bytes  int
 	used   time.Time // guarded by kept.mu
 }
 
-// keptGroup is that of one group: for each step a digest of the chunks in its
-// window and what came of them.
-type keptGroup struct {
+// cachedGroup is one group's cached result. Each step has a value, and a digest of the
+// chunks in its window.
+type cachedGroup struct {
 	sums    []uint64
 	numbers numbers
 }
 
-func newKept(limit int) *kept {
-	return &kept{seed: maphash.MakeSeed(), limit: limit, byKey: map[keptKey]*list.Element{}}
+func newResultCache(limit int) *resultCache {
+	return &resultCache{seed: maphash.MakeSeed(), limit: limit, byKey: map[cacheKey]*list.Element{}}
 }
 
-// get returns what is kept, or an empty panel.
-func (k *kept) get(key keptKey) *panel {
+// get returns the cached panel, or an empty one.
+func (k *resultCache) get(key cacheKey) *panel {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	e := k.byKey[key]
@@ -73,9 +70,8 @@ func (k *kept) get(key keptKey) *panel {
 	return p
 }
 
-// put keeps a panel in place of the one before it, and drops others that are
-// unused or too many.
-func (k *kept) put(p *panel) {
+// put stores a panel, evicting expired and least recently used ones.
+func (k *resultCache) put(p *panel) {
 	for key, g := range p.groups {
 		p.bytes += len(key) + 128 + 8*len(g.sums) + 16*len(g.numbers)
 	}
@@ -86,7 +82,7 @@ func (k *kept) put(p *panel) {
 	}
 	p.used = time.Now()
 	for e := k.order.Front(); e != nil; e = k.order.Front() {
-		if k.bytes.Load()+int64(p.bytes) <= int64(k.limit) && p.used.Sub(e.Value.(*panel).used) < keptFor {
+		if k.bytes.Load()+int64(p.bytes) <= int64(k.limit) && p.used.Sub(e.Value.(*panel).used) < cacheTTL {
 			break
 		}
 		k.drop(e)
@@ -98,8 +94,8 @@ func (k *kept) put(p *panel) {
 	k.bytes.Add(int64(p.bytes))
 }
 
-// drop is called with mu held.
-func (k *kept) drop(e *list.Element) {
+// drop removes an entry. The caller holds mu.
+func (k *resultCache) drop(e *list.Element) {
 	p := k.order.Remove(e).(*panel)
 	delete(k.byKey, p.key)
 	k.bytes.Add(-int64(p.bytes))
@@ -139,10 +135,9 @@ func mix(sum, next uint64) uint64 {
 	return hi ^ lo ^ next
 }
 
-// stale returns the first and the last of the steps from start on whose windows
-// have changed, and copies what is kept for the others into out. first is len(out)
-// if all is kept.
-func (p *panel) stale(g *keptGroup, start, step int64, sums []uint64, out numbers) (first, last int) {
+// stale copies the cached values of unchanged steps to out, and returns the first
+// and last step that changed. first is len(out) if none did.
+func (p *panel) stale(g *cachedGroup, start, step int64, sums []uint64, out numbers) (first, last int) {
 	first, last = len(out), -1
 	shift := 0
 	if g != nil {

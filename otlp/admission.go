@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// gate lets requests in while there are not too many and memory is not short.
-// It asks before anything of a body is read.
-type gate struct {
+// admission is the admission control. It refuses a request, before its body is read, if
+// too many are in flight or memory is short.
+type admission struct {
 	max      int64
 	inFlight atomic.Int64
 
@@ -25,8 +25,8 @@ type gate struct {
 // a microsecond, but the figure only moves with garbage collections.
 const memoryInterval = 100 * time.Millisecond
 
-func newGate(maxInFlight int, soft int64, busy *busyMeters) *gate {
-	g := &gate{max: int64(maxInFlight), live: liveHeap, busy: busy}
+func newAdmission(maxInFlight int, soft int64, busy *busyMeters) *admission {
+	g := &admission{max: int64(maxInFlight), live: liveHeap, busy: busy}
 	switch {
 	case soft > 0:
 		g.soft = uint64(soft)
@@ -38,8 +38,8 @@ func newGate(maxInFlight int, soft int64, busy *busyMeters) *gate {
 	return g
 }
 
-// liveHeap is the heap that the last garbage collection found in use: unlike
-// the size of the heap it does not swing with the garbage since then.
+// liveHeap returns the heap in use after the last garbage collection. Unlike the
+// heap's size, it does not include new garbage.
 func liveHeap() uint64 {
 	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}}
 	rm.Read(s)
@@ -51,7 +51,7 @@ func liveHeap() uint64 {
 
 // enter admits a request or refuses it as retryable. leave must follow an
 // admission.
-func (g *gate) enter() error {
+func (g *admission) enter() error {
 	if err := g.memory(); err != nil {
 		return err
 	}
@@ -62,9 +62,9 @@ func (g *gate) enter() error {
 	return nil
 }
 
-// check is enter for gRPC, which counts its calls elsewhere: it refuses, and
-// admits without counting.
-func (g *gate) check() error {
+// check is like enter but does not count the request, because gRPC calls are counted
+// elsewhere.
+func (g *admission) check() error {
 	if err := g.memory(); err != nil {
 		return err
 	}
@@ -74,8 +74,8 @@ func (g *gate) check() error {
 	return nil
 }
 
-// memory refuses while memory is short.
-func (g *gate) memory() error {
+// memory returns a refusal if memory is short.
+func (g *admission) memory() error {
 	if !g.memoryShort() {
 		return nil
 	}
@@ -83,14 +83,14 @@ func (g *gate) memory() error {
 	return refuseBusy("memory is short (more than %d bytes in use): try again", g.soft)
 }
 
-func (g *gate) full() error {
+func (g *admission) full() error {
 	g.busy.inFlight.Inc()
 	return refuseBusy("%d requests are in work already: try again", g.max)
 }
 
-func (g *gate) leave() { g.inFlight.Add(-1) }
+func (g *admission) leave() { g.inFlight.Add(-1) }
 
-func (g *gate) memoryShort() bool {
+func (g *admission) memoryShort() bool {
 	if g.soft == 0 {
 		return false
 	}

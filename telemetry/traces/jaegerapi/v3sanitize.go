@@ -7,13 +7,13 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// soften says as text what OTLP's JSON can say and Jaeger's page does not take: values
-// that are none, and numbers that are none. It refuses the whole trace for one of
-// them. Links without ids, which it does not take either, are left out.
+// sanitize adapts a trace to Jaeger's UI, which rejects a whole trace for an empty
+// value or a non-finite number. It turns those into text, and removes links without
+// IDs.
 //
 // Source: jaeger-ui: packages/jaeger-ui/src/api/v3/schemas.ts, refinedAnyValue and
 // refinedSpanLink.
-func soften(td ptrace.Traces) {
+func sanitize(td ptrace.Traces) {
 	for _, rs := range td.ResourceSpans().All() {
 		softenMap(rs.Resource().Attributes())
 		for _, ss := range rs.ScopeSpans().All() {
