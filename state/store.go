@@ -132,7 +132,7 @@ func OpenOn(ctx context.Context, o Options, open func(Feed) (Engine, error)) (*S
 // Close. It behaves as one on disk, without its goroutines, files and latency:
 // tests under virtual time and dry runs use it.
 func OpenMemory(ctx context.Context, o Options) (*Store, error) {
-	return OpenOn(ctx, o, func(f Feed) (Engine, error) { return newMemory(f), nil })
+	return OpenOn(ctx, o, func(f Feed) (Engine, error) { return &killable{memory: newMemory(f)}, nil })
 }
 
 // Close ends all watches and closes the state. It may be called twice; calls
