@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 )
 
-// contender is one way to run a store.
+// contender is one configuration of a store under test.
 type contender struct {
 	name   string
 	binary string
 	ours   bool
-	// histograms is what it is sent.
+	// histograms is the kind of histogram that it receives.
 	histograms histogramForm
 	// instance is the label of service.instance.id, if it is not instance.
 	instance string
@@ -33,7 +33,7 @@ var (
 	victoriaExpo = ofExponential(victoriaMetrics("victoriametrics, exponential"))
 )
 
-// ofExponential is c with another payload.
+// ofExponential returns c, set to receive exponential histograms.
 func ofExponential(c contender) contender {
 	c.histograms = exponentialHistograms
 	return c

@@ -10,11 +10,10 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 )
 
-// fleet makes what a fleet of gateways exports. Each node sends 110 data
-// points: 60 request histograms (20 routes, 3 statuses) and 20 backend
-// histograms (10 backends, 2 statuses) with 14 explicit buckets or as many
-// exponential ones, and 30 numbers. In Prometheus's classic form the former are 1,310 samples. Values depend
-// on the seed and the step alone: two fleets send the same.
+// fleet generates the exports of a fleet of gateways. Each node sends 110 data
+// points: 60 request histograms (20 routes, 3 statuses), 20 backend histograms (10
+// backends, 2 statuses) and 30 numbers. Histograms have 14 buckets, which makes
+// 1,310 samples in classic form. Values depend only on the seed and the step.
 type fleet struct {
 	nodes []pmetric.Metrics
 	rng   *rand.Rand
@@ -112,8 +111,7 @@ func (f *fleet) restart() {
 	}
 }
 
-// export returns one request body of each node, of the time at, with every
-// value raised.
+// export advances all values and returns each node's request body for time at.
 func (f *fleet) export(at time.Time) ([][]byte, error) {
 	out := make([][]byte, len(f.nodes))
 	for n := range f.nodes {
@@ -160,7 +158,7 @@ func (f *fleet) exportNode(n int, at time.Time) ([]byte, error) {
 	return pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
 }
 
-// raise adds 0 to 3 to each bucket and returns how much that is together.
+// raise adds 0 to 3 to each bucket and returns the total added.
 func (f *fleet) raise(counts pcommon.UInt64Slice) (added uint64) {
 	more := f.rng.Uint64() // two bits for each bucket
 	for k := range counts.Len() {

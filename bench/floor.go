@@ -21,12 +21,10 @@ import (
 	"github.com/prometheus/prometheus/util/compression"
 )
 
-// theFloor is the least that a server on net/http and the Prometheus TSDB can take
-// for these payloads: it reads a request's body without looking at it, and
-// appends to the TSDB, by reference and in memory that is used again, what such a
-// request says. No attribute is looked at, nothing is checked, counted or made of
-// the points. What Binnacle takes beyond it is its own work.
-var theFloor = contender{name: "floor", binary: self, histograms: explicitHistograms, setup: func(s *server) ([]string, error) {
+// floorContender is the lower bound for any server built on net/http and the Prometheus
+// TSDB. It discards the request's body and appends equivalent samples by reference,
+// without allocating. Whatever Binnacle takes beyond this is its own work.
+var floorContender = contender{name: "floor", binary: self, histograms: explicitHistograms, setup: func(s *server) ([]string, error) {
 	addr, err := freeAddr()
 	s.ready, s.write = "http://"+addr+"/", "http://"+addr+"/"
 	return []string{"floor-server", "-dir", filepath.Join(s.dir, "data"), "-listen", addr}, err
@@ -66,7 +64,7 @@ type floor struct {
 	nodes map[int]*floorNode
 }
 
-// ServeHTTP takes the export of the node that the header says.
+// ServeHTTP stores an export for the node named in nodeHeader.
 func (f *floor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
 		return
@@ -96,7 +94,7 @@ func (f *floor) node(n int) *floorNode {
 	return f.nodes[n]
 }
 
-// floorNode is what one node's exports make in the TSDB.
+// floorNode holds one node's series.
 type floorNode struct {
 	mu         sync.Mutex
 	rng        *rand.Rand

@@ -7,31 +7,30 @@ import (
 	"time"
 )
 
-// turns is what one server used in its turns.
+// turns holds one server's measurements.
 type turns struct {
 	s     *server
 	fleet *fleet
-	first float64   // CPU seconds per million points of the turn that made the series
-	each  []float64 // the same of the turns after it
+	first float64   // CPU seconds per million points in the first turn, which creates the series
+	each  []float64 // the same for each later turn
 }
 
-// ingest measures the CPU time of known series: of explicit histograms, and by
-// itself of the exponential ones that gateways of our own send.
+// ingest measures the CPU time for known series, with explicit or exponential
+// histograms.
 func ingest(ctx context.Context, o options) error {
 	if o.exponential {
 		return byTurns(ctx, o, "known series, exponential histograms", func(*fleet) {}, binnacleExpo, promExpo, victoriaExpo)
 	}
-	return byTurns(ctx, o, "known series", func(*fleet) {}, binnacleNative, binnacleClassic, promNative, promClassic, victoria, theFloor)
+	return byTurns(ctx, o, "known series", func(*fleet) {}, binnacleNative, binnacleClassic, promNative, promClassic, victoria, floorContender)
 }
 
-// churn measures it where every round brings nodes that nobody knew.
+// churn measures the CPU time when every round brings new nodes.
 func churn(ctx context.Context, o options) error {
 	return byTurns(ctx, o, "each series new", (*fleet).restart, binnacleNative, binnacleClassic, promNative, promClassic, victoria)
 }
 
-// byTurns lets the servers take turns, each time in another order, and prints
-// what they used. Points are stamped when they are sent, so that all that works
-// on live data is at work.
+// byTurns runs the servers in turns, in changing order, and prints their cost.
+// Points carry the current time, so that live aggregation runs too.
 func byTurns(ctx context.Context, o options, what string, before func(*fleet), cs ...contender) error {
 	servers, stop, err := startAll(ctx, o, cs...)
 	if err != nil {
@@ -62,9 +61,9 @@ func byTurns(ctx context.Context, o options, what string, before func(*fleet), c
 	return nil
 }
 
-// turn sends the rounds of one turn and returns CPU seconds per million points,
-// with what the server still does after the last: VictoriaMetrics flushes what
-// it holds in memory every 5 seconds.
+// turn sends one turn's rounds and returns CPU seconds per million points. It
+// includes the work done afterwards, because VictoriaMetrics flushes every 5
+// seconds.
 func (t *turns) turn(ctx context.Context, o options, before func(*fleet)) (float64, error) {
 	begin, err := t.s.cpu()
 	if err != nil {
@@ -89,8 +88,8 @@ func (t *turns) turn(ctx context.Context, o options, before func(*fleet)) (float
 	return (end - begin).Seconds() / points * 1e6, err
 }
 
-// printTurns prints what each server used, and how much of each peer's that
-// is, turn by turn.
+// printTurns prints each server's cost, and its ratio to each peer's in the same
+// turn.
 func printTurns(all []*turns) {
 	table := newTable("server", "first turn", "CPU s / M points", "RSS MiB", "peak", "disk MiB")
 	for _, t := range all {
@@ -130,7 +129,7 @@ func median(v []float64) float64 {
 	return s[len(s)/2]
 }
 
-// spread shows the median of v with its least and greatest.
+// spread formats the median and range of v.
 func spread(format string, v []float64) string {
 	if len(v) == 0 {
 		return "-"

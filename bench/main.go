@@ -80,7 +80,7 @@ func run(ctx context.Context, args []string) (err error) {
 	return verbs[args[0]](ctx, o)
 }
 
-// startAll starts those of cs that are asked for. The caller calls stop.
+// startAll starts the selected contenders. The caller must call stop.
 func startAll(ctx context.Context, o options, cs ...contender) (all []*server, stop func(), err error) {
 	stop = func() {
 		for _, s := range all {

@@ -7,12 +7,10 @@ import (
 	"time"
 )
 
-// pace sends each node's exports at the true interval, each node at its own
-// phase and on its own connection, to all servers, and prints the share of a core
-// that each took after the first interval. The servers take turns: none is sent what
-// another one is sent at the same moment. With -beside it also runs the managers of
-// other directories: builds are compared under the same load, where single runs
-// differ by more than what is looked for.
+// pace sends exports at the real interval, each node with its own phase and
+// connection. It prints the share of a core that each server used after the first
+// interval. No two servers get a request at the same moment. -beside adds other
+// builds of the manager, because separate runs are too noisy to compare.
 func pace(ctx context.Context, o options) error {
 	servers, stop, err := startAll(ctx, o, binnacleNative, binnacleClassic, promNative, promClassic, victoria)
 	if err != nil {
@@ -62,8 +60,8 @@ func pace(ctx context.Context, o options) error {
 			}
 			for j, s := range servers {
 				sending.Go(func() {
-					// A server's place changes with the node: who comes after another finds
-					// the processor awake.
+					// Rotate the order, because a later server finds the processor
+					// awake.
 					turn := (j + n) % len(servers)
 					time.Sleep(o.pace / time.Duration(o.nodes) * time.Duration(turn) / time.Duration(len(servers)))
 					if err := s.sendOne(n, body); err != nil {

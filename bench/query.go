@@ -14,25 +14,24 @@ import (
 )
 
 const (
-	// hour is what is asked for, at a step of a chart.
+	// hour is the range of each query.
 	hour      = time.Hour
 	queryStep = 15 * time.Second
 	// rollupNodes is the size of the fleet whose roll-ups are asked for.
 	rollupNodes = 1000
 )
 
-// asked is one query, in the form that each contender has the data in.
-type asked struct {
+// benchQuery is one query of the benchmark.
+type benchQuery struct {
 	what string
 	expr string
-	// by is who answers it from what it stores: those of each list are compared.
+	// by lists the contenders that can answer it.
 	by []string
-	// again asks at the same steps each time, like a page that is loaded anew.
+	// again repeats the same steps each time, like a page reload.
 	again bool
 }
 
-// query fills all stores with an hour of what senders send, then asks them in
-// turn.
+// query fills all stores with an hour of raw series, then queries them in turns.
 func query(ctx context.Context, o options) error {
 	end := time.Now().Truncate(queryStep)
 	servers, stop, err := startAll(ctx, o, binnacleNative, binnacleClassic, promNative, promClassic, victoria)
@@ -59,7 +58,7 @@ func query(ctx context.Context, o options) error {
 	classic := []string{"binnacle classic", "binnacle", "prometheus", "victoriametrics"}
 	histograms := []string{"binnacle", "prometheus nhcb"}
 	fmt.Printf("raw series: %d nodes, 1 h at %v; CPU ms of the process for each query, and wall ms\n\n", o.nodes, queryStep)
-	return askAll(ctx, o, servers, end, []asked{
+	return askAll(ctx, o, servers, end, []benchQuery{
 		{what: "numbers", expr: `sum by (instance) ({__name__=~"go_(counter|gauge)_.*"})`, by: floats},
 		{what: "requests, classic", expr: `sum by (instance) (rate(` + total + `_count[5m]))`, by: classic},
 		{what: "p99, classic", expr: `histogram_quantile(0.99, sum by (le) (rate(` + total + `_bucket[5m])))`, by: classic},
@@ -68,7 +67,7 @@ func query(ctx context.Context, o options) error {
 	})
 }
 
-// rollups asks for the panels of the dashboards, over an hour of a large fleet.
+// rollups runs the dashboards' queries over an hour of a large fleet.
 func rollups(ctx context.Context, o options) error {
 	end := time.Now().Truncate(queryStep)
 	c := binnacleNative
@@ -86,7 +85,7 @@ func rollups(ctx context.Context, o options) error {
 		return err
 	}
 	defer stop()
-	if err := servers[0].quiet(ctx); err != nil { // it reads the last hour at its start
+	if err := servers[0].waitIdle(ctx); err != nil { // it reads the last hour at its start
 		return err
 	}
 	us := []string{c.name}
@@ -98,7 +97,7 @@ func rollups(ctx context.Context, o options) error {
 		node     = `node:http_server_request_duration_seconds{group=~".*"}[1m]`
 		pair     = `node_backend:http_client_request_duration_seconds{server_address="backend-7.internal"}[1m]`
 	)
-	panels := []asked{
+	panels := []benchQuery{
 		{what: "requests of the fleet", expr: `histogram_count(sum(rate(` + group + `)))`, by: us},
 		{what: "requests by outcome", expr: `histogram_count(sum by (outcome) (rate(` + group + `)))`, by: us},
 		{what: "p99 of the fleet", expr: `histogram_quantile(0.99, sum(rate(` + group + `)))`, by: us},
@@ -117,24 +116,23 @@ func rollups(ctx context.Context, o options) error {
 	return askAll(ctx, o, servers, end, panels)
 }
 
-// enough is how much CPU time a server uses in one turn of a query, if it does so
-// within some asks: the clock of a process counts in steps of 10 ms.
+// enough is the CPU time for which a turn repeats its query, up to a maximum count.
+// A process's CPU clock has a resolution of only 10 ms.
 const (
 	enough  = 300 * time.Millisecond
 	mostAsk = 40
 )
 
-// answers are what one server's turns with one query were like.
+// answers holds one server's measurements for one query.
 type answers struct {
 	s         *server
-	cpu, wall []float64 // ms for each ask, by turn
+	cpu, wall []float64 // ms per query, by turn
 	series    int
 }
 
-// turn asks until enough CPU time was used, each time at other steps: what is
-// kept of the time before is of no use, unless again says that the steps are
-// the same.
-func (a *answers) turn(ctx context.Context, q asked, end *time.Time) error {
+// turn repeats a query until it has used enough CPU time. It shifts the steps each
+// time to defeat caches, unless q.again is set.
+func (a *answers) turn(ctx context.Context, q benchQuery, end *time.Time) error {
 	before, err := a.s.cpu()
 	if err != nil {
 		return err
@@ -162,9 +160,9 @@ func (a *answers) turn(ctx context.Context, q asked, end *time.Time) error {
 	}
 }
 
-// askAll asks each query of each server that has the data for it, in turns, and
-// prints what they used, and how much of each peer's that is, turn by turn.
-func askAll(ctx context.Context, o options, servers []*server, end time.Time, queries []asked) error {
+// askAll runs each query on the servers that can answer it, in turns. It prints
+// their cost and the ratios between them.
+func askAll(ctx context.Context, o options, servers []*server, end time.Time, queries []benchQuery) error {
 	t := newTable("query", "server", "series", "CPU ms", "wall ms")
 	ratios := newTable("query", "ours", "peer", "ours / peer")
 	for _, q := range queries {

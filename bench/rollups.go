@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
-// rollupStep is how often the manager writes them.
+// rollupStep is the interval at which the manager writes roll-ups.
 const rollupStep = 10 * time.Second
 
 // writeRollups fills the metrics store in dir with the roll-ups that a fleet

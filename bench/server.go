@@ -120,8 +120,8 @@ func (s *server) cpu() (time.Duration, error) {
 	return time.Duration(user+system) * clockTick, errors.Join(err1, err2)
 }
 
-// quiet waits until the process does next to nothing.
-func (s *server) quiet(ctx context.Context) error {
+// waitIdle waits until the process is idle.
+func (s *server) waitIdle(ctx context.Context) error {
 	for {
 		before, err := s.cpu()
 		if err != nil {
@@ -166,8 +166,8 @@ func (s *server) disk() (n int64) {
 	return n
 }
 
-// send posts bodies, one of each node, over conns connections and returns the first error; a
-// partial success is one.
+// send posts one body per node over conns connections and returns the first error. A
+// partial success counts as an error.
 func (s *server) send(bodies [][]byte, conns int) error {
 	next := make(chan int)
 	errs := make(chan error, conns)
@@ -197,7 +197,7 @@ func (s *server) send(bodies [][]byte, conns int) error {
 	}
 }
 
-// nodeHeader tells the floor whose export a request is; others do not look at it.
+// nodeHeader names the sending node. Only the floor server reads it.
 const nodeHeader = "Bench-Node"
 
 func (s *server) sendOne(node int, body []byte) error {

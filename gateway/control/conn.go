@@ -19,23 +19,22 @@ import (
 
 // Codes of errors that a caller branches on.
 const (
-	// CodeRefused: the configuration cannot be run; trying it again is of no
-	// use.
+	// CodeRefused: the configuration cannot run, and a retry will not help.
 	CodeRefused = "refused"
-	// CodeRestart: the configuration can be run, but by a new process.
+	// CodeRestart: the configuration needs a new process.
 	CodeRestart = "restart"
 	// CodeUnknown: the other side does not know the method.
 	CodeUnknown = "unknown_method"
 )
 
-// Error is what the other side answered instead of a result.
+// Error is an error returned by the other process.
 type Error struct {
 	Method  string
 	Code    string
 	Message string
 }
 
-// Error gives the other side's words.
+// Error returns the other process's message.
 func (e *Error) Error() string { return e.Message }
 
 // HasCode reports whether err carries an *Error with the code.
@@ -44,8 +43,8 @@ func HasCode(err error, code string) bool {
 	return errors.As(err, &e) && e.Code == code
 }
 
-// ErrClosed is returned by calls on a connection that has ended, which mostly
-// means that the other process has.
+// ErrClosed means that the connection has ended, usually because the other process
+// exited.
 var ErrClosed = errors.New("the control connection is closed")
 
 // Handler answers one call. The answer is marshaled as JSON; files, if any,
@@ -53,12 +52,12 @@ var ErrClosed = errors.New("the control connection is closed")
 // code.
 type Handler func(ctx context.Context, method string, body json.RawMessage) (answer any, files []*os.File, err error)
 
-// maxCalls bounds the calls in work on one connection.
+// maxCalls limits the concurrent calls on one connection.
 const maxCalls = 16
 
-// Serve answers calls on every connection to ln until ctx ends or ln is
-// closed, then closes all and returns when the last call has returned.
-// onGone, if not nil, is told whenever the last open connection has ended.
+// Serve answers calls on ln until ctx ends or ln is closed. It then closes all
+// connections and waits for running calls. It calls onGone, if set, whenever the
+// last open connection ends.
 func Serve(ctx context.Context, ln net.Listener, log *slog.Logger, h Handler, onGone func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -68,8 +67,8 @@ func Serve(ctx context.Context, ln net.Listener, log *slog.Logger, h Handler, on
 	return s.accept(ctx, ln)
 }
 
-// ServeAt is Serve for ln at path, which it makes anew when somebody has removed
-// it: who looks for this process finds it there. An empty path is none to keep.
+// ServeAt is like Serve, but re-creates the socket at path if someone removes it, so
+// that the process stays reachable. An empty path turns that off.
 func ServeAt(ctx context.Context, ln net.Listener, path string, log *slog.Logger, h Handler, onGone func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -77,7 +76,7 @@ func ServeAt(ctx context.Context, ln net.Listener, path string, log *slog.Logger
 	defer s.wg.Wait()
 	defer cancel()
 	if path != "" {
-		s.wg.Go(func() { s.keep(ctx, path) })
+		s.wg.Go(func() { s.recreateSocket(ctx, path) })
 	}
 	return s.accept(ctx, ln)
 }
@@ -92,11 +91,11 @@ type server struct {
 	open atomic.Int64 // connections to all sockets
 }
 
-// KeepEvery is how often ServeAt looks whether its socket is still there.
+// KeepEvery is how often ServeAt checks that its socket exists.
 const KeepEvery = time.Second
 
-// keep listens at path again whenever nothing is there.
-func (s *server) keep(ctx context.Context, path string) {
+// recreateSocket listens at path again whenever the socket is missing.
+func (s *server) recreateSocket(ctx context.Context, path string) {
 	tick := time.NewTicker(KeepEvery)
 	defer tick.Stop()
 	for {
@@ -157,8 +156,8 @@ func (s *server) accept(ctx context.Context, ln net.Listener) error {
 // short of descriptors or memory.
 const acceptRetry = 100 * time.Millisecond
 
-// accept is ln.Accept, but for shortages, which it waits out: traffic makes them,
-// and a process that nobody can direct any more would be worse.
+// accept calls ln.Accept and retries while descriptors or memory are short. Traffic
+// can cause such a shortage, and the process must stay controllable.
 func accept(ctx context.Context, ln net.Listener, log *slog.Logger) (net.Conn, error) {
 	for waited := false; ; waited = true {
 		c, err := ln.Accept()
@@ -368,8 +367,8 @@ func (cl *Client) CallFiles(ctx context.Context, method string, in, out any) ([]
 	}
 }
 
-// forget gives up a call. An answer that came in the same moment is dropped
-// with its files.
+// forget abandons a call. If its answer has just arrived, it closes the answer's
+// files.
 func (cl *Client) forget(id uint64, ch chan *message) {
 	cl.mu.Lock()
 	delete(cl.calls, id)

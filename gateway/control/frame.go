@@ -18,9 +18,8 @@ import (
 //	| "BN"  | 1 byte  | 1 byte| 4 bytes         | length bytes      |
 //	+-------+---------+-------+-----------------+------------------+
 //
-// When files is not 0, that many descriptors ride as SCM_RIGHTS beside the
-// first byte of the header. A unix stream socket keeps them with that byte:
-// who reads exactly the header gets exactly these descriptors.
+// If files is not 0, that many descriptors are attached to the header's first byte
+// as SCM_RIGHTS. So a read of exactly the header returns exactly these descriptors.
 const (
 	frameVersion = 1
 	headerBytes  = 8
@@ -32,8 +31,8 @@ const (
 	maxFiles = 16
 )
 
-// ErrFrame is returned for bytes that are no frame of this protocol. The
-// connection is of no further use.
+// ErrFrame means that the bytes received are not a valid frame. The connection is
+// then unusable.
 var ErrFrame = errors.New("not a control frame")
 
 // message is the JSON of a frame: a call (Method set) or its answer.

@@ -42,8 +42,8 @@ type Apply struct {
 	// Config is the effective configuration: merged with the node's own file
 	// and resolved.
 	Config []byte `json:"config"`
-	// Leave is what a configuration of others may reach on this machine; nil for
-	// the node's own, which is free.
+	// Leave limits what a pushed configuration may access on this machine. It is nil
+	// for the node's own file, which has no limits.
 	Leave *Leave `json:"leave,omitempty"`
 }
 
@@ -53,7 +53,7 @@ type Leave struct {
 	Files   []string `json:"files"`
 }
 
-// WorkerStatus is a worker's own account.
+// WorkerStatus is a worker's report on itself.
 type WorkerStatus struct {
 	PID     int       `json:"pid"`
 	Version string    `json:"version"`
@@ -67,10 +67,10 @@ type WorkerStatus struct {
 	Stopping bool `json:"stopping"`
 	// Connections counts open client connections.
 	Connections int64 `json:"connections"`
-	// Goroutines counts those of the process: a swap must leave none behind.
+	// Goroutines counts the process's goroutines, to detect leaks from swaps.
 	Goroutines int `json:"goroutines"`
-	// QuietSeconds is for how long no request came in, those for health aside,
-	// since the worker began to drain; 0 while it does not.
+	// QuietSeconds is how long a draining worker has had no requests other than
+	// health checks. It is 0 if the worker is not draining.
 	QuietSeconds float64 `json:"quiet_seconds,omitempty"`
 	// Listeners are the addresses of the inherited sockets.
 	Listeners []string `json:"listeners"`
@@ -78,8 +78,8 @@ type WorkerStatus struct {
 	Relay string `json:"relay,omitempty"`
 }
 
-// QuietEnough is for how long no request may have come before a gateway that is
-// asked to stop takes it that load balancers have noticed.
+// QuietEnough is the time without requests after which a stopping gateway assumes
+// that load balancers have noticed.
 const QuietEnough = time.Second
 
 // Interval sets how often telemetry is exported.
@@ -119,19 +119,19 @@ type Launch struct {
 	// Relay is the base URL of the agent's OTLP relay for this worker. Without it
 	// the worker exports to no agent.
 	Relay string `json:"relay"`
-	// Instance tells this process from the node's others in telemetry.
+	// Instance distinguishes this process from the node's others in telemetry.
 	Instance string `json:"instance"`
 	Name     string `json:"name,omitempty"`
 	// IntervalSeconds is the export interval to begin with.
 	IntervalSeconds float64 `json:"interval"`
 	// DieWithParent ends the worker when the agent is gone.
 	DieWithParent bool `json:"die_with_parent"`
-	// DrainDelaySeconds is how long a worker serves on, not ready, after a
-	// SIGTERM, unless the agent says stop before.
+	// DrainDelaySeconds is how long a worker keeps serving after SIGTERM while it
+	// reports not ready, unless the agent stops it sooner.
 	DrainDelaySeconds float64 `json:"drain_delay_seconds,omitempty"`
-	// Output makes the process no worker: it passes on to its standard error what
-	// another program writes to its standard input, and at the end keeps in this
-	// file what that program said last.
+	// Output, if set, makes the process a log relay instead of a worker. It copies
+	// standard input to standard error, and finally saves the last lines in this
+	// file.
 	Output string `json:"output,omitempty"`
 	// LogFormat is text or json, LogLevel as slog.Level prints it.
 	LogFormat string `json:"log_format"`

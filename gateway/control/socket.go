@@ -14,9 +14,8 @@ import (
 // maxSocketPath is what sun_path holds on Linux, with its closing zero.
 const maxSocketPath = 107
 
-// Listen opens the unix socket name in dir with mode 0600, in the place of one
-// that a dead process left. The caller makes sure that no living process uses
-// that name.
+// Listen opens the unix socket name in dir with mode 0600, replacing a stale one.
+// The caller must ensure that no live process uses the name.
 func Listen(dir, name string) (*net.UnixListener, error) {
 	path := filepath.Join(dir, name)
 	if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
@@ -31,8 +30,8 @@ func Listen(dir, name string) (*net.UnixListener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on control socket %s: %w", path, err)
 	}
-	// The descriptor goes to another process: closing this copy must not take
-	// the name away. Who ends for good removes it.
+	// Another process inherits the descriptor, so closing this copy must not unlink
+	// the socket. The last user removes it.
 	ln.SetUnlinkOnClose(false)
 	// Between bind and chmod the directory, mode 0700, keeps others away.
 	if err := os.Chmod(path, 0o600); err != nil {
@@ -57,8 +56,8 @@ func Dial(ctx context.Context, dir, name string) (*Client, error) {
 	return NewClient(c.(*net.UnixConn)), nil
 }
 
-// shorten returns a path for the socket that fits into a sockaddr: the plain
-// one, or one through a descriptor of dir while done has not been called.
+// shorten returns a socket path that fits into a sockaddr. If the plain path is too
+// long, it goes through a descriptor of dir and is valid until done is called.
 func shorten(dir, name string) (path string, done func(), err error) {
 	path = filepath.Join(dir, name)
 	if len(path) <= maxSocketPath {
@@ -78,10 +77,9 @@ type filer interface {
 
 // File returns a copy of ln's descriptor, to be passed to another process.
 //
-// It is not ln.File(): that one is switched to blocking mode when it is
-// passed on, and the mode belongs to the socket, not to the copy. A process
-// that accepts from the same socket would hang in accept with a thread that
-// Close cannot wake.
+// ln.File would not do, because passing that file on switches the shared socket to
+// blocking mode. Another process would then hang in accept, where Close cannot wake
+// it.
 func File(ln net.Listener) (*os.File, error) {
 	l, ok := ln.(filer)
 	if !ok {

@@ -1,18 +1,16 @@
-// Package backup makes copies of what a manager cannot make anew, while it runs:
-// control state, the cluster key, the local issuer's key and the page's
-// authority.
+// Package backup copies a running manager's irreplaceable data: the control state,
+// the cluster key, the local issuer's key and the page's certificate authority.
 //
-// A backup is a folder, whole or not there:
+// A backup is a folder that appears atomically:
 //
 //	20261128T175500Z/
 //	    backup.json      what it holds: cluster, version, time, epoch
 //	    state.snapshot   control state, for binnacle-manager restore --from
 //	    ca/ license/ tls/ revocations/
 //
-// It is as secret as the data directory. Telemetry and the token files are not
-// in it: the first is too large, the others are made anew. What is in the
-// snapshot is state's business, what the keys mean membership's and licensing's.
-// The manager imports it.
+// It is as secret as the data directory. It leaves out telemetry, which is too
+// large, and the token files, which can be replaced. The package does not interpret
+// the snapshot or the keys. The manager imports it.
 package backup
 
 import (
@@ -52,14 +50,14 @@ type Info struct {
 	Cluster binnacle.ClusterID `json:"cluster"`
 	Version string             `json:"version"` // of the manager
 	Taken   time.Time          `json:"taken"`
-	// Epoch is that of control state then, Keys how many keys it had.
+	// Epoch is the control state's epoch, and Keys its number of keys.
 	Epoch uint64 `json:"epoch"`
 	Keys  int    `json:"keys"`
 	// Path is where the backup is now.
 	Path string `json:"-"`
 }
 
-// Source is what backups are made of.
+// Source says what to back up, and where to.
 type Source struct {
 	Store   *state.Store
 	Cluster binnacle.ClusterID
@@ -67,8 +65,8 @@ type Source struct {
 	DataDir, Dir string
 }
 
-// Write makes a backup of this moment. Writers of control state go on
-// meanwhile. It is on disk, whole, when Write returns.
+// Write makes a backup without blocking writers. It is complete and on disk when
+// Write returns.
 func Write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	b, err := write(ctx, s, now.UTC().Truncate(time.Second))
 	if err != nil {
@@ -106,13 +104,12 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 		return Info{}, err
 	}
 	if there, err := describe(b.Path); err == nil {
-		return there, nil // of the same second: as good
+		return there, nil // a backup from the same second will do
 	}
 	return b, atomicfile.Rename(work, b.Path)
 }
 
-// writeSnapshot writes control state to path and reads it back: a backup that
-// cannot be read is none.
+// writeSnapshot writes the control state to path and verifies it by reading it back.
 func writeSnapshot(ctx context.Context, store *state.Store, path string) (state.SnapshotInfo, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -131,7 +128,7 @@ func writeSnapshot(ctx context.Context, store *state.Store, path string) (state.
 	return state.ReadSnapshot(f, func(state.KV) error { return nil })
 }
 
-// copyFolder copies the files of one folder; one that is not there is none.
+// copyFolder copies the files of one folder. A missing folder is not an error.
 func copyFolder(from, to, folder string) error {
 	files, err := readFolder(from, folder)
 	if err != nil {
@@ -185,8 +182,7 @@ func readSmall(path string) ([]byte, error) {
 	return b, err
 }
 
-// List returns the whole backups in dir, oldest first. A dir that is not there
-// has none.
+// List returns the complete backups in dir, oldest first. A missing dir has none.
 func List(dir string) ([]Info, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -236,7 +232,7 @@ func checkSnapshot(path string) error {
 	return err
 }
 
-// describe reads what a backup says of itself.
+// describe reads a backup's Info.
 func describe(path string) (Info, error) {
 	var i Info
 	b, err := readSmall(filepath.Join(path, fileManifest))

@@ -14,8 +14,8 @@ import (
 // Options of Regular.
 type Options struct {
 	Source
-	// Every is the time between two backups; 0 makes none by itself. Keep is how
-	// many are kept.
+	// Every is the time between backups; 0 turns the schedule off. Keep is how many
+	// are kept.
 	Every time.Duration
 	Keep  int
 
@@ -23,8 +23,7 @@ type Options struct {
 	Metrics *metrics.Set
 }
 
-// Regular makes backups again and again. It is safe for
-// concurrent use.
+// Regular makes backups on a schedule. It is safe for concurrent use.
 type Regular struct {
 	o            Options
 	log          *slog.Logger
@@ -34,8 +33,8 @@ type Regular struct {
 	last time.Time
 }
 
-// NewRegular looks at what backups there are. One process at a time makes
-// backups in one folder.
+// NewRegular reads the existing backups and returns a scheduler. Only one process
+// may use the folder.
 func NewRegular(o Options) *Regular {
 	r := &Regular{
 		o: o, log: o.Log.With("component", "backup"),
@@ -80,11 +79,10 @@ func (r *Regular) Now(ctx context.Context) (Info, error) {
 	return b, nil
 }
 
-// againAfter is the pause after a backup that failed.
-const againAfter = 5 * time.Minute
+// retryDelay is the pause after a backup that failed.
+const retryDelay = 5 * time.Minute
 
-// Run makes backups until ctx ends. A failure is told and tried again, and stops
-// nothing.
+// Run makes backups until ctx ends. It logs a failure and retries.
 func (r *Regular) Run(ctx context.Context) error {
 	if r.o.Every == 0 {
 		return nil
@@ -93,7 +91,7 @@ func (r *Regular) Run(ctx context.Context) error {
 	wait := time.Until(r.last.Add(r.o.Every))
 	r.mu.Unlock()
 	for {
-		// Not in the first seconds of a start, when there is more to do.
+		// Avoid the busy first seconds after a start.
 		timer := time.NewTimer(max(wait, min(r.o.Every, 10*time.Second)))
 		select {
 		case <-ctx.Done():
@@ -104,7 +102,7 @@ func (r *Regular) Run(ctx context.Context) error {
 		wait = r.o.Every
 		if _, err := r.Now(ctx); err != nil && ctx.Err() == nil {
 			r.log.Error("no backup was made; trying again in a while", "err", err)
-			wait = min(wait, againAfter)
+			wait = min(wait, retryDelay)
 		}
 	}
 }

@@ -33,9 +33,9 @@ const (
 
 const (
 	caLife = 10 * 365 * 24 * time.Hour
-	// leafLife is short, because a new one costs nothing: it is made in memory
-	// after a third of it, and at each start. It stays under the 398 days that
-	// browsers accept.
+	// leafLife is the lifetime of a server certificate. It is short because renewal
+	// is free: a new one is issued in memory at each start and after a third of it.
+	// Browsers accept at most 398 days.
 	leafLife = 30 * 24 * time.Hour
 	// slack backdates for clients whose clock is behind.
 	slack = 24 * time.Hour
@@ -54,9 +54,9 @@ type Authority struct {
 	renew time.Time
 }
 
-// Auto opens the authority kept in dir, and makes it when there is none. hosts
-// are the names and addresses under which the page is asked for; an address of
-// this machine at which a client arrives is added by itself.
+// Auto opens the certificate authority in dir, or creates it. hosts are the page's
+// names and addresses. Any local address that a client connects to is added
+// automatically.
 //
 // A folder with only one of the two files is refused: a new authority would
 // make every browser that trusts the old one warn.
@@ -105,9 +105,8 @@ func (a *Authority) Fingerprint() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// get returns a certificate for a handshake, a new one after a third of its
-// life or when the client came to an address that it does not name yet. Those
-// are addresses of this machine, so they are few.
+// get returns the certificate for a handshake. It issues a new one after a third of
+// the lifetime, or for a new local address, of which there are few.
 func (a *Authority) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

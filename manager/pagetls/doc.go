@@ -1,6 +1,5 @@
-// Package pagetls makes the TLS configuration of :9897, the page and the
-// operator API: from PEM files that are read again when they change, or from an
-// authority of its own that the first start makes. Browsers refuse the Ed25519
-// of the cluster key, so these keys are P-256 and have nothing to do with
-// nodes. Only package manager imports it.
+// Package pagetls provides the TLS configuration of the page and the operator API.
+// It uses PEM files, which it reloads when they change, or its own certificate
+// authority. Browsers refuse the cluster's Ed25519 key, so that authority has a
+// separate P-256 key. Only package manager imports it.
 package pagetls

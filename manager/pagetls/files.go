@@ -9,24 +9,22 @@ import (
 	"time"
 )
 
-// lookEvery is how often a handshake looks whether the files changed: often
-// enough for a renewal, and no cost for many handshakes.
-const lookEvery = 10 * time.Second
+// reloadInterval is how often a handshake checks the files for changes.
+const reloadInterval = 10 * time.Second
 
-// Files returns the configuration for the certificate chain and key in two PEM
-// files. They are looked at again while the server runs, so that a renewed
-// certificate needs no restart; a pair that does not load leaves the last good
-// one in place, with a warning. An error says that the pair does not load now.
+// Files returns a configuration for the certificate chain and key in two PEM files,
+// or an error if they do not load. It reloads them when they change. If a reload
+// fails, it warns and keeps the last good pair.
 func Files(certFile, keyFile string, log *slog.Logger) (*tls.Config, error) {
 	p := &pair{certFile: certFile, keyFile: keyFile, log: log}
-	if err := p.load(p.look()); err != nil {
+	if err := p.load(p.stat()); err != nil {
 		return nil, err
 	}
 	p.looked = time.Now()
 	return config(p.get), nil
 }
 
-// config is what both kinds share.
+// config returns the settings that Files and Auto share.
 func config(get func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{GetCertificate: get, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
 }
@@ -42,7 +40,7 @@ type pair struct {
 	looked time.Time
 }
 
-// stamp tells two states of a file apart.
+// stamp identifies a version of a file.
 type stamp struct {
 	modified time.Time
 	size     int64
@@ -51,9 +49,9 @@ type stamp struct {
 func (p *pair) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); now.Sub(p.looked) >= lookEvery {
+	if now := time.Now(); now.Sub(p.looked) >= reloadInterval {
 		p.looked = now
-		if at := p.look(); at != p.seen {
+		if at := p.stat(); at != p.seen {
 			if err := p.load(at); err != nil {
 				p.log.Warn("the new certificate of the page does not load: the old one stays", "err", err)
 			} else {
@@ -64,8 +62,8 @@ func (p *pair) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return p.cert, nil
 }
 
-// look returns the state of both files; a missing one has the zero stamp.
-func (p *pair) look() (at [2]stamp) {
+// stat returns the state of both files; a missing one has the zero stamp.
+func (p *pair) stat() (at [2]stamp) {
 	for i, name := range []string{p.certFile, p.keyFile} {
 		if fi, err := os.Stat(name); err == nil {
 			at[i] = stamp{fi.ModTime(), fi.Size()}
@@ -74,7 +72,7 @@ func (p *pair) look() (at [2]stamp) {
 	return at
 }
 
-// load reads the pair, whose files were in the state at before.
+// load reads the pair. at holds the files' stamps from before the read.
 func (p *pair) load(at [2]stamp) error {
 	p.seen = at
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)

@@ -170,15 +170,15 @@ func TestFilesAreReadAgain(t *testing.T) {
 		if err := os.WriteFile(certFile, []byte("half a renewal"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(lookEvery)
+		time.Sleep(reloadInterval)
 		if got := serves(); got != first {
 			t.Errorf("with a bad file serves %s; want the last good %s", got, first)
 		}
 		second := pairOf(t, certFile, keyFile)
 		if got := serves(); got != first {
-			t.Errorf("serves %s within %v; want no look at the files yet", got, lookEvery)
+			t.Errorf("serves %s within %v; want no look at the files yet", got, reloadInterval)
 		}
-		time.Sleep(lookEvery)
+		time.Sleep(reloadInterval)
 		if got := serves(); got != second {
 			t.Errorf("after the renewal serves %s; want %s", got, second)
 		}

@@ -41,8 +41,8 @@ func (p *Provider) BeginDevice(ctx context.Context) (*DeviceLogin, error) {
 	}, nil
 }
 
-// Wait returns who confirmed the login. It asks the provider as often as that
-// allows, until ctx ends.
+// Wait polls the provider until someone confirms the login or ctx ends, and returns
+// that person.
 func (d *DeviceLogin) Wait(ctx context.Context) (Person, error) {
 	known, err := d.provider.discovered()
 	if err != nil {

@@ -14,16 +14,16 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Attempt is a login that has begun. The browser keeps it until the provider
-// sends it back, so that only the browser that began can end it.
+// Attempt is the state of a login in progress. The browser stores it, so only the
+// browser that began the login can finish it.
 type Attempt struct {
 	State    string `json:"state"`
 	Nonce    string `json:"nonce"`
 	Verifier string `json:"verifier"`
 }
 
-// Begin returns the address at the provider to which the browser goes, and what
-// it must bring back. The provider sends it to redirect.
+// Begin returns the provider's authorization URL, and the Attempt that the browser
+// must bring back to redirect.
 func (p *Provider) Begin(redirect string) (string, Attempt, error) {
 	known, err := p.discovered()
 	if err != nil {
@@ -39,7 +39,7 @@ var (
 	ErrNoRole     = errors.New("your account has no role here: ask an administrator for an --oidc-role rule that fits one of your groups")
 )
 
-// Finish ends a login with what the provider added to redirect's address.
+// Finish completes a login, given the query parameters of the provider's redirect.
 func (p *Provider) Finish(ctx context.Context, a Attempt, redirect string, answer url.Values) (Person, error) {
 	if a.State == "" || subtle.ConstantTimeCompare([]byte(a.State), []byte(answer.Get("state"))) != 1 {
 		return Person{}, ErrOtherLogin
@@ -59,13 +59,13 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, redirect string, answe
 	return p.person(ctx, known, t, a.Nonce)
 }
 
-// Person is somebody whom the provider knows, and their session there. The
-// secrets in it stay in memory.
+// Person is an authenticated user and their session at the provider. Its secrets
+// stay in memory.
 type Person struct {
 	Subject string
 	// Name is the person's e-mail address, or what else the provider calls them.
 	Name string
-	// Roles are those of the rules that fit.
+	// Roles are the rules that match the person's claims.
 	Roles []Rule
 	// Session is the provider's name of the session; it may have none.
 	Session string
@@ -75,7 +75,7 @@ type Person struct {
 	refresh string
 }
 
-// person reads who somebody is from the provider's answer.
+// person builds a Person from the provider's tokens.
 func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.Token, nonce string) (Person, error) {
 	raw, _ := t.Extra("id_token").(string)
 	id, err := known.VerifierContext(ctx, &oidc.Config{ClientID: p.options.ClientID}).Verify(ctx, raw)
@@ -98,13 +98,13 @@ func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.T
 		if err := info.Claims(&more); err != nil || info.Subject != id.Subject {
 			return Person{}, fmt.Errorf("the identity provider's user info is not that of %s: %w", id.Subject, err)
 		}
-		maps.Copy(more, claims) // what is signed goes first
+		maps.Copy(more, claims) // signed claims take precedence
 		claims = more
 	}
 	who := Person{Subject: id.Subject, Name: nameOf(claims), Expires: id.Expiry, refresh: t.RefreshToken}
 	who.Session, _ = claims["sid"].(string)
 	for _, r := range p.rules {
-		if r.fits(claims) {
+		if r.matches(claims) {
 			who.Roles = append(who.Roles, r)
 		}
 	}
@@ -114,8 +114,8 @@ func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.T
 	return who, nil
 }
 
-// nameOf returns what people call the account. An address that the provider did
-// not check may be somebody else's.
+// nameOf returns an account's display name. It ignores an unverified e-mail address,
+// which may be someone else's.
 func nameOf(claims map[string]any) string {
 	names := []string{"email", "preferred_username", "name", "sub"}
 	if verified, told := claims["email_verified"]; told && fmt.Sprint(verified) != "true" {
@@ -164,8 +164,8 @@ func (p *Provider) Renew(ctx context.Context, old Person) (Person, error) {
 	return now, err
 }
 
-// Ended reads a provider's notice that sessions have ended (back-channel
-// logout): the one named, or all of a person where session is empty.
+// Ended verifies a back-channel logout token. An empty session means all sessions of
+// the subject.
 func (p *Provider) Ended(ctx context.Context, notice string) (subject, session string, err error) {
 	known, err := p.discovered()
 	if err != nil {
@@ -179,8 +179,8 @@ func (p *Provider) Ended(ctx context.Context, notice string) (subject, session s
 	return t.Subject, t.SessionID, nil
 }
 
-// explain puts what to do before an error of the provider or the way to it. The
-// answer's body stays out: it may hold tokens.
+// explain adds advice to an error from the provider or the network. It leaves out
+// the response body, which may hold tokens.
 func explain(err error) error {
 	var refused *oauth2.RetrieveError
 	if errors.As(err, &refused) {

@@ -9,7 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 )
 
-// Rule gives a role to those whose claim has a value.
+// Rule grants a role to people whose claim has a given value.
 type Rule struct {
 	// Claim is a name, or a path with dots such as realm_access.roles.
 	Claim string
@@ -50,8 +50,8 @@ func parseRules(texts []string) (rules []Rule, err error) {
 	return rules, err
 }
 
-// fits reports whether claims satisfy the rule.
-func (r Rule) fits(claims map[string]any) bool {
+// matches reports whether claims satisfy the rule.
+func (r Rule) matches(claims map[string]any) bool {
 	values := valuesOf(claims, r.Claim)
 	return r.Value == "*" && len(values) > 0 || slices.Contains(values, r.Value)
 }

@@ -24,7 +24,7 @@ func TestRulesFitClaimsAsProvidersWriteThem(t *testing.T) {
 		r, err := ParseRule(rule)
 		if err != nil {
 			t.Error(err)
-		} else if r.fits(got) != want {
+		} else if r.matches(got) != want {
 			t.Errorf("%s: fits is %v; want %v", rule, !want, want)
 		}
 	}

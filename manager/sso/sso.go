@@ -1,7 +1,6 @@
-// Package sso logs people in by OpenID Connect. It asks the provider who
-// somebody is, and reads from its claims what they may do; package access keeps
-// the sessions. Nothing here is needed by API tokens: a provider that is away
-// or wrongly set up stops nobody who has one.
+// Package sso logs people in with OpenID Connect and derives their roles from
+// claims. Package access keeps the sessions. API tokens do not depend on it, so they
+// work while the provider is down or misconfigured.
 package sso
 
 import (
@@ -22,8 +21,8 @@ import (
 const (
 	// providerTimeout bounds each call to the provider.
 	providerTimeout = 10 * time.Second
-	// retryAfter keeps logins from waiting one after the other for a provider
-	// that is away.
+	// retryAfter is how long a failure is cached, so that logins do not each wait
+	// for a provider that is down.
 	retryAfter = 5 * time.Second
 )
 
@@ -38,9 +37,10 @@ type Options struct {
 	ClientSecretFile string
 	// Scopes are asked for beside openid; none means profile and email.
 	Scopes []string
-	// URL is that of the manager as browsers see it; empty means that of each request.
+	// URL is the manager's public URL. If it is empty, it is taken from each
+	// request.
 	URL string
-	// Rules give roles, see ParseRule. Who fits none of them is not let in.
+	// Rules grant roles; see ParseRule. A person who matches none cannot log in.
 	Rules []string
 }
 
@@ -82,8 +82,8 @@ type Provider struct {
 	retry  time.Time
 }
 
-// New returns the provider of o. It does not ask it anything yet, so that a
-// manager starts while its provider is away.
+// New returns the provider for o without contacting it, so a manager can start while
+// its provider is down.
 func New(o Options) (*Provider, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -109,8 +109,8 @@ func New(o Options) (*Provider, error) {
 // CallbackPath is where the provider sends browsers back to.
 const CallbackPath = "/login/sso/callback"
 
-// Callback returns the address at the manager to which the provider sends the
-// browser of r back. The provider knows which addresses are good.
+// Callback returns the redirect URL for r. The provider checks it against the
+// registered ones.
 func (p *Provider) Callback(r *http.Request) string {
 	if p.options.URL != "" {
 		return strings.TrimSuffix(p.options.URL, "/") + CallbackPath
@@ -122,10 +122,11 @@ func (p *Provider) Callback(r *http.Request) string {
 	return scheme + "://" + r.Host + CallbackPath
 }
 
-// ErrUnavailable is returned while the provider does not answer as one.
+// ErrUnavailable means that the provider is unreachable or does not speak OpenID
+// Connect.
 var ErrUnavailable = errors.New("the identity provider does not answer: log in with an API token, or try again later")
 
-// discovered returns what the provider says of itself, and asks once.
+// discovered returns the provider's discovery document, which it caches.
 func (p *Provider) discovered() (*oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -25,12 +25,11 @@ import (
 
 // Lifetimes of certificates.
 const (
-	// NodeCertLife is how long a node's certificate is valid. It is identity
-	// only, an expired one still serves to renew it, so the life is long enough
-	// for a node that is away for weeks to come back without a detour.
+	// NodeCertLife is how long a node's certificate is valid. A node can be away for
+	// weeks and still use it. Even an expired one is accepted for renewal.
 	NodeCertLife = 90 * 24 * time.Hour
-	// managerCertLife is short, because the manager issues its own anew while
-	// it runs, after a third of it.
+	// managerCertLife is short, because a running manager renews its own certificate
+	// after a third of it.
 	managerCertLife = 30 * 24 * time.Hour
 	// clockSlack backdates certificates for nodes whose clock is behind.
 	clockSlack = 24 * time.Hour
@@ -47,10 +46,9 @@ const (
 	caCertFile = "cert.pem"
 )
 
-// Authority is the cluster key, an Ed25519 key, and the certificate authority
-// that it is. Whoever holds the key is the cluster: it signs node certificates,
-// membership certificates, revisions and leases. Authority is safe for
-// concurrent use.
+// Authority is the cluster's certificate authority. Its Ed25519 key, the cluster
+// key, signs node certificates, membership certificates, revisions and leases.
+// Anyone who has that key controls the cluster. It is safe for concurrent use.
 type Authority struct {
 	key     ed25519.PrivateKey
 	cert    *x509.Certificate
@@ -173,14 +171,13 @@ func (a *Authority) Fingerprint() string { return a.fp }
 // CAPEM returns the authority's certificate. The caller must not change it.
 func (a *Authority) CAPEM() []byte { return a.certPEM }
 
-// ServerTLS returns the configuration of the node API's listener: TLS 1.3, with
-// a certificate for hosts (names or addresses) that the manager issues to
-// itself and renews while it runs, sent with the authority's own so that a node
-// can check a fingerprint.
+// ServerTLS returns the TLS 1.3 configuration of the node API. It issues and renews
+// a certificate for hosts, which are names or addresses. The chain includes the
+// authority, so that a node can check its fingerprint.
 //
-// A client certificate is optional in the handshake, as enrollment has none.
-// One that is given must be of this authority; it may have expired, because
-// POST /v1/renew takes such a one: Registry.Authenticate refuses it elsewhere.
+// A client certificate is optional, because an enrolling node has none. If present,
+// it must come from this authority. It may have expired, for POST /v1/renew;
+// Registry.Authenticate refuses it elsewhere.
 func (a *Authority) ServerTLS(hosts []string) (*tls.Config, error) {
 	own := &ownCert{authority: a, hosts: hosts}
 	if _, err := own.get(nil); err != nil {
@@ -220,10 +217,9 @@ func (a *Authority) verifyNode(cert *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// IssueNode issues a certificate for the key that csrPEM proves to hold: 90
-// days, for client authentication, with the node's id as its only name. What
-// else the request asks for is ignored. keyFP is the fingerprint of the node's
-// key, 64 hex digits.
+// IssueNode issues a 90-day client certificate for the key in csrPEM, with the
+// node's ID as its only name. It ignores the rest of the request. keyFP is the key's
+// fingerprint, as 64 hex digits.
 func (a *Authority) IssueNode(csrPEM []byte, id binnacle.NodeID) (certPEM []byte, keyFP string, err error) {
 	pub, keyFP, err := ParseCSR(csrPEM)
 	if err != nil {

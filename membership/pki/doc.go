@@ -1,6 +1,5 @@
-// Package pki is the cluster's own public key infrastructure: the authority with the
-// cluster key, the keys and certificates of nodes and managers, the memberships that
-// are shown in gossip, and the TLS configurations of both sides. Who holds a
-// certificate is thereby known, and no more: whether a node may still speak is asked
-// of the registry.
+// Package pki is the cluster's public key infrastructure: the authority, the
+// certificates of nodes and managers, membership certificates for gossip, and both
+// sides' TLS configurations. A certificate proves only identity. The registry
+// decides whether a node still has access.
 package pki

@@ -82,8 +82,8 @@ func ParseCSR(csrPEM []byte) (pub ed25519.PublicKey, keyFP string, err error) {
 	return pub, Fingerprint(csr.RawSubjectPublicKeyInfo), nil
 }
 
-// CAPublicKey returns the cluster key and the cluster that caPEM, as an
-// enrollment answers it, stand for.
+// CAPublicKey returns the cluster's public key and ID from the authority's
+// certificate.
 func CAPublicKey(caPEM []byte) (ed25519.PublicKey, binnacle.ClusterID, error) {
 	cert, err := parseCert(caPEM)
 	if err != nil {

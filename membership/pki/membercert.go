@@ -33,7 +33,7 @@ var ErrNotMember = errors.New("the cluster key did not sign this membership")
 // makes ids, so a node cannot take the role.
 const ManagerPrefix = "m-"
 
-// Identity is what a member of the gossip shows and signs with.
+// Identity holds the credentials of a gossip member.
 type Identity struct {
 	ID   binnacle.NodeID
 	Key  ed25519.PrivateKey

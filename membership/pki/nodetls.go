@@ -15,10 +15,9 @@ import (
 // address does not prove to be a manager of the expected cluster.
 var ErrNotManager = errors.New("the server is not a manager of this cluster")
 
-// EnrollTLS returns the client configuration for POST /v1/enroll: it accepts
-// only a server whose chain contains the authority with that fingerprint (the
-// last part of a join token) and which that authority calls a manager. Host
-// names are not looked at.
+// EnrollTLS returns the client configuration for POST /v1/enroll. It accepts only a
+// manager's certificate from the authority with this fingerprint, which is the last
+// part of a join token. It ignores host names.
 func EnrollTLS(fingerprint string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -34,10 +33,9 @@ func EnrollTLS(fingerprint string) *tls.Config {
 	}
 }
 
-// NodeTLS returns the client configuration of an enrolled node: it shows cert,
-// also after its expiry, and accepts only managers of the cluster whose
-// authority is caPEM. Host names are not looked at: the certificate names the
-// role.
+// NodeTLS returns the client configuration of an enrolled node. It presents cert
+// even if it has expired, and accepts only managers of the authority caPEM. It
+// ignores host names, because the certificate names the role.
 func NodeTLS(cert tls.Certificate, caPEM []byte) (*tls.Config, error) {
 	ca, err := parseCert(caPEM)
 	if err != nil {
@@ -106,8 +104,7 @@ func findCA(certs []*x509.Certificate, fp string) *x509.Certificate {
 
 func short(s string) string { return s[:min(12, len(s))] }
 
-// ClusterOf returns the cluster that an authority's fingerprint, as a join
-// token carries it, stands for.
+// ClusterOf returns the cluster ID for an authority's fingerprint.
 func ClusterOf(fingerprint string) (binnacle.ClusterID, error) {
 	if !IsFingerprint(fingerprint) {
 		return "", fmt.Errorf("fingerprint %q is not 64 hex digits", fingerprint)

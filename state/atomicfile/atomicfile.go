@@ -1,11 +1,9 @@
-// Package atomicfile writes files that are whole or not there, also after a
-// crash and a cut of power, and that are on disk when a call returns. It knows
-// nothing of what the files hold and leaves versions, checksums and repair to
-// its callers. Whoever keeps a file of its own beside control state imports it:
-// membership, licensing, activity and the node's agent.
+// Package atomicfile writes files atomically and durably. After a crash or a power
+// cut, a file is either complete or absent. Versions, checksums and repair are left
+// to the callers.
 //
-// A write that a crash cut leaves a file path.new behind, at most one for each
-// path, and the next write of that path takes it away.
+// An interrupted write leaves path.new behind, which the next write of that path
+// removes.
 package atomicfile
 
 import (
@@ -16,14 +14,13 @@ import (
 	"path/filepath"
 )
 
-// beside is the name under which a file is filled before it is put in place.
-func beside(path string) string { return path + ".new" }
+// tempName returns the temporary name under which path is written.
+func tempName(path string) string { return path + ".new" }
 
-// Write replaces the file at path, or makes it, with mode whatever the umask. At
-// no time is there anything else at path than all of the old file or all of b. Of
-// two writers of one path at once, one gets an error.
+// Write atomically creates or replaces the file at path, with mode regardless of the
+// umask. If two writers race for one path, one gets an error.
 func Write(path string, b []byte, mode fs.FileMode) error {
-	tmp := beside(path)
+	tmp := tempName(path)
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
@@ -36,8 +33,8 @@ func Write(path string, b []byte, mode fs.FileMode) error {
 	return nil
 }
 
-// WriteNew makes the file at path and never replaces one: then the error is
-// fs.ErrExist. It is for keys, which nobody may lose to a wrong argument.
+// WriteNew is like Write, but returns fs.ErrExist if the file exists. Use it for
+// keys, which a wrong argument must not overwrite.
 func WriteNew(path string, b []byte, mode fs.FileMode) error {
 	if err := create(path, b, mode); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -51,7 +48,7 @@ func WriteFolder(dir string, files map[string][]byte) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
 		return err
 	}
-	tmp := beside(dir)
+	tmp := tempName(dir)
 	if err := os.RemoveAll(tmp); err != nil {
 		return fmt.Errorf("write %s: %w", dir, err)
 	}
@@ -70,8 +67,8 @@ func WriteFolder(dir string, files map[string][]byte) error {
 	return Rename(tmp, dir)
 }
 
-// create writes b to a new file, durably but for its name in the folder. On an
-// error nothing of it stays.
+// create writes and syncs a new file, but does not sync its folder. It removes the
+// file on error.
 func create(path string, b []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
@@ -84,9 +81,8 @@ func create(path string, b []byte, mode fs.FileMode) error {
 	return nil
 }
 
-// WriteSynced writes b to path, mode 0600 if it is new, in place: a crash may
-// leave a part of it. It is for a file that is put in place by Rename later, or
-// that carries a checksum.
+// WriteSynced writes and syncs path in place, with mode 0600 if it is new. A crash
+// may leave part of it, so use it only before Rename or with a checksum.
 func WriteSynced(path string, b []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -1,7 +1,6 @@
-// Package damage is how the stores below the manager's data directory deal with
-// files that cannot be read: the file is kept aside, the rest of the store is
-// read, and a Report says what happened and how to go on. Each store finds its
-// own damage. The manager makes an event of each Report.
+// Package damage gives the manager's stores one way to handle unreadable files. The
+// store quarantines the file, reads the rest, and sends a Report, which the manager
+// records as an event. Each store detects its own damage.
 package damage
 
 import (
@@ -18,7 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
-// Report says what of a store was found damaged.
+// Report describes one damaged file of a store.
 type Report struct {
 	Store  string `json:"store"`             // its folder below the data directory
 	File   string `json:"file,omitempty"`    // what was damaged, as seen from there; "" is all of it
@@ -36,8 +35,8 @@ func (r Report) Message() string {
 	return fmt.Sprintf("%s is damaged: %s; %s. See \"A file is damaged\" in the playbooks", path.Join(r.Store, r.File), r.Lost, kept)
 }
 
-// Reporter takes the reports of a store. It must not call the store. nil is one
-// that only the log is told of.
+// Reporter receives a store's reports, and must not call the store. A nil Reporter
+// only logs.
 type Reporter func(Report)
 
 // Report logs r and hands it on.
@@ -48,8 +47,8 @@ func (f Reporter) Report(log *slog.Logger, r Report) {
 	}
 }
 
-// Environmental reports whether an error of reading or writing comes from the
-// machine and not from what the files hold. Nothing is put aside for it.
+// Environmental reports whether an I/O error comes from the machine rather than a
+// file's contents. Such an error is no reason to quarantine a file.
 func Environmental(err error) bool {
 	for _, e := range []error{
 		fs.ErrPermission, syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EROFS,
@@ -61,9 +60,8 @@ func Environmental(err error) bool {
 	return false
 }
 
-// Keep makes to a copy of the file or folder from. It costs no space where the
-// file system has hard links. So from may be removed or replaced afterwards, but
-// not written to.
+// Keep copies a file or folder, using hard links if it can. Afterwards the original
+// may be removed or replaced, but not modified.
 func Keep(from, to string) error {
 	return each(from, to, func(from, to string) error {
 		if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) {
@@ -73,10 +71,10 @@ func Keep(from, to string) error {
 	})
 }
 
-// Copy makes to a copy of the file or folder from that shares nothing with it.
+// Copy makes an independent copy of a file or folder.
 func Copy(from, to string) error { return each(from, to, copyFile) }
 
-// each calls do with every file below from and its place below to.
+// each calls do with the source and destination of every file below from.
 func each(from, to string, do func(from, to string) error) error {
 	err := filepath.WalkDir(from, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -118,7 +116,7 @@ func copyFile(from, to string) (err error) {
 	return out.Sync()
 }
 
-// Move puts the file or folder from aside as to, whose folder is made at need.
+// Move renames a file or folder, creating the destination's parent if needed.
 func Move(from, to string) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return fmt.Errorf("put %s aside: %w", from, err)

@@ -1,10 +1,10 @@
-// Package format keeps a store from being read by a version of the manager that
-// does not know its format. Each store has one number, which rises when older
-// versions could not read what is written. It stands in the file "format" in the
-// store's folder; a folder without one has version 1.
+// Package format keeps a manager from opening a store whose format is too new. Each
+// store has a version, which rises when older managers could not read it. The
+// version is in the file "format" in the store's folder, and is 1 if that is
+// missing.
 //
-// A version is first read by one release, and written by the next: so an upgrade
-// can be taken back.
+// One release learns to read a version, and the next starts to write it, so an
+// upgrade can be undone.
 package format
 
 import (
@@ -25,14 +25,14 @@ var ErrNewer = errors.New("written by a newer version of Binnacle")
 
 const file = "format"
 
-// Newer returns ErrNewer with what to do about it.
+// Newer returns an error that wraps ErrNewer and says what to do.
 func Newer(store, dir string, has, known int) error {
 	return fmt.Errorf("%s is %w: it has format %d of the %s, and this version reads up to %d. Nothing was changed. "+
 		"Start the newer version again, or move that folder away and begin without it", dir, ErrNewer, has, store, known)
 }
 
-// Check returns an error that wraps ErrNewer if the store in dir has a format above
-// known. A folder that is missing is in order.
+// Check returns an error that wraps ErrNewer if the store in dir has a version above
+// known. A missing folder is fine.
 func Check(store, dir string, known int) error {
 	b, err := os.ReadFile(filepath.Join(dir, file))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -42,13 +42,13 @@ func Check(store, dir string, known int) error {
 	}
 	has, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || has <= known {
-		return nil // a damaged number says nothing; the store's own checks do
+		return nil // leave a damaged version file to the store's own checks
 	}
 	return Newer(store, dir, has, known)
 }
 
-// Write notes that the store in dir has the format version from now on. It is for
-// the release after the one that began to read it.
+// Write sets the format version of the store in dir. Call it only from the release
+// after the one that first reads that version.
 func Write(dir string, version int) error {
 	return atomicfile.Write(filepath.Join(dir, file), []byte(strconv.Itoa(version)+"\n"), 0o600)
 }

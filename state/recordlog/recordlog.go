@@ -1,8 +1,7 @@
-// Package recordlog reads what is left of a damaged log. The logs of the metrics
-// store and of the trace store have the layout that LevelDB began: pages of 32
-// KiB with checksummed chunks, of which one or more make a record. Their own
-// readers end at the first chunk that is damaged. This one goes on behind it, so
-// that damage costs only the records that it hit.
+// Package recordlog salvages records from a damaged write-ahead log. The metrics and
+// trace stores both use LevelDB's layout: 32 KiB pages of checksummed chunks, with
+// one or more chunks per record. Their own readers stop at the first bad chunk. This
+// one continues after it, so only the damaged records are lost.
 package recordlog
 
 import (
@@ -10,7 +9,7 @@ import (
 	"io"
 )
 
-// PageSize is the size of a page. No chunk reaches over the end of one.
+// PageSize is the size of a page. A chunk never spans two.
 const PageSize = 32 << 10
 
 // Position is the place of a chunk in its record.
@@ -32,21 +31,20 @@ type Chunk struct {
 	Data     []byte // without it
 }
 
-// Format reads the chunk at the start of b, which ends with the page. ok is false
-// where there is no chunk with a right checksum.
+// Format parses the chunk at the start of b, which is the rest of a page. ok is
+// false if there is no chunk with a valid checksum.
 type Format func(b []byte) (c Chunk, ok bool)
 
-// Damage says what was passed over.
+// Damage describes what Read skipped.
 type Damage struct {
-	// Places is how often something was missing before a whole record.
+	// Places counts the gaps that an intact record follows.
 	Places int
-	// Torn says that something was missing at the end, as after a process was
-	// killed while it wrote.
+	// Torn means that the log's end is incomplete, as after a kill during a write.
 	Torn bool
 }
 
-// Read calls record with every whole record of the log, which is valid during the
-// call, and passes over what is damaged. It returns errors of r and of record only.
+// Read calls record for each intact record and skips damage. The bytes are valid
+// only during the call. It returns only errors from r and record.
 func Read(r io.Reader, f Format, record func(tag byte, data []byte) error) (Damage, error) {
 	l := reader{format: f, record: record}
 	page := make([]byte, PageSize)
@@ -102,8 +100,8 @@ func (l *reader) page(b []byte) error {
 	return nil
 }
 
-// resume returns b from the next chunk on, or nil where the page has none. A chunk
-// without data is not looked for: three zero bytes and a few others look like one.
+// resume returns b from the next valid chunk on, or nil if the page has none. It
+// ignores empty chunks, which random bytes resemble too easily.
 func (l *reader) resume(b []byte) []byte {
 	for i := 1; i < len(b); i++ {
 		if c, ok := l.format(b[i:]); ok && len(c.Data) > 0 {

@@ -1,7 +1,6 @@
-// Package reference writes what a command line offers as Markdown and as man
-// pages, from the commands themselves. Only the tests of the commands import it:
-// they keep docs/reference current, and `make man` writes the pages through
-// them, so that no binary carries the generators.
+// Package reference generates Markdown and man pages from a command tree. Only tests
+// import it, so no binary carries the generators. Those tests keep docs/reference
+// current and serve `make man`.
 package reference
 
 import (
@@ -24,10 +23,9 @@ var (
 	manDir = flag.String("man", "", "write man pages into this `DIR`")
 )
 
-// Check keeps docs/reference/NAME.md equal to root, or writes the man pages when
-// it is asked to. A non-empty env is what the environment variables of the
-// flags begin with. replace holds pairs of what differs between machines and
-// what stands for it.
+// Check compares docs/reference/NAME.md with root, or writes man pages on request.
+// env is the prefix of the flags' environment variables, if any. replace holds pairs
+// of machine-specific text and its placeholder.
 func Check(t *testing.T, root *cobra.Command, env string, replace ...string) {
 	t.Helper()
 	root.InitDefaultHelpCmd()

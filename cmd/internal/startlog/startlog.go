@@ -1,12 +1,10 @@
-// Package startlog keeps one line of a library off the standard error of all
-// programs: where the kernel gives no pressure stall information, the metrics
-// library says so through package log when it is initialized, before any main
-// runs, in every call of the command line and in front of the first line of JSON
-// logs.
+// Package startlog suppresses one log line of the metrics library. If the kernel has
+// no pressure stall information, the library says so during initialization. That
+// line would precede the output of every command, and break JSON logs.
 //
-// Of the packages whose imports are initialized, that with the first import path is
-// next. This one waits for package log and little else, the library for packages that
-// come later. Import it for its effect:
+// This package must be initialized before the library. Go picks the first ready
+// package by import path, and this one is ready earlier because it imports little
+// besides log. Import it for its side effect:
 //
 //	import _ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 package startlog
@@ -18,13 +16,13 @@ import (
 	"os"
 )
 
-// notice is part of the line that nobody can act on.
+// notice identifies the line to suppress.
 const notice = "disable exposing PSI metrics"
 
 func init() { log.SetOutput(filter{os.Stderr}) }
 
-// filter drops the notice; everything else goes on. Package log makes one call of
-// Write for each line.
+// filter drops the notice and passes everything else on. Package log calls Write
+// once per line.
 type filter struct{ w io.Writer }
 
 func (f filter) Write(line []byte) (int, error) {
