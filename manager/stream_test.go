@@ -3,12 +3,14 @@ package manager
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
 )
 
 // TestActivityStream reads the stream as the page does, and sees it end when
@@ -73,5 +75,40 @@ func TestStreamsEndWithTheLogin(t *testing.T) {
 		if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 			t.Errorf("GET %s after the token was revoked: %v; want the end of the stream", path, err)
 		}
+	}
+}
+
+func TestEventStreamGoesOnFromLastEventID(t *testing.T) {
+	m := startTest(t, nil)
+	add := func() uint64 {
+		e, err := m.events.Append(t.Context(), api.Event{Kind: events.ManagerStarted})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return e.ID
+	}
+	seen, _, _ := add(), add(), add()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+m.HTTPAddr()+"/v1/events/stream", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Last-Event-ID", fmt.Sprint(seen))
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	for lines, live := bufio.NewScanner(resp.Body), add(); seen < live; {
+		if !lines.Scan() {
+			t.Fatalf("the stream ended after event %d: %v", seen, lines.Err())
+		}
+		if id, ok := strings.CutPrefix(lines.Text(), "id: "); ok {
+			if seen++; id != fmt.Sprint(seen) {
+				t.Fatalf("got event %s; want %d", id, seen)
+			}
+		}
+	}
+	if got := get(t, m, "/v1/events/stream", "", map[string]string{"Last-Event-ID": "-1"}); got != http.StatusBadRequest {
+		t.Errorf("Last-Event-ID -1: status %d; want 400", got)
 	}
 }

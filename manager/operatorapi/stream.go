@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
@@ -110,27 +112,47 @@ func (a *API) handleEvents(w http.ResponseWriter, r *http.Request) error {
 	return httpkit.WriteList(w, list)
 }
 
+// handleEventStream sends events as they happen. A client that comes back with
+// Last-Event-ID first gets what it has missed, as far as the log still has it.
 func (a *API) handleEventStream(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	live := a.Events.Subscribe(ctx)
-	send := sse(w)
-	if err := send("", "", nil); err != nil {
-		return nil
+	live := a.Events.Subscribe(ctx) // before the log is read, so that nothing falls between
+	missed, err := a.missedEvents(r)
+	if err != nil {
+		return err
 	}
-	idle := time.NewTicker(writeTimeout)
-	defer idle.Stop()
-	for {
-		select {
-		case e, ok := <-live:
-			if !ok {
-				return nil
+	send := sse(w)
+	var last uint64 // the id of the last event sent
+	sendNew := func(list []api.Event) error {
+		for _, e := range list {
+			if e.ID <= last {
+				continue
 			}
 			b, err := json.Marshal(e)
 			if err != nil {
 				return err
 			}
 			if err := send("event", fmt.Sprint(e.ID), b); err != nil {
+				return err
+			}
+			last = e.ID
+		}
+		return nil
+	}
+	if send("", "", nil) != nil || sendNew(missed) != nil {
+		return nil // the client has left
+	}
+	idle := time.NewTicker(writeTimeout)
+	defer idle.Stop()
+	for {
+		select {
+		case e, ok := <-live:
+			next := []api.Event{e}
+			if last != 0 && e.ID > last+1 { // the client was slow and the subscription overflowed
+				next, err = a.Events.List(ctx, events.Filter{After: last})
+			}
+			if !ok || err != nil || sendNew(next) != nil {
 				return nil
 			}
 		case <-idle.C:
@@ -143,4 +165,17 @@ func (a *API) handleEventStream(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		}
 	}
+}
+
+// missedEvents returns the events after the request's Last-Event-ID, if it has one.
+func (a *API) missedEvents(r *http.Request) ([]api.Event, error) {
+	header := r.Header.Get("Last-Event-ID")
+	if header == "" {
+		return nil, nil
+	}
+	after, err := strconv.ParseUint(header, 10, 64)
+	if err != nil {
+		return nil, httpkit.Fail(http.StatusBadRequest, "Last-Event-ID %.40q: want the id of an event, a whole number", header)
+	}
+	return a.Events.List(r.Context(), events.Filter{After: after})
 }
