@@ -69,6 +69,8 @@ const (
 	// RollupGroup and RollupBackend are, and some seconds later than those above.
 	RollupNodeEven     = "node_even:http_server_request_duration_seconds"
 	RollupEndpointEven = "endpoint_even:http_server_request_duration_seconds"
+	// RollupNodeBackendEven is the same for pairs of node and backend, up to a bound.
+	RollupNodeBackendEven = "node_backend_even:http_client_request_duration_seconds"
 )
 
 // Labels of stored series.

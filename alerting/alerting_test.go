@@ -43,8 +43,18 @@ var situations = map[string]struct{ fires, quiet string }{
 		`up{job="binnacle-manager",instance="m"} 1x80 0x9`,
 		`up{job="binnacle-manager",instance="m"} 1x86 0x2`, // restarted
 	},
+	"BinnacleNoQuorum": {
+		`binnacle_manager_writable{job="binnacle-manager",instance="m"} 1x80 0x9`,
+		`binnacle_manager_writable{job="binnacle-manager",instance="m"} 1x88 0`, // an election
+	},
+	"BinnacleManagerSilent": {
+		`binnacle_manager_peers_silent{job="binnacle-manager",instance="m"} 0x80 1x9`,
+		`binnacle_manager_peers_silent{job="binnacle-manager",instance="m"} 0x87 1 1`, // restarted
+	},
 	"BinnacleNodeDown": {
-		`binnacle_nodes{state="down",job="binnacle-manager",instance="m"} 0x80 1x9`,
+		`binnacle_nodes{state="down",job="binnacle-manager",instance="m"} 0x80 1x9
+		binnacle_node_down{group="edge",node="gw-2",job="binnacle-manager",instance="m"} _x81 1x9
+		binnacle_node_down{group="edge",node="gw-2",job="binnacle-manager",instance="m2"} _x81 1x9`,
 		`binnacle_nodes{state="left",job="binnacle-manager",instance="m"} 1x90`,
 	},
 	"BinnacleNoReadyNode": {`
@@ -87,12 +97,33 @@ var situations = map[string]struct{ fires, quiet string }{
 		`binnacle_license_problem{job="binnacle-manager",instance="m"} 0x90`,
 	},
 	"BinnacleRolloutAsks": {
-		`binnacle_events_total{kind="rollout.asks",group="edge",job="binnacle-manager",instance="m"} _x85 1x4`,
-		`binnacle_events_total{kind="rollout.asks",group="edge",job="binnacle-manager",instance="m"} 1x90`,
+		`binnacle_rollout_asking{group="edge",job="binnacle-manager",instance="m"} 1x90`,
+		`binnacle_rollout_asking{group="edge",job="binnacle-manager",instance="m"} 1x87 0x2`, // promoted
 	},
 	"BinnacleRolloutFailed": {
-		`binnacle_events_total{kind="rollout.failed",group="edge",job="binnacle-manager",instance="m"} _x85 1x4`,
-		`binnacle_events_total{kind="rollout.completed",group="edge",job="binnacle-manager",instance="m"} 0x80 1x9`,
+		`binnacle_rollout_failed{group="edge",job="binnacle-manager",instance="m"} _x85 1x4`, // the group's first
+		`binnacle_rollout_failed{group="edge",job="binnacle-manager",instance="m"} 1x80 0x9`,
+	},
+	"BinnacleDiskLow": {
+		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x70 5e8x19`,
+		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x85 5e8x4`, // a compaction
+	},
+	"BinnacleCertificateEnds": {
+		`binnacle_certificate_expiry_timestamp_seconds{job="binnacle-manager",instance="m"} 864000x90`,
+		`binnacle_certificate_expiry_timestamp_seconds{job="binnacle-manager",instance="m"} 864000x80 8640000x9`, // renewed
+	},
+	"BinnacleAlertsUndelivered": {`
+		binnacle_alerts_waiting{receiver="slack-1",job="binnacle-manager",instance="m"} 0x70 1x19
+		binnacle_alerts_send_failures_total{receiver="slack-1",job="binnacle-manager",instance="m"} 0x70 1+1x19`, `
+		binnacle_alerts_waiting{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1 0x13
+		binnacle_alerts_send_failures_total{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1x14`,
+	},
+	"BinnacleBackendErrors": {`
+		backend:http_client_request_duration_seconds_count{server_address="billing",outcome="error"} 0x80 30+30x9
+		backend:http_client_request_duration_seconds_count{server_address="billing",outcome="ok"} 0+70x90`, `
+		backend:http_client_request_duration_seconds_count{server_address="rare",outcome="error"} 0+1x90
+		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="error"} 0+30x90
+		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="ok"} 0+1000x90`,
 	},
 	"BinnacleFleetErrors": {`
 		group:http_server_request_duration_seconds_count{group="edge",outcome="error"} 0+10x90

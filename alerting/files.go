@@ -18,6 +18,9 @@ import (
 //go:embed rules
 var Files embed.FS
 
+// ManagerGroup is the group of a rule file that reads the manager's own metrics.
+const ManagerGroup = "binnacle-manager"
+
 type prometheusGroup struct {
 	Name  string           `yaml:"name"`
 	Rules []prometheusRule `yaml:"rules"`
@@ -34,7 +37,7 @@ type prometheusRule struct {
 // prometheusFile makes a rule file, with a group for what /metrics has and one for
 // what the fleet's telemetry has.
 func prometheusFile(rules []Rule) ([]byte, error) {
-	groups := []prometheusGroup{{Name: "binnacle-manager"}, {Name: "binnacle-traffic"}}
+	groups := []prometheusGroup{{Name: ManagerGroup}, {Name: "binnacle-traffic"}}
 	for _, r := range rules {
 		g := &groups[0]
 		if r.Traffic {

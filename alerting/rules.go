@@ -31,7 +31,8 @@ const (
 	Warning  Severity = "warning"  // today
 )
 
-// Rules returns the table.
+// Rules returns the table. Rules about the whole cluster drop the label instance, so
+// that all managers of a group raise the same alert.
 func Rules() []Rule {
 	return []Rule{
 		{
@@ -40,13 +41,24 @@ func Rules() []Rule {
 			Description: "Gateways go on serving with what they have, for as long as their leases last (--lease-life). Nothing can be changed or seen until the manager is back.",
 		},
 		{
-			Name: "BinnacleNodeDown", Expr: `binnacle_nodes{state="down"} > 0`, For: time.Minute, Severity: Critical,
-			Summary:     "Nodes are down",
-			Description: "`binnacle nodes` names them and says since when. Load balancers are told no more of them.",
+			Name: "BinnacleNoQuorum", Expr: `binnacle_manager_writable == 0`, For: time.Minute, Severity: Critical,
+			Summary:     "The manager {{ $labels.instance }} cannot change the control state",
+			Description: "It does not reach a majority of its group. Gateways go on serving; rollouts and enrollments wait. `binnacle managers` says who is missing.",
+		},
+		{
+			Name: "BinnacleManagerSilent", Expr: `max by (job) (binnacle_manager_peers_silent) > 0`, For: 2 * time.Minute, Severity: Warning,
+			Summary:     "A manager of the group does not answer the others",
+			Description: "The group works as long as a majority is left. `binnacle managers` says who is missing.",
+		},
+		{
+			Name: "BinnacleNodeDown", Severity: Critical, // --down-after has passed already
+			Expr:        `max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0`,
+			Summary:     "Node {{ $labels.node }} of {{ $labels.group }} is down",
+			Description: "Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.",
 		},
 		{
 			Name: "BinnacleNoReadyNode", For: time.Minute, Severity: Critical,
-			Expr:        `binnacle_nodes_ready == 0 and on (job, instance) sum by (job, instance) (binnacle_nodes{state!="left"}) > 0`,
+			Expr:        `max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0`,
 			Summary:     "Load balancers are told of no node at all",
 			Description: "Nodes are registered, and none is ready: `binnacle nodes` says why for each.",
 		},
@@ -55,6 +67,22 @@ func Rules() []Rule {
 			Expr:        `binnacle_state_read_only > 0 or binnacle_metrics_read_only > 0 or binnacle_traces_read_only > 0`,
 			Summary:     "The manager {{ $labels.instance }} writes nothing any more",
 			Description: "Its disk is full or fails. Traffic goes on; changes and telemetry are refused until there is room below --data-dir.",
+		},
+		{
+			Name: "BinnacleDiskLow", Expr: `binnacle_state_disk_free_bytes < 2^30`, For: 10 * time.Minute, Severity: Warning,
+			Summary:     "The manager {{ $labels.instance }} has less than 1 GiB of free disk",
+			Description: "It will soon refuse telemetry and changes. Free some space below --data-dir, or set --metrics-max-bytes and --traces-max-bytes.",
+		},
+		{
+			Name: "BinnacleCertificateEnds", Expr: `binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400`, Severity: Warning,
+			Summary:     "The certificate of the manager {{ $labels.instance }} ends within two weeks, or has ended",
+			Description: "Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.",
+		},
+		{
+			Name: "BinnacleAlertsUndelivered", For: 10 * time.Minute, Severity: Warning,
+			Expr:        `binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0`,
+			Summary:     "The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}",
+			Description: "It keeps trying. `binnacle alert` has the reason.",
 		},
 		{
 			Name: "BinnacleTelemetryLate", For: 5 * time.Minute, Severity: Warning,
@@ -81,7 +109,7 @@ func Rules() []Rule {
 			Description: "The log has the reason. Earlier backups stay.",
 		},
 		{
-			Name: "BinnacleLicenseEnds", Expr: `binnacle_license_expires_seconds < 14 * 86400`, Severity: Warning,
+			Name: "BinnacleLicenseEnds", Expr: `min by (job) (binnacle_license_expires_seconds) < 14 * 86400`, Severity: Warning,
 			Summary:     "The license ends within two weeks, or has ended",
 			Description: "`binnacle license` has the day, `binnacle license simulate` what happens then. Traffic goes on in any case, later under the fallback rate.",
 		},
@@ -91,20 +119,29 @@ func Rules() []Rule {
 			Description: "The last valid license stays in force. `binnacle license` has the reason.",
 		},
 		{
-			Name: "BinnacleRolloutAsks", Severity: Warning, Expr: risen(`binnacle_events_total{kind="rollout.asks"}`, "10m"),
+			Name: "BinnacleRolloutAsks", Severity: Warning, Expr: `max by (job, group) (binnacle_rollout_asking) > 0`,
 			Summary:     "A rollout of {{ $labels.group }} waits for a person",
 			Description: "Its gate saw too little traffic to decide. `binnacle rollout status` shows what is known; `binnacle rollout promote` or `abort` decides.",
 		},
 		{
-			Name: "BinnacleRolloutFailed", Severity: Warning, Expr: risen(`binnacle_events_total{kind="rollout.failed"}`, "10m"),
+			Name: "BinnacleRolloutFailed", Severity: Warning, Expr: `max by (job, group) (binnacle_rollout_failed) > 0`,
 			Summary:     "A rollout of {{ $labels.group }} failed",
-			Description: "Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason.",
+			Description: "Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.",
+		},
+		{
+			Name: "BinnacleBackendErrors", For: 3 * time.Minute, Severity: Critical, Traffic: true,
+			// For is longer than the window, so one short burst does not fire. Nor do a few
+			// errors of a backend that is rarely called.
+			Expr: `(sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5)` +
+				` / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1`,
+			Summary:     "Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls",
+			Description: "`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.",
 		},
 		{
 			Name: "BinnacleFleetErrors", For: 5 * time.Minute, Severity: Critical, Traffic: true,
 			Expr: `sum by (group) (rate(group:http_server_request_duration_seconds_count{outcome="error"}[5m]))` +
 				` / sum by (group) (rate(group:http_server_request_duration_seconds_count[5m])) > 0.05`,
-			Summary:     "More than 5 % of the answers of {{ $labels.group }} are errors",
+			Summary:     "More than 5 % of the answers of {{ with $labels.group }}{{ . }}{{ else }}unmanaged gateways{{ end }} are errors",
 			Description: "The page says on which nodes and backends, and since when.",
 		},
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
@@ -74,6 +76,8 @@ type Manager struct {
 	auditKnown  audit.Head // what the control state knows of it
 	refusals    *audit.Refusals
 	backups     *backup.Regular
+	alerts      *evaluator.Evaluator
+	notifier    *notify.Notifier
 	self        *selfTelemetry
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
@@ -204,7 +208,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Dir: filepath.Join(o.DataDir, "metrics"), Retention: o.MetricsRetention, Histograms: o.MetricsHistograms,
 		MaxBytes: o.MetricsMaxBytes, MaxSeries: o.MetricsMaxSeries, MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode,
 		Query:  tsmetrics.QueryLimits{MaxSamples: o.maxSamples(debug.SetMemoryLimit(-1)), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
-		Events: m.events, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		Events: m.events, Rules: m.ruleGroups, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the metrics store: %w", err)
 	}
@@ -268,6 +272,10 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
 	})
 
+	if err := m.openAlerts(); err != nil {
+		return nil, err
+	}
+
 	var provider *sso.Provider
 	if o.SSO.Issuer != "" {
 		if provider, err = sso.New(o.SSO); err != nil {
@@ -281,6 +289,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.ready.Load, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
+		Notifier: m.notifier, Firing: m.alerts.Firing,
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 

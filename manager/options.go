@@ -144,6 +144,9 @@ type Options struct {
 	BackupEvery time.Duration
 	BackupKeep  int
 
+	// Alerts are the rules that the manager evaluates, and their receivers.
+	Alerts AlertOptions
+
 	// DNSAddr answers discovery by DNS, over UDP and TCP; empty means off. It is
 	// open to whoever reaches it. DNSZone is its domain, and DNSTTL, in whole
 	// seconds, how long load balancers may keep an answer.
@@ -178,6 +181,7 @@ func DefaultOptions() Options {
 		DownAfter:       5 * time.Minute,
 		SeatHold:        10 * time.Minute,
 		ForgetAfter:     7 * 24 * time.Hour,
+		Alerts:          defaultAlertOptions(),
 		DNSZone:         "binnacle",
 		DNSTTL:          5 * time.Second,
 		LeaseLife:       licensing.DefaultLeaseLife,
@@ -242,6 +246,9 @@ func (o Options) Validate() error {
 	}
 	errs = append(errs, o.validateGroup())
 	if err := o.SSO.Validate(); err != nil {
+		errs = append(errs, err)
+	}
+	if err := o.Alerts.validate(); err != nil {
 		errs = append(errs, err)
 	}
 	switch o.MetricsHistograms {

@@ -44,7 +44,10 @@ var apiWords = map[string][2]string{
 	"GET /v1/backends":        {"backends with their row of the node x backend matrix", "backends"},
 	"GET /v1/backends/{id}":   {"one of them", "backends show BACKEND"},
 	"GET /v1/events":          {"the event log; `?kind=` (a prefix), `&group=`, `&node=`, `&after=` (an id), `&limit=`", "events"},
-	"GET /v1/events/stream":   {"events as they happen, as server-sent events", "events --follow"},
+	"GET /v1/events/stream":   {"events as they happen, as server-sent events; with `Last-Event-ID` it first sends those after that id", "events --follow"},
+
+	"GET /v1/alerts":       {"the alerts that fire, and the state of their receivers", "alert"},
+	"POST /v1/alerts/test": {"send a test alert to each receiver; the answer has each outcome", "alert test"},
 
 	"GET /v1/discovery/http_sd": {"ready nodes in Prometheus HTTP SD form; `?group=`", "discovery"},
 	"GET /v1/discovery/traefik": {"ready nodes for Traefik's HTTP provider; `?group=`, `&scheme=`, `&health=`", "discovery --format traefik"},

@@ -55,6 +55,8 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("rollouts", m.rollout.Run)
 	run("page", m.operatorAPI.Run)
 	run("own metrics", m.copyOwnMetrics)
+	run("alert rules", m.alerts.Run)
+	run("alert receivers", m.notifier.Run)
 	run("ghosts", m.forgetGhosts)
 	run("backups", m.backups.Run)
 	run("revocations", m.revocations.Run)

@@ -68,6 +68,7 @@ func Pages() []string {
 		"/tokens",
 		"/events",
 		"/audit",
+		"/alerts",
 	}
 }
 

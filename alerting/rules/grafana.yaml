@@ -41,8 +41,8 @@ groups:
               expression: situation
               refId: fires
               type: threshold
-      - uid: binnacle-node-down
-        title: BinnacleNodeDown
+      - uid: binnacle-no-quorum
+        title: BinnacleNoQuorum
         condition: fires
         for: 1m
         noDataState: OK
@@ -50,8 +50,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: '`binnacle nodes` names them and says since when. Load balancers are told no more of them.'
-          summary: Nodes are down
+          description: It does not reach a majority of its group. Gateways go on serving; rollouts and enrollments wait. `binnacle managers` says who is missing.
+          summary: The manager {{ $labels.instance }} cannot change the control state
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -59,7 +59,77 @@ groups:
               from: 600
               to: 0
             model:
-              expr: (binnacle_nodes{state="down"} > 0) ^ 0
+              expr: (binnacle_manager_writable == 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-manager-silent
+        title: BinnacleManagerSilent
+        condition: fires
+        for: 2m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: The group works as long as a majority is left. `binnacle managers` says who is missing.
+          summary: A manager of the group does not answer the others
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job) (binnacle_manager_peers_silent) > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-node-down
+        title: BinnacleNodeDown
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.
+          summary: Node {{ $labels.node }} of {{ $labels.group }} is down
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -94,7 +164,7 @@ groups:
               from: 600
               to: 0
             model:
-              expr: (binnacle_nodes_ready == 0 and on (job, instance) sum by (job, instance) (binnacle_nodes{state!="left"}) > 0) ^ 0
+              expr: (max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -130,6 +200,111 @@ groups:
               to: 0
             model:
               expr: (binnacle_state_read_only > 0 or binnacle_metrics_read_only > 0 or binnacle_traces_read_only > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-disk-low
+        title: BinnacleDiskLow
+        condition: fires
+        for: 10m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: It will soon refuse telemetry and changes. Free some space below --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
+          summary: The manager {{ $labels.instance }} has less than 1 GiB of free disk
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_state_disk_free_bytes < 2^30) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-certificate-ends
+        title: BinnacleCertificateEnds
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
+          summary: The certificate of the manager {{ $labels.instance }} ends within two weeks, or has ended
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-alerts-undelivered
+        title: BinnacleAlertsUndelivered
+        condition: fires
+        for: 10m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: It keeps trying. `binnacle alert` has the reason.
+          summary: The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -304,7 +479,7 @@ groups:
               from: 600
               to: 0
             model:
-              expr: (binnacle_license_expires_seconds < 14 * 86400) ^ 0
+              expr: (min by (job) (binnacle_license_expires_seconds) < 14 * 86400) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -374,7 +549,7 @@ groups:
               from: 600
               to: 0
             model:
-              expr: ((increase(binnacle_events_total{kind="rollout.asks"}[10m]) > 0 or (binnacle_events_total{kind="rollout.asks"} unless last_over_time(binnacle_events_total{kind="rollout.asks"}[10m] offset 10m)) > 0)) ^ 0
+              expr: (max by (job, group) (binnacle_rollout_asking) > 0) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -400,7 +575,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason.
+          description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.
           summary: A rollout of {{ $labels.group }} failed
         data:
           - refId: situation
@@ -409,7 +584,42 @@ groups:
               from: 600
               to: 0
             model:
-              expr: ((increase(binnacle_events_total{kind="rollout.failed"}[10m]) > 0 or (binnacle_events_total{kind="rollout.failed"} unless last_over_time(binnacle_events_total{kind="rollout.failed"}[10m] offset 10m)) > 0)) ^ 0
+              expr: (max by (job, group) (binnacle_rollout_failed) > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-backend-errors
+        title: BinnacleBackendErrors
+        condition: fires
+        for: 3m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: '`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.'
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: ((sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5) / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1) ^ 0
               instant: true
               refId: situation
           - refId: fires
@@ -436,7 +646,7 @@ groups:
           severity: critical
         annotations:
           description: The page says on which nodes and backends, and since when.
-          summary: More than 5 % of the answers of {{ $labels.group }} are errors
+          summary: More than 5 % of the answers of {{ with $labels.group }}{{ . }}{{ else }}unmanaged gateways{{ end }} are errors
         data:
           - refId: situation
             datasourceUid: binnacle-metrics

@@ -13,16 +13,31 @@ groups:
         annotations:
           description: Gateways go on serving with what they have, for as long as their leases last (--lease-life). Nothing can be changed or seen until the manager is back.
           summary: The manager {{ $labels.instance }} does not answer
-      - alert: BinnacleNodeDown
-        expr: binnacle_nodes{state="down"} > 0
+      - alert: BinnacleNoQuorum
+        expr: binnacle_manager_writable == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          description: '`binnacle nodes` names them and says since when. Load balancers are told no more of them.'
-          summary: Nodes are down
+          description: It does not reach a majority of its group. Gateways go on serving; rollouts and enrollments wait. `binnacle managers` says who is missing.
+          summary: The manager {{ $labels.instance }} cannot change the control state
+      - alert: BinnacleManagerSilent
+        expr: max by (job) (binnacle_manager_peers_silent) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          description: The group works as long as a majority is left. `binnacle managers` says who is missing.
+          summary: A manager of the group does not answer the others
+      - alert: BinnacleNodeDown
+        expr: max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0
+        labels:
+          severity: critical
+        annotations:
+          description: Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.
+          summary: Node {{ $labels.node }} of {{ $labels.group }} is down
       - alert: BinnacleNoReadyNode
-        expr: binnacle_nodes_ready == 0 and on (job, instance) sum by (job, instance) (binnacle_nodes{state!="left"}) > 0
+        expr: max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0
         for: 1m
         labels:
           severity: critical
@@ -37,6 +52,29 @@ groups:
         annotations:
           description: Its disk is full or fails. Traffic goes on; changes and telemetry are refused until there is room below --data-dir.
           summary: The manager {{ $labels.instance }} writes nothing any more
+      - alert: BinnacleDiskLow
+        expr: binnacle_state_disk_free_bytes < 2^30
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          description: It will soon refuse telemetry and changes. Free some space below --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
+          summary: The manager {{ $labels.instance }} has less than 1 GiB of free disk
+      - alert: BinnacleCertificateEnds
+        expr: binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
+          summary: The certificate of the manager {{ $labels.instance }} ends within two weeks, or has ended
+      - alert: BinnacleAlertsUndelivered
+        expr: binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          description: It keeps trying. `binnacle alert` has the reason.
+          summary: The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}
       - alert: BinnacleTelemetryLate
         expr: time() - binnacle_metrics_log_last_sync_timestamp_seconds > 30 and on (job, instance) increase(binnacle_metrics_points_total[2m]) > 0
         for: 5m
@@ -68,7 +106,7 @@ groups:
           description: The log has the reason. Earlier backups stay.
           summary: The manager {{ $labels.instance }} could not back up its control state
       - alert: BinnacleLicenseEnds
-        expr: binnacle_license_expires_seconds < 14 * 86400
+        expr: min by (job) (binnacle_license_expires_seconds) < 14 * 86400
         labels:
           severity: warning
         annotations:
@@ -83,21 +121,29 @@ groups:
           description: The last valid license stays in force. `binnacle license` has the reason.
           summary: A license file or key of {{ $labels.instance }} cannot be read
       - alert: BinnacleRolloutAsks
-        expr: (increase(binnacle_events_total{kind="rollout.asks"}[10m]) > 0 or (binnacle_events_total{kind="rollout.asks"} unless last_over_time(binnacle_events_total{kind="rollout.asks"}[10m] offset 10m)) > 0)
+        expr: max by (job, group) (binnacle_rollout_asking) > 0
         labels:
           severity: warning
         annotations:
           description: Its gate saw too little traffic to decide. `binnacle rollout status` shows what is known; `binnacle rollout promote` or `abort` decides.
           summary: A rollout of {{ $labels.group }} waits for a person
       - alert: BinnacleRolloutFailed
-        expr: (increase(binnacle_events_total{kind="rollout.failed"}[10m]) > 0 or (binnacle_events_total{kind="rollout.failed"} unless last_over_time(binnacle_events_total{kind="rollout.failed"}[10m] offset 10m)) > 0)
+        expr: max by (job, group) (binnacle_rollout_failed) > 0
         labels:
           severity: warning
         annotations:
-          description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason.
+          description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.
           summary: A rollout of {{ $labels.group }} failed
   - name: binnacle-traffic
     rules:
+      - alert: BinnacleBackendErrors
+        expr: (sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5) / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          description: '`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.'
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls
       - alert: BinnacleFleetErrors
         expr: sum by (group) (rate(group:http_server_request_duration_seconds_count{outcome="error"}[5m])) / sum by (group) (rate(group:http_server_request_duration_seconds_count[5m])) > 0.05
         for: 5m
@@ -105,4 +151,4 @@ groups:
           severity: critical
         annotations:
           description: The page says on which nodes and backends, and since when.
-          summary: More than 5 % of the answers of {{ $labels.group }} are errors
+          summary: More than 5 % of the answers of {{ with $labels.group }}{{ . }}{{ else }}unmanaged gateways{{ end }} are errors

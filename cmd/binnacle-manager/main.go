@@ -146,6 +146,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&o.BackupDir, "backup-dir", o.BackupDir, "`DIR` for backups of control state and keys (default backups below --data-dir)")
 	f.DurationVar(&o.BackupEvery, "backup-every", o.BackupEvery, "`DURATION` between backups; 0 makes none")
 	f.IntVar(&o.BackupKeep, "backup-keep", o.BackupKeep, "how many backups are kept (`N`)")
+	addAlertFlags(f, &o.Alerts)
 	f.StringVar(&o.DNSAddr, "dns-addr", o.DNSAddr, "`ADDR` of discovery by DNS, UDP and TCP, e.g. 127.0.0.1:53535; empty leaves it off")
 	f.StringVar(&o.DNSZone, "dns-zone", o.DNSZone, "`DOMAIN` that discovery by DNS answers")
 	f.DurationVar(&o.DNSTTL, "dns-ttl", o.DNSTTL, "`DURATION` for which DNS answers may be kept, in whole seconds")

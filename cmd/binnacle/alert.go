@@ -1,17 +1,84 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
 )
 
-func newAlert() *cobra.Command {
-	cmd := &cobra.Command{Use: "alert", Short: "Rules by which Prometheus, vmalert or Grafana tell people"}
-	cmd.AddCommand(newAlertRules())
-	return cmd
+func newAlert(conn *connection) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "alert", Aliases: []string{"alerts"}, Short: "List the alerts that fire and their receivers; send a test; print the rules", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				alerts, err := c.Alerts(ctx)
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), alerts, func(w io.Writer) { printAlerts(w, alerts) })
+			})
+		},
+	}
+	cmd.AddCommand(newAlertTest(conn), newAlertRules())
+	return conn.watchable(cmd)
+}
+
+func printAlerts(w io.Writer, alerts api.Alerts) {
+	if len(alerts.Firing) == 0 {
+		fmt.Fprintln(w, "No alert fires.")
+	} else {
+		fmt.Fprintln(w, "ALERT\tSEVERITY\tSINCE\tSUMMARY")
+	}
+	for _, a := range alerts.Firing {
+		printf(w, "%s\t%s\t%s\t%s\n", a.Name(), a.Severity(), clock(a.Since), a.Summary())
+	}
+	if len(alerts.Receivers) == 0 {
+		fmt.Fprintln(w, "\nNobody is told: start the manager with --alertmanager-url or --alert-webhook-file.")
+		return
+	}
+	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM")
+	for _, r := range alerts.Receivers {
+		printf(w, "%s\t%s\t%d\t%s\t%s\n", r.Name, r.Host, r.Waiting, clock(r.LastDelivery), firstOf(r.Error, dash))
+	}
+}
+
+func newAlertTest(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "test", Short: "Send a test alert to each receiver of the manager", Args: noArgs,
+		Long: `Test has the manager send the alert BinnacleTest, of severity warning, to each Alertmanager and
+webhook. It fails if one of them does not take it.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				outcomes, err := c.TestAlert(ctx)
+				if err != nil {
+					return err
+				}
+				if err := conn.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
+					fmt.Fprintln(w, "RECEIVER\tHOST\tRESULT")
+					for _, r := range outcomes {
+						printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
+					}
+				}); err != nil {
+					return err
+				}
+				failed := 0
+				for _, r := range outcomes {
+					if r.Error != "" {
+						failed++
+					}
+				}
+				if failed > 0 {
+					return fmt.Errorf("%d of %d receivers did not take the test alert", failed, len(outcomes))
+				}
+				return nil
+			})
+		},
+	}
 }
 
 func newAlertRules() *cobra.Command {
@@ -19,7 +86,8 @@ func newAlertRules() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rules", Short: "Print the alert rules as a file", Args: noArgs,
 		Long: `Rules prints the situations that somebody should hear of: as a rule file for Prometheus, vmalert,
-Mimir and Thanos, or as a file for the folder provisioning/alerting of Grafana.`,
+Mimir and Thanos, or as a file for the folder provisioning/alerting of Grafana. The manager
+evaluates the same rules; it takes an edited file with --alert-rules.`,
 		Example: `  binnacle alert rules > /etc/prometheus/rules/binnacle.yaml
   binnacle alert rules --format grafana > /etc/grafana/provisioning/alerting/binnacle.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

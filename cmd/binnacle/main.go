@@ -128,7 +128,7 @@ than completed; 5 no manager answered.`,
 		newDrain(&conn, "drain", "Keep a node up but let its traffic move to the others"),
 		newDrain(&conn, "undrain", "Let a drained node take traffic again"))
 	group("admin", "Look after it:",
-		newManagers(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn))
+		newManagers(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn))
 	group("this", "This command and machine:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn), newDemo(&conn))
 	completions(root, &conn)

@@ -99,6 +99,7 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/groups/{g}/revisions/{n}": filled[api.Revision](), "/v1/groups/{g}/diff": diff, "/v1/groups/{g}/{action}": filled[api.Rollout](),
 		"/v1/rollouts": list[api.Rollout](), "/v1/rollouts/{id}": filled[api.Rollout](), "/v1/rollouts/{id}/{action}": filled[api.Rollout](),
 		"GET /v1/tokens": list[api.Token](), "POST /v1/tokens": filled[api.CreatedToken](), "/v1/tokens/{id}": nil, "/v1/login-codes": filled[api.LoginCode](),
+		"/v1/alerts": filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
 		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
 		"/jaeger/api/services": services, "/jaeger/api/services/{s}/operations": services, "/prometheus/api/v1/{kind}": series,
 	} {
@@ -138,7 +139,7 @@ func TestTextStaysText(t *testing.T) {
 	}
 	// These call no manager, or write what it answers into files.
 	elsewhere := []string{"binnacle demo", "binnacle context", "binnacle completion", "binnacle help", "binnacle license issue", "binnacle license keygen",
-		"binnacle license inspect", "binnacle grafana", "binnacle alert", "binnacle backup", "binnacle audit export", "binnacle config schema"}
+		"binnacle license inspect", "binnacle grafana", "binnacle alert rules", "binnacle backup", "binnacle audit export", "binnacle config schema"}
 	managers := map[string]string{"answers": wickedManager(t, false), "refuses": wickedManager(t, true)}
 
 	var walk func(*cobra.Command)

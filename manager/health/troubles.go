@@ -36,6 +36,7 @@ type Seen struct {
 	Activity *api.Activity
 	// Managers is what the manager group says is wrong with itself.
 	Managers []api.Trouble
+	Alerts   api.Alerts
 }
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
@@ -60,6 +61,7 @@ func Troubles(s *Seen) []api.Trouble {
 	}
 	out = append(out, licenseTroubles(&s.License)...)
 	out = append(out, s.Managers...)
+	out = append(out, alertTroubles(s.Alerts, out)...)
 	order(out)
 	return out
 }
@@ -271,6 +273,12 @@ var underWay = map[api.RolloutState]string{
 	api.RolloutQueued: "is queued", api.RolloutRunning: "is running", api.RolloutPaused: "is paused", api.RolloutRollingBack: "failed and is rolling back",
 }
 
+// asks reports whether a rollout's gate lacks evidence. It then holds until more comes,
+// or a person decides.
+func asks(r *api.Rollout) bool {
+	return r.State == api.RolloutRunning && r.Step < len(r.Steps) && r.Steps[r.Step].State == api.StepAsking
+}
+
 func rolloutTroubles(r *api.Rollout) []api.Trouble {
 	t := api.Trouble{Key: rolloutKey + r.ID, Link: link("rollouts", r.ID), Since: r.Started}
 	t.Subject = fmt.Sprintf("Rollout of revision %d to %s", r.To, r.Group)
@@ -286,24 +294,21 @@ func rolloutTroubles(r *api.Rollout) []api.Trouble {
 		return []api.Trouble{t}
 	}
 	step := ""
-	asks := false
 	if r.Step < len(r.Steps) {
 		step = fmt.Sprintf("step %d of %d", r.Step+1, len(r.Steps))
-		at := r.Steps[r.Step]
-		// A gate that lacks evidence holds until more comes, or a person decides.
-		if asks = r.State == api.RolloutRunning && at.State == api.StepAsking; asks && at.Verdict != nil {
+		if at := r.Steps[r.Step]; asks(r) && at.Verdict != nil {
 			reason = ": " + at.Verdict.Reason
 		}
 	}
 	switch {
 	case r.State == api.RolloutRollingBack:
 		t.Severity = api.Critical
-	case len(r.Refused) > 0 || asks || r.State == api.RolloutPaused:
+	case len(r.Refused) > 0 || asks(r) || r.State == api.RolloutPaused:
 		t.Severity = api.Warning
 	default:
 		t.Severity = api.Info
 	}
-	if asks {
+	if asks(r) {
 		t.Text = "holds at " + step + " and asks you" + reason
 		return []api.Trouble{t}
 	}

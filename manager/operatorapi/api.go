@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
@@ -39,6 +40,9 @@ type Options struct {
 	Activity *activity.Aggregator
 	Audit    *audit.Log
 	Refusals *audit.Refusals
+	Notifier *notify.Notifier
+	// Firing returns the alerts that fire.
+	Firing func() []api.Alert
 	// SSO is the identity provider; nil when single sign-on is off.
 	SSO *sso.Provider
 	// Group is the manager group; nil is a manager that can have none.

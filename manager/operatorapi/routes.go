@@ -52,6 +52,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/backends/{id}", access.Viewer, "", wholeCluster, a.handleBackend},
 		{"GET /v1/discovery/http_sd", access.Viewer, "", wholeCluster, a.handleHTTPSD},
 		{"GET /v1/discovery/traefik", access.Viewer, "", wholeCluster, a.handleTraefik},
+		{"GET /v1/alerts", access.Viewer, "", wholeCluster, a.handleAlerts},
 		{"GET /v1/events", access.Viewer, "", wholeCluster, a.handleEvents},
 		{"GET /v1/events/stream", access.Viewer, "", wholeCluster, a.handleEventStream},
 		{"GET /v1/license", access.Viewer, "", wholeCluster, a.handleLicense},
@@ -95,6 +96,7 @@ func (a *API) Routes() []Route {
 		// Tokens, license, forgetting nodes.
 		{"PUT /v1/license", access.Admin, "", wholeCluster, a.handleInstallLicense},
 		{"GET /v1/backup", access.Admin, "", wholeCluster, a.handleBackup},
+		{"POST /v1/alerts/test", access.Admin, "", wholeCluster, a.handleTestAlert},
 		{"GET /v1/tokens", access.Admin, "", wholeCluster, a.handleTokens},
 		{"POST /v1/tokens", access.Admin, "", wholeCluster, a.handleCreateToken},
 		{"DELETE /v1/tokens/{id}", access.Admin, "", wholeCluster, a.handleRevokeToken},

@@ -43,7 +43,7 @@ func (s *Store) Handler(prefix string) http.Handler {
 	prefix = "/" + strings.Trim(prefix, "/")
 	api := promapi.Handler(prefix, promapi.Options{
 		Engine: s.asked, Parser: s.parser, Lookback: lookback, Queryable: s.queryable(), Exemplars: s.exemplarQueryable(),
-		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Log: s.log,
+		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Rules: s.opts.Rules, Log: s.log,
 	})
 	h := &handler{s: s, prefix: prefix + "/", api: api, places: newPlaces(s.opts.Query.Concurrency, s.opts.Query.Timeout)}
 	set := s.self.set
@@ -66,8 +66,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() { h.s.self.queryFailed(sw.status) }()
 	w = sw
 	call, below := strings.CutPrefix(r.URL.Path, h.prefix)
+	if below && r.Method == http.MethodPost && !served(r.Method, call) && served(http.MethodGet, call) {
+		w.Header().Set("Allow", "GET, HEAD") // Grafana tries POST first, and GET after a 405
+		writeError(w, http.StatusMethodNotAllowed, "bad_data", fmt.Sprintf("%s is served for GET only", r.URL.Path))
+		return
+	}
 	if !below || !served(r.Method, call) {
-		writeError(w, http.StatusNotFound, "not_found", fmt.Sprintf("%s %s is not served: this is a Prometheus query API without scraping, rules, alerts or writes", r.Method, r.URL.Path))
+		writeError(w, http.StatusNotFound, "not_found", fmt.Sprintf("%s %s is not served: this is a Prometheus query API without scraping or writes", r.Method, r.URL.Path))
 		return
 	}
 	h.s.self.queries.Inc()

@@ -113,7 +113,7 @@ func TestAPI(t *testing.T) {
 	for _, c := range []string{
 		"GET targets", "GET targets/metadata", "GET scrape_pools", "GET alertmanagers", "GET features", "GET notifications", "GET notifications/live",
 		"GET status/self_metrics", "POST read", "POST write", "POST otlp/v1/metrics", "POST admin/tsdb/delete_series", "PUT admin/tsdb/snapshot",
-		"POST metadata", "DELETE series", "GET query/", "GET label//values", "GET label/a/b/values", "GET ", "GET openapi.yaml",
+		"DELETE series", "GET query/", "GET label//values", "GET label/a/b/values", "GET ", "GET openapi.yaml",
 	} {
 		method, path, _ := strings.Cut(c, " ")
 		status, body := call(t, method, base+path, nil)
@@ -121,6 +121,9 @@ func TestAPI(t *testing.T) {
 		if err := json.Unmarshal([]byte(body), &answer); status != http.StatusNotFound || err != nil || answer.Status != "error" {
 			t.Errorf("%s: %d %s; want 404 and an error in JSON", c, status, body)
 		}
+	}
+	if status, body := call(t, http.MethodPost, base+"rules", nil); status != http.StatusMethodNotAllowed {
+		t.Errorf("POST rules: %d %s; want 405, after which Grafana tries GET", status, body)
 	}
 }
 

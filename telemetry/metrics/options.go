@@ -7,6 +7,7 @@ import (
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/prometheus/rules"
 
 	"github.com/binnacle-project/binnacle/state/damage"
 )
@@ -74,6 +75,8 @@ type Options struct {
 	// Events is told when a sender reaches a series limit, by Run; nil tells
 	// nobody but the log.
 	Events Events
+	// Rules returns what Handler serves as rules and alerts; nil means none.
+	Rules func() []*rules.Group
 	// Damaged takes reports of files that were damaged and put aside; nil leaves
 	// them to the log.
 	Damaged damage.Reporter

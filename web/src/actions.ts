@@ -35,6 +35,7 @@ export const pushRevision = (group: string, text: string, message: string, dryRu
   return change(group, `${dryRun ? "check" : "push"}/${group}`, `/v1/groups/${esc(group)}/revisions?${q}`, text);
 };
 export const installLicense = (license: string): Action => ({ key: "license", role: "admin", method: "PUT", path: "/v1/license", body: { license } });
+export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });
 /** The page has asked before: the manager need not. */
 export const revokeToken = (id: string): Action => ({ key: `token/${id}`, role: "admin", method: "DELETE", path: `/v1/tokens/${esc(id)}?confirm=true` });

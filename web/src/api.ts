@@ -385,6 +385,25 @@ export interface Token {
   uses_max: number;
 }
 
+export interface Alerts {
+  firing: Alert[];
+  receivers: AlertReceiver[];
+}
+
+export interface Alert {
+  labels: Record<string, string>;
+  annotations: Record<string, string>;
+  since: string;
+}
+
+export interface AlertReceiver {
+  name: string;
+  host: string;
+  waiting: number;
+  last_delivery?: string;
+  error?: string;
+}
+
 /** A change, or a call that was refused. */
 export interface AuditRecord {
   /** Rises by one with each record. */

@@ -5,6 +5,7 @@ import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Node } from "./api";
 import { span } from "./format";
+import { AlertsPage } from "./pages/alerts";
 import { AuditPage } from "./pages/audit";
 import { ConfigPage } from "./pages/config";
 import { BackendPage, NodePage } from "./pages/details";
@@ -29,6 +30,7 @@ const NAV: readonly { href: string; label: string; pages: readonly [Page, ...Pag
   { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },
   { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "diff", "rollout"] },
   { href: "/traces?service=binnacle-gateway", label: "Traces", pages: ["traces", "trace"] },
+  { href: "/alerts", label: "Alerts", pages: ["alerts"] },
   { href: "/events", label: "Events", pages: ["events"] },
   { href: "/managers", label: "Managers", pages: ["managers"] },
   { href: "/license", label: "License", pages: ["license"] },
@@ -115,6 +117,8 @@ function view(store: Store, route: Route) {
       return <TokensPage store={store} />;
     case "events":
       return <EventsPage store={store} />;
+    case "alerts":
+      return <AlertsPage store={store} />;
     case "audit":
       return <AuditPage store={store} />;
     case undefined:

@@ -4,7 +4,7 @@
 
 import type { Session } from "./access";
 import { lacks } from "./access";
-import type { ActivityList, AuditRecord, AuditVerdict, Backend, Diff, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
+import type { ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Diff, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
 import { parseTime } from "./format";
 import { parseWindow, type Route } from "./routes";
 import { type Matrix, promString, type Range, SPARK_QUERY, stepFor } from "./series";
@@ -44,6 +44,7 @@ export const rolloutsPath: Path<List<Rollout>> = "/v1/rollouts";
 export const licensePath: Path<License> = "/v1/license";
 export const managersPath: Path<ManagerGroup> = "/v1/managers";
 export const tokensPath: Path<List<Token>> = "/v1/tokens";
+export const alertsPath: Path<Alerts> = "/v1/alerts";
 export const auditPath: Path<List<AuditRecord>> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
 export const sessionsPath: Path<List<Session>> = "/v1/sessions";
@@ -236,6 +237,8 @@ export function needs(s: NeedsOf): Need[] {
       return [each(managersPath, FAST)];
     case "license":
       return [each(licensePath)];
+    case "alerts":
+      return [each(alertsPath, 5000)];
     case "audit":
       return [each(auditPath), once(auditVerdictPath)];
     case "tokens":

@@ -4,7 +4,7 @@
 export type Page =
   | "overview" | "nodes" | "node" | "backends" | "backend" | "matrix"
   | "config" | "group" | "upload" | "diff" | "rollout"
-  | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
+  | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
 /**
  * Patterns as Go's http.ServeMux has them. web.go's Pages lists the same ones,
@@ -29,6 +29,7 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/tokens", page: "tokens" },
   { pattern: "/events", page: "events" },
   { pattern: "/audit", page: "audit" },
+  { pattern: "/alerts", page: "alerts" },
 ];
 
 export interface Route {

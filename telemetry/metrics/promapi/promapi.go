@@ -48,6 +48,7 @@ type Options struct {
 	Registry  *prometheus.Registry // of the DB and the engine
 	Started   time.Time
 	Retention time.Duration
+	Rules     func() []*rules.Group // nil means none
 	Log       *slog.Logger
 }
 
@@ -75,7 +76,7 @@ func newAPI(o Options) *v1.API {
 		"",
 		false, // no admin calls
 		o.Log.With("part", "api"),
-		func(context.Context) v1.RulesRetriever { return noRules{} },
+		func(context.Context) v1.RulesRetriever { return ruleGroups(o.Rules) },
 		0, 0, 0, // remote read, which is not routed
 		false,
 		regexp.MustCompile(`^$`), // no origin is allowed
@@ -97,11 +98,22 @@ func newAPI(o Options) *v1.API {
 	)
 }
 
-// noRules says that there are neither rules nor alerts.
-type noRules struct{}
+// ruleGroups gives the API the rules and their alerts.
+type ruleGroups func() []*rules.Group
 
-func (noRules) RuleGroups() []*rules.Group           { return nil }
-func (noRules) AlertingRules() []*rules.AlertingRule { return nil }
+func (f ruleGroups) RuleGroups() []*rules.Group {
+	if f == nil {
+		return nil
+	}
+	return f()
+}
+
+func (f ruleGroups) AlertingRules() (all []*rules.AlertingRule) {
+	for _, g := range f.RuleGroups() {
+		all = append(all, g.AlertingRules()...)
+	}
+	return all
+}
 
 // adminStats is the part of the TSDB that the status calls read.
 type adminStats struct{ db *tsdb.DB }

@@ -1,0 +1,183 @@
+// Package evaluator runs alert rules inside the manager, on Prometheus's rule
+// engine. It reports which alerts fire and leaves their delivery to package notify.
+//
+// The rules of the group alerting.ManagerGroup read the manager's own metrics from
+// memory. They have to report a full disk or a dead remote engine, so they can
+// depend on neither. All other groups use the query function of the options.
+package evaluator
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/rules"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// outageTolerance is how long the manager may be away before an alert has to wait
+// out its "for" again. Prometheus has the same default.
+const outageTolerance = time.Hour
+
+// Options configure an Evaluator. All but RulesFile and PageURL are required.
+type Options struct {
+	// RulesFile is a Prometheus rule file that replaces the built-in rules.
+	RulesFile string
+	// Interval is the time between evaluations of groups that set none.
+	Interval time.Duration
+	// PageURL is $externalURL in the templates of rules.
+	PageURL string
+
+	// Query evaluates PromQL over the fleet's telemetry. While it fails, alerts keep
+	// their state.
+	Query rules.QueryFunc
+	// WriteOwn writes the manager's own metrics as Prometheus text. OwnLabels are
+	// added to each series, as a scrape adds job and instance.
+	WriteOwn  func(io.Writer)
+	OwnLabels labels.Labels
+
+	// Appendable takes the series ALERTS and ALERTS_FOR_STATE, and Queryable reads
+	// them back after a restart.
+	Appendable storage.Appendable
+	Queryable  storage.Queryable
+
+	// Notify gets all firing alerts after each evaluation. It must not block.
+	Notify func([]api.Alert)
+
+	Log     *slog.Logger
+	Metrics *metrics.Set
+}
+
+// Evaluator evaluates a set of rules. It is safe for concurrent use.
+type Evaluator struct {
+	opts     Options
+	file     *ruleFile
+	manager  *rules.Manager
+	cancel   context.CancelFunc // ends the queries under way
+	own      *ownMetrics
+	failures *metrics.Counter
+
+	mu      sync.Mutex             // guards what follows, and orders the calls of Notify
+	byGroup map[string][]api.Alert // the firing alerts
+	failing map[rules.Rule]bool
+}
+
+// New reads and checks the rules. Run evaluates them.
+func New(o Options) (*Evaluator, error) {
+	file, err := readRules(o.RulesFile)
+	if err != nil {
+		return nil, err
+	}
+	own, err := newOwnMetrics(file, o)
+	if err != nil {
+		return nil, err
+	}
+	page, err := url.Parse(o.PageURL)
+	if err != nil {
+		return nil, fmt.Errorf("the address of the page: %w", err)
+	}
+	o.Log = o.Log.With("component", "alerts")
+	ctx, cancel := context.WithCancel(context.Background())
+	e := &Evaluator{
+		opts: o, file: file, own: own, cancel: cancel, byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
+		failures: o.Metrics.NewCounter("binnacle_alerts_evaluation_failures_total"),
+	}
+	e.manager = rules.NewManager(&rules.ManagerOptions{
+		Context: ctx, GroupLoader: file, QueryFunc: e.query, ExternalURL: page,
+		Appendable: o.Appendable, Queryable: o.Queryable, OutageTolerance: outageTolerance,
+		NotifyFunc: func(context.Context, string, ...*rules.Alert) {}, // publish reports whole groups
+		Logger:     slog.New(slog.DiscardHandler),                     // publish logs a failure once, not at each evaluation
+	})
+	o.Metrics.NewGauge("binnacle_alerts_firing", func() float64 { return float64(len(e.Firing())) })
+	return e, nil
+}
+
+// Run evaluates the rules until ctx ends. It may be called once.
+func (e *Evaluator) Run(ctx context.Context) error {
+	if err := e.manager.Update(e.opts.Interval, []string{e.file.name}, labels.EmptyLabels(), e.opts.PageURL, e.evaluate); err != nil {
+		return fmt.Errorf("load %s: %w", e.file.name, err)
+	}
+	context.AfterFunc(ctx, func() {
+		e.cancel()
+		e.manager.Stop()
+	})
+	e.manager.Run()
+	return nil
+}
+
+// Groups returns the rules with their state, for the Prometheus HTTP API.
+func (e *Evaluator) Groups() []*rules.Group { return e.manager.RuleGroups() }
+
+// Firing returns the alerts that fire, the most severe first. Their maps are
+// shared and must not be changed.
+func (e *Evaluator) Firing() []api.Alert {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.firingLocked()
+}
+
+func (e *Evaluator) firingLocked() []api.Alert {
+	all := []api.Alert{}
+	for _, alerts := range e.byGroup {
+		all = append(all, alerts...)
+	}
+	slices.SortFunc(all, alerting.Compare)
+	return all
+}
+
+// readsOwn marks the context of the group that reads the manager's own metrics.
+type readsOwn struct{}
+
+func (e *Evaluator) query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
+	if ctx.Value(readsOwn{}) != nil {
+		return e.own.query(ctx, expr, at)
+	}
+	return e.opts.Query(ctx, expr, at)
+}
+
+// evaluate runs one group once. Each group has its own goroutine.
+func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, at time.Time) {
+	if g.Name() == alerting.ManagerGroup {
+		e.own.scrape(at)
+		ctx = context.WithValue(ctx, readsOwn{}, true)
+	}
+	rules.DefaultEvalIterationFunc(ctx, g, at)
+	if ctx.Err() == nil {
+		e.publish(g)
+	}
+}
+
+// publish takes over the results of a group.
+func (e *Evaluator) publish(g *rules.Group) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var firing []api.Alert
+	for _, rule := range g.AlertingRules() {
+		err := rule.LastError()
+		if err != nil {
+			e.failures.Inc()
+			if !e.failing[rule] {
+				e.opts.Log.Warn("an alert rule cannot be evaluated; its alerts keep their state", "rule", rule.Name(), "err", err)
+			}
+		}
+		e.failing[rule] = err != nil
+		for _, a := range rule.ActiveAlerts() {
+			if a.State == rules.StateFiring {
+				firing = append(firing, api.Alert{Labels: a.Labels.Map(), Annotations: a.Annotations.Map(), Since: a.ActiveAt.UTC()})
+			}
+		}
+	}
+	e.byGroup[g.Name()] = firing
+	e.opts.Notify(e.firingLocked())
+}

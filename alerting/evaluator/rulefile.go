@@ -1,0 +1,57 @@
+package evaluator
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/rulefmt"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/binnacle-project/binnacle/alerting"
+)
+
+// ruleFile is a checked rule file. It is the rule engine's rules.GroupLoader.
+type ruleFile struct {
+	name   string
+	groups *rulefmt.RuleGroups
+	parser parser.Parser
+}
+
+// readRules reads the file at path, or the built-in rules if path is empty.
+func readRules(path string) (*ruleFile, error) {
+	name := "built-in"
+	text, err := alerting.Files.ReadFile("rules/prometheus.yaml")
+	if path != "" {
+		name = path
+		text, err = os.ReadFile(path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := parser.NewParser(parser.Options{})
+	groups, errs := rulefmt.Parse(text, false, model.UTF8Validation, p, slog.New(slog.DiscardHandler))
+	if len(errs) > 0 {
+		return nil, fmt.Errorf("%s: %w", name, errors.Join(errs...))
+	}
+	if groups.Groups == nil {
+		return nil, fmt.Errorf("%s has no rules: start from the output of \"binnacle alert rules\", or write \"groups: []\" to evaluate none", name)
+	}
+	for _, g := range groups.Groups {
+		for _, r := range g.Rules {
+			// A recording rule could write the roll-ups that gates take as evidence.
+			if r.Record != "" {
+				return nil, fmt.Errorf("%s: group %q: %q is a recording rule; the manager evaluates alerting rules only", name, g.Name, r.Record)
+			}
+		}
+	}
+	return &ruleFile{name: name, groups: groups, parser: p}, nil
+}
+
+func (f *ruleFile) Load(string, bool, model.ValidationScheme) (*rulefmt.RuleGroups, []error) {
+	return f.groups, nil
+}
+
+func (f *ruleFile) Parse(expr string) (parser.Expr, error) { return f.parser.ParseExpr(expr) }

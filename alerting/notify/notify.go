@@ -1,0 +1,139 @@
+// Package notify delivers alerts to Alertmanagers and to webhooks for Slack, Teams
+// and plain JSON. It is told which alerts fire, and works out for each receiver what
+// is new, what is due again and what is resolved. Routing and silences are left to
+// Alertmanager.
+//
+// Delivery is at least once. Each receiver has its own queue and goroutine, so one
+// that is down delays no other. Prometheus's own notifier is not used because it
+// does not retry and knows no webhooks.
+package notify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/format"
+)
+
+// Options configure a Notifier.
+type Options struct {
+	Settings
+	// Dir keeps the queues, so that a restart neither repeats an alert nor forgets to
+	// resolve it.
+	Dir string
+	// Labels are added to each alert that lacks them.
+	Labels map[string]string
+
+	// Leads reports whether this manager leads its group; nil means yes. Only the
+	// leader calls webhooks. All managers send to Alertmanager, which drops duplicates.
+	Leads func() bool
+	// Instance, if set, makes one exception: alerts with this value in their label
+	// "instance" are about this manager alone, and go out whether it leads or not.
+	Instance string
+
+	// Transport makes the requests; nil means http.DefaultTransport.
+	Transport http.RoundTripper
+	Damaged   damage.Reporter
+	Log       *slog.Logger
+	Metrics   *metrics.Set
+}
+
+// Notifier delivers alerts. It is safe for concurrent use. Without receivers it does
+// nothing.
+type Notifier struct {
+	labels    map[string]string
+	receivers []*receiver
+}
+
+// Open checks the settings and reads the queues. Run delivers.
+func Open(o Options) (*Notifier, error) {
+	targets, err := o.targets()
+	if err != nil {
+		return nil, err
+	}
+	if err := format.Check("alerts", o.Dir, formatVersion); err != nil {
+		return nil, err
+	}
+	n := &Notifier{labels: o.Labels}
+	count := map[string]int{}
+	for _, t := range targets {
+		count[t.format]++
+		r := newReceiver(fmt.Sprintf("%s-%d", t.format, count[t.format]), t, o)
+		if err := r.load(); err != nil {
+			return nil, fmt.Errorf("read the alerts for %s: %w", r.name, err)
+		}
+		n.receivers = append(n.receivers, r)
+	}
+	return n, nil
+}
+
+// Run delivers until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	for _, r := range n.receivers {
+		wg.Go(func() { r.run(ctx) })
+	}
+	wg.Wait()
+	return nil
+}
+
+// Update replaces the set of firing alerts: those that it lacks are resolved. It
+// does not wait for any receiver.
+func (n *Notifier) Update(firing []api.Alert) {
+	labeled := make([]api.Alert, len(firing))
+	for i, a := range firing {
+		labeled[i] = n.withLabels(a)
+	}
+	for _, r := range n.receivers {
+		r.update(labeled)
+	}
+}
+
+func (n *Notifier) withLabels(a api.Alert) api.Alert {
+	all := map[string]string{}
+	maps.Copy(all, n.labels)
+	maps.Copy(all, a.Labels)
+	a.Labels = all
+	return a
+}
+
+// Receivers returns the state of each receiver.
+func (n *Notifier) Receivers() []api.AlertReceiver {
+	list := make([]api.AlertReceiver, len(n.receivers))
+	for i, r := range n.receivers {
+		list[i] = r.status()
+	}
+	return list
+}
+
+// Test sends a test alert to each receiver, once and past the queues, also if this
+// manager does not lead. It returns the outcomes.
+func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
+	now := time.Now().UTC()
+	test := entry{Alert: n.withLabels(api.Alert{
+		// Without the time, Alertmanager would take a second test for the first.
+		Labels:      map[string]string{"alertname": "BinnacleTest", "severity": string(api.Warning), "sent": now.Format(time.RFC3339)},
+		Annotations: map[string]string{"summary": "Test alert from Binnacle", "description": actor + " sent it. Nothing is wrong."},
+		Since:       now,
+	})}
+	list := make([]api.AlertReceiver, len(n.receivers))
+	var wg sync.WaitGroup
+	for i, r := range n.receivers {
+		wg.Go(func() {
+			err := r.deliver(ctx, []entry{test})
+			list[i] = r.status()
+			list[i].Error = errorText(err)
+		})
+	}
+	wg.Wait()
+	return list
+}

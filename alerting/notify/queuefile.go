@@ -1,0 +1,89 @@
+package notify
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/state/damage"
+)
+
+// formatVersion is the format of Options.Dir: one JSON list of entries per receiver.
+const formatVersion = 1
+
+// path names the queue's file after the target, so that the order of flags may change.
+func (r *receiver) path() string {
+	sum := sha256.Sum256([]byte(r.target.url + r.target.urlFile))
+	return filepath.Join(r.opts.Dir, fmt.Sprintf("%s-%x.json", r.target.format, sum[:8]))
+}
+
+// load reads the queue of the last run. A damaged file is put aside.
+func (r *receiver) load() error {
+	path := r.path()
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	q, err := decodeQueue(b, time.Now().Add(restartGrace))
+	if err != nil {
+		aside := path + ".damaged"
+		r.opts.Damaged.Report(r.log, damage.Report{
+			Store: "alerts", File: filepath.Base(path), KeptAt: aside, Lost: r.name + " gets the firing alerts once more", Err: err,
+		})
+		return os.Rename(path, aside)
+	}
+	r.queue, r.saved = q, b
+	return nil
+}
+
+// save writes the queue if it has changed. Alerts go out also when that fails, since
+// a full disk is one of the things they report.
+func (r *receiver) save() {
+	r.mu.Lock()
+	b, err := r.queue.encode()
+	r.mu.Unlock()
+	if err == nil && !bytes.Equal(b, r.saved) {
+		err = errors.Join(os.MkdirAll(r.opts.Dir, 0o700), atomicfile.Write(r.path(), b, 0o600))
+	}
+	if err == nil {
+		r.saved = b
+	} else if !r.unsaved {
+		r.log.Warn("the queue of alerts cannot be saved; a restart would repeat them", "err", err)
+	}
+	r.unsaved = err != nil
+}
+
+func (q queue) encode() ([]byte, error) {
+	list := make([]*entry, 0, len(q))
+	for _, key := range slices.Sorted(maps.Keys(q)) {
+		list = append(list, q[key])
+	}
+	return json.Marshal(list)
+}
+
+func decodeQueue(b []byte, heldUntil time.Time) (queue, error) {
+	var list []entry
+	if err := json.Unmarshal(b, &list); err != nil {
+		return nil, err
+	}
+	q := queue{}
+	for i, e := range list[:min(len(list), maxQueued)] {
+		if e.Name() == "" {
+			return nil, fmt.Errorf("alert %d has no name", i+1)
+		}
+		e.heldUntil = heldUntil
+		q[fingerprint(e.Alert)] = &e
+	}
+	return q, nil
+}

@@ -1,0 +1,144 @@
+package notify
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// DefaultRepeat is the default of Settings.Repeat, and that of Alertmanager.
+const DefaultRepeat = 4 * time.Hour
+
+// Settings are what an operator chooses.
+type Settings struct {
+	// Alertmanagers are base URLs. AlertmanagerTokenFile holds a bearer token for them.
+	Alertmanagers         []string
+	AlertmanagerTokenFile string
+	// Webhooks have the form [FORMAT=]URL, and WebhookFiles [FORMAT=]FILE, where the
+	// file holds the URL. FORMAT is slack, teams or json, the default.
+	Webhooks, WebhookFiles []string
+	// Repeat is the time after which a webhook is told again of an alert that still
+	// fires; 0 means never.
+	Repeat time.Duration
+	// PageURL is where browsers reach the manager. Messages link to it if it is set.
+	PageURL string
+}
+
+// Validate names the flag at fault. Its errors hold no URL.
+func (s Settings) Validate() error {
+	_, err := s.targets()
+	return err
+}
+
+// target is where a receiver is and what it reads. Files are read for each request,
+// so a secret can be replaced without a restart.
+type target struct {
+	format       string
+	url, urlFile string // one of them
+	tokenFile    string
+}
+
+func (s Settings) targets() ([]target, error) {
+	var all []target
+	var errs []error
+	add := func(flag string, i int, t target) {
+		if _, err := t.address(); err != nil {
+			errs = append(errs, fmt.Errorf("%s, number %d: %w", flag, i+1, err))
+		} else if !slices.Contains(all, t) {
+			all = append(all, t)
+		}
+	}
+	for i, u := range s.Alertmanagers {
+		add("--alertmanager-url", i, target{format: formatAlertmanager, url: u, tokenFile: s.AlertmanagerTokenFile})
+	}
+	for i, w := range s.Webhooks {
+		format, u := splitFormat(w)
+		add("--alert-webhook [slack=|teams=|json=]URL", i, target{format: format, url: u})
+	}
+	for i, w := range s.WebhookFiles {
+		format, file := splitFormat(w)
+		add("--alert-webhook-file [slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
+	}
+	if s.AlertmanagerTokenFile != "" {
+		if _, err := readSecret(s.AlertmanagerTokenFile); err != nil {
+			errs = append(errs, fmt.Errorf("--alertmanager-token-file: %w", err))
+		}
+	}
+	if s.Repeat != 0 && s.Repeat < time.Minute {
+		errs = append(errs, fmt.Errorf("--alert-repeat %v: want at least 1m, or 0 for never", s.Repeat))
+	}
+	if s.PageURL != "" {
+		if _, err := parseURL(s.PageURL); err != nil {
+			errs = append(errs, fmt.Errorf("--alert-page-url: %w", err))
+		}
+	}
+	return all, errors.Join(errs...)
+}
+
+func splitFormat(s string) (format, rest string) {
+	format, rest, _ = strings.Cut(s, "=")
+	switch format = strings.ToLower(format); format {
+	case formatSlack, formatTeams, formatJSON:
+		return format, rest
+	}
+	return formatJSON, s
+}
+
+const alertmanagerPath = "/api/v2/alerts"
+
+// address returns the URL to post to.
+func (t target) address() (u *url.URL, err error) {
+	text := t.url
+	if t.urlFile != "" {
+		if text, err = readSecret(t.urlFile); err != nil {
+			return nil, err
+		}
+	}
+	if u, err = parseURL(text); err != nil {
+		return nil, err
+	}
+	if t.format == formatAlertmanager && !strings.HasSuffix(u.Path, alertmanagerPath) {
+		u = u.JoinPath(alertmanagerPath)
+	}
+	return u, nil
+}
+
+func parseURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return nil, errors.New("want a URL that begins with http:// or https:// and a host")
+	}
+	return u, nil
+}
+
+// maxSecretBytes is far more than any URL or token needs.
+const maxSecretBytes = 16 << 10
+
+// readSecret returns the one line of a file in UTF-8 or UTF-16.
+func readSecret(path string) (string, error) {
+	if strings.Contains(path, "://") {
+		return "", errors.New("want the name of a file, not a URL")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop)), maxSecretBytes))
+	if err != nil {
+		return "", err
+	}
+	words := strings.Fields(string(b))
+	if len(words) != 1 || len(b) == maxSecretBytes {
+		return "", fmt.Errorf("%s: want exactly one line, without spaces", path)
+	}
+	return words[0], nil
+}

@@ -1,0 +1,61 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+)
+
+// Alerts is the answer of GET /v1/alerts.
+type Alerts struct {
+	// Firing lists the alerts that fire now, the most severe first.
+	Firing    []Alert         `json:"firing"`
+	Receivers []AlertReceiver `json:"receivers"`
+}
+
+// Alert is one result of an alert rule. Its labels identify it.
+type Alert struct {
+	Labels      map[string]string `json:"labels"`
+	Annotations map[string]string `json:"annotations"`
+	// Since is when the rule first gave this result.
+	Since time.Time `json:"since"`
+}
+
+// Name returns the name of the alert's rule.
+func (a Alert) Name() string { return a.Labels["alertname"] }
+
+// Summary says in one line what is wrong.
+func (a Alert) Summary() string { return cmp.Or(a.Annotations["summary"], a.Name()) }
+
+// Severity returns the label "severity". Any unknown value counts as a warning.
+func (a Alert) Severity() Severity {
+	if s := Severity(a.Labels["severity"]); s == Critical || s == Info {
+		return s
+	}
+	return Warning
+}
+
+// AlertReceiver is the state of an Alertmanager or a webhook.
+type AlertReceiver struct {
+	// Name is the format and a number, such as slack-1.
+	Name string `json:"name"`
+	// Host is the host of its URL. The rest of the URL is a secret.
+	Host string `json:"host"`
+	// Waiting counts the alerts that are due and not yet delivered.
+	Waiting      int       `json:"waiting"`
+	LastDelivery time.Time `json:"last_delivery,omitzero"`
+	// Error says why the last attempt failed. It is empty after a success.
+	Error string `json:"error,omitempty"`
+}
+
+// Alerts calls GET /v1/alerts.
+func (c *Client) Alerts(ctx context.Context) (Alerts, error) {
+	return call[Alerts](ctx, c, http.MethodGet, "/v1/alerts", nil)
+}
+
+// TestAlert calls POST /v1/alerts/test and returns the outcome for each receiver.
+func (c *Client) TestAlert(ctx context.Context) ([]AlertReceiver, error) {
+	list, err := call[List[AlertReceiver]](ctx, c, http.MethodPost, "/v1/alerts/test", nil)
+	return list.Items, err
+}

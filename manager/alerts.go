@@ -1,0 +1,99 @@
+package manager
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/rules"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/manager/health"
+	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
+)
+
+// AlertOptions say which alert rules the manager evaluates and whom it tells.
+type AlertOptions struct {
+	notify.Settings
+	// RulesFile replaces the built-in rules; empty keeps them.
+	RulesFile string
+	// Interval is the time between evaluations; 0 means the default.
+	Interval time.Duration
+	// Cluster is the label "cluster" of the alerts that are sent; empty means the
+	// cluster's id.
+	Cluster string
+}
+
+func defaultAlertOptions() AlertOptions {
+	return AlertOptions{Settings: notify.Settings{Repeat: notify.DefaultRepeat}, Interval: ownInterval}
+}
+
+// The bounds of AlertOptions.Interval. After a restart an alert is back with the
+// fourth evaluation at the latest, and the notifier waits two minutes for it.
+const minAlertInterval, maxAlertInterval = 100 * time.Millisecond, 30 * time.Second
+
+func (o AlertOptions) validate() error {
+	err := o.Validate()
+	if o.Interval != 0 && (o.Interval < minAlertInterval || o.Interval > maxAlertInterval) {
+		err = errors.Join(err, fmt.Errorf("--alert-interval %v: want %v to %v", o.Interval, minAlertInterval, maxAlertInterval))
+	}
+	return err
+}
+
+// openAlerts connects the rule engine to the stores and to the receivers.
+func (m *Manager) openAlerts() (err error) {
+	o := m.opts.Alerts
+	if m.notifier, err = notify.Open(notify.Options{
+		Settings: o.Settings, Dir: filepath.Join(m.opts.DataDir, "alerts"),
+		Labels: map[string]string{"cluster": cmp.Or(o.Cluster, string(m.authority.Cluster()))},
+		Leads:  m.store.Leads, Instance: m.name, Damaged: m.damaged, Log: m.opts.Log, Metrics: m.set,
+	}); err != nil {
+		return fmt.Errorf("open the receivers of alerts: %w", err)
+	}
+	if m.alerts, err = evaluator.New(evaluator.Options{
+		RulesFile: o.RulesFile, Interval: cmp.Or(o.Interval, ownInterval), PageURL: o.PageURL,
+		Query: m.queryForAlerts, WriteOwn: m.writeMetrics,
+		OwnLabels:  labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name),
+		Appendable: m.metrics.RuleAppendable(), Queryable: m.metrics.Queryable(),
+		Notify: m.notifier.Update, Log: m.opts.Log, Metrics: m.set,
+	}); err != nil {
+		return fmt.Errorf("--alert-rules: %w", err)
+	}
+	m.set.RegisterMetricsWriter(m.writeSituation)
+	return nil
+}
+
+// ruleGroups serves the metrics store, which opens before the rules.
+func (m *Manager) ruleGroups() []*rules.Group { return m.alerts.Groups() }
+
+// queryForAlerts fails while the store takes nothing. The missing data would resolve
+// every alert about traffic otherwise.
+func (m *Manager) queryForAlerts(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
+	if m.metrics.ReadOnly() {
+		return nil, tsmetrics.ErrReadOnly
+	}
+	return m.metrics.Query(ctx, expr, at)
+}
+
+// writeSituation writes the metrics that exist for alert rules to read.
+func (m *Manager) writeSituation(w io.Writer) {
+	now := time.Now()
+	rollouts, _ := m.rollout.Rollouts(context.Background()) // fails only when its context ends
+	health.WriteMetrics(w, &health.Seen{Now: now, Nodes: m.registry.Nodes(now), Rollouts: rollouts})
+
+	// Binnacle renews all other certificates by itself.
+	if m.opts.TLSCert != "" && m.pageTLS != nil {
+		if cert, err := m.pageTLS.GetCertificate(&tls.ClientHelloInfo{}); err == nil && cert.Leaf != nil {
+			fmt.Fprintln(w, "binnacle_certificate_expiry_timestamp_seconds", cert.Leaf.NotAfter.Unix())
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package health
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const alertsLink = "/alerts"
+
+// alertTroubles lists the firing alerts that the known troubles do not cover, and
+// the receivers that do not take their alerts.
+func alertTroubles(alerts api.Alerts, known []api.Trouble) (out []api.Trouble) {
+	listed := map[string]bool{}
+	for _, t := range known {
+		listed[t.Key] = true
+	}
+	for _, a := range alerts.Firing {
+		if !covered(a, listed) {
+			out = append(out, api.Trouble{
+				Key: fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels)), Severity: a.Severity(),
+				Subject: "Alert:", Text: strings.TrimSuffix(a.Summary(), "."), Link: alertsLink, Since: a.Since,
+			})
+		}
+	}
+	for _, r := range alerts.Receivers {
+		if r.Error != "" && r.Waiting > 0 {
+			out = append(out, api.Trouble{
+				Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "does not take alerts: " + r.Error, Link: alertsLink,
+			})
+		}
+	}
+	return out
+}
+
+// covered reports whether a trouble says the same as an alert, with more detail.
+func covered(a api.Alert, listed map[string]bool) bool {
+	switch a.Name() {
+	case "BinnacleNodeDown", "BinnacleRolloutAsks", "BinnacleRolloutFailed", "BinnacleAlertsUndelivered",
+		"BinnacleNoQuorum", "BinnacleManagerSilent":
+		return true // alert and trouble come from the same facts, and the trouble is newer
+	case "BinnacleLicenseEnds":
+		return listed["license/warning"] || listed["license/expired"]
+	case "BinnacleBackendErrors":
+		port, _ := strconv.Atoi(a.Labels["server_port"]) // 0 if there is none
+		return listed[backendKey+string(binnacle.MakeBackendID(a.Labels["server_address"], port))]
+	}
+	return false
+}
+
+// WriteMetrics writes, as Prometheus text, which nodes are down and which groups have
+// a rollout that needs a person. Alerts on them last as long as the page shows them.
+func WriteMetrics(w io.Writer, s *Seen) {
+	down := map[string]int{} // two nodes may have one name
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.Managed && n.State == api.Down {
+			down[fmt.Sprintf(`binnacle_node_down{group=%q,node="%s"}`, n.Group, labelValue.Replace(binnacle.Line(nameOf(n))))]++
+		}
+	}
+	for _, series := range slices.Sorted(maps.Keys(down)) {
+		fmt.Fprintln(w, series, down[series])
+	}
+
+	asking, failed := map[binnacle.Group]int{}, map[binnacle.Group]int{}
+	for i := range s.Rollouts {
+		asking[s.Rollouts[i].Group] = 0
+	}
+	for _, r := range latestRollouts(s) {
+		switch {
+		case r.State == api.RolloutFailed || r.State == api.RolloutRollingBack:
+			failed[r.Group] = 1
+		case asks(&r):
+			asking[r.Group] = 1
+		}
+	}
+	for _, g := range slices.Sorted(maps.Keys(asking)) {
+		fmt.Fprintf(w, `binnacle_rollout_asking{group=%q} %d`+"\n", g, asking[g])
+		fmt.Fprintf(w, `binnacle_rollout_failed{group=%q} %d`+"\n", g, failed[g])
+	}
+}
+
+var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)

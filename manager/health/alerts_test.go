@@ -1,0 +1,48 @@
+package health
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func TestAlertsAreListedOnce(t *testing.T) {
+	backend := func(host string) api.Alert {
+		return api.Alert{
+			Labels:      map[string]string{"alertname": "BinnacleBackendErrors", "server_address": host, "server_port": "80"},
+			Annotations: map[string]string{"summary": host + " fails"},
+		}
+	}
+	got := alertTroubles(api.Alerts{Firing: []api.Alert{backend("known"), backend("other")}}, []api.Trouble{{Key: backendKey + "known:80"}})
+	if len(got) != 1 || got[0].Text != "other fails" {
+		t.Errorf("got %+v; want only the backend that has no trouble of its own", got)
+	}
+}
+
+func TestWriteMetrics(t *testing.T) {
+	now := time.Now()
+	var got strings.Builder
+	WriteMetrics(&got, &Seen{
+		Now: now,
+		Nodes: []api.Node{
+			{Name: `gw "1"`, Group: "a", Managed: true, State: api.Down},
+			{Name: "gw-2", Group: "a", Managed: true, State: api.Left},
+		},
+		Rollouts: []api.Rollout{
+			{ID: "1", Group: "a", State: api.RolloutFailed, Ended: now},
+			{ID: "2", Group: "b", State: api.RolloutFailed, Ended: now},
+			{ID: "3", Group: "b", State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking}}},
+		},
+	})
+	want := `binnacle_node_down{group="a",node="gw \"1\""} 1
+binnacle_rollout_asking{group="a"} 0
+binnacle_rollout_failed{group="a"} 1
+binnacle_rollout_asking{group="b"} 1
+binnacle_rollout_failed{group="b"} 0
+`
+	if got.String() != want {
+		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+}

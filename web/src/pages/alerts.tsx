@@ -1,0 +1,73 @@
+// The alerts that fire, and the receivers that are told of them.
+
+import { useState } from "preact/hooks";
+import { sendTestAlert } from "../actions";
+import type { Alert, AlertReceiver, List } from "../api";
+import { Act, Pending, Progress } from "../components/act";
+import { Shape, Time, toneWord } from "../components/marks";
+import { type Column, Table } from "../components/table";
+import { exact, parseTime, plural } from "../format";
+import { alertsPath } from "../resources";
+import { type Doing, managerNow, type Store, useData } from "../store";
+
+export function AlertsPage({ store }: { store: Store }) {
+  const got = useData(store, alertsPath);
+  const { firing = [], receivers = [] } = got.body ?? {};
+  const now = managerNow(store.state, Date.now());
+  return (
+    <>
+      <section aria-labelledby="title">
+        <header class="bar"><h1 id="title">Alerts</h1></header>
+        <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
+          {firing.length === 0 ? <p class="calm">No alert fires.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
+        </Pending>
+      </section>
+      {got.body && <Receivers store={store} receivers={receivers} now={now} />}
+    </>
+  );
+}
+
+function Firing({ alert: { labels, annotations, since }, now }: { alert: Alert; now: number }) {
+  const tone = labels.severity === "critical" ? "bad" : labels.severity === "info" ? "info" : "warn";
+  const words = (annotations.description ?? "").split("`"); // commands stand between backticks
+  return (
+    <li data-testid="alert">
+      <p>
+        <Shape tone={tone} /> <span class="sr">{toneWord(tone)}: </span>
+        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} /></span>
+      </p>
+      <p>{words.map((w, i) => (i % 2 === 1 ? <code key={i}>{w}</code> : w))}</p>
+    </li>
+  );
+}
+
+function Receivers({ store, receivers, now }: { store: Store; receivers: AlertReceiver[]; now: number }) {
+  const [sort, setSort] = useState("");
+  const columns: Column<AlertReceiver>[] = [
+    { key: "name", label: "Receiver", sort: (r) => r.name, cell: (r) => r.name },
+    { key: "host", label: "Host", sort: (r) => r.host, cell: (r) => r.host },
+    { key: "waiting", label: "Waiting", num: true, sort: (r) => r.waiting, cell: (r) => exact(r.waiting) },
+    { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, cell: (r) => <Time at={parseTime(r.last_delivery)} now={now} /> },
+    { key: "error", label: "Problem", sort: (r) => r.error, cell: (r) => <span class="tone-warn">{r.error}</span> },
+  ];
+  return (
+    <section aria-labelledby="receivers-title">
+      <header class="bar">
+        <h2 id="receivers-title">Receivers</h2>
+        {receivers.length > 0 && (
+          <Act store={store} action={sendTestAlert} label="Send a test alert" effect={`It goes to ${plural(receivers.length, "receiver")} and may wake somebody.`} testid="test-alert" />
+        )}
+      </header>
+      <Progress store={store} of={sendTestAlert.key} done={outcome} />
+      <Table
+        caption="Receivers of alerts" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
+        filter="" onFilter={() => undefined} empty="Nobody is told. Start the manager with --alertmanager-url or --alert-webhook-file."
+      />
+    </section>
+  );
+}
+
+function outcome(d: Doing): string {
+  const all = (d.body as List<AlertReceiver>).items ?? [];
+  return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} took the test alert.`;
+}
