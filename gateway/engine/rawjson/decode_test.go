@@ -1,0 +1,164 @@
+package rawjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
+	"github.com/luraproject/lura/v2/proxy"
+)
+
+var (
+	names   = []string{`a`, `b`, `c`, `a`, `b`, ``, `\u0061`, `a.b`, `a!`, `collection`, `<`, `\"`, "\xff", "\xfe", `\ufffd`, `\uffff`, `😀`}
+	letters = []string{
+		`x`, `,`, `é`, `😀`, `<`, `>`, `&`, `\/`, `\\`, `\"`, `\b`, `\f`, `\n`, `\u0000`, `\u001F`, "\x7f", `\u00E9`, "\u2028", `\u2029`,
+		`\ud83d`, `\ude00`, `\uD800`, "\ufffd", "\xff", "\xe2", "\x80", "\xf0\x9f", "\xed\xa0\x80", "\xc0\xaf",
+	}
+	scalars = []string{`null`, `true`, `false`, `0`, `-0`, `1.0`, `1E+2`, `-1.50e-07`, `1e999`, `123456789012345678901234567890`}
+	paths   = []string{"a", "b", "c", "a.a", "a.b", "b.a", "a.b.c", "a.b.a", "", "a.", "collection", "collection.a", "content", "\ufffd"}
+)
+
+func pick(r *rand.Rand, from ...string) string { return from[r.IntN(len(from))] }
+
+func several(r *rand.Rand, most int, f func() string) []string {
+	all := make([]string, r.IntN(most+1))
+	for i := range all {
+		all[i] = f()
+	}
+	return all
+}
+
+func randomValue(r *rand.Rand, depth int) string {
+	space := pick(r, "", "", " ", "\r\n\t")
+	switch n := r.IntN(5) + depth; {
+	case n < 4:
+		member := func() string { return `"` + pick(r, names...) + `"` + space + `:` + randomValue(r, depth+1) }
+		return space + "{" + strings.Join(several(r, 5, member), ","+space) + space + "}"
+	case n == 4:
+		return "[" + space + strings.Join(several(r, 3, func() string { return randomValue(r, depth+1) }), ",") + "]"
+	case r.IntN(2) == 0:
+		return `"` + strings.Join(several(r, 5, func() string { return pick(r, letters...) }), "") + `"`
+	}
+	return pick(r, scalars...) + space
+}
+
+func randomBackend(r *rand.Rand) *config.Backend {
+	path := func() string { return pick(r, paths...) }
+	b := &config.Backend{
+		Encoding: pick(r, "", "json", "safejson"), IsCollection: r.IntN(6) == 0,
+		Target: pick(r, "", "", path()), Group: pick(r, "", "", "g<\xff"), DenyList: several(r, 3, path),
+		Mapping: map[string]string{path(): path()}, // Lura applies several in random order
+	}
+	if r.IntN(2) == 0 {
+		b.AllowList = several(r, 4, path)
+	}
+	b.Decoder = encoding.GetRegister().Get(b.Encoding)(b.IsCollection)
+	return b
+}
+
+// answer is what a client learns of a body: the text, and whether Lura finds it empty.
+func answer(b *config.Backend, decode encoding.Decoder, encode func(any) ([]byte, error), body io.Reader) string {
+	var data map[string]any
+	if err := decode(body, &data); err != nil {
+		return fmt.Sprintf("%T: %v", err, err)
+	}
+	data = proxy.NewEntityFormatter(b).Format(proxy.Response{Data: data}).Data
+	out, err := encode(data)
+	return fmt.Sprintf("%d %s %v", len(data), out, err)
+}
+
+func marshal(v any) ([]byte, error) {
+	var out bytes.Buffer
+	err := Write(&out, v)
+	return out.Bytes(), err
+}
+
+// compare wants Lura's answer to a document, however it arrives and ends.
+func compare(t *testing.T, b *config.Backend, doc string) {
+	t.Helper()
+	for name, arrive := range map[string]func(io.Reader) io.Reader{
+		"whole":        iotest.DataErrReader,
+		"byte by byte": iotest.OneByteReader,
+		"then broken":  func(r io.Reader) io.Reader { return io.MultiReader(r, iotest.ErrReader(errors.New("reset"))) },
+	} {
+		fast, plain := strings.NewReader(doc), strings.NewReader(doc)
+		got, want := answer(b, NewDecoder(b), marshal, arrive(fast)), answer(b, b.Decoder, json.Marshal, arrive(plain))
+		if got != want {
+			t.Fatalf("%.300q, %s, by %+v:\n got %.300q\nwant %.300q", doc, name, b, got, want)
+		}
+		// Waiting for one byte more could turn an answer into a time-out. After a
+		// syntax error, jsontext may read one value further before it fails.
+		if name == "byte by byte" && !strings.HasPrefix(want, "*json.SyntaxError") && fast.Len() != plain.Len() {
+			t.Fatalf("%.300q by %+v: left %d bytes unread; want %d", doc, b, fast.Len(), plain.Len())
+		}
+	}
+}
+
+func TestRandomDocumentsGiveLurasAnswer(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 4000 {
+		b, doc := randomBackend(r), randomValue(r, 0)
+		compare(t, b, doc)
+		at := r.IntN(len(doc))
+		compare(t, b, doc[:at]+pick(r, "", ",", ":", `"`, "}", "]", "{", `\`, "0", "\x00")+pick(r, "", doc[at:], doc[at+1:]))
+	}
+}
+
+// The comparisons would also pass if every document went to Lura's decoder.
+func TestValidDocumentsNeedNoSecondDecoder(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	for range 2000 {
+		b, doc := randomBackend(r), randomValue(r, 0)
+		b.IsCollection = doc[0] == '['
+		b.Decoder = func(io.Reader, *map[string]any) error { return errUnusual }
+		if err := NewDecoder(b)(iotest.HalfReader(strings.NewReader(doc)), new(map[string]any)); err != nil {
+			t.Fatalf("%q: %v", doc, err)
+		}
+	}
+}
+
+func TestDeepAndHugeDocuments(t *testing.T) {
+	huge := strings.Repeat("k", maxPooledBytes/2)
+	docs := []string{`{"a":{"` + huge + `":1,"b":2,"` + huge + `":3}}`}
+	for _, depth := range []int{maxDepth - 1, maxDepth, maxDepth + 1, 9999, 10_000, 10_001} { // encoding/json stops at 10,000
+		docs = append(docs, strings.Repeat(`{"b":0,"a":`, depth)+"1"+strings.Repeat("}", depth),
+			`{"a":`+strings.Repeat("[", depth-1)+strings.Repeat("]", depth-1)+"}")
+	}
+	for _, doc := range docs {
+		compare(t, &config.Backend{Decoder: encoding.JSONDecoder}, doc)
+		compare(t, &config.Backend{Decoder: encoding.JSONDecoder, AllowList: []string{"b"}}, doc)
+	}
+}
+
+func TestResultsOutliveTheirBuffers(t *testing.T) {
+	decode := NewDecoder(&config.Backend{Decoder: encoding.JSONDecoder})
+	var first, second map[string]any
+	if err := errors.Join(decode(strings.NewReader(`{"a":[1]}`), &first), decode(strings.NewReader(`{"b":[2]}`), &second)); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := marshal(first); string(got) != `{"a":[1]}` {
+		t.Errorf("the first of two documents: got %s", got)
+	}
+}
+
+func FuzzDecoder(f *testing.F) {
+	for i, doc := range []string{``, ` `, `null`, `7`, `"a"`, `[]`, `{}`, `{} x`, `{}{}`, "\ufeff{}", `{"a":01}`, `{"a":1,}`, `{1:2}`, `<html>`} {
+		f.Add(doc, uint64(i))
+	}
+	r := rand.New(rand.NewPCG(5, 6))
+	for range 30 {
+		f.Add(randomValue(r, 0), r.Uint64())
+	}
+	f.Fuzz(func(t *testing.T, doc string, seed uint64) {
+		compare(t, &config.Backend{Encoding: encoding.SAFE_JSON, Decoder: encoding.SafeJSONDecoder}, doc)
+		compare(t, randomBackend(rand.New(rand.NewPCG(seed, 0))), doc)
+	})
+}
