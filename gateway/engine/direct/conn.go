@@ -1,0 +1,146 @@
+package direct
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"syscall"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// errStale says that a connection from the pool failed before the first byte of
+// an answer. The backend has most likely closed it as idle, and a GET may be
+// repeated (RFC 9112, section 9.3.1).
+var errStale = errors.New("the idle connection is no longer usable")
+
+// conn is a connection to a backend. It belongs to the pool or to one request;
+// others may only close it.
+type conn struct {
+	pool   *pool
+	addr   string
+	socket net.Conn
+	raw    syscall.RawConn
+	limit  io.LimitedReader // reads socket, and bounds the header of an answer
+	in     *bufio.Reader    // reads limit
+
+	idleSince time.Time // zero until it first comes into the pool
+}
+
+func newConn(p *pool, addr string, socket net.Conn) (*conn, error) {
+	raw, err := socket.(syscall.Conn).SyscallConn()
+	if err != nil {
+		return nil, errors.Join(err, socket.Close())
+	}
+	c := &conn{pool: p, addr: addr, socket: socket, raw: raw, limit: io.LimitedReader{R: socket}}
+	c.in = bufio.NewReader(&c.limit)
+	return c, nil
+}
+
+func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed already
+
+// exchange sends wire, the bytes of req, and reads the header of the answer. The
+// caller gives up c: it returns to the pool or is closed when the answer ends.
+func (c *conn) exchange(req *http.Request, wire []byte, maxHeaderBytes int64) (*http.Response, error) {
+	b := &body{conn: c, ctx: req.Context(), stop: afterFunc(req.Context(), c.close)}
+	c.limit.N = maxHeaderBytes
+	if err := c.send(wire); err != nil {
+		b.release(false)
+		return nil, err
+	}
+	resp, err := c.readHeader(req)
+	if err != nil {
+		if c.limit.N <= 0 {
+			err = fmt.Errorf("net/http: server response headers exceeded %d bytes; aborted", maxHeaderBytes)
+		}
+		b.release(false)
+		// Clients and logs see these words, so they are http.Transport's.
+		return nil, fmt.Errorf("net/http: HTTP/1.x transport connection broken: %w", err)
+	}
+	c.limit.N = math.MaxInt64
+	b.keepAlive = !resp.Close && resp.StatusCode >= http.StatusOK
+	switch {
+	case switchesProtocol(resp):
+		b.content, resp.Body = c.in, b
+	case resp.ContentLength == 0:
+		b.release(b.keepAlive)
+	default:
+		b.content, resp.Body = resp.Body, b
+	}
+	return resp, nil
+}
+
+// send writes a request and waits for the first byte of the answer.
+func (c *conn) send(wire []byte) error {
+	if c.idleSince.IsZero() {
+		if _, err := c.socket.Write(wire); err != nil {
+			return err
+		}
+		_, err := c.in.Peek(1)
+		return err
+	}
+	// Nobody watched the idle connection, and bytes that came meanwhile must not
+	// be taken for this request's answer. The read that checks for them replaces
+	// the one that would find nothing right after the write: raw.Read calls the
+	// function again once the socket is readable.
+	sent := false
+	err := c.raw.Read(func(fd uintptr) (done bool) {
+		if sent || !isSilent(fd) {
+			return true
+		}
+		_, err := c.socket.Write(wire)
+		sent = err == nil
+		return !sent
+	})
+	if err != nil || !sent {
+		return errStale
+	}
+	if _, err := c.in.Peek(1); err != nil {
+		return errStale
+	}
+	return nil
+}
+
+// readHeader reads up to the body of the final answer.
+func (c *conn) readHeader(req *http.Request) (*http.Response, error) {
+	for {
+		resp, err := http.ReadResponse(c.in, req)
+		if err != nil || resp.StatusCode/100 != 1 || resp.StatusCode == http.StatusSwitchingProtocols {
+			return resp, err
+		}
+	}
+}
+
+func switchesProtocol(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusSwitchingProtocols && resp.Header.Get("Upgrade") != "" &&
+		httpguts.HeaderValuesContainsToken(resp.Header["Connection"], "Upgrade")
+}
+
+// isUsable reports whether an idle connection can take a request.
+func (c *conn) isUsable() (usable bool) {
+	err := c.raw.Control(func(fd uintptr) { usable = isSilent(fd) })
+	return err == nil && usable
+}
+
+// isSilent reports whether the peer of a non-blocking socket has neither sent
+// anything nor closed it. If it has, a byte may be lost.
+func isSilent(fd uintptr) bool {
+	var b [1]byte
+	_, err := syscall.Read(int(fd), b[:])
+	return errors.Is(err, syscall.EAGAIN)
+}
+
+// afterFunc is context.AfterFunc, without a second registration for a context
+// that wraps another, as those of the engine do.
+func afterFunc(ctx context.Context, f func()) (stop func() bool) {
+	if wrapper, ok := ctx.(interface{ AfterFunc(func()) func() bool }); ok {
+		return wrapper.AfterFunc(f)
+	}
+	return context.AfterFunc(ctx, f)
+}

@@ -1,0 +1,208 @@
+package direct
+
+import (
+	"container/list"
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// sweepInterval is how long a connection may stay in the pool after it has expired
+// or the backend has closed it. No request is sent on it in that time.
+const sweepInterval = time.Second
+
+type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// pool dials connections and keeps the idle ones.
+type pool struct {
+	dial        dialFunc
+	maxIdle     int             // for each host
+	idleTimeout time.Duration   // 0 is none
+	ctx         context.Context // of dials; ends when the pool is closed
+	cancel      context.CancelFunc
+
+	mu      sync.Mutex       // guards what follows, and all hosts and waiters
+	hosts   map[string]*host // by host:port
+	sweeper *time.Timer      // nil while there are no hosts
+}
+
+// host is what the pool holds for one address.
+type host struct {
+	idle    []*conn   // the most recently used one last
+	waiting list.List // of *waiter, oldest first
+}
+
+// waiter is a request without a connection. It takes the one that it dials or one
+// that becomes idle, whichever comes first, so that a burst does not wait for a
+// backend that is slow to accept.
+type waiter struct {
+	host  *host
+	place *list.Element // in host.waiting; nil once it is served
+	conn  *conn
+	err   error
+	ready chan struct{} // closed when conn or err is set
+}
+
+// serveLocked ends the wait, and reports false if it has ended before.
+func (w *waiter) serveLocked(c *conn, err error) bool {
+	if w.place == nil {
+		return false
+	}
+	w.host.waiting.Remove(w.place)
+	w.place, w.conn, w.err = nil, c, err
+	close(w.ready)
+	return true
+}
+
+func newPool(dial dialFunc, maxIdle int, idleTimeout time.Duration) *pool {
+	p := &pool{dial: dial, maxIdle: maxIdle, idleTimeout: idleTimeout, hosts: map[string]*host{}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	return p
+}
+
+// get returns a connection to addr, which the caller then owns.
+func (p *pool) get(ctx context.Context, addr string) (*conn, error) {
+	c, w := p.takeOrQueue(addr)
+	if c != nil {
+		return c, nil
+	}
+	go p.dialFor(w, addr) // may outlast the request, for the benefit of the next
+	select {
+	case <-w.ready:
+		return w.conn, w.err
+	case <-ctx.Done():
+		if !p.serve(w, nil, ctx.Err()) && w.conn != nil {
+			p.put(w.conn)
+		}
+		return nil, ctx.Err()
+	}
+}
+
+// takeOrQueue returns an idle connection or else a place in the queue.
+func (p *pool) takeOrQueue(addr string) (*conn, *waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := p.hostLocked(addr)
+	if last := len(h.idle) - 1; last >= 0 && !p.isExpired(h.idle[last]) {
+		c := h.idle[last]
+		h.idle = slices.Delete(h.idle, last, last+1)
+		return c, nil
+	}
+	w := &waiter{host: h, ready: make(chan struct{})}
+	w.place = h.waiting.PushBack(w)
+	return nil, w
+}
+
+func (p *pool) dialFor(w *waiter, addr string) {
+	var c *conn
+	socket, err := p.dial(p.ctx, "tcp", addr)
+	if err == nil {
+		c, err = newConn(p, addr, socket)
+	}
+	if !p.serve(w, c, err) && c != nil {
+		p.put(c)
+	}
+}
+
+func (p *pool) serve(w *waiter, c *conn, err error) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return w.serveLocked(c, err)
+}
+
+// put takes back a connection that is ready for another request.
+func (p *pool) put(c *conn) {
+	c.idleSince = time.Now()
+	if !p.keep(c) {
+		c.close()
+	}
+}
+
+func (p *pool) keep(c *conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return false
+	}
+	h := p.hostLocked(c.addr)
+	if first := h.waiting.Front(); first != nil {
+		return first.Value.(*waiter).serveLocked(c, nil)
+	}
+	if len(h.idle) >= p.maxIdle {
+		return false
+	}
+	h.idle = append(h.idle, c)
+	return true
+}
+
+func (p *pool) hostLocked(addr string) *host {
+	h := p.hosts[addr]
+	if h == nil {
+		h = new(host)
+		p.hosts[addr] = h
+		if p.sweeper == nil {
+			p.sweeper = time.AfterFunc(sweepInterval, p.sweep)
+		}
+	}
+	return h
+}
+
+func (p *pool) isExpired(c *conn) bool {
+	return p.idleTimeout > 0 && time.Since(c.idleSince) >= p.idleTimeout
+}
+
+// sweep closes the idle connections that are of no more use, and runs again for as
+// long as there are hosts.
+func (p *pool) sweep() {
+	p.closeIdle(func(c *conn) bool { return p.isExpired(c) || !c.isUsable() })
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.hosts) > 0 {
+		p.sweeper.Reset(sweepInterval)
+	} else {
+		p.sweeper = nil
+	}
+}
+
+func (p *pool) close() {
+	p.cancel()
+	p.closeIdle(func(*conn) bool { return true })
+}
+
+// closeIdle closes the idle connections that are unwanted. It locks the pool for
+// one host at a time, so that requests get in between.
+func (p *pool) closeIdle(unwanted func(*conn) bool) {
+	p.mu.Lock()
+	addrs := slices.Collect(maps.Keys(p.hosts))
+	p.mu.Unlock()
+	for _, addr := range addrs {
+		for _, c := range p.remove(addr, unwanted) {
+			c.close()
+		}
+	}
+}
+
+// remove takes out the unwanted idle connections of a host, and forgets a host that
+// has nothing left: redirects and DNS can name any number of them.
+func (p *pool) remove(addr string, unwanted func(*conn) bool) (removed []*conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := p.hosts[addr]
+	if h == nil {
+		return nil
+	}
+	h.idle = slices.DeleteFunc(h.idle, func(c *conn) bool {
+		if !unwanted(c) {
+			return false
+		}
+		removed = append(removed, c)
+		return true
+	})
+	if len(h.idle) == 0 && h.waiting.Len() == 0 {
+		delete(p.hosts, addr)
+	}
+	return removed
+}

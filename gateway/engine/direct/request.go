@@ -1,0 +1,61 @@
+package direct
+
+import (
+	"bytes"
+	"cmp"
+	"net/http"
+	"net/textproto"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// writeRequest writes a GET without a body as http.Request.Write does, but for the
+// empty line at its end, and in a fraction of the time. It reports false for a
+// request that is invalid, or that net/http would correct, complete or treat
+// specially; w then holds nothing of use.
+func writeRequest(w *bytes.Buffer, req *http.Request) bool {
+	host, target := cmp.Or(req.Host, req.URL.Host), req.URL.RequestURI()
+	agent := req.Header.Get("User-Agent")
+	if agent == "" || !httpguts.ValidHostHeader(host) || strings.Contains(host, "%") || strings.ContainsFunc(target, isControl) {
+		return false
+	}
+	names := make([]string, 0, 16) // on the stack for most requests
+	for name, values := range req.Header {
+		if !httpguts.ValidHeaderFieldName(name) || slices.ContainsFunc(values, isInvalidValue) {
+			return false
+		}
+		switch name {
+		case "Upgrade", "Expect":
+			return false
+		case "Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer": // not copied by net/http
+		default:
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+
+	w.WriteString("GET ")
+	w.WriteString(target)
+	w.WriteString(" HTTP/1.1\r\n")
+	writeField(w, "Host", host)
+	writeField(w, "User-Agent", agent)
+	for _, name := range names {
+		for _, value := range req.Header[name] {
+			writeField(w, name, value)
+		}
+	}
+	return true
+}
+
+func writeField(w *bytes.Buffer, name, value string) {
+	w.WriteString(name)
+	w.WriteString(": ")
+	w.WriteString(textproto.TrimString(value))
+	w.WriteString("\r\n")
+}
+
+func isControl(r rune) bool { return r < ' ' || r == 0x7f }
+
+func isInvalidValue(v string) bool { return !httpguts.ValidHeaderFieldValue(v) }

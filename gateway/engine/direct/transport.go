@@ -1,0 +1,131 @@
+// Package direct sends simple requests to backends on the caller's goroutine.
+//
+// http.Transport runs two goroutines for each connection and passes every request
+// and answer through both. It needs them to send a body while an answer arrives.
+// A short GET does not: it can be written at once and its answer read afterwards,
+// which saves the hand-overs and two stacks for each connection.
+//
+// This package does that for GET requests without a body over unencrypted HTTP/1.1,
+// and gives all other requests to an http.Transport. Answers are still parsed by
+// net/http. The engine uses it on the fast path.
+package direct
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"sync"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// maxRequestBytes bounds the requests that are sent directly. They must fit into
+// the send buffer of a socket, because nobody reads while they are written.
+const maxRequestBytes = 8 << 10
+
+// defaultMaxHeaderBytes is http.Transport's bound on the header of an answer.
+const defaultMaxHeaderBytes = 10 << 20
+
+// Transport is an http.RoundTripper that sends the same bytes, repeats the same
+// requests and returns the same answers and errors as the http.Transport it was
+// made from. It has idle connections of its own, and is safe for concurrent use.
+type Transport struct {
+	standard *http.Transport
+	pool     *pool // nil if the settings of standard rule out direct requests
+}
+
+// New returns a transport with the settings of standard, which must dial TCP
+// connections. With a limit that the two would have to share, a time-out for
+// headers or no keep-alive, it gives all requests to standard.
+func New(standard *http.Transport) *Transport {
+	t := &Transport{standard: standard}
+	if standard.MaxIdleConns != 0 || standard.MaxConnsPerHost != 0 || standard.ResponseHeaderTimeout != 0 ||
+		standard.DisableKeepAlives || standard.MaxIdleConnsPerHost < 0 || standard.Protocols != nil {
+		return t
+	}
+	dial := standard.DialContext
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	t.pool = newPool(dial, cmp.Or(standard.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost), standard.IdleConnTimeout)
+	return t
+}
+
+// Close ends the dials under way and closes the transport's own connections, each
+// as soon as it is idle. The transport must not be used afterwards.
+func (t *Transport) Close() {
+	if t.pool != nil {
+		t.pool.close()
+	}
+}
+
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// RoundTrip implements http.RoundTripper.
+func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if !t.takes(req) {
+		return t.standard.RoundTrip(req)
+	}
+	wire := buffers.Get().(*bytes.Buffer)
+	wire.Reset()
+	if !writeRequest(wire, req) || wire.Len() > maxRequestBytes {
+		return t.standard.RoundTrip(req)
+	}
+	defer buffers.Put(wire)
+	askGzip := !t.standard.DisableCompression && req.Header.Get("Accept-Encoding") == "" && req.Header.Get("Range") == ""
+	if askGzip {
+		writeField(wire, "Accept-Encoding", "gzip")
+	}
+	wire.WriteString("\r\n")
+
+	ctx, addr := req.Context(), req.URL.Host
+	if req.URL.Port() == "" {
+		addr = net.JoinHostPort(req.URL.Hostname(), "80")
+	}
+	for ctx.Err() == nil {
+		c, err := t.pool.get(ctx, addr)
+		if err != nil {
+			return nil, causeOr(ctx, err)
+		}
+		resp, err := c.exchange(req, wire.Bytes(), cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
+		if errors.Is(err, errStale) {
+			continue
+		} else if err != nil {
+			return nil, causeOr(ctx, err)
+		}
+		if askGzip {
+			decompress(resp)
+		}
+		return resp, nil
+	}
+	return nil, context.Cause(ctx)
+}
+
+// takes reports whether req is of a kind that can be sent directly.
+func (t *Transport) takes(req *http.Request) bool {
+	switch {
+	case t.pool == nil, req.Method != http.MethodGet, req.Close, req.TransferEncoding != nil,
+		req.Body != nil && req.Body != http.NoBody, req.ContentLength != 0, req.Trailer != nil,
+		req.URL == nil || req.URL.Scheme != "http" || req.URL.Host == "" || !httpguts.ValidHostHeader(req.URL.Host),
+		httptrace.ContextClientTrace(req.Context()) != nil:
+		return false
+	}
+	if t.standard.Proxy == nil {
+		return true
+	}
+	proxy, err := t.standard.Proxy(req)
+	return proxy == nil && err == nil
+}
+
+// causeOr returns why ctx has ended, or err if it has not. The end of a request
+// closes its connection, and the error from that would hide the reason.
+func causeOr(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
