@@ -152,9 +152,13 @@ func newCheck() *cobra.Command {
 	strict := f.BoolP("lint", "l", false, "take warnings, such as unknown keys, for faults")
 	f.BoolVarP(strict, "lint-no-network", "n", false, "the same: no check needs the network")
 	debug := f.CountP("debug", "d", "list what would be served")
+	verbose := f.BoolP("verbose", "v", false, "say which endpoints take the fast path, and which keys keep the others from it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *format != "text" && *format != "json" && *format != "report" {
 			return usageError{fmt.Errorf("--format %q: want text, json or report", *format)}
+		}
+		if *verbose && (*format != "text" || *revision) {
+			return usageError{errors.New("--verbose prints text about a file: leave out --format and --revision")}
 		}
 		name := *file
 		var r report
@@ -176,6 +180,11 @@ func newCheck() *cobra.Command {
 		}
 		if *debug > 0 && *format == "text" && !*revision {
 			if err := list(cmd.OutOrStdout(), name); err != nil {
+				return usageError{err}
+			}
+		}
+		if *verbose && len(r.Faults) == 0 {
+			if err := listPaths(cmd.OutOrStdout(), name); err != nil {
 				return usageError{err}
 			}
 		}

@@ -57,6 +57,10 @@ func TestCommands(t *testing.T) {
 	}
 	f(0, "GET /a", "nonsense", "check", "-td", "-c", odd)
 	f(0, "http://b/c", "nonsense", "validate", "-d", "-c", odd)
+	f(0, "GET /a  fast path\n", "", "check", "-v", "-c", odd)
+	xml := file("xml.json", `{"version": 3, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://b"], "url_pattern": "/c", "encoding": "xml"}]}]}`)
+	f(0, "GET /a  plain path because of backend[0].encoding\n", "", "check", "-v", "-c", xml)
+	f(2, "", "--verbose", "check", "-v", "-c", odd, "--format", "json")
 	f(1, "nonsense", "", "check", "-tnc", odd)
 	f(1, "2.1.2\t[HIGH]", "", "audit", "-c", good)
 	f(1, `[{"rule":"2.1.2"`, "", "audit", "-c", good, "-i", "1.2.1", "-s", "HIGH", "-f", "{{marshal .Recommendations}}")

@@ -78,6 +78,7 @@ type builder struct {
 	lura      *luraLog
 	gen       *generation
 	transport *http.Transport
+	fast      fastPath
 	scope     *telemetry.Scope // nil when telemetry is off
 	told      TelemetrySettings
 	rejecter  *revokerconfig.Rejecter
@@ -170,6 +171,7 @@ func buildNow(s *krakendfile.Source, o buildOptions) (g *generation, err error) 
 			b.fault("/client_tls", "%s", e)
 		}
 	}
+	b.chooseFastPath()
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()
 	return b.gen, nil
 }

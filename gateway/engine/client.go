@@ -32,7 +32,7 @@ type clientCredentials struct {
 // credentials, then the measured transport of the generation. KrakenD makes
 // one for each request.
 func (b *builder) client(remote *config.Backend) *http.Client {
-	var transport http.RoundTripper = b.transport
+	transport := b.transportOf(remote)
 	if b.scope != nil {
 		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote.URLPattern), b.backendTelemetry(remote).BackendOptions, transport)
 	}

@@ -16,6 +16,7 @@ func registerEncodings() error {
 	if err := xml.Register(); err != nil {
 		return err
 	}
+	registerFastRenders()
 	luragin.RegisterRender(xml.Name, ginxml.Render)
 	// The module's decoder keeps one parser for a backend, which is not safe
 	// for concurrent requests.

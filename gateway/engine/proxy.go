@@ -57,7 +57,7 @@ func (b *builder) backendFactory(remote *config.Backend) proxy.Proxy {
 		return proxy.NewHTTPProxyDetailed(remote, executor, client.NoOpHTTPStatusHandler, passThrough)
 	}
 	parser := proxy.DefaultHTTPResponseParserFactory(proxy.HTTPResponseParserConfig{
-		Decoder: remote.Decoder, EntityFormatter: proxy.NewEntityFormatter(remote),
+		Decoder: b.decoderOf(remote), EntityFormatter: proxy.NewEntityFormatter(remote),
 	})
 	return proxy.NewHTTPProxyDetailed(remote, executor, closing(client.GetHTTPStatusHandler(remote)), parser)
 }

@@ -199,7 +199,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 		if h, ok := b.signed(path, e, p); ok {
 			return h
 		}
-		return plain(e, p)
+		return plain(b.withRender(e), p)
 	}
 	factory = b.routerLimit(path, factory)
 	factory = b.luaHandler(path, factory)

@@ -1,0 +1,170 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
+	luragin "github.com/luraproject/lura/v2/router/gin"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/direct"
+	"github.com/binnacle-project/binnacle/gateway/engine/rawjson"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// The fast path is Lura's own stack with three parts replaced: the transport
+// (package direct), the decoder and the render (package rawjson). This file
+// decides which endpoints get them. See docs/fast-path.md.
+
+// keyFastPath stands in the router block; false turns the fast path off.
+const keyFastPath = "@fast_path"
+
+// What an endpoint and its backends may have on the fast path. Nothing listed here
+// reads the values of an answer. Whatever Lura or the engine learn later takes the
+// plain path until somebody has checked it and added it.
+var (
+	fastKeys = []string{
+		"endpoint", "method", "backend", "timeout", "cache_ttl", "concurrent_calls", "input_headers", "input_query_strings",
+		"output_encoding", "host", "disable_host_sanitize", "url_pattern", "sd", "sd_scheme", "encoding", "is_collection",
+		"target", "allow", "deny", "mapping", "group", keyExtraConfig,
+	}
+	fastNamespaces = []string{
+		"auth/validator", "auth/client-credentials", "backend/http", "backend/http/client", "qos/circuit-breaker",
+		"qos/ratelimit/proxy", "qos/ratelimit/router", "security/bot-detector", "validation/json-schema", nsTelemetry,
+	}
+	// fastEncodings are those of backends; fastRenders has those of endpoints.
+	fastEncodings = []string{"", encoding.JSON, "fast-json", encoding.SAFE_JSON}
+)
+
+// PathChoice says whether an endpoint takes the fast path.
+type PathChoice struct {
+	Method, Endpoint string
+	// PreventedBy are the keys that keep the endpoint on the plain path, such as
+	// backend[0].encoding. With none it takes the fast path.
+	PreventedBy []string
+}
+
+// PathChoices returns what a build decides for each endpoint of a configuration
+// that has no faults, in the order of the file.
+func PathChoices(s *krakendfile.Source) []PathChoice {
+	cfg := read(s, krakendfile.ToCheck).Config
+	choices := make([]PathChoice, len(cfg.Endpoints))
+	for i, e := range cfg.Endpoints {
+		choices[i] = PathChoice{strings.ToUpper(e.Method), template(e.Endpoint), preventsFastPath(cfg.ExtraConfig, e)}
+	}
+	return choices
+}
+
+// preventsFastPath returns the keys that keep an endpoint on the plain path.
+func preventsFastPath(service config.ExtraConfig, e *config.EndpointConfig) []string {
+	if on, _ := fastPathSetting(service); !on {
+		return []string{keyExtraConfig + ".router." + keyFastPath}
+	}
+	keys := unlistedKeys("", e, e.ExtraConfig)
+	passes := e.OutputEncoding == encoding.NOOP
+	if !passes && fastRenders[e.OutputEncoding] == nil {
+		keys = append(keys, "output_encoding")
+	}
+	for i, remote := range e.Backend {
+		prefix := fmt.Sprintf("backend[%d].", i)
+		keys = append(keys, unlistedKeys(prefix, remote, remote.ExtraConfig)...)
+		if !passes && !slices.Contains(fastEncodings, strings.ToLower(remote.Encoding)) {
+			keys = append(keys, prefix+"encoding")
+		}
+	}
+	return keys
+}
+
+// unlistedKeys returns what an endpoint or backend sets beyond the lists above.
+// Comments and ignored blocks have no effect, and do not count.
+func unlistedKeys(prefix string, owner any, extra config.ExtraConfig) (keys []string) {
+	for field, value := range reflect.ValueOf(owner).Elem().Fields() {
+		key := field.Tag.Get("mapstructure")
+		if key != "" && key != "-" && !value.IsZero() && !slices.Contains(fastKeys, key) {
+			keys = append(keys, prefix+key)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(extra)) {
+		n := byName[name]
+		if n != nil {
+			name = n.name
+		}
+		if !isComment(name) && (n == nil || n.support != ignored) && !slices.Contains(fastNamespaces, name) {
+			keys = append(keys, prefix+keyExtraConfig+"."+name)
+		}
+	}
+	return keys
+}
+
+// fastPathSetting reads keyFastPath, which is on by default.
+func fastPathSetting(service config.ExtraConfig) (on, valid bool) {
+	block, _ := service[luragin.Namespace].(map[string]any)
+	v, set := block[keyFastPath]
+	if !set {
+		return true, true
+	}
+	on, valid = v.(bool)
+	return on, valid
+}
+
+// fastPath is what a build has decided.
+type fastPath struct {
+	transport *direct.Transport
+	backends  map[*config.Backend]bool // those that use transport
+}
+
+// chooseFastPath puts the endpoints that allow it on the fast path. It must run
+// before the endpoints are built.
+func (b *builder) chooseFastPath() {
+	if _, valid := fastPathSetting(b.cfg.ExtraConfig); !valid {
+		b.fault(b.blockPath("", byName["router"])+"/"+keyFastPath, "want true or false")
+	}
+	b.fast = fastPath{direct.New(b.transport), map[*config.Backend]bool{}}
+	b.gen.onRelease(b.fast.transport.Close)
+	for _, e := range b.cfg.Endpoints {
+		if len(preventsFastPath(b.cfg.ExtraConfig, e)) > 0 {
+			continue
+		}
+		for _, remote := range e.Backend {
+			b.fast.backends[remote] = true
+		}
+	}
+}
+
+// transportOf returns the innermost transport of a backend.
+func (b *builder) transportOf(remote *config.Backend) http.RoundTripper {
+	if b.fast.backends[remote] {
+		return b.fast.transport
+	}
+	return b.transport
+}
+
+// decodesRaw reports whether a backend's answers are read by package rawjson.
+// Another library's instrumentation is handed the answers, and may read them.
+func (b *builder) decodesRaw(remote *config.Backend) bool {
+	return b.fast.backends[remote] && remote.Encoding != encoding.NOOP && b.other == nil
+}
+
+// decoderOf returns what decodes the answers of a backend.
+func (b *builder) decoderOf(remote *config.Backend) encoding.Decoder {
+	if b.decodesRaw(remote) {
+		return rawjson.NewDecoder(remote)
+	}
+	return remote.Decoder
+}
+
+// withRender returns e as Lura's handler must see it to find the render that fits
+// the decoders of its backends.
+func (b *builder) withRender(e *config.EndpointConfig) *config.EndpointConfig {
+	if !slices.ContainsFunc(e.Backend, b.decodesRaw) {
+		return e
+	}
+	fast := *e
+	fast.OutputEncoding = fastRenderPrefix + e.OutputEncoding
+	return &fast
+}

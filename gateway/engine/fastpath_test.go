@@ -1,0 +1,194 @@
+package engine
+
+import (
+	"compress/gzip"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+func TestPathChoices(t *testing.T) {
+	f := func(router, endpoint, backend string, want ...string) {
+		t.Helper()
+		raw := fmt.Appendf(nil, `{"version": 3, "extra_config": {"router": {%s}},
+			"endpoints": [{%s "endpoint": "/a/{id}", "backend": [{%s "host": ["http://b"], "url_pattern": "/"}]}]}`, router, endpoint, backend)
+		s, err := krakendfile.NewSource("", raw)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := PathChoices(s); len(got) != 1 || got[0].Endpoint != "/a/{id}" || !slices.Equal(got[0].PreventedBy, want) {
+			t.Errorf("%s: got %v; want it prevented by %v", raw, got, want)
+		}
+	}
+	f(``, ``, ``)
+	f(`"@fast_path": true`, `"output_encoding": "no-op",`, `"encoding": "xml",`)
+	f(``, `"extra_config": {"@note": 1, "documentation/openapi": {}, "qos/ratelimit/router": {}},`, `"allow": ["a"], "group": "g",`)
+	f(`"@fast_path": false`, ``, ``, "extra_config.router.@fast_path")
+	f(``, `"output_encoding": "negotiate",`, `"encoding": "xml",`, "output_encoding", "backend[0].encoding")
+	f(``, ``, `"encoding": "no-op",`, "backend[0].encoding")
+	f(``, `"extra_config": {"github.com/devopsfaith/krakend/proxy": {"sequential": true}},`, ``, "extra_config.proxy")
+	f(``, ``, `"extra_config": {"modifier/lua-backend": {}, "new": {}},`, "backend[0].extra_config.modifier/lua-backend", "backend[0].extra_config.new")
+
+	newer := struct {
+		Key bool `mapstructure:"new_key"`
+	}{true}
+	if got := unlistedKeys("", &newer, nil); !slices.Equal(got, []string{"new_key"}) {
+		t.Errorf("a key of a newer Lura: got %v; want new_key", got)
+	}
+	for _, name := range fastNamespaces {
+		if n := byName[name]; n == nil || n.name != name {
+			t.Errorf("%q is not the name of a namespace", name)
+		}
+	}
+	faults := Check(t.Context(), []byte(`{"version": 3, "extra_config": {"router": {"@fast_path": "off"}}, "endpoints": []}`))
+	if len(faults) != 1 || faults[0].Path != "/extra_config/router/@fast_path" {
+		t.Errorf(`"@fast_path": "off": got %v; want one fault there`, faults)
+	}
+}
+
+// oddDocuments are what oddBackend answers, by name.
+var oddDocuments = map[string]string{
+	"object": `{"z": 1.0, "a": {"y": "<\u00e9>", "b": [{"d": 1, "c": 2, "d": 3}]}, "s": "` + "\xff" + `"}`,
+	"long":   `{"a": [` + strings.Repeat(`{"y": 1, "x": "z"}, `, 1000) + `0]}`,
+	"array":  `[{"b": 1, "a": 2}]`, "empty": `{}`, "null": `null`, "none": ``, "number": `7`, "broken": `{"a": [1,]}`, "trailing": `{"a": 1} x`,
+}
+
+// oddBackend answers with a document, or behaves as the path says.
+func oddBackend(w http.ResponseWriter, r *http.Request) {
+	switch name := r.URL.Path[1:]; name {
+	case "echo":
+		request, _ := httputil.DumpRequest(r, true)
+		fmt.Fprintf(w, `{"a": {"b": %q}}`, request)
+	case "gzip":
+		w.Header().Set("Content-Encoding", "gzip")
+		zw := gzip.NewWriter(w)
+		io.WriteString(zw, oddDocuments["object"])
+		zw.Close()
+	case "redirect":
+		http.Redirect(w, r, "/echo", http.StatusFound)
+	case "refusal":
+		http.Error(w, "<no>", http.StatusTeapot)
+	case "cut":
+		w.Header().Set("Content-Length", "100")
+		io.WriteString(w, `{"a": `)
+	case "hangup":
+		io.Copy(io.Discard, r.Body)
+		panic(http.ErrAbortHandler)
+	case "stalled", "open":
+		io.WriteString(w, map[string]string{"stalled": `{"a": `, "open": `{"a": 1}`}[name])
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	case "silent":
+		<-r.Context().Done()
+	default:
+		w.Header().Set("Content-Length", fmt.Sprint(len(oddDocuments[name])))
+		io.WriteString(w, oddDocuments[name])
+	}
+}
+
+// pathsConfig has an endpoint for each way through the fast path.
+func pathsConfig(backend, dead string, fast bool) []byte {
+	return fmt.Appendf(nil, `{"version": 3, "host": [%q], "timeout": "1m", "cache_ttl": "9s",
+	"extra_config": {"router": {"@fast_path": %t, "return_error_msg": true}}, "endpoints": [
+		{"endpoint": "/json/{d}", "backend": [{"url_pattern": "/{d}"}]},
+		{"endpoint": "/json/{d}", "method": "POST", "backend": [{"url_pattern": "/{d}"}]},
+		{"endpoint": "/noop/{d}", "output_encoding": "no-op", "backend": [{"url_pattern": "/{d}"}]},
+		{"endpoint": "/all/{d}", "input_headers": ["*"], "input_query_strings": ["*"], "backend": [{"url_pattern": "/{d}", "encoding": "safejson"}]},
+		{"endpoint": "/allow/{d}", "backend": [{"url_pattern": "/{d}", "allow": ["a.b", "z"], "mapping": {"z": "<"}}]},
+		{"endpoint": "/deny/{d}", "output_encoding": "fast-json", "backend": [{"url_pattern": "/{d}", "encoding": "fast-json", "target": "a", "deny": ["y"]}]},
+		{"endpoint": "/list/{d}", "output_encoding": "json-collection", "backend": [{"url_pattern": "/{d}", "is_collection": true}]},
+		{"endpoint": "/nolist/{d}", "output_encoding": "json-collection", "backend": [{"url_pattern": "/{d}", "extra_config": {"backend/http": {"return_error_code": true}}}]},
+		{"endpoint": "/merged/{d}", "backend": [{"url_pattern": "/object", "group": "g"}, {"url_pattern": "/{d}", "extra_config": {"backend/http": {"return_error_details": "e"}}}]},
+		{"endpoint": "/hasty/{d}", "timeout": "1s", "backend": [{"url_pattern": "/{d}"}]},
+		{"endpoint": "/dead", "backend": [{"url_pattern": "/", "host": [%q]}]}
+	]}`, backend, fast, dead)
+}
+
+// byChance matches what differs between any two requests: times and trace IDs.
+var byChance = regexp.MustCompile(`time=\S+|Date:\[[^]]*\]|00-[0-9a-f]{32}-[0-9a-f]{16}`)
+
+// observe returns the answer and the log lines of each request, then all telemetry.
+func observe(t *testing.T, raw []byte, requests []string) (seen []string) {
+	var log strings.Builder
+	s := newSink(t)
+	tel := newTelemetry(t, s, 1)
+	e := New(Options{Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})), Telemetry: tel})
+	if err := e.Apply(t.Context(), raw, ref(1)); err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close(t.Context())
+	for _, request := range requests {
+		method, path, _ := strings.Cut(request, " ")
+		var body io.Reader
+		if method == http.MethodPost {
+			body = strings.NewReader("sent")
+		}
+		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path+"?q=a+b&q=%2F", body)
+		r.Header = http.Header{"Accept-Encoding": {"gzip"}, "User-Agent": {"client"}, "X-Twice": {"b", "a"}}
+		e.Handler().ServeHTTP(w, r)
+		seen = append(seen, byChance.ReplaceAllString(fmt.Sprintln(request, w.Code, w.Header(), &log, w.Body), ""))
+		log.Reset()
+	}
+	flush(t, tel)
+	for _, span := range s.spans() {
+		seen = append(seen, fmt.Sprintln(span.Name(), span.Kind(), span.Status().Code(), span.Status().Message(), attrs(span.Attributes())))
+	}
+	for _, name := range []string{"http.server.request.duration", "http.client.request.duration"} {
+		for _, p := range s.points(t, name) {
+			seen = append(seen, fmt.Sprintln(name, attrs(p.Attributes()), p.Count()))
+		}
+	}
+	slices.Sort(seen[len(requests):])
+	return seen
+}
+
+func TestFastPathBehavesAsPlainPath(t *testing.T) {
+	backend := httptest.NewServer(http.HandlerFunc(oddBackend))
+	defer backend.Close()
+	names := []string{"echo", "gzip", "redirect", "refusal", "cut", "hangup"}
+	for name := range oddDocuments {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	requests := []string{"GET /dead", "GET /hasty/silent", "GET /hasty/stalled", "GET /json/open", "POST /json/echo"}
+	for _, endpoint := range []string{"json", "noop", "all", "allow", "deny", "list", "nolist", "merged"} {
+		for _, name := range names {
+			requests = append(requests, "GET /"+endpoint+"/"+name)
+		}
+	}
+	dead := "http://" + testkit.FreeAddr(t)
+	got, want := observe(t, pathsConfig(backend.URL, dead, true), requests), observe(t, pathsConfig(backend.URL, dead, false), requests)
+	if len(got) != len(want) || len(want) <= 3*len(requests) {
+		t.Fatalf("got %d observations, and %d on the plain path; want the same, with two spans for each of %d requests", len(got), len(want), len(requests))
+	}
+	for i := range want {
+		if got[i] != want[i] {
+			t.Errorf("\n fast: %.1000splain: %.1000s", got[i], want[i])
+		}
+	}
+}
+
+// The paths answer alike, so only their cost shows that the fast one is taken.
+func TestFastPathIsTaken(t *testing.T) {
+	backend := httptest.NewServer(http.HandlerFunc(oddBackend))
+	defer backend.Close()
+	allocations := func(fast bool, path string) float64 {
+		h := newEngine(t, pathsConfig(backend.URL, backend.URL, fast)).Handler()
+		return testing.AllocsPerRun(50, func() { h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)) })
+	}
+	for path, share := range map[string]float64{"/noop/object": 0.95, "/json/long": 0.1} {
+		if fast, plain := allocations(true, path), allocations(false, path); fast > share*plain {
+			t.Errorf("%s: got %v allocations; want at most %v of the plain path's %v", path, fast, share, plain)
+		}
+	}
+}
