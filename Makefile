@@ -94,6 +94,14 @@ bench-node: ## CPU per request of a whole gateway process by telemetry, beside a
 	cd bench/krakendotel && $(GO) build -o ../../$(BIN)/krakendotel .
 	@BINNACLE_KRAKENDOTEL=$(CURDIR)/$(BIN)/krakendotel scripts/load ./gateway/worker TestNodeCPU
 
+.PHONY: bench-gateway
+bench-gateway: ## CPU, memory and p99 of the gateway beside plain Lura; BENCH_ARGS=-quick takes under two minutes.
+	$(GO) run ./bench/gateway $(BENCH_ARGS)
+
+.PHONY: bench-json
+bench-json: ## JSON libraries beside the gateway's fast path: time, and whether they write the same bytes.
+	cd bench/json && $(GO) run .
+
 .PHONY: bench-traces
 bench-traces: ## Ten million spans into a real manager: CPU, bytes on disk, query times.
 	@scripts/load ./e2e TestLoadTraces

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime/pprof"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/procfs"
+)
+
+// order is what the benchmark writes to a process. Each is answered by a report.
+type order int
+
+const (
+	orderReport order = iota
+	orderStartProfile
+	orderStopProfile
+)
+
+// report is what a process says of itself.
+type report struct {
+	Addrs              string // separated by commas
+	CPU                time.Duration
+	Connections, HTTP2 int64  // that the backend accepted; requests that came by it
+	Profile            []byte // after orderStopProfile
+}
+
+// obey answers orders until standard input ends, which it also does when the
+// benchmark is killed.
+func obey(addrs string, seen *counters) error {
+	orders, reports := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	var profile bytes.Buffer
+	for orders.More() {
+		var o order
+		var usage syscall.Rusage
+		if err := errors.Join(orders.Decode(&o), syscall.Getrusage(syscall.RUSAGE_SELF, &usage)); err != nil {
+			return err
+		}
+		r := report{
+			Addrs: addrs, CPU: time.Duration(usage.Utime.Nano() + usage.Stime.Nano()),
+			Connections: seen.connections.Load(), HTTP2: seen.http2.Load(),
+		}
+		switch o {
+		case orderStartProfile:
+			profile.Reset()
+			if err := pprof.StartCPUProfile(&profile); err != nil {
+				return err
+			}
+		case orderStopProfile:
+			pprof.StopCPUProfile()
+			r.Profile = profile.Bytes()
+		}
+		if err := reports.Encode(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// process is this program in a role.
+type process struct {
+	role, addrs string
+	cmd         *exec.Cmd
+	orders      io.WriteCloser
+	reports     *json.Decoder
+}
+
+func start(role, backend string) (*process, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	p := &process{role: role, cmd: exec.Command(self, "-role", role, "-backend", backend)}
+	p.cmd.Env = append([]string{"GOGC=400"}, os.Environ()...) // as gateways run, unless it is set
+	p.cmd.Stderr = os.Stderr
+	if p.orders, err = p.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	out, err := p.cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	p.reports = json.NewDecoder(out)
+	if err := p.cmd.Start(); err != nil {
+		return nil, err
+	}
+	r, err := p.ask(orderReport)
+	if err != nil {
+		p.stop()
+		return nil, err
+	}
+	p.addrs = r.Addrs
+	return p, nil
+}
+
+func (p *process) stop() {
+	p.orders.Close()
+	_ = p.cmd.Wait() // it has printed its own error
+}
+
+func (p *process) ask(o order) (r report, err error) {
+	if err = json.NewEncoder(p.orders).Encode(o); err == nil {
+		err = p.reports.Decode(&r)
+	}
+	if err != nil {
+		return r, fmt.Errorf("ask the process %q: %w", p.role, err)
+	}
+	return r, nil
+}
+
+// during returns by how much the figures of the process grow while work runs.
+func (p *process) during(work func() error) (report, error) {
+	before, err := p.ask(orderReport)
+	if err != nil {
+		return report{}, err
+	}
+	if err := work(); err != nil {
+		return report{}, err
+	}
+	after, err := p.ask(orderReport)
+	return report{CPU: after.CPU - before.CPU, Connections: after.Connections - before.Connections, HTTP2: after.HTTP2 - before.HTTP2}, err
+}
+
+// peakMiB returns the most memory that the process has had resident. It needs Linux.
+func (p *process) peakMiB() (float64, error) {
+	proc, err := procfs.NewProc(p.cmd.Process.Pid)
+	if err != nil {
+		return 0, err
+	}
+	status, err := proc.NewStatus()
+	return float64(status.VmHWM) / (1 << 20), err
+}
