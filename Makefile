@@ -139,6 +139,10 @@ bench-ingest: binaries bench-peers ## CPU per OTLP data point beside Prometheus 
 bench-pace: binaries bench-peers ## Share of a core and memory of 1,000 nodes at 15 s.
 	$(GO) run ./bench pace -nodes 1000 -only '^binnacle$$' $(BENCH_ARGS)
 
+.PHONY: bench-group
+bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.
+	$(GO) run ./bench group -nodes 1000 -interval 10s $(BENCH_ARGS)
+
 .PHONY: bench-query
 bench-query: binaries bench-peers ## Range queries over an hour beside Prometheus and VictoriaMetrics.
 	$(GO) run ./bench query -nodes 20 $(BENCH_ARGS)

@@ -39,9 +39,9 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "query": query, "rollups": rollups, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "group": group, "query": query, "rollups": rollups, "floor-server": floorServer}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of ingest, churn, pace, query or rollups")
+		return fmt.Errorf("want one of ingest, churn, pace, group, query or rollups")
 	}
 	o := options{rounds: 40, settle: 6 * time.Second}
 	if args[0] == "churn" {
@@ -61,8 +61,8 @@ func run(ctx context.Context, args []string) (err error) {
 	f.IntVar(&o.rounds, "rounds", o.rounds, "exports of the fleet in one turn of a server")
 	f.IntVar(&o.reps, "reps", 6, "turns of each server")
 	f.DurationVar(&o.settle, "settle", o.settle, "how long a server may work on after a turn on that turn's account")
-	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of pace")
-	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace measures")
+	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of pace and group")
+	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace and group measure")
 	f.BoolVar(&o.exponential, "exponential", false, "send exponential histograms (ingest)")
 	f.StringVar(&o.listen, "listen", "", "address of floor-server, which ingest starts itself")
 	if err := f.Parse(args[1:]); err != nil {

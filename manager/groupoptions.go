@@ -29,6 +29,9 @@ func (o Options) validateGroup() error {
 	if len(o.Join.Addrs) == 0 && o.Join.InvitationFile != "" {
 		errs = append(errs, errors.New("--invitation-file needs --join: the address of a manager of the group"))
 	}
+	if n := o.ReplicationMaxBytes; n != 0 && n < 64<<20 {
+		errs = append(errs, fmt.Errorf("--replication-max-bytes %d: want at least 67108864 (64 MiB)", n))
+	}
 	return errors.Join(errs...)
 }
 

@@ -32,6 +32,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/revocations"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
@@ -71,6 +72,7 @@ type Manager struct {
 	activity    *activity.Aggregator
 	access      *access.Access
 	forward     *forward.Forwarder // nil when it is off
+	replication *replication.Replicator
 	receiver    *otlp.Receiver
 	audit       *audit.Log
 	auditKnown  audit.Head // what the control state knows of it
@@ -152,6 +154,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	for _, r := range damagedKeys {
 		m.damaged(r)
 	}
+	if err := m.openReplication(ctx); err != nil {
+		return nil, err
+	}
 	if err := m.openAudit(ctx); err != nil {
 		return nil, err
 	}
@@ -230,7 +235,8 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
-	sinks := []otlp.Sink{metricsSink{m.activity, m.metrics}, tracesSink{m.traces}}
+	local := otlp.Fan(metricsSink{m.activity, m.metrics}, tracesSink{m.traces})
+	sinks := []otlp.Sink{local}
 	if o.ForwardOTLP != "" {
 		fo := o.forward()
 		fo.Metrics, fo.Damaged = m.set, m.damaged
@@ -241,7 +247,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		sinks = append(sinks, m.forward)
 	}
 	m.receiver = otlp.New(otlp.Options{
-		Sink: otlp.Fan(sinks...), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
+		Sink: m.replicating(otlp.Fan(sinks...), local), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
 		MaxBytes: o.MaxRequestBytes, Gather: gatherTelemetry, Events: m.events, Log: o.Log, Metrics: m.set,
 	})
 	if m.self, err = startSelfTelemetry(ctx, m.receiver, m.name, m.set, m.log); err != nil {
@@ -283,12 +289,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, Group: m.group,
+		SSO: provider, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
-		Ready:     m.ready.Load, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
+		Ready:     m.readyForQueries, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
 		Notifier: m.notifier, Firing: m.alerts.Firing,
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})

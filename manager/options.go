@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/otlp/forward"
@@ -54,6 +55,9 @@ type Options struct {
 	AdvertiseAddr string
 	// Join says how a new manager gets into a group.
 	Join peering.Join
+	// ReplicationMaxBytes bounds the telemetry that is kept for other managers while they
+	// are away; 0 means the default.
+	ReplicationMaxBytes int64
 	// State names an external etcd for the control state, in place of the embedded one.
 	State etcd.External
 
@@ -162,6 +166,8 @@ type Options struct {
 func DefaultOptions() Options {
 	port := func(p int) string { return ":" + strconv.Itoa(p) }
 	return Options{
+		ReplicationMaxBytes: replication.DefaultMaxBytes,
+
 		DataDir:          "binnacle-data",
 		State:            etcd.External{Prefix: "/binnacle/"},
 		HTTPAddr:         net.JoinHostPort("127.0.0.1", strconv.Itoa(binnacle.PortHTTP)),

@@ -41,7 +41,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	}
 	run("metrics store", m.metrics.Run)
 	run("trace store", m.traces.Run)
-	run("activity", m.activity.Run)
+	run("replication and activity", m.replication.Run)
 	if m.forward != nil {
 		run("forwarding", m.forward.Run)
 	}

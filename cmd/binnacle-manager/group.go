@@ -19,6 +19,7 @@ func groupFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.StringVar(&o.Join.InvitationFile, "invitation-file", "", "`FILE` with what \"binnacle managers invite\" printed, for --join")
 	f.StringVar(&o.Join.SecretFile, "join-secret-file", "", "`FILE` with a random secret that all managers share, in place of invitations; whoever knows it gets the cluster key")
 	f.BoolVar(&o.Join.OrCreate, "join-or-create", false, "found a new cluster if no manager of --join answers; give it to one manager only")
+	f.Int64Var(&o.ReplicationMaxBytes, "replication-max-bytes", o.ReplicationMaxBytes, "disk for the telemetry that other managers have not fetched yet, the oldest goes first (`BYTES`)")
 	stateFlags(f, &o.State)
 }
 

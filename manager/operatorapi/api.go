@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/rollout"
@@ -55,6 +56,9 @@ type Options struct {
 	Started time.Time
 	// Addresses returns where the operator API and the node API listen.
 	Addresses func() (operators, nodes string)
+	// Replication passes on the queries that this manager lacks the telemetry for; nil
+	// answers all here.
+	Replication *replication.Replicator
 	// Ready reports whether the manager serves: it neither starts nor stops.
 	Ready func() bool
 	// Lease returns what lease a node holds, nil when that is not known.

@@ -6,6 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/web"
@@ -27,8 +28,12 @@ type Route struct {
 // walks it with every role.
 func (a *API) Routes() []Route {
 	page := plain(web.Handler())
-	prom := plain(shared(a.Metrics.Handler(promPrefix)))
-	jaeger := plain(http.StripPrefix("/jaeger", a.Traces.Handler()))
+	promAPI, traceAPI := a.Metrics.Handler(promPrefix), a.Traces.Handler()
+	if r := a.Replication; r != nil {
+		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
+	}
+	prom := plain(shared(promAPI))
+	jaeger := plain(http.StripPrefix("/jaeger", traceAPI))
 	table := []Route{
 		// Open to all: signs of life and the way in.
 		{"GET /healthz", access.Nobody, "", wholeCluster, a.handleHealth},
@@ -86,7 +91,7 @@ func (a *API) Routes() []Route {
 		{"POST /v1/login-codes", access.Operator, "", anyGroup, a.handleLoginCode},
 		{"GET /jaeger/api/", access.Operator, access.RightTracesRead, wholeCluster, jaeger},
 		// Some versions of Grafana search here, whatever path the data source's URL has.
-		{"GET /api/traces", access.Operator, access.RightTracesRead, wholeCluster, plain(a.Traces.Handler())},
+		{"GET /api/traces", access.Operator, access.RightTracesRead, wholeCluster, plain(traceAPI)},
 
 		// Who did what.
 		{"GET /v1/audit", access.Admin, access.RightAuditRead, wholeCluster, a.handleAudit},

@@ -48,6 +48,10 @@ type Aggregator struct {
 	making  sync.Mutex               // one matrix at a time; before mu
 	warming atomic.Bool              // Run keeps the matrices fresh
 	warmed  [numWindows]int64        // the end that Run has kept the pairs' sums of
+
+	refilled     sync.Once
+	checkpointed atomic.Int64 // the time of the newest checkpoint written, Unix ns
+	snapshots    atomic.Int32 // calls of Snapshot that wait for one
 }
 
 // Open restores the checkpoint of Options.Dir. A checkpoint that is damaged is
@@ -144,8 +148,14 @@ func (a *Aggregator) Unmanaged() []Sender {
 // continues exactly. What comes in after that is told again by the next point
 // of each cumulative stream. The store must outlive Run.
 func (a *Aggregator) Run(ctx context.Context) error {
-	if err := a.refill(ctx); err != nil {
-		a.log.Warn("windows could not be refilled from the store: they fill up again as telemetry comes in", "err", err)
-	}
+	a.refillOnce(ctx)
 	return a.loop(ctx)
+}
+
+func (a *Aggregator) refillOnce(ctx context.Context) {
+	a.refilled.Do(func() {
+		if err := a.refill(ctx); err != nil {
+			a.log.Warn("windows could not be refilled from the store: they fill up again as telemetry comes in", "err", err)
+		}
+	})
 }

@@ -34,6 +34,9 @@ func (a *Aggregator) loop(ctx context.Context) error {
 		}
 		all := at.Unix()%int64(rollupStep/time.Second) == 0
 		due := all && a.o.Dir != "" && !at.Before(nextCheckpoint)
+		if a.snapshots.Load() > 0 && a.o.Dir != "" {
+			all, due = true, true
+		}
 		buf = a.tick(at, writes{all: all, news: due, checkpoint: due}, buf)
 		if due {
 			nextCheckpoint = at.Add(max(rollupStep, time.Duration(len(buf))*time.Second/checkpointRate))
@@ -110,6 +113,7 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 			a.log.Error("a crash now would cost live windows", "err", err)
 		} else {
 			a.self.checkpoints.Inc()
+			a.checkpointed.Store(at.UnixNano())
 		}
 	}
 	return buf

@@ -99,6 +99,9 @@ func Open(o Options) (*Store, error) {
 	if s.db.Head().NumSeries() > 0 {
 		s.knownSince = s.db.Head().MaxTime()
 	}
+	if t, ok := s.db.Head().AppendableMinValidTime(); ok { // the blocks of a snapshot reach up to its time
+		s.knownSince = max(s.knownSince, t)
+	}
 	if err := s.meta.load(o.Dir); err != nil {
 		aside := filepath.Join(o.Dir, corruptDir, fmt.Sprintf("%s-%d", metaFile, time.Now().UnixNano()))
 		if moveErr := damage.Move(filepath.Join(o.Dir, metaFile), aside); moveErr != nil {

@@ -1,0 +1,35 @@
+package manager
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/binnacle-project/binnacle/manager/replication"
+	"github.com/binnacle-project/binnacle/otlp"
+)
+
+// openReplication comes before the telemetry stores: a new manager of a group copies
+// them from a peer.
+func (m *Manager) openReplication(ctx context.Context) (err error) {
+	o := m.opts
+	if m.replication, err = replication.Open(ctx, replication.Options{
+		Group: m.group, DataDir: o.DataDir, MaxBytes: o.ReplicationMaxBytes, MetricsRetention: o.MetricsRetention, TracesRetention: o.TracesRetention,
+		Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+	}); err != nil {
+		return fmt.Errorf("open the replication of telemetry: %w", err)
+	}
+	m.onStop("replication", m.replication.Close)
+	m.group.ReportHistory(m.replication.History)
+	return nil
+}
+
+// replicating returns the sink of the receivers. What this manager receives goes to own
+// and to its peers, and what they receive goes to local.
+func (m *Manager) replicating(own, local otlp.Sink) otlp.Sink {
+	m.replication.Attach(replication.Stores{Own: own, Local: local, Metrics: m.metrics, Traces: m.traces, Activity: m.activity})
+	return m.replication
+}
+
+// readyForQueries also waits for the telemetry that this manager has missed. Nodes and
+// the group do not wait for that.
+func (m *Manager) readyForQueries() bool { return m.ready.Load() && m.replication.Ready() }

@@ -1,0 +1,189 @@
+package replication
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+)
+
+// A copy is a tar archive of the stores' folders and the progress file. While its
+// sender makes snapshots, it repeats the entry of the top folder as a sign of life. The
+// last entry is the empty file endOfCopy.
+const (
+	endOfCopy = "complete"
+	// scratchDir holds copies that are being sent or received, copyDir a complete one.
+	scratchDir = "scratch"
+	copyDir    = "copy"
+	// copyPatience is how long a manager looks for a peer to copy, and how long that peer
+	// may be silent.
+	copyPatience = 15 * time.Second
+)
+
+// The folders of the stores in a data directory.
+const metricsDir, tracesDir, activityDir = "metrics", "traces", "activity"
+
+var storeDirs = []string{metricsDir, tracesDir, activityDir}
+
+func (r *Replicator) makeScratch() (string, error) {
+	dir := filepath.Join(r.dir, scratchDir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(dir, "")
+}
+
+func (r *Replicator) serveCopy(w http.ResponseWriter, req *http.Request) error {
+	if r.catchingUp.Load() {
+		return httpkit.Fail(http.StatusServiceUnavailable, "this manager is still catching up")
+	}
+	if !r.own.turnOn() {
+		return errNoLog
+	}
+	dir, err := r.makeScratch()
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	w.Header().Set("Content-Type", "application/x-tar")
+	archive := tar.NewWriter(w)
+
+	ctx, made := context.WithCancel(req.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for sleep(ctx, time.Second) && archive.WriteHeader(&tar.Header{Name: "./", Typeflag: tar.TypeDir}) == nil {
+			_ = http.NewResponseController(w).Flush() // the next write fails too
+		}
+	})
+	err = r.snapshot(ctx, dir)
+	made()
+	wg.Wait()
+	if err == nil {
+		err = archive.AddFS(os.DirFS(dir))
+	}
+	if err == nil {
+		err = errors.Join(archive.WriteHeader(&tar.Header{Name: endOfCopy}), archive.Close())
+	}
+	if err != nil {
+		r.log.Error("a copy of the telemetry for another manager failed", "err", err) // which misses endOfCopy
+	}
+	return nil
+}
+
+// snapshot fills dir as a crash would leave it: the progress is older than the
+// checkpoint of the activity, and that is older than the stores. Catching up mends it.
+func (r *Replicator) snapshot(ctx context.Context, dir string) error {
+	p := r.currentProgress()
+	for id, c := range p.Cursors {
+		c.Counted = c.Stored
+		p.Cursors[id] = c
+	}
+	if err := r.stores.Activity.Snapshot(ctx, filepath.Join(dir, activityDir)); err != nil {
+		return err
+	}
+	if err := r.stores.Traces.Snapshot(ctx, filepath.Join(dir, tracesDir)); err != nil {
+		return err
+	}
+	if err := r.stores.Metrics.Snapshot(ctx, filepath.Join(dir, metricsDir)); err != nil {
+		return err
+	}
+	return writeProgress(dir, p)
+}
+
+// copyFromAnyPeer fills copyDir.
+func (r *Replicator) copyFromAnyPeer(ctx context.Context) error {
+	err := errors.New("none answers")
+	for began := time.Now(); ; {
+		for _, p := range r.peersToCopy(ctx) {
+			if err = r.copyFrom(ctx, p); err == nil {
+				return nil
+			}
+			r.log.Warn("the telemetry of a manager was not copied", "peer", p.Name, "err", err)
+		}
+		if time.Since(began) > copyPatience || !sleep(ctx, time.Second) {
+			return err
+		}
+	}
+}
+
+// peersToCopy returns the peers that answer, the most complete one first.
+func (r *Replicator) peersToCopy(ctx context.Context) (peers []peering.Peer) {
+	lacks := map[string]time.Duration{}
+	for _, p := range r.o.Group.Peers() {
+		if s, err := r.fetchStatus(ctx, p); err == nil && !s.CatchingUp {
+			peers, lacks[p.ID] = append(peers, p), s.Holes[Metrics].total()+s.Holes[Traces].total()+s.Lag
+		}
+	}
+	slices.SortFunc(peers, func(a, b peering.Peer) int { return cmp.Compare(lacks[a.ID], lacks[b.ID]) })
+	return peers
+}
+
+func (r *Replicator) copyFrom(ctx context.Context, p peering.Peer) error {
+	dir, err := r.makeScratch()
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	r.log.Info("copying the telemetry of another manager; this one starts after that", "peer", p.Name)
+	began := time.Now()
+	var size int64
+	if err := r.call(ctx, p, http.MethodGet, copyPath, nil, copyPatience, func(answer io.Reader) (err error) {
+		size, err = extract(answer, dir)
+		return err
+	}); err != nil {
+		return err
+	}
+	r.log.Info("copied the telemetry of another manager", "peer", p.Name, "bytes", size, "took", time.Since(began).Round(time.Millisecond))
+	return atomicfile.Rename(dir, filepath.Join(r.dir, copyDir))
+}
+
+// extract writes a copy into dir, durably, and returns the size of its files.
+func extract(from io.Reader, dir string) (size int64, err error) {
+	for archive := tar.NewReader(from); ; {
+		h, err := archive.Next()
+		if err != nil {
+			return size, fmt.Errorf("the copy ends early; see the log of its sender: %w", err)
+		}
+		path := filepath.Join(dir, h.Name)
+		switch {
+		case h.Name == endOfCopy:
+			return size, nil
+		case !filepath.IsLocal(h.Name):
+			err = fmt.Errorf("%q lies outside of the copy", h.Name)
+		case h.Typeflag == tar.TypeDir:
+			err = os.MkdirAll(path, 0o700)
+		case h.Typeflag == tar.TypeReg:
+			err = extractFile(archive, path)
+			size += h.Size
+		default:
+			err = fmt.Errorf("%q is neither a file nor a folder", h.Name)
+		}
+		if err == nil {
+			err = atomicfile.SyncDir(filepath.Dir(path))
+		}
+		if err != nil {
+			return size, err
+		}
+	}
+}
+
+func extractFile(from io.Reader, path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, from)
+	return errors.Join(err, f.Sync(), f.Close())
+}

@@ -1,0 +1,86 @@
+package replication
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/state/damage"
+)
+
+// restore fills empty stores from a peer and loads the progress. Where it is unknown
+// what the stores hold, all of the past is a hole.
+func (r *Replicator) restore(ctx context.Context) error {
+	if err := errors.Join(os.RemoveAll(filepath.Join(r.dir, scratchDir)), r.installCopy()); err != nil {
+		return err
+	}
+	unknown := false
+	if len(r.o.Group.Peers()) > 0 && !slices.ContainsFunc(storeDirs, func(name string) bool { return exists(filepath.Join(r.o.DataDir, name)) }) {
+		if err := r.copyFromAnyPeer(ctx); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			unknown = true
+			r.log.Error("no manager gave a copy of its telemetry: this one starts empty and passes on queries about the past. "+
+				"To try again, stop it and remove metrics/, traces/ and activity/ from its data folder", "err", err)
+		} else if err := r.installCopy(); err != nil {
+			return err
+		}
+	}
+
+	now, path := time.Now(), filepath.Join(r.dir, progressFile)
+	r.progress = progress{Time: now}
+	if b, err := os.ReadFile(path); errors.Is(err, fs.ErrNotExist) {
+		unknown = unknown || r.o.Group.Joined()
+	} else if err != nil {
+		return fmt.Errorf("read the progress of replication: %w", err)
+	} else if err := json.Unmarshal(b, &r.progress); err != nil {
+		if err := damage.Move(path, path+".damaged"); err != nil {
+			return err
+		}
+		r.o.Damaged.Report(r.log, damage.Report{
+			Store: "replication", File: progressFile, KeptAt: path + ".damaged", Err: err, Lost: "queries about the past go to another manager",
+		})
+		r.progress, unknown = progress{Time: now}, true
+	}
+	if r.progress.Cursors == nil {
+		r.progress.Cursors = map[string]cursor{}
+	}
+	if !unknown {
+		return nil
+	}
+	r.progress.Holes = holes{ranges{}.with(now.Add(-r.o.MetricsRetention), now), ranges{}.with(now.Add(-r.o.TracesRetention), now)}
+	if err := os.MkdirAll(r.dir, 0o700); err != nil {
+		return err
+	}
+	return writeProgress(r.dir, r.progress)
+}
+
+// installCopy moves a complete copy into place. After a crash it goes on.
+func (r *Replicator) installCopy() error {
+	from := filepath.Join(r.dir, copyDir)
+	move := func(name, to string) error {
+		if !exists(filepath.Join(from, name)) {
+			return nil
+		}
+		return damage.Move(filepath.Join(from, name), filepath.Join(to, name))
+	}
+	err := move(progressFile, r.dir)
+	for _, name := range storeDirs {
+		err = errors.Join(err, move(name, r.o.DataDir))
+	}
+	if err != nil {
+		return fmt.Errorf("install the copied telemetry: %w", err)
+	}
+	return os.RemoveAll(from)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
