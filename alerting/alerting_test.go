@@ -51,6 +51,10 @@ var situations = map[string]struct{ fires, quiet string }{
 		`binnacle_manager_peers_silent{job="binnacle-manager",instance="m"} 0x80 1x9`,
 		`binnacle_manager_peers_silent{job="binnacle-manager",instance="m"} 0x87 1 1`, // restarted
 	},
+	"BinnacleReplicationLag": {
+		`binnacle_replication_lag_seconds{job="binnacle-manager",instance="m"} 0.3x60 4x29`,
+		`binnacle_replication_lag_seconds{job="binnacle-manager",instance="m"} 0.3x87 90 20`, // catches up after a restart
+	},
 	"BinnacleNodeDown": {
 		`binnacle_nodes{state="down",job="binnacle-manager",instance="m"} 0x80 1x9
 		binnacle_node_down{group="edge",node="gw-2",job="binnacle-manager",instance="m"} _x81 1x9

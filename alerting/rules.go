@@ -51,6 +51,11 @@ func Rules() []Rule {
 			Description: "The group works as long as a majority is left. `binnacle managers` says who is missing.",
 		},
 		{
+			Name: "BinnacleReplicationLag", Expr: `binnacle_replication_lag_seconds > 1`, For: 5 * time.Minute, Severity: Warning,
+			Summary:     "Manager {{ $labels.instance }} is behind the telemetry of its group",
+			Description: "A manager that is lost now takes with it what no other has fetched. `binnacle managers` shows the lag. Check this manager's disk, processor and network.",
+		},
+		{
 			Name: "BinnacleNodeDown", Severity: Critical, // --down-after has passed already
 			Expr:        `max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0`,
 			Summary:     "Node {{ $labels.node }} of {{ $labels.group }} is down",

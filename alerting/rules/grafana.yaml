@@ -111,6 +111,41 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-replication-lag
+        title: BinnacleReplicationLag
+        condition: fires
+        for: 5m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: A manager that is lost now takes with it what no other has fetched. `binnacle managers` shows the lag. Check this manager's disk, processor and network.
+          summary: Manager {{ $labels.instance }} is behind the telemetry of its group
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_replication_lag_seconds > 1) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-node-down
         title: BinnacleNodeDown
         condition: fires

@@ -29,6 +29,14 @@ groups:
         annotations:
           description: The group works as long as a majority is left. `binnacle managers` says who is missing.
           summary: A manager of the group does not answer the others
+      - alert: BinnacleReplicationLag
+        expr: binnacle_replication_lag_seconds > 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          description: A manager that is lost now takes with it what no other has fetched. `binnacle managers` shows the lag. Check this manager's disk, processor and network.
+          summary: Manager {{ $labels.instance }} is behind the telemetry of its group
       - alert: BinnacleNodeDown
         expr: max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0
         labels:
