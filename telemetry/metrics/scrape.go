@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 )
 
@@ -148,29 +148,14 @@ func (c *scrapeCache) sweep() {
 }
 
 // parseSeries reads `name{a="b",…}` and adds the labels of with that it lacks.
+// It uses PromQL's parser, which unlike that of the text format knows all the
+// escapes that %q writes.
 func parseSeries(text string, with labels.Labels) (labels.Labels, error) {
-	b := labels.NewBuilder(with)
-	name, rest, has := strings.Cut(text, "{")
-	b.Set(nameLabel, strings.TrimSpace(name))
-	for has {
-		rest = strings.TrimLeft(rest, ", ")
-		if rest == "}" {
-			break
-		}
-		key, after, ok := strings.Cut(rest, "=")
-		if !ok {
-			return labels.EmptyLabels(), fmt.Errorf("label without value at %q", rest)
-		}
-		quoted, err := strconv.QuotedPrefix(after)
-		if err != nil {
-			return labels.EmptyLabels(), fmt.Errorf("label %s has no quoted value at %q", key, after)
-		}
-		value, err := strconv.Unquote(quoted)
-		if err != nil {
-			return labels.EmptyLabels(), fmt.Errorf("label %s: %w", key, err)
-		}
-		b.Set(key, value)
-		rest = after[len(quoted):]
+	own, err := parser.NewParser(parser.Options{}).ParseMetric(text)
+	if err != nil {
+		return labels.EmptyLabels(), err
 	}
+	b := labels.NewBuilder(with)
+	own.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
 	return b.Labels(), nil
 }
