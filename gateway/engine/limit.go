@@ -4,10 +4,10 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
@@ -16,50 +16,31 @@ import (
 // limiter is the fallback rate of a node whose lease has ended: a token bucket
 // that holds the requests of one second and is full at first, so that a node
 // at or below its rate notices nothing when the limit comes in.
-//
-// It is kept as the time at which the bucket would be full again (the generic
-// cell rate algorithm), in one word: no lock, and no timer. It is safe for
-// concurrent use.
+// It is safe for concurrent use.
 type limiter struct {
-	rate     float64
-	interval int64 // ns between two requests at the rate, rounded in favor of traffic
-	window   int64 // ns of requests that the bucket holds
-	start    time.Time
-	full     atomic.Int64 // ns after start
-	limited  *metrics.Counter
+	rate    float64
+	bucket  *rate.Limiter
+	limited *metrics.Counter
 }
 
-// newLimiter returns nil for a rate that is no limit: one that is not a
-// positive finite number (no lease, license or error may stop a node from
-// serving), or one beyond a request per nanosecond.
-func newLimiter(rate float64, limited *metrics.Counter) *limiter {
-	if math.IsNaN(rate) || math.IsInf(rate, 0) || rate <= 0 {
+// newLimiter returns nil, which is no limit, for more than a request per
+// nanosecond. It also does for a rate that is not a positive number, because no
+// lease, license or error may stop a node from serving.
+func newLimiter(perSecond float64, limited *metrics.Counter) *limiter {
+	if math.IsNaN(perSecond) || perSecond <= 0 || perSecond > float64(time.Second) {
 		return nil
 	}
-	interval := int64(min(float64(time.Second)/rate, float64(math.MaxInt64/4)))
-	if interval == 0 {
-		return nil
-	}
-	return &limiter{
-		rate: rate, interval: interval, window: max(int64(time.Second), interval),
-		start: time.Now(), limited: limited,
-	}
+	return &limiter{perSecond, rate.NewLimiter(rate.Limit(perSecond), max(1, int(perSecond))), limited}
 }
 
-// allow takes a token; when there is none, it says how long the next one
-// takes.
+// allow takes a token. If there is none, it returns the time until the next,
+// between a nanosecond and a day.
 func (l *limiter) allow() (wait time.Duration, ok bool) {
-	now := int64(time.Since(l.start))
-	for {
-		full := l.full.Load()
-		next := max(full, now) + l.interval
-		if over := next - now - l.window; over > 0 {
-			return time.Duration(over), false
-		}
-		if l.full.CompareAndSwap(full, next) {
-			return 0, true
-		}
+	if l.bucket.Allow() {
+		return 0, true
 	}
+	nanos := (1 - l.bucket.Tokens()) / l.rate * float64(time.Second)
+	return time.Duration(min(max(math.Ceil(nanos), 1), float64(24*time.Hour))), false
 }
 
 // handler refuses what exceeds the rate with 429. Requests for health are

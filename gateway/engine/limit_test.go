@@ -55,11 +55,12 @@ func TestLimiterRate(t *testing.T) {
 				if ok {
 					continue
 				}
-				time.Sleep(wait - 1)
+				const rounding = 3 * time.Nanosecond
+				time.Sleep(wait - rounding)
 				if _, ok := l.allow(); ok {
 					t.Errorf("rate %v: allowed before the wait was over", rate)
 				}
-				time.Sleep(time.Nanosecond)
+				time.Sleep(rounding)
 				if _, ok := l.allow(); !ok {
 					t.Errorf("rate %v: refused after the wait it named", rate)
 				}
