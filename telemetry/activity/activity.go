@@ -16,8 +16,8 @@ var Windows = []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute, ti
 
 // Options sets up an Aggregator. The zero value works in memory alone.
 type Options struct {
-	// Rollups takes the roll-ups and refills the windows at the start, see
-	// OnStore. Nil means no roll-ups.
+	// Rollups stores the roll-ups and refills the windows at the start; see OnStore.
+	// If it is nil, no roll-ups are written.
 	Rollups Rollups
 	// Dir is where the checkpoint is kept, so that requests_total counts over
 	// restarts. Empty means no checkpoint.
@@ -31,7 +31,8 @@ type Options struct {
 	// MaxKeys bounds the aggregates, i.e. nodes, backends, pairs, endpoints and
 	// revisions together (default 300,000; some 4 KiB each while busy).
 	MaxKeys int
-	// Damaged takes the report of a damaged checkpoint; nil leaves it to the log.
+	// Damaged receives the report of a damaged checkpoint. If it is nil, the damage
+	// is only logged.
 	Damaged damage.Reporter
 
 	Log     *slog.Logger
@@ -66,8 +67,8 @@ type Sender struct {
 	Version string
 	// Peer is the address that the last batch came from.
 	Peer string
-	// Gateway is true for what speaks a gateway's dialect: only such senders
-	// count for the cluster, its endpoints and its backends.
+	// Gateway is true if the sender's metrics are those of a gateway. Only gateways
+	// count toward the cluster, its endpoints and its backends.
 	Gateway  bool
 	LastSeen time.Time
 }

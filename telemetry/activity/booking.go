@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// fed notes that a stream fed its target, increase or not.
+// fed records that a target received a point, even one without an increase.
 func (a *Aggregator) fed(t *target) {
 	at := a.in.cur.t
 	life := int64(0)
@@ -25,7 +25,8 @@ func (a *Aggregator) fed(t *target) {
 	}
 }
 
-// increase books what happened between from and in.cur.t.
+// increase records the requests between from and in.cur.t. After a gap, they count
+// only toward totals.
 func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 	in := &a.in
 	limit := in.process.limit(in.sender.managed)
@@ -39,8 +40,8 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 	as := manner{
 		from: from,
 		at:   in.cur.t,
-		// It is of the past: the windows know where to put it, a counter that
-		// is written now does not.
+		// Windows can file a late increase under its own time, but a roll-up counter
+		// cannot.
 		late:  in.wall-in.cur.t > limit,
 		fresh: from >= a.started.UnixNano(),
 	}
@@ -65,20 +66,21 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 	t.shared.pending.add(inc)
 }
 
-// manner is how an increase is booked.
+// manner is the timing of an increase, which decides where it is recorded.
 type manner struct {
-	from  int64 // Unix ns; 0 is nothing
+	from  int64 // Unix ns; 0 means unset
 	at    int64
 	late  bool // too old for the roll-ups
 	fresh bool // all of it happened since the manager's start
 }
 
-// same reports whether both go into the same places.
+// same reports whether two increases can be recorded as one.
 func (m manner) same(o manner) bool {
 	return m.late == o.late && m.fresh == o.fresh && slotOf(m.at, fineStep) == slotOf(o.at, fineStep)
 }
 
-// book adds an increase to what stands in t itself.
+// book adds an increase to t's own aggregates and roll-ups, but not to its shared
+// target.
 func (a *Aggregator) book(t *target, inc *increase, as manner) {
 	in := &a.in
 	t.count(inc.count)
@@ -98,8 +100,8 @@ func (a *Aggregator) book(t *target, inc *increase, as manner) {
 	}
 }
 
-// flush books what is pending in shared targets: the sixty increases of an
-// export go to cluster, group and node as one for each outcome.
+// flush records the pending sums of shared targets. So cluster, group and node get
+// one increase per outcome, instead of sixty per export.
 func (a *Aggregator) flush() {
 	in := &a.in
 	now := in.wall / int64(time.Second)
@@ -121,7 +123,7 @@ func (a *Aggregator) flush() {
 	in.pending, in.as = in.pending[:0], manner{}
 }
 
-// booking is an increase of all outcomes.
+// booking sums increases of all outcomes.
 type booking struct {
 	n [binnacle.NumOutcomes]uint64
 	h dense
@@ -132,8 +134,8 @@ func (b *booking) reset() {
 	b.h.reset()
 }
 
-// add adds an increase of one outcome. The limited ones stay out of the
-// latency: a refusal takes no time and says nothing of the service.
+// add adds an increase of one outcome. Rate-limited requests do not count toward
+// latency, because they never reach the service.
 func (b *booking) add(o binnacle.Outcome, inc *increase) {
 	b.n[o] += inc.count
 	if o != binnacle.Limited {
@@ -152,7 +154,7 @@ func (in *ingest) newPending() *pending {
 	return p
 }
 
-// pending adds increases of one outcome up.
+// pending sums increases of one outcome.
 type pending struct {
 	inc increase // without its buckets
 	h   dense
@@ -165,7 +167,7 @@ func (p *pending) add(inc *increase) {
 	p.h.addIncrease(inc)
 }
 
-// take returns the whole, its buckets in mem's memory, and empties p.
+// take returns the sum and empties p. The result's buckets use mem.
 func (p *pending) take(mem []bucket) increase {
 	inc := p.inc
 	inc.zero = p.h.zero

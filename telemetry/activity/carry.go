@@ -2,10 +2,9 @@ package activity
 
 import "github.com/binnacle-project/binnacle"
 
-// This file moves what was booked from tier to tier. A slot of the finest tier is
-// carried into the coarser one when the slot there that holds it is over, and so on,
-// all that it holds at once. Until then a window that needs the coarse slot takes
-// its fine ones, see key.sum.
+// This file moves counts from finer to coarser tiers. When a coarse slot's time is
+// over, all its fine slots are carried into it at once. Until then, a window that
+// needs it reads the fine slots; see key.sum.
 
 // perCoarser is how many slots of a tier make one of the next.
 func perCoarser(tier int) int32 { return int32(tiers[tier+1].step / tiers[tier].step) }
@@ -13,7 +12,7 @@ func perCoarser(tier int) int32 { return int32(tiers[tier+1].step / tiers[tier].
 // coarserSlot is the slot of the next tier that holds slot at of a tier.
 func coarserSlot(tier int, at int32) int32 { return (at + perCoarser(tier) - 1) / perCoarser(tier) }
 
-// whole returns the last slot of a tier in the slot of the next that holds at.
+// whole returns the last slot of this tier that shares a coarser slot with at.
 func whole(tier int, at int32) int32 { return coarserSlot(tier, at) * perCoarser(tier) }
 
 // oldestSlot is the oldest slot of a tier that is kept at now, Unix s.
@@ -21,7 +20,8 @@ func oldestSlot(tier int, now int64) int32 {
 	return int32((now - tiers[tier].keep) / tiers[tier].step)
 }
 
-// carry adds the slots of a tier up to to, the last in a slot of the next, to that.
+// carry adds a tier's slots through to into the next tier. Slot to must end a
+// coarser slot.
 func (k *key) carry(tier int, to int32, now int64, ws *space) {
 	from := k.carried[tier]
 	if to <= from {
@@ -50,8 +50,8 @@ func (k *key) carry(tier int, to int32, now int64, ws *space) {
 	}
 }
 
-// enter adds something to slot at of a tier, and to the next if nobody will carry
-// it there: because the slot was carried already, or is not kept.
+// enter adds counts to a slot. It also adds them to the next tier if the slot has
+// expired or was already carried.
 func (k *key) enter(tier int, at int32, n *[binnacle.NumOutcomes]uint64, packed []byte, now int64, ws *space) {
 	oldest := oldestSlot(tier, now)
 	if at >= oldest {

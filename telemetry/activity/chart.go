@@ -6,23 +6,23 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// chart holds the cluster's newest steps for live charts. Nodes export every
-// ten seconds, each at its own time: booked at the time of the export, a chart of
-// two-second steps would be spikes. Here an increase is spread evenly over the
-// time it covers, and a step is shown once the slowest node has told of it.
+// chart holds the cluster's latest two-second steps for live charts. Nodes export
+// every ten seconds, so counting at export time would draw spikes. Instead each
+// increase is spread evenly over its interval, and a step is shown once the slowest
+// node has reported it.
 type chart struct {
 	steps [chartSteps]chartStep
-	// delay is how far behind now the newest step is, in seconds: the slowest
-	// live export interval, and a step for the way.
+	// delay is how many seconds the newest step lags: the slowest export interval,
+	// plus one step for transit.
 	delay int64
-	turn  uint64 // who gets the remainders, so that no step is favored
+	turn  uint64 // rotates the remainders, so that no step is favored
 }
 
-// chartSteps is enough for the longest delay and for what comes late.
+// chartSteps covers the longest delay, plus late exports.
 const chartSteps = 32
 
-// maxDelay bounds the delay. What slower senders tell comes too late for the
-// live chart; the roll-ups have it.
+// maxDelay limits the delay. Slower senders miss the live chart, but still count in
+// the roll-ups.
 const maxDelay = 12
 
 type chartStep struct {
@@ -31,8 +31,8 @@ type chartStep struct {
 	h   dense
 }
 
-// unit is the grain in which an increase is spread: an export rarely begins
-// and ends where a step does.
+// unit is the resolution for spreading an increase, because exports are not aligned
+// to steps.
 const unit = int64(time.Second) / 4
 
 // book spreads b over (from, to], both Unix ns.

@@ -8,11 +8,10 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// This file turns the bucket layouts that senders use into the one kept here.
-// Counts and sums stay exact; where a source bucket is wider than ours, its
-// observations are spread as a quantile query would assume them to lie, so
-// that quantiles are as good as the source's buckets and no better. Windows keep
-// the spread ones; roll-ups are no finer than the sender, see fit.
+// This file converts senders' bucket layouts to ours. Counts and sums stay exact. If
+// a source bucket is wider than ours, its observations are spread as a quantile
+// query would interpolate them. Windows keep that fine form, while roll-ups are
+// about as coarse as the sender; see fit.
 
 // maxBounds is how many bounds an explicit layout may have. SDKs use 10 to 20.
 const maxBounds = 400
@@ -23,22 +22,21 @@ type bounds struct {
 	upper   []float64 // seconds, strictly rising
 	coarser uint8     // of increases, see fit
 	number  uint64    // in layouts.numbered, from 1 on; 0 is none
-	// spread says, for each bucket, how it falls on ours.
+	// spread maps each source bucket onto ours.
 	spread []spread
 }
 
-// spread tells a source bucket's observations over consecutive buckets of
-// ours: cum[j] is the share of them in buckets up to from+j; the last is 1. A
-// nil cum is the zero bucket.
+// spread distributes one source bucket over consecutive buckets of ours. cum[j] is
+// the share up to bucket from+j, and the last is 1. A nil cum means the zero bucket.
 type spread struct {
 	from int
 	cum  []float64
-	// few[n-1] says the same of n observations: one bucket for each.
+	// few[n-1] holds the precomputed bucket of each of n observations.
 	few [fewObservations][]int32
 }
 
-// fewObservations is how many observations of one bucket between two exports
-// are usual enough to have the answer ready.
+// fewObservations is the largest count for which spread.few is precomputed. Most
+// increases of a bucket are that small.
 const fewObservations = 8
 
 // newBounds prepares a layout; ok is false when upper is not strictly rising
@@ -58,8 +56,8 @@ func newBounds(upper []float64) (b *bounds, ok bool) {
 		b.spread[i] = spreadOver(lo, u)
 		lo = max(lo, u)
 	}
-	// What lies beyond the last bound is only known to: the bucket that begins
-	// there, as PromQL answers the last bound for it.
+	// The overflow bucket maps to our first bucket above the last bound, because
+	// PromQL reports that bound for it.
 	last := spread{cum: []float64{1}, from: maxIndex}
 	if lo > 0 {
 		last.from = indexOf(math.Nextafter(lo, math.Inf(1)))
@@ -72,11 +70,10 @@ func newBounds(upper []float64) (b *bounds, ok bool) {
 	return b, true
 }
 
-// fit returns how many steps coarser than scale a roll-up of a layout is: as many
-// as leave its buckets narrower than most of the sender's. What a quantile of the
-// roll-up errs by is then still what the sender's own buckets leave open; see
-// TestRollupsAreAsGoodAsTheirSenders. It is 2 (buckets of 41 %) for the bounds that
-// the OpenTelemetry conventions advise and 1 (19 %) for krakend-otel's.
+// fit returns how many steps below scale a layout's roll-ups can be. It picks the
+// coarsest whose buckets are narrower than most of the sender's, so quantiles lose
+// almost nothing (TestRollupsAreAsGoodAsTheirSenders). It is 2 for OpenTelemetry's
+// advised bounds, and 1 for krakend-otel's.
 func fit(upper []float64) uint8 {
 	var ratios []float64
 	for i := 1; i < len(upper); i++ {
@@ -96,12 +93,10 @@ func fit(upper []float64) uint8 {
 	return coarser
 }
 
-// spreadOver spreads (lo, hi] evenly by logarithm, as PromQL interpolates within
-// exponential buckets, and latencies lie in truth rather than evenly by value, as
-// it interpolates within classic ones: a median is half as far off, see
-// TestRollupsAreAsGoodAsTheirSenders. A first bucket, which begins at zero, is
-// spread by value; its part under a 16th of its bound is booked on the bucket
-// there, because buckets go on for ever towards zero.
+// spreadOver distributes (lo, hi] evenly on a log scale. That suits latencies, and
+// halves the error of a median compared with a linear scale
+// (TestRollupsAreAsGoodAsTheirSenders). A bucket that starts at zero is spread
+// linearly, down to a 16th of its bound.
 func spreadOver(lo, hi float64) spread {
 	if hi <= 0 {
 		return spread{}
@@ -123,8 +118,7 @@ func spreadOver(lo, hi float64) spread {
 	return s
 }
 
-// tell appends the buckets that n observations of a source bucket fall on. The
-// counts add up to n.
+// tell distributes n observations of the source bucket and adds them to inc.
 func (s *spread) tell(n uint64, inc *increase) {
 	if n == 0 {
 		return
@@ -177,8 +171,8 @@ func (s *spread) tellMany(n uint64, inc *increase) {
 	}
 }
 
-// tellExponential appends the buckets that n observations of bucket i at scale
-// from (at most ours) fall on, evenly by logarithm.
+// tellExponential distributes n observations of exponential bucket i evenly over
+// ours and adds them to inc. The source scale from must not exceed ours.
 func tellExponential(i, from int, n uint64, inc *increase) {
 	inc.count += n
 	shift := scale - from
@@ -197,7 +191,7 @@ func tellExponential(i, from int, n uint64, inc *increase) {
 	}
 }
 
-// shiftLeft is i<<n without overflow for what clampIndex takes next.
+// shiftLeft returns i<<n, saturating instead of overflowing.
 func shiftLeft(i, n int) int {
 	if n > 20 || i > 1<<30 || i < -1<<30 {
 		switch {
@@ -230,14 +224,14 @@ func downscale(dst []uint64, offset int, n []uint64, shift int) (int, []uint64) 
 	return first, dst
 }
 
-// layouts shares equal explicit layouts. Not safe for concurrent use.
+// layouts interns explicit layouts. It is not safe for concurrent use.
 type layouts struct {
 	byBytes map[string]*bounds // by the bounds in seconds
-	sent    map[string]*bounds // by what senders say: factor, then bounds in their unit
+	sent    map[string]*bounds // by the unit factor and the bounds as sent
 	key     []byte
 
 	numbered []*bounds // those of byBytes
-	stray    bool      // there are some that are in neither, because there are too many
+	stray    bool      // some layouts did not fit into the tables
 
 	last       string // the newest key of sent that was asked for
 	lastBounds *bounds
@@ -276,7 +270,7 @@ func (l *layouts) get(sent wire.Fixed64s, factor float64) (*bounds, bool) {
 	return b, true
 }
 
-// of returns the one layout with the bounds upper, in seconds; it may keep them.
+// of returns the interned layout for bounds in seconds. It may keep upper.
 func (l *layouts) of(upper []float64) (*bounds, bool) {
 	var key []byte
 	for _, u := range upper {

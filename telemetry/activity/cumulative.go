@@ -35,7 +35,7 @@ func (c *counts) at(i int, n uint64) {
 // whole octaves.
 func (c *counts) octave() int { return 1 << (scale - c.coarser) }
 
-// whole reports whether c.n, beginning at base, is of whole octaves.
+// whole reports whether c.n, starting at base, covers whole octaves.
 func (c *counts) whole(base int) bool { return base%c.octave() == 0 && len(c.n)%c.octave() == 0 }
 
 // coarsen merges neighbors until c is as coarse as to; it never gets finer.
@@ -46,9 +46,9 @@ func (c *counts) coarsen(to uint8) {
 	}
 }
 
-// cover makes room for the buckets from lo to hi, in steps of an octave,
-// because neighbors follow. Both must be within minIndex and maxIndex, in
-// buckets as wide as c's.
+// cover makes room for the buckets from lo to hi. It grows by whole octaves, because
+// neighbors usually fill next. lo and hi are at c's scale, and must lie within our
+// range.
 func (c *counts) cover(lo, hi int) {
 	octave := c.octave()
 	from, to := lo&^(octave-1), (hi+octave)&^(octave-1)
@@ -76,13 +76,13 @@ func (c *cumulative) add(inc *increase) {
 	c.coarsen(inc.coarser)
 	c.count += inc.count
 	c.sum += inc.sum
-	if inc.spread { // so that a sample's layout changes once for a bucket of the sender's
+	if inc.spread { // cover the whole source bucket, so that the layout changes only once
 		c.cover(int(inc.lo)>>c.coarser, int(inc.hi)>>c.coarser)
 	}
 	c.counts.add(inc)
 }
 
-// alike returns c and o as coarse as the coarser of them.
+// alike returns c and o at the coarser of their scales.
 func (c *cumulative) alike(o *cumulative) (*cumulative, *cumulative) {
 	switch {
 	case c.coarser < o.coarser:
@@ -127,7 +127,7 @@ func (c *cumulative) addCumulative(o *cumulative) {
 	}
 }
 
-// since returns what c has beyond o, bucket by bucket and never negative.
+// since returns the increase from o to c. A bucket that fell counts as zero.
 func (c *cumulative) since(o *cumulative) increase {
 	c, o = c.alike(o)
 	inc := increase{zero: c.zero - min(c.zero, o.zero), sum: max(0, c.sum-o.sum), coarser: c.coarser}
@@ -156,20 +156,19 @@ func (c *cumulative) set(o *cumulative) {
 	c.n = append(mine[:0], o.n...)
 }
 
-// sample is a histogram with room for the spans and buckets of most, in one
-// allocation.
+// sample puts a histogram and its usual spans and buckets into one allocation.
 type sample struct {
 	histogram.Histogram
 	spans   [2]histogram.Span
 	buckets [24]int64
 }
 
-// native returns c as a Prometheus native histogram. The zero bucket has no
-// width: what it holds took no time.
+// native returns c as a Prometheus native histogram, with a zero bucket of width
+// zero.
 //
-// Octaves are written whole, and empty ones too but for a long row of them between
-// others: an empty bucket costs a bit, where one that fills later makes the TSDB
-// write the chunk anew. like is c, or what c grows to next, which may be coarser.
+// It writes whole octaves, and skips only long runs of empty ones. An empty bucket
+// costs a bit, while one that appears later makes the TSDB rewrite the chunk. like
+// gives the layout; it is c or c's next value, which may be coarser.
 func (c *cumulative) native(like *cumulative) *histogram.Histogram {
 	if c.coarser != like.coarser {
 		c, like = c.alike(like)
@@ -210,11 +209,11 @@ func (c *cumulative) native(like *cumulative) *histogram.Histogram {
 	return h
 }
 
-// shortRow is how many empty buckets in a row are written all the same.
+// shortRow is the longest run of empty buckets that is still written.
 const shortRow = 8
 
-// row returns where the octaves from from on that are written end, and where the
-// next begin: after a row of empty ones that is longer than shortRow.
+// row returns the end of the span that starts at from, and the start of the next.
+// More than shortRow empty buckets end a span.
 func (c *counts) row(from int) (to, next int) {
 	octave, filled := c.octave(), -1
 	for j := from; j < len(c.n); j += octave {

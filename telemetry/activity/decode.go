@@ -6,7 +6,8 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// readExplicit reads a point into in.cur; false is a malformed one.
+// readExplicit reads a point into in.cur. It returns false if the point is
+// malformed.
 func (a *Aggregator) readExplicit(how metric, dp *wire.Point) bool {
 	in := &a.in
 	upper, n := dp.Bounds, dp.Counts.Len()
@@ -38,21 +39,18 @@ func (a *Aggregator) readExplicit(how metric, dp *wire.Point) bool {
 	return true
 }
 
-// maxBuckets bounds an exponential point. SDKs use at most 160; 20 octaves at
-// the finest scale that is read are 2^20 * 20, which nobody means.
+// maxBuckets limits the buckets of an exponential point. SDKs use at most 160.
 const maxBuckets = 1 << 16
 
-// maxCount bounds each count of a point, so that a made-up one cannot make a
-// total wrap around: a million streams of it fit. It is five years of 100,000
-// requests a second.
+// maxCount limits each count of a point, so that even a million forged streams
+// cannot overflow a total. It is five years of 100,000 requests a second.
 const maxCount = 1 << 44
 
 // minScale is the coarsest scale that is read: one bucket for 2^1024.
 const minScale = -10
 
-// readExponential reads a point into in.cur; false is a malformed one.
-// Negative observations, which durations cannot have, count as none at all
-// long.
+// readExponential reads a point into in.cur. It returns false if the point is
+// malformed. Negative durations count as zero.
 func (a *Aggregator) readExponential(how metric, dp *wire.Point) bool {
 	in := &a.in
 	exp, offset := int(dp.Scale), int(dp.Positive.Offset)
@@ -86,8 +84,8 @@ func (a *Aggregator) readExponential(how metric, dp *wire.Point) bool {
 	return true
 }
 
-// kept says how the buckets of scale exp from offset on are kept: at which scale,
-// from where on, and by how many powers of two they are merged.
+// kept returns the scale and offset at which we keep a point of scale exp. 2^shift
+// of its buckets become one of ours.
 func kept(exp, offset int, factor float64) (scaleKept, first, shift int) {
 	shift = max(0, exp-scale)
 	first = offset >> shift
@@ -98,8 +96,8 @@ func kept(exp, offset int, factor float64) (scaleKept, first, shift int) {
 	return min(exp, scale), first, shift
 }
 
-// merged appends the counts of buckets from offset on, 2^shift neighbors as one;
-// false is of a count that nobody means.
+// merged appends the counts, merging 2^shift neighbors into one. It returns false if
+// a count exceeds maxCount.
 func merged(to []uint64, counts wire.Varints, offset, shift int) ([]uint64, bool) {
 	var c uint64
 	if shift == 0 {
@@ -125,10 +123,10 @@ func merged(to []uint64, counts wire.Varints, offset, shift int) ([]uint64, bool
 	return to, true
 }
 
-// maxBucketBytes is what maxBuckets take at most.
+// maxBucketBytes is the largest encoding of maxBuckets counts.
 const maxBucketBytes = maxBuckets * 10
 
-// seconds brings a sum into seconds; what is no number is none.
+// seconds converts a sum to seconds. A negative or non-finite sum becomes 0.
 func seconds(sum, factor float64) float64 {
 	if math.IsNaN(sum) || math.IsInf(sum, 0) || sum < 0 {
 		return 0
@@ -136,7 +134,7 @@ func seconds(sum, factor float64) float64 {
 	return sum * factor
 }
 
-// times sets the point's times. One of the future is of a clock that is ahead.
+// times sets the times of in.cur. A missing or future time becomes now.
 func (in *ingest) times(start, t uint64) {
 	in.cur.start = int64(min(start, math.MaxInt64))
 	in.cur.t = int64(min(t, math.MaxInt64))

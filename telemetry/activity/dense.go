@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// dense is a histogram to add into: a work space, not a store.
+// dense is a scratch histogram with every bucket, for fast addition.
 type dense struct {
 	zero   uint64
 	lo, hi int // filled part of n, as positions; lo > hi when empty
@@ -14,7 +14,7 @@ type dense struct {
 
 func newDense() *dense { return &dense{lo: numIndexes, hi: -1} }
 
-// reset empties d at the cost of what was filled.
+// reset empties d, clearing only its filled range.
 func (d *dense) reset() {
 	if d.lo <= d.hi {
 		clear(d.n[d.lo : d.hi+1])
@@ -108,8 +108,7 @@ func (d *dense) quantiles(qs, out []float64) {
 	}
 }
 
-// pack appends d in its compact form, that of the slots in memory and of the
-// checkpoint:
+// pack appends d in the compact form that slots and the checkpoint use:
 //
 //	uvarint zero
 //	for each filled bucket: uvarint gap from the one before (from minIndex for
@@ -121,10 +120,10 @@ func (d *dense) pack(b []byte) []byte {
 	return pack(b, d.zero, d.lo, d.n[d.lo:d.hi+1])
 }
 
-// pack is the same of c, which must be at scale.
+// pack is like dense.pack. c must be at full scale.
 func (c *counts) pack(b []byte) []byte { return pack(b, c.zero, c.base-minIndex, c.n) }
 
-// pack packs counts whose first is at position p.
+// pack encodes counts that start at position p.
 func pack(b []byte, zero uint64, p int, n []uint64) []byte {
 	b = binary.AppendUvarint(b, zero)
 	next := 0
@@ -143,9 +142,8 @@ func pack(b []byte, zero uint64, p int, n []uint64) []byte {
 	return b
 }
 
-// addPacked adds what pack wrote. It reports false, having added a part, when
-// b is not of that form; counts may wrap, which costs an attacker's own
-// checkpoint only.
+// addPacked adds a packed histogram. If b is malformed, it returns false and may
+// have added part of it. Only a forged checkpoint can overflow the counts.
 func (d *dense) addPacked(b []byte) bool {
 	zero, n := binary.Uvarint(b)
 	if n <= 0 {
@@ -178,23 +176,23 @@ func (d *dense) addPacked(b []byte) bool {
 	return true
 }
 
-// deal shares things out over n equal units of time, one after the other in
-// turn, beginning with unit first. Its shares are whole, even, and add up.
+// deal distributes items round-robin over n units of time, starting at unit first.
+// The shares are whole numbers and add up exactly.
 type deal struct{ n, first uint64 }
 
-// upTo returns how many of the first total things the units before u got.
+// upTo returns how many of total items go to the units before u.
 func (d deal) upTo(total, u uint64) uint64 {
 	dealt := func(total uint64) uint64 { return total/d.n*u + min(total%d.n, u) }
 	return dealt(total+d.first) - dealt(d.first)
 }
 
-// to returns how many of total things units from to to-1 get.
+// to returns how many of total items go to the units in [from, to).
 func (d deal) to(total, from, to uint64) uint64 {
 	return d.upTo(total, to) - d.upTo(total, from)
 }
 
-// part adds to out what units from to to-1 get of d. The parts of all units
-// add up to d exactly, bucket by bucket.
+// part adds to out the share of d for the units in [from, to). The shares of all
+// units add up to d in every bucket.
 func (d *dense) part(out *dense, by deal, from, to uint64) {
 	var before uint64 // observations dealt so far
 	share := func(c uint64) uint64 {

@@ -9,7 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// metric says how a metric of one of the dialects is read.
+// metric says how to interpret a duration histogram.
 type metric struct {
 	client  bool
 	krakend bool // of krakend-otel: routes in gin's form, ports not to be trusted
@@ -46,17 +46,18 @@ func metricOf(name, unit string) (metric, bool) {
 	return m, true
 }
 
-// krakendScope begins the scopes of krakend-otel.
+// krakendScope is the prefix of krakend-otel's scope names.
 const krakendScope = "io.krakend."
 
-// by returns m as the library of that scope means it: krakend-otel also sends the
-// names of the conventions, and its routes and ports are the same then.
+// by adjusts m for the sending library. krakend-otel has the same quirks when it
+// uses the conventional metric names.
 func (m metric) by(scope string) metric {
 	m.krakend = m.krakend || strings.HasPrefix(scope, krakendScope)
 	return m
 }
 
-// place is what the attributes of a stream say: where its requests belong.
+// place is what a stream's attributes say about its requests: their outcome, and
+// their route or backend.
 type place struct {
 	client  bool
 	outcome binnacle.Outcome
@@ -70,8 +71,8 @@ type place struct {
 	endpoint string
 }
 
-// maxAttribute bounds what of an attribute is kept: it may be chosen by a
-// client of the gateway.
+// maxAttribute limits the length of an attribute value, which a gateway's client may
+// control.
 const maxAttribute = 256
 
 // placeOf reads a stream's attributes.
@@ -112,8 +113,7 @@ func (p place) backend() binnacle.BackendID {
 	return binnacle.MakeBackendID(p.address, p.port)
 }
 
-// method bounds the methods: the conventions ask senders for _OTHER, but a
-// client may send what it likes.
+// method maps unknown HTTP methods to _OTHER, because not all senders do.
 func method(s string) string {
 	switch s {
 	case "GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH", "QUERY", "":
@@ -122,8 +122,8 @@ func method(s string) string {
 	return "_OTHER"
 }
 
-// route brings a route into KrakenD's form: gin's ":id" and "*rest" become
-// "{id}" and "{rest}"; what is no path ("404 Not Found") matched no route.
+// route converts a route to KrakenD's form: gin's ":id" and "*rest" become "{id}"
+// and "{rest}". It returns "" for anything but a path, such as "404 Not Found".
 func route(s string) string {
 	if !strings.HasPrefix(s, "/") {
 		return ""
@@ -140,7 +140,7 @@ func route(s string) string {
 	return strings.Join(parts, "/")
 }
 
-// lookup finds attributes: those of a resource or a point.
+// lookup is the attributes of a resource or a point.
 type lookup interface {
 	Get(key string) (wire.Value, bool)
 }

@@ -4,18 +4,16 @@
 // fed from the OTLP stream, next to the metrics store and not through it, so
 // that a page or an API call reads memory and never runs a query.
 //
-// It reads two dialects, the OpenTelemetry HTTP semantic conventions and
-// krakend-otel's names, turns each cumulative point into the increase since
-// the one before, once, whatever comes late, twice or out of order, and books
-// the increase on the revision that was running. From the same increases it
-// writes the roll-up series, cumulative exponential histograms that screens,
-// gates and fleet dashboards read by PromQL.
+// It reads two dialects, the OpenTelemetry HTTP conventions and krakend-otel's
+// names. It turns each cumulative point into an increase, and counts it once even if
+// points are late, repeated or out of order. The increase goes to the revision that
+// was running. The same increases feed the roll-ups, which the page, gates and
+// dashboards query with PromQL.
 //
-// What it keeps must survive the manager: requests_total and the last point of
-// each stream are checkpointed together every ten seconds, so that a total is
-// exact after a crash, too, and windows are refilled from the roll-ups.
+// Every ten seconds it checkpoints requests_total together with each stream's last
+// point, so totals stay exact after a crash. At the start it refills the windows
+// from the roll-ups.
 //
-// It leaves to others who may send (otlp), what raw series look like
-// (telemetry/metrics) and what the numbers mean for a rollout (rollout). Only
-// manager imports it.
+// Package otlp authenticates senders, telemetry/metrics stores the raw series, and
+// rollout judges the numbers.
 package activity

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// reader reads what writer wrote. After the first error it reads zeros.
+// reader decodes the fields of a checkpoint. After the first error it returns zeros.
 type reader struct {
 	b       []byte
 	version int
@@ -86,8 +86,8 @@ func (r *reader) str() string {
 	return string(r.take(n))
 }
 
-// len reads a count of things of at least size bytes each, so that a count
-// cannot ask for more memory than the file is long.
+// len reads a count of elements of at least size bytes each. It fails if they cannot
+// fit into the rest of the file.
 func (r *reader) len(size int) int {
 	n := r.uint()
 	if n > uint64(len(r.b)/size) {

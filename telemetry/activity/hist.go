@@ -2,17 +2,14 @@ package activity
 
 import "math"
 
-// scale is the finest resolution of latency that is kept here, and that of all
-// windows: each power of two is cut into 2^scale buckets, so that a bucket's
-// bounds are 9.05 % apart and the middle of one is at most 4.4 % from any value
-// in it. That is finer than what a reader of a p99 acts on, and twice as coarse as
-// scale 4, which would double the buckets to store, write and query.
+// scale is the resolution of all windows, and the finest of roll-ups. Each power of
+// two has 2^scale buckets, so bounds are 9.05 % apart, and a bucket's middle is
+// within 4.4 % of its values. That is precise enough for a p99; scale 4 would double
+// the cost.
 const scale = 3
 
-// maxCoarser is how many steps coarser than scale roll-ups may be: down to two
-// buckets for a power of two. A roll-up is as coarse as the coarsest of what is
-// added up in it, as PromQL's sums are: finer buckets would be made up, and each
-// costs in every sample, on disk, and in each query.
+// maxCoarser is how many steps below scale a roll-up may be, which leaves two
+// buckets per power of two. A roll-up is as coarse as its coarsest sender (ADR 11).
 const maxCoarser = 2
 
 // Buckets are numbered as OTLP does: bucket i holds (2^(i/8), 2^((i+1)/8)]
@@ -44,16 +41,16 @@ type bucket struct {
 	n     uint64
 }
 
-// increase is what happened between two points of a stream. The counts of
-// buckets and zero add up to count. Buckets rise, and one may come twice.
+// increase is the difference between two points of a stream. buckets and zero add up
+// to count. The buckets are in ascending order, and an index may repeat.
 type increase struct {
 	count   uint64
 	sum     float64 // seconds
 	zero    uint64  // observations of (nearly) no time
 	buckets []bucket
 	coarser uint8 // how many steps coarser than scale the sender's buckets are
-	// lo to hi is where the sender's buckets reach, if spread is set: more of the same
-	// may fall anywhere there.
+	// If spread is set, lo and hi are the range of our buckets that the sender's
+	// filled buckets cover.
 	lo, hi int32
 	spread bool
 }

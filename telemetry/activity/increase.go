@@ -2,8 +2,8 @@ package activity
 
 import "github.com/binnacle-project/binnacle/otlp/wire"
 
-// known returns the stream of a point that the cell of another reader remembers,
-// or nil. The aggregator's mutex guards what is in cells, too.
+// known returns the stream that is cached in a point's cell, or nil. The
+// aggregator's mutex guards the cell's contents.
 func (in *ingest) known(dp *wire.Point) *stream {
 	if dp.Cell == nil {
 		return nil
@@ -14,9 +14,9 @@ func (in *ingest) known(dp *wire.Point) *stream {
 	return nil
 }
 
-// advance books the next point of an explicit cumulative stream where it is what
-// nearly all are: newer than the one before, in the same life and layout, and no
-// count lower. It returns false, having done nothing, for all others.
+// advance is the fast path for an explicit cumulative point. It handles one that is
+// newer than the last, with the same start and layout and no lower count. For any
+// other it records nothing and returns false.
 func (a *Aggregator) advance(how metric, st *stream, dp *wire.Point) bool {
 	in := &a.in
 	n := dp.Counts.Len()
@@ -48,9 +48,8 @@ func (a *Aggregator) advance(how metric, st *stream, dp *wire.Point) bool {
 	return true
 }
 
-// advanceExponential is advance for an exponential stream that keeps its scale and
-// offset, as those of our own gateways do nearly always: its counts are read and
-// compared in one pass, and what is new is told as it is, bucket by bucket.
+// advanceExponential is the fast path for an exponential point with unchanged scale
+// and offset, as our own gateways nearly always send.
 func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) bool {
 	in := &a.in
 	if st.bounds != nil || len(st.n) == 0 || st.target == nil || st.revision != in.origin.Revision || len(dp.Negative.Counts) > 0 {
@@ -97,8 +96,8 @@ func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) 
 	return true
 }
 
-// advanced notes the point in in.cur of a stream whose counts are up to date, and
-// books what it brought.
+// advanced finishes a fast path: it updates the stream's time and sum, and records
+// the increase.
 func (a *Aggregator) advanced(st *stream, sum float64, zero uint64, inc *increase) {
 	in := &a.in
 	from := st.t
@@ -110,7 +109,8 @@ func (a *Aggregator) advanced(st *stream, sum float64, zero uint64, inc *increas
 	}
 }
 
-// point books in.cur, the point dp of the stream st, if that is known already.
+// point is the general path for dp, which has been read into in.cur. st is its
+// stream, or nil if it must be looked up.
 func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) {
 	in := &a.in
 	delta, known := m.Temporality == wire.Delta, true
@@ -175,7 +175,7 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 	}
 }
 
-// newDelta reports whether the delta point of time t was not seen, and notes it.
+// newDelta records a delta point's time, and reports whether the point is new.
 func (st *stream) newDelta(t int64) bool {
 	oldest := 0
 	for i, s := range st.seen {
@@ -187,20 +187,20 @@ func (st *stream) newDelta(t int64) bool {
 		}
 	}
 	if t < st.seen[oldest] && st.seen[oldest] != 0 {
-		return false // older than what is remembered: it may have been seen
+		return false // too old to rule out a duplicate
 	}
 	st.seen[oldest] = t
 	return true
 }
 
-// cumulative takes in.cur as the next point of a cumulative stream and returns
-// what happened since from.
+// cumulative makes in.cur the latest point of a cumulative stream. It returns the
+// increase, and the time from which it counts.
 func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int64, v verdict) {
 	in := &a.in
 	cur := &in.cur
 	if !known {
-		// All of a new stream's counts are since its start, and not before the
-		// process's last export, or the stream would have been in it.
+		// A new stream began after the process's last export, or it would have been
+		// in it.
 		inc, _ = subtract(nil, cur, &in.scratch)
 		from = max(cur.start, in.began)
 		if in.began == 0 {
@@ -226,13 +226,11 @@ func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int6
 	return inc, from, v
 }
 
-// firstFrom returns since when the counts of a process's first point are. A
-// process exports nothing of requests before it has had one, so that its
-// start says little: a node that was idle for an hour would have its first ten
-// seconds of traffic taken for an outage. But a managed node's exports come
-// whole and in order, from the agent's spool if need be, so that a first point
-// holds one interval, unless the process may have been heard by an earlier
-// life of this manager.
+// firstFrom estimates when the requests in a process's first point began. A process
+// exports no histogram before its first request, so its start time can be far too
+// early and look like a gap. A managed node's exports arrive complete and in order,
+// so its first point covers one interval. The exception is a process that this
+// manager may have seen before a restart.
 func (a *Aggregator) firstFrom(p *point) int64 {
 	live := max(p.start, p.t-int64(rollupStep))
 	started := a.started.UnixNano()
@@ -241,9 +239,9 @@ func (a *Aggregator) firstFrom(p *point) int64 {
 		return p.start
 	case p.start >= started:
 		return live
-	case a.restored == 0: // what was heard before is not known
+	case a.restored == 0: // there is no checkpoint
 		return p.start
-	case p.t-started < minLimit: // it was first heard after the checkpoint, perhaps by nobody
+	case p.t-started < minLimit: // it may have begun at any time since the checkpoint
 		return max(p.start, min(a.restored, live))
 	}
 	return live

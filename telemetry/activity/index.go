@@ -14,8 +14,7 @@ type index struct {
 	drops   int            // how many keys were dropped, ever
 }
 
-// ordered lists the aggregates of one kind, and beside each its name as readers
-// get it.
+// ordered lists the aggregates of one kind, each with its identifying API row.
 type ordered struct {
 	keys  []*key
 	names []api.ActivityRow

@@ -8,7 +8,8 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// ingest is the state of the batch in work. The aggregator's mutex guards it.
+// ingest is the state of the batch being processed. The aggregator's mutex guards
+// it.
 type ingest struct {
 	scratch scratch
 	space   space
@@ -26,15 +27,15 @@ type ingest struct {
 	began   int64 // the process's newest point before this batch
 
 	pending []*target  // shared targets with something pending
-	as      manner     // how it is booked, from the earliest start to the newest point's time
+	as      manner     // the timing of the pending increases
 	spare   []*pending // to use again
 	cluster booking    // work space of flush, as is buckets
 	buckets []bucket
 }
 
-// WriteMetrics takes a batch after attribution: service.instance.id of a
-// managed node is its id. Everything but the duration histograms of the two
-// dialects is passed over, and so is what the project's own processes send.
+// WriteMetrics aggregates an attributed batch, in which a managed node's
+// service.instance.id is its ID. It reads only duration histograms, and ignores
+// those of agents and managers.
 func (a *Aggregator) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Metrics) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -101,7 +102,7 @@ func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
 	}
 	s := a.senders[id]
 	if s == nil || s.managed != o.Managed {
-		if s != nil { // enrolled since: what it counted as a stranger is not its own
+		if s != nil { // it has enrolled; drop what it sent while unmanaged
 			a.streams -= len(s.streams)
 		}
 		s = &sender{id: id, managed: o.Managed, processes: map[string]*process{}, streams: map[uint64]*stream{}}
@@ -121,7 +122,7 @@ func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
 	return s
 }
 
-// metric takes the points of one histogram.
+// metric processes the points of one histogram.
 func (a *Aggregator) metric(how metric, m *wire.Metric) {
 	read, advance := a.readExplicit, a.advance
 	switch m.Type {

@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// kind says what a key is an aggregate of. The numbers are in the checkpoint:
-// append only.
+// kind is the dimension of an aggregate. The checkpoint stores these numbers, so
+// only append.
 type kind uint8
 
 const (
@@ -60,25 +60,24 @@ func (a keyID) name() api.ActivityRow {
 type key struct {
 	id       keyID
 	total    uint64 // requests, for ever
-	firstFed int64  // time of the oldest point, Unix ns; 0 is of an earlier life of the manager
+	firstFed int64  // time of the oldest point, Unix ns; 0 means before the manager's start
 	lastFed  int64  // time of the newest point, with or without an increase, Unix ns
 	touched  uint32 // counts the points
 	windows  [numWindows]shown
 	open     openSlot
 	rings    [numTiers]ring
-	carried  [numTiers - 1]int32 // up to which slot the next tier has them, too
+	carried  [numTiers - 1]int32 // the last slot of each tier that was carried to the next
 }
 
-// shown is what is shown of a window, and how long it is good: for the aligned
-// times from at to before until, Unix s, if nothing is booked. An at of 0 is
-// never.
+// shown is the cached result of a window. Without new points, it is valid for
+// aligned times in [at, until), in Unix seconds. The zero value is never valid.
 type shown struct {
 	at, until int64
-	touched   uint32 // the key's then
+	touched   uint32 // key.touched when it was computed
 	n         [binnacle.NumOutcomes]uint64
 	latency   api.Latency
-	timed     bool // latency is of something
-	some      bool // else no point came in the window: no data is not zero requests
+	timed     bool // latency is set
+	some      bool // the window has points; no data differs from zero requests
 }
 
 // touch notes a point of time t.
@@ -93,9 +92,9 @@ func (k *key) touch(t int64) {
 	k.touched++
 }
 
-// refresh brings what is shown of Windows[i], w seconds, up to now, aligned Unix
-// seconds. final says that what was added up for just then stays, though later
-// points have come.
+// refresh returns Windows[i], which is w seconds long, as of now in aligned Unix
+// seconds. If final is true, a result for exactly that time is kept despite later
+// points.
 func (k *key) refresh(i int, w, now int64, final bool, ws *work) *shown {
 	h := &k.windows[i]
 	if !k.good(i, now, final) {
@@ -105,13 +104,13 @@ func (k *key) refresh(i int, w, now int64, final bool, ws *work) *shown {
 	return h
 }
 
-// good reports whether what is shown of Windows[i] is of now.
+// good reports whether the cached result of Windows[i] is valid at now.
 func (k *key) good(i int, now int64, final bool) bool {
 	h := &k.windows[i]
 	return final && h.at == now || h.touched == k.touched && now >= h.at && now < h.until
 }
 
-// show notes what is shown of Windows[i], by its sum.
+// show caches the result of Windows[i], given its sum.
 func (k *key) show(i int, w, now int64, s *sum, some bool, ws *work) {
 	h := &k.windows[i]
 	if some {
@@ -126,8 +125,8 @@ func (k *key) show(i int, w, now int64, s *sum, some bool, ws *work) {
 	h.at, h.touched = now, k.touched
 }
 
-// refreshShort is refresh for the two shortest windows, of which the second is the
-// first and as many slots before it.
+// refreshShort refreshes the two shortest windows, reusing the first one's sum for
+// the second.
 func (k *key) refreshShort(now int64, ws *work) {
 	const short, long = 30, 60
 	if k.good(0, now, false) && k.good(1, now, false) {
@@ -143,19 +142,19 @@ func (k *key) refreshShort(now int64, ws *work) {
 	ahead := s.ahead
 	s.add(k.rings[0], 0, before)
 	s.addOpen(&k.open, 0, before)
-	s.ahead = ahead // to what is before, the first window is ahead
+	s.ahead = ahead // the older half saw the first window's slots as ahead
 	k.show(1, long, now, &s, true, ws)
 }
 
-// idle reports whether nothing in k's slots is of use any more.
+// idle reports whether all of k's slots have expired.
 func (k *key) idle(now int64) bool {
 	return now-k.lastFed/int64(time.Second) > tiers[numTiers-1].keep
 }
 
-// empty gives the memory of k's slots back.
+// empty frees k's slots.
 func (k *key) empty() { k.open, k.rings = openSlot{}, [numTiers]ring{} }
 
-// work is the memory that reading works in.
+// work is scratch memory for reads.
 type work struct {
 	sum dense
 	q   [3]float64

@@ -6,17 +6,16 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// matrix is what readers share of node x backend over one window. It is larger by
-// far than all else and read less.
+// matrix is the shared snapshot of all node and backend pairs over one window. It is
+// separate because it is much larger than the rest, and read less.
 type matrix struct {
 	at   int64             // the window's end, Unix seconds
 	rows []api.ActivityRow // by backend, then node
 }
 
-// matrixSteps is by how many seconds the matrix of each of Windows moves on: each
-// of tens of thousands of pairs is added up anew for each of a window's steps in
-// which it had calls, and an hour is no other after two seconds. All else moves on
-// by fineStep in all windows.
+// matrixSteps is how often the matrix of each window advances, in seconds. Summing
+// tens of thousands of pairs is costly, and an hour hardly changes in two seconds.
+// All other aggregates advance every fineStep.
 var matrixSteps = [numWindows]int64{fineStep, fineStep, 10, 60}
 
 // matrixEnd returns where the matrix of Windows[i] ends at now.
@@ -29,8 +28,8 @@ func (a *Aggregator) matrixOf(i int) *matrix {
 	return a.matrixAt(i, now)
 }
 
-// matrixAt returns the matrix of Windows[i] at now. While Run makes one for each
-// step, that of the step before is given in the moments until it is there.
+// matrixAt returns the matrix of Windows[i] at now. While Run is building the next
+// one, it returns the previous.
 func (a *Aggregator) matrixAt(i int, now int64) *matrix {
 	end := matrixEnd(i, now)
 	oldest := end
@@ -43,13 +42,13 @@ func (a *Aggregator) matrixAt(i int, now int64) *matrix {
 	return a.makeMatrix(i, end)
 }
 
-// good reports whether m is of a time between two.
+// good reports whether m exists and ends in [oldest, now].
 func (m *matrix) good(oldest, now int64) bool {
 	return m != nil && m.at >= oldest && m.at <= now
 }
 
-// matrixPart is how many pairs are read at once: telemetry does not wait longer
-// for the lock than these take, about a millisecond.
+// matrixPart is how many pairs are read per lock, so that ingest waits at most about
+// a millisecond.
 const matrixPart = 1000
 
 func (a *Aggregator) makeMatrix(i int, end int64) *matrix {

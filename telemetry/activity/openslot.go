@@ -2,17 +2,17 @@ package activity
 
 import "github.com/binnacle-project/binnacle"
 
-// openSlot is the slot of the finest step that a key's bookings go to now. It
-// is not packed, so that what many nodes tell of one backend within a step
-// costs an addition each; the finest tier gets it when a newer begins.
+// openSlot is a key's current slot of the finest tier. It is unpacked, so that
+// adding many nodes' increases is cheap. It is packed into the ring when a newer
+// slot begins.
 type openSlot struct {
 	at int32 // its end is at*fineStep, Unix seconds; 0 is none
 	n  [binnacle.NumOutcomes]uint64
 	h  counts
 }
 
-// add adds an increase of one outcome. The limited ones stay out of the
-// latency, as in booking.
+// add adds an increase of one outcome. Rate-limited requests do not count toward
+// latency.
 func (s *openSlot) add(o binnacle.Outcome, inc *increase) {
 	s.n[o] += inc.count
 	if o != binnacle.Limited {
@@ -23,7 +23,7 @@ func (s *openSlot) add(o binnacle.Outcome, inc *increase) {
 // reset empties s and keeps its memory.
 func (s *openSlot) reset() { *s = openSlot{h: counts{n: s.h.n[:0]}} }
 
-// space is the memory that booking works in.
+// space is scratch memory for writes.
 type space struct {
 	sum    dense
 	late   openSlot
@@ -49,7 +49,7 @@ func (k *key) book(o binnacle.Outcome, inc *increase, t, now int64, ws *space) {
 	k.open.add(o, inc)
 }
 
-// seal files the open slot.
+// seal moves the open slot into the ring.
 func (k *key) seal(now int64, ws *space) {
 	if k.open.at != 0 {
 		k.file(&k.open, now, ws)
@@ -57,9 +57,8 @@ func (k *key) seal(now int64, ws *space) {
 	}
 }
 
-// file adds s to the finest tier. Coarser ones get it once a slot of theirs is
-// over, see carry: most of what is booked is packed once, and not once more for
-// each tier.
+// file adds s to the finest tier. Coarser tiers get it later from carry, so most
+// counts are packed only once.
 func (k *key) file(s *openSlot, now int64, ws *space) {
 	k.carry(1, whole(1, oldestSlot(1, now)-1), now, ws) // or it would be dropped
 	k.carry(0, max(whole(0, oldestSlot(0, now)-1), whole(0, s.at)-perCoarser(0)), now, ws)

@@ -1,8 +1,8 @@
 package activity
 
-// point is one point of a histogram stream, as far as the next increase needs
-// it: cumulative since start. An exponential point is kept at our scale or, if
-// the sender's is coarser, at the sender's.
+// point is the state of a histogram stream that is needed to compute the next
+// increase. An exponential point is kept at our scale, or at the sender's if that is
+// coarser.
 type point struct {
 	start, t int64 // Unix ns; start 0 is unknown
 	sum      float64
@@ -31,21 +31,20 @@ func (p *point) count() uint64 {
 	return c
 }
 
-// verdict says how a point relates to the one before of its stream.
+// verdict says how a point relates to the previous one of its stream.
 type verdict uint8
 
 const (
 	// next continues the stream: the increase is the difference.
 	next verdict = iota
-	// reset begins a new life of the stream: the increase is all of it.
+	// reset restarts the stream, so the whole point is the increase.
 	reset
 	// duplicate was seen already.
 	duplicate
 	// outOfOrder is older than what was seen and contained in it.
 	outOfOrder
-	// conflict is of a second writer on the same identity, whose life began
-	// before the one that is followed. To follow both by turns would count
-	// everything again at each turn, so that the younger one wins.
+	// conflict comes from an older process with the same identity. The newer one
+	// wins, because following both would recount everything at each switch.
 	conflict
 	numVerdicts
 )
@@ -54,13 +53,11 @@ func (v verdict) String() string {
 	return [numVerdicts]string{"next", "reset", "duplicate", "out_of_order", "conflict"}[v]
 }
 
-// judge decides what p is after prev. grown says whether no count of p is
-// lower than prev's.
+// judge classifies p relative to prev. grown means that no count fell.
 //
-// A start time that moved is a reset if the counts fell or if the new life
-// began after the last point of the old one. A start time that moved into the
-// old life while counts only grew is a sender that is vague about its start:
-// to call it a reset would count everything twice.
+// A later start time is a reset if counts fell, or if it is after the previous
+// point. Otherwise the sender is only imprecise about its start, and a reset would
+// count everything twice.
 //
 // Source: OTLP metrics data model, "Resets and gaps", "Overlap".
 func judge(prev, p *point, grown bool) verdict {
@@ -82,10 +79,9 @@ func judge(prev, p *point, grown bool) verdict {
 	return next
 }
 
-// subtract returns the increase from prev to p in our buckets and whether no
-// count fell. When one did, the increase is meaningless. A nil prev is an empty
-// point. Where the layouts cannot be compared (the bounds changed within a
-// life) the counts are compared in total and told over p's own distribution.
+// subtract returns the increase from prev to p in our buckets, or false if a count
+// fell. A nil prev is an empty point. If the bounds changed, it subtracts the totals
+// and distributes the difference like p.
 func subtract(prev, p *point, scratch *scratch) (increase, bool) {
 	inc := increase{buckets: scratch.buckets[:0], coarser: p.coarser()}
 	defer func() { scratch.buckets = inc.buckets[:0] }()
@@ -124,15 +120,14 @@ func subtract(prev, p *point, scratch *scratch) (increase, bool) {
 	return inc, true
 }
 
-// scratch is the memory that subtract works in; what it returns lives there
-// until the next call.
+// scratch is the memory for subtract's result, which is valid until the next call.
 type scratch struct {
 	buckets []bucket
 	a, b, d []uint64
 }
 
-// tell appends counts of p's layout, at scale exp from offset if exponential,
-// in our buckets.
+// tell converts counts in p's layout to our buckets and adds them to inc. exp and
+// offset apply to an exponential layout.
 func (p *point) tell(zero uint64, n []uint64, exp, offset int, inc *increase) {
 	inc.zero += zero
 	inc.count += zero
@@ -196,7 +191,7 @@ func subtractExponential(po int, prev []uint64, co int, n []uint64, scratch *scr
 	return d, true
 }
 
-// subtractTotals is for points whose layouts differ.
+// subtractTotals is subtract for points with different layouts.
 func subtractTotals(prev, p *point, inc *increase) (increase, bool) {
 	before, now := prev.count(), p.count()
 	if now < before {

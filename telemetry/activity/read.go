@@ -66,8 +66,7 @@ func (a *Aggregator) Revisions(w time.Duration) map[GroupRevision]*api.Activity 
 	return nil
 }
 
-// Groups returns the activity of each group; that of unmanaged gateways stands
-// at "".
+// Groups returns the activity of each group. Unmanaged gateways are under "".
 func (a *Aggregator) Groups(w time.Duration) map[binnacle.Group]*api.Activity {
 	if i := windowOf(w); i >= 0 {
 		return a.snapshot(i).groups
@@ -100,8 +99,8 @@ func (a *Aggregator) BackendEndpoints(id binnacle.BackendID) []string {
 	return a.endpoints.of(id)
 }
 
-// List answers GET /v1/activity. A by or a window that is not kept is an
-// *api.Problem that says which ones are.
+// List answers GET /v1/activity. For an unsupported dimension or window, it returns
+// an *api.Problem that lists the supported ones.
 func (a *Aggregator) List(by api.ActivityBy, w time.Duration) (api.ActivityList, error) {
 	i := windowOf(w)
 	if i < 0 {
@@ -134,10 +133,9 @@ func badRequest(format string, args ...any) error {
 	return &api.Problem{Title: "No such activity", Status: http.StatusBadRequest, Detail: fmt.Sprintf(format, args...)}
 }
 
-// Step returns the cluster's newest step of the live charts, two seconds, and
-// the time it ends at, which is some 12 s ago, or 4 s while nodes export every
-// two. It is nil when no node told of that time: a gap, not a zero. LastSeen
-// of the activity is the end of the step.
+// Step returns the cluster's newest two-second step for live charts, and its end.
+// That is about 12 s ago, or 4 s while nodes export every two. The activity is nil
+// if no node reported that time, and its LastSeen is the step's end.
 func (a *Aggregator) Step() (*api.Activity, time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

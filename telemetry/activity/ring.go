@@ -8,10 +8,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// ring holds a tier's slots that are not empty, oldest first, in one piece of
-// memory: a window is added up by reading on, where slots of their own, tens for
-// each of tens of thousands of aggregates, would each be a cache miss and some
-// work for the collector. A slot is
+// ring holds a tier's non-empty slots, oldest first, in one byte slice. With tens of
+// thousands of aggregates, separate slots would cost many cache misses and much
+// garbage collection. A slot is
 //
 //	int32    at; the slot's end is at*step, Unix seconds
 //	uint16   bytes that follow, at most maxSlot
@@ -19,14 +18,14 @@ import (
 //	packed   latency of all but the limited, see dense.pack
 type ring []byte
 
-// slotHead is the length of at and of what follows.
+// slotHead is the size of a slot's first two fields.
 const slotHead = 6
 
-// maxSlot is what a slot takes at most: a gap of two bytes and a count of ten for
-// each bucket that there is.
+// maxSlot is the largest size of a slot, with two bytes of gap and ten of count per
+// bucket.
 const maxSlot = (int(binnacle.NumOutcomes)+1)*binary.MaxVarintLen64 + numIndexes*12
 
-var _ [math.MaxUint16 - maxSlot]struct{} // it fits
+var _ [math.MaxUint16 - maxSlot]struct{} // compiles only if maxSlot fits into a uint16
 
 func (r ring) at() int32 { return int32(binary.LittleEndian.Uint32(r)) }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// row is an activity with what it points to.
+// row holds an api.Activity together with the values that it points to.
 type row struct {
 	act     api.Activity
 	ratio   float64
@@ -39,8 +39,8 @@ func (r *row) show(s *shown, w, seconds int64, total uint64, seen int64) *api.Ac
 	return a
 }
 
-// slab hands out rows that lie side by side: there are tens of thousands, made
-// together and dropped together.
+// slab allocates rows in bulk, because tens of thousands are created and dropped
+// together.
 type slab struct{ rows []row }
 
 func newSlab(n int) *slab { return &slab{make([]row, n)} }

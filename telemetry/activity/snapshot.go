@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// snapshot is what readers share: all aggregates over one window but the
-// matrix, made at most once per fineStep.
+// snapshot is the shared view of all aggregates over one window, except the matrix.
+// It is built at most once per fineStep.
 type snapshot struct {
 	at        int64 // aligned Unix seconds
 	cluster   *api.Activity
@@ -23,7 +23,7 @@ type snapshot struct {
 // aligned returns now in whole fine steps, Unix seconds.
 func aligned(now time.Time) int64 { return now.Unix() / fineStep * fineStep }
 
-// snapshot returns the current one of Windows[i].
+// snapshot returns the current snapshot of Windows[i].
 func (a *Aggregator) snapshot(i int) *snapshot { return a.snapshotAt(i, aligned(time.Now())) }
 
 func (a *Aggregator) snapshotAt(i int, now int64) *snapshot {

@@ -5,17 +5,15 @@ import (
 	"time"
 )
 
-// warmAlways bounds the aggregates up to which the sums of all windows are kept
-// without having been asked for: see BenchmarkStep.
+// warmAlways is the number of aggregates up to which even unread windows are kept
+// summed; see BenchmarkStep.
 const warmAlways = 50_000
 
-// warm makes what is read, so that readers do not wait. Run calls it at each
-// step.
+// warm precomputes results, so that readers do not wait. Run calls it at each step.
 func (a *Aggregator) warm() { a.warmAt(aligned(time.Now())) }
 
-// warmAt makes all of the windows that were read in the last minute. Of the
-// others it keeps the sums, so that the first who asks has only the rows to wait
-// for.
+// warmAt builds the snapshots of the windows that were read in the last minute. For
+// the others it only updates the sums.
 func (a *Aggregator) warmAt(now int64) {
 	a.mu.Lock()
 	always := len(a.keys.byID) <= warmAlways
@@ -42,7 +40,7 @@ func (a *Aggregator) warmAt(now int64) {
 	a.warming.Store(true)
 }
 
-// refresh adds up what changed in some of the windows.
+// refresh updates the cached sums of the given windows.
 func (a *Aggregator) refresh(windows []int, now int64) {
 	if len(windows) == 0 {
 		return

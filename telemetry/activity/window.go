@@ -16,12 +16,11 @@ import (
 //	tier 0                      |2|2|…|2|    from the last whole slot to now
 //	                                    ^ aligned now
 //
-// A slot holds (start, end]: a point at its end is in it. Only whole slots
-// count, so that a window is exactly as long as it says up to 60 s, and up to one
-// coarse slot shorter beyond; rates are over the true length.
+// A slot covers (start, end]. Only whole slots count, so windows over 60 s may be up
+// to one coarse slot short. Rates use the true length.
 var tiers = [numTiers]struct {
-	// step and keep are in seconds. What is older than keep no window takes from the
-	// tier any more, also one that ended a minute ago, see matrixSteps.
+	// step and keep are in seconds. keep also covers a window that ended a minute
+	// ago; see matrixSteps.
 	step, keep int64
 }{
 	{2, 60 + 12},
@@ -48,8 +47,8 @@ func topTier(w int64) int {
 // span is a part of a window: the slots from < at <= to of a tier.
 type span struct{ from, to int32 }
 
-// cut says which slots make up the window of w seconds that ends at now, and
-// how many seconds these are. now must be a multiple of fineStep.
+// cut returns the slots of the w-second window that ends at now, and their total
+// length. now must be a multiple of fineStep.
 func cut(now, w int64) (parts [numTiers]span, seconds int64) {
 	top := topTier(w)
 	end := now
@@ -64,23 +63,22 @@ func cut(now, w int64) (parts [numTiers]span, seconds int64) {
 	return parts, now - begin
 }
 
-// sum is a window added up.
+// sum is the total of a window's slots.
 type sum struct {
 	n [binnacle.NumOutcomes]uint64
 	h *dense
-	// oldest is where its oldest slot ends, and ahead where the first does that
-	// begins after the window, Unix seconds.
+	// oldest is the end of the window's oldest slot, and ahead that of the first
+	// slot after the window, in Unix seconds.
 	oldest, ahead int64
 }
 
-// until is when (Unix seconds) the same window of w seconds, moved on, may give
-// another sum although nothing was booked: when its oldest slot leaves it, or one
-// that is ahead of it enters. That whole slots of a finer tier become one of a
-// coarser changes nothing, but for what came too late for the finer.
+// until returns the Unix second at which a sliding window's sum may change without
+// new points. That is when its oldest slot leaves, or a later one enters. Carrying
+// slots to a coarser tier matters only for very late points.
 func (s *sum) until(w int64) int64 { return min(s.ahead, leaves(s.oldest, w)) }
 
-// leaves is when a slot that ends at end, in whatever tier it is now, leaves a
-// window of w seconds, or up to one coarse slot earlier.
+// leaves returns when a slot that ends at end leaves a window of w seconds. It may
+// be up to one coarse slot early.
 func leaves(end, w int64) int64 {
 	if end == math.MaxInt64 { // there is none
 		return end

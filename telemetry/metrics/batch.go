@@ -14,16 +14,16 @@ import (
 // end with Commit or Rollback, and not be used afterwards or by two goroutines
 // at once.
 //
-// A large one is stored in parts: the TSDB keeps a map of the histograms of an
-// appender, which it clears after use and gives to another one. After one of all
-// roll-ups each request of a node would clear a map of twenty thousand.
+// A large batch uses several appenders. The TSDB pools each appender's map of
+// histograms and clears it after use. One appender for all roll-ups would make every
+// later request clear a map of twenty thousand entries.
 type Batch struct {
 	s    *Store
 	apps []storage.AppenderV2 // the last one is appended to
 	n    int
 }
 
-// partSize is how many samples one appender of a Batch takes: some requests' worth.
+// partSize is the number of samples per appender, about that of a few requests.
 const partSize = 512
 
 // Batch begins a batch. Several may be open at once.
@@ -74,8 +74,8 @@ func (b *Batch) AppendZero(s *Series, t int64, like *histogram.Histogram) error 
 // Len returns how many samples the batch holds.
 func (b *Batch) Len() int { return b.n }
 
-// Commit stores the batch: it is in the log and readable afterwards. On error
-// nothing of it is, unless the disk failed between two parts of a large batch.
+// Commit writes the batch to the log and makes it readable. After an error nothing
+// is stored, unless the disk failed between two parts of a large batch.
 func (b *Batch) Commit() error {
 	if err := b.s.space.check(time.Now()); err != nil {
 		return errors.Join(err, b.Rollback())

@@ -41,7 +41,7 @@ func (d *dense) load(src wire.Buckets, n int) {
 	d.counts = d.counts[:filled]
 }
 
-// downscale merges 2^by neighbors into one, as a scale lower by `by` has them.
+// downscale lowers the scale by `by`, merging 2^by neighbors into one.
 func (d *dense) downscale(by int32) {
 	if by <= 0 || len(d.counts) == 0 {
 		return
@@ -97,13 +97,13 @@ func width(d, o dense) int64 {
 	return hi - lo
 }
 
-// layout remembers where the buckets of a series were last, so that samples of
-// equal layout share their spans: nobody changes spans once stored.
+// layout holds a series' latest spans, so that samples with the same layout can
+// share them. Stored spans never change.
 type layout struct {
 	pos, neg []histogram.Span
 }
 
-// laidOut returns the layout of s, which it keeps.
+// laidOut returns the layout of s, creating it on first use.
 func (s *shape) laidOut() *layout {
 	if s.layout == nil {
 		s.layout = &layout{}
@@ -119,13 +119,13 @@ type bucketEncoder struct {
 	recycler recycler
 }
 
-// maxGap is how many empty buckets are written out rather than begin another
-// span, which costs as much. Prometheus does the same.
+// maxGap is the longest run of empty buckets within a span. A new span would cost as
+// much. Prometheus uses the same value.
 const maxGap = 2
 
-// side encodes one row and returns spans that may be shared with known, and
-// how many deltas it added to e.deltas. shift is what an index differs by:
-// OTLP's exponential bucket i is Prometheus's i+1.
+// side encodes the positive or negative buckets into e.deltas, and returns their
+// spans and the number of deltas. It reuses known if the spans are equal. shift is
+// added to each index: OTLP's exponential bucket i is Prometheus's i+1.
 func (e *bucketEncoder) side(d dense, shift int32, known []histogram.Span) ([]histogram.Span, int, error) {
 	if len(d.counts) == 0 {
 		return nil, 0, nil
@@ -166,9 +166,8 @@ func (e *bucketEncoder) side(d dense, shift int32, known []histogram.Span) ([]hi
 	return slices.Clone(e.spans), n, nil
 }
 
-// encode makes the stored form of rows at the given schema and remembers its
-// layout in l. It lies in small, unless it is too large for one: then small is
-// nil.
+// encode builds a histogram at the given schema and saves its layout in l. small is
+// its recyclable storage, or nil if it is too large for that.
 func (e *bucketEncoder) encode(schema int32, pos, neg dense, shift int32, l *layout) (h *histogram.Histogram, small *smallHistogram, err error) {
 	e.deltas = e.deltas[:0]
 	ps, np, err := e.side(pos, shift, l.pos)

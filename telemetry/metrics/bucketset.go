@@ -24,7 +24,7 @@ import (
 // change, a series has samples only while its bound was in use, as classic
 // storage would have it. Those of an exponential one are leSteps.
 //
-// A lookup wants only the labels.
+// If lookup is true, only the labels are kept.
 func newBucketSet(ctx context.Context, set storage.SeriesSet, name, base string, le []*labels.Matcher, cells int, lookup bool) storage.SeriesSet {
 	out := &bucketSet{inner: set, at: -1}
 	steps := leSteps(base)
@@ -83,7 +83,7 @@ func isAbsent(v float64) bool { return math.Float64bits(v) == math.Float64bits(a
 // isStale says whether a histogram is the marker that ends a series.
 func isStale(h *histogram.FloatHistogram) bool { return value.IsStaleNaN(h.Sum) }
 
-// read takes in all samples. It takes what it holds from cells.
+// read loads all samples and subtracts the values that it holds from cells.
 func (b *bucketRows) read(it chunkenc.Iterator, cells *int) error {
 	b.rows = map[float64]*bucketRow{}
 	var fh histogram.FloatHistogram
@@ -112,7 +112,8 @@ func (b *bucketRows) read(it chunkenc.Iterator, cells *int) error {
 	return it.Err()
 }
 
-// row returns the row of a bound, made at need; nil if le does not match.
+// row returns the row of a bound, creating it if needed. It returns nil if le does
+// not match.
 func (b *bucketRows) row(bound float64, le string) *bucketRow {
 	r, ok := b.rows[bound]
 	if !ok && b.want(le) {
@@ -122,8 +123,7 @@ func (b *bucketRows) row(bound float64, le string) *bucketRow {
 	return r
 }
 
-// set gives r its value for the newest time, and marks the times since its last
-// one.
+// set sets r's value at the newest time, and marks any skipped times as absent.
 func (b *bucketRows) set(r *bucketRow, v float64) {
 	if r == nil {
 		return
@@ -134,7 +134,7 @@ func (b *bucketRows) set(r *bucketRow, v float64) {
 	r.v = append(r.v, v)
 }
 
-// custom takes in a histogram with custom buckets.
+// custom adds a histogram with custom buckets.
 func (b *bucketRows) custom(h *histogram.FloatHistogram) {
 	if b.lastRows == nil || !slices.Equal(b.lastBounds, h.CustomValues) {
 		b.lastBounds = slices.Clone(h.CustomValues)
@@ -153,8 +153,8 @@ func (b *bucketRows) custom(h *histogram.FloatHistogram) {
 	b.set(b.lastRows[bucket], h.Count)
 }
 
-// exponential takes in an exponential histogram at the steps that are
-// boundaries of its buckets: these counts are exact.
+// exponential adds an exponential histogram. It uses only the steps that are bucket
+// boundaries, so the counts are exact.
 func (b *bucketRows) exponential(h *histogram.FloatHistogram) {
 	b.lastBounds, b.lastRows = nil, nil
 	// Below every step, all of which are positive.
@@ -219,8 +219,7 @@ type leStep struct {
 	le    string
 }
 
-// index returns the bucket of a schema whose upper bound the step is, and
-// whether there is one.
+// index returns the bucket of a schema whose upper bound is s, if there is one.
 func (s leStep) index(schema int32) (int32, bool) {
 	switch {
 	case schema >= 1:

@@ -18,8 +18,9 @@ type deltaState struct {
 	explicit *explicit
 }
 
-// next begins with the delta point (start, at] and returns the state, or
-// errLateDelta for one that is not newer than the last. The caller holds s.mu.
+// nextDeltaLocked advances the series to the delta point (start, at] and returns its
+// state. It returns errLateDelta if the point is not newer than the last. The caller
+// holds s.mu.
 func (s *Series) nextDeltaLocked(start, at uint64) (*deltaState, error) {
 	if s.delta == nil {
 		s.delta = &deltaState{start: start}
@@ -31,8 +32,8 @@ func (s *Series) nextDeltaLocked(start, at uint64) (*deltaState, error) {
 	return s.delta, nil
 }
 
-// addExpo adds e and makes it the sum so far. A change of the zero bucket
-// starts the sum again: counts cannot be moved out of it.
+// addExpo adds e to the running sum. A new zero threshold restarts the sum, because
+// counts cannot be moved out of the zero bucket.
 func (d *deltaState) addExpo(e *expo, start uint64) error {
 	if d.expo == nil || d.expo.threshold != e.threshold {
 		d.expo, d.start = e.clone(), start
@@ -41,7 +42,7 @@ func (d *deltaState) addExpo(e *expo, start uint64) error {
 	return d.expo.add(e)
 }
 
-// addExplicit is addExpo for explicit buckets; other bounds start again.
+// addExplicit is addExpo for explicit buckets. New bounds restart the sum.
 func (d *deltaState) addExplicit(e *explicit, start uint64) {
 	if d.explicit == nil || !slices.Equal(d.explicit.bounds.upper, e.bounds.upper) {
 		d.explicit, d.start = e.clone(), start

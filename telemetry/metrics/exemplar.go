@@ -51,8 +51,8 @@ func (w *writer) exemplars(src []wire.Exemplar, p *point, at int64) []exemplar.E
 	return w.exs
 }
 
-// exemplarLabels holds the ids, and the filtered attributes if all fit into
-// what an exemplar may hold.
+// exemplarLabels returns an exemplar's IDs, plus its filtered attributes if they all
+// fit.
 func (w *writer) exemplarLabels(ex *wire.Exemplar) labels.Labels {
 	b := &w.labels.scratch
 	b.Reset()
@@ -83,7 +83,7 @@ func (w *writer) exemplarLabels(ex *wire.Exemplar) labels.Labels {
 	return b.Labels()
 }
 
-// hasBits says whether an id is one: OTLP takes one of zeros for none.
+// hasBits reports whether an ID is set. OTLP treats all zeros as missing.
 func hasBits(id []byte) bool {
 	return slices.ContainsFunc(id, func(b byte) bool { return b != 0 })
 }

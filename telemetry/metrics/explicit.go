@@ -90,8 +90,8 @@ type explicit struct {
 	sum    float64
 }
 
-// load fills e from a data point, reusing the memory of its counts and, if they
-// are equal, the bounds that are known.
+// load fills e from a data point, reusing its memory. It skips the lookup of the
+// bounds if they equal known.
 func (e *explicit) load(p *wire.Point, known *bounds, table *boundsTable) error {
 	n, buckets := p.Bounds.Len(), p.Counts.Len()
 	if buckets != n+1 && !(buckets == 0 && n == 0) {
@@ -118,8 +118,8 @@ func (e *explicit) load(p *wire.Point, known *bounds, table *boundsTable) error 
 	return nil
 }
 
-// sumOf returns the sum of a histogram. One without a sum has none here either, so
-// that its average is not 0.
+// sumOf returns a histogram's sum, or NaN if it has none, so that its average is not
+// 0.
 func sumOf(p *wire.Point) float64 {
 	if p.NoSum {
 		return math.NaN()
@@ -164,9 +164,9 @@ func appendDeltas(to []int64, counts []uint64) ([]int64, error) {
 	return to, nil
 }
 
-// encode returns the stored form: a native histogram with custom buckets. Where
-// they are few, as nearly always, it has all of them, empty ones too: these cost a
-// bit each, where a bucket that fills later makes the TSDB write the chunk anew.
+// encode returns a native histogram with custom buckets. A small one includes its
+// empty buckets. Each costs a bit, while a bucket that appears later makes the TSDB
+// rewrite the chunk.
 func (e *explicit) encode(enc *bucketEncoder, s *shape) (*histogram.Histogram, *smallHistogram, error) {
 	var h *histogram.Histogram
 	var small *smallHistogram

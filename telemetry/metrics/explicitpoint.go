@@ -15,8 +15,8 @@ func (w *writer) explicitPoint(res *resource, fam *family, dp *wire.Point) error
 		return err
 	}
 	attrs := dp.Key
-	// The series of the fam.name itself exists in every form: as the native
-	// histogram, or, when only classic series are stored, as the _count.
+	// The point's main series is the native histogram, or _count if only classic
+	// series are stored.
 	p, err := w.point(res, fam, dp, true, func(p *point) (err error) {
 		name := fam.name
 		if w.s.opts.Histograms == Classic {
@@ -30,7 +30,7 @@ func (w *writer) explicitPoint(res *resource, fam *family, dp *wire.Point) error
 	}
 	if dp.NoValue {
 		if len(p.shape.classic) == 0 && len(dp.Bounds) > 0 {
-			// Those of an earlier run of the store end, too.
+			// Also end the classic series from before a restart.
 			if err := w.explicit.load(dp, w.known(fam, p), &w.s.bounds); err == nil {
 				if err := w.classicSeries(res, fam, p, attrs); err != nil {
 					return err
@@ -108,7 +108,7 @@ func (w *writer) classicSeries(res *resource, fam *family, p *point, attrs wire.
 	}
 	bounds := w.explicit.bounds
 	n := len(bounds.les())
-	list, room := make([]*Series, 0, 2+n), make([]Series, 2+n) // one piece of memory: they come and go together
+	list, room := make([]*Series, 0, 2+n), make([]Series, 2+n) // one allocation, because they share a lifetime
 	add := func(lbls labels.Labels, err error) error {
 		if err != nil {
 			return err

@@ -23,9 +23,8 @@ type expo struct {
 	pos, neg  dense
 }
 
-// load fills e from a data point, reusing its memory. Scales above the finest
-// that Prometheus has are brought down to it; below its coarsest there is no
-// way, and the point is refused.
+// load fills e from a data point, reusing its memory. It lowers a scale that is too
+// fine for Prometheus, and refuses one that is too coarse.
 func (e *expo) load(p *wire.Point) error {
 	e.scale = p.Scale
 	if e.scale < histogram.ExponentialSchemaMin {

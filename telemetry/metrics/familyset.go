@@ -1,15 +1,14 @@
 package metrics
 
-// familySet holds the families of one resource by their keys. Most senders have
-// some tens of them, and find them by the order in which they come (writer.family),
-// so that a list is enough; an index is made for those with many. The zero value is
-// ready. Not safe for concurrent use.
+// familySet holds the metric families of one resource. Most senders have a few dozen
+// and send them in a fixed order, so a list is enough. Larger sets get an index. The
+// zero value is ready. It is not safe for concurrent use.
 type familySet struct {
 	list  []*family
 	index map[familyKey]*family // of all in list; nil up to fewFamilies
 }
 
-// fewFamilies is how many are looked through faster than an index of them is made.
+// fewFamilies is the size up to which a linear search beats building an index.
 const fewFamilies = 48
 
 // get returns the family of key, or nil.
@@ -25,7 +24,7 @@ func (s *familySet) get(key familyKey) *family {
 	return nil
 }
 
-// add takes in a family whose key is in no other.
+// add adds a family with a new key.
 func (s *familySet) add(f *family) {
 	s.list = append(s.list, f)
 	switch {
@@ -39,7 +38,7 @@ func (s *familySet) add(f *family) {
 	}
 }
 
-// drop takes out the families that gone returns true for.
+// drop removes the families for which gone returns true.
 func (s *familySet) drop(gone func(*family) bool) {
 	kept := s.list[:0]
 	for _, f := range s.list {

@@ -30,17 +30,16 @@ const (
 	maxValueBytes = 2048
 )
 
-// Resource attributes that stand in labels of their own, and not in
-// target_info.
+// Resource attributes that become labels of every series, instead of target_info.
 const (
 	attrServiceName      = "service.name"
 	attrServiceNamespace = "service.namespace"
 	attrServiceInstance  = "service.instance.id"
 )
 
-// identityLabels say who a series is from. A point attribute that would take
-// one of these names is kept as exported_NAME, as a Prometheus scrape does it:
-// nobody speaks for another node or group by an attribute.
+// identityLabels identify a series' sender. A point attribute with one of these
+// names becomes exported_NAME, as in a Prometheus scrape. So no sender can pose as
+// another node or group.
 var identityLabels = []string{binnacle.LabelJob, binnacle.LabelInstance, binnacle.LabelGroup, binnacle.LabelProcess}
 
 // metricNamer follows the OpenTelemetry-to-Prometheus rules: underscores, unit
@@ -113,8 +112,8 @@ func resourceLabels(attrs wire.Attrs) (base, info []label) {
 	return base, rest
 }
 
-// addFirst adds l unless the list has its name: of a key that stands twice the
-// first counts, which is the one that attribution has set.
+// addFirst adds l unless the list has its name. The first of a repeated key counts,
+// because that is the one which attribution has set.
 func addFirst(ls []label, l label) []label {
 	if get(ls, l.name) != "" {
 		return ls
@@ -141,8 +140,8 @@ type labelBuilder struct {
 	orders    [2]labelOrder // of series without and with an extra label
 }
 
-// labelName is the function of that name with what it found before: senders
-// have few attribute keys and many series. The keys are the builder's own copies.
+// labelName is a cached call of the function labelName. Senders have few keys and
+// many series.
 func (b *labelBuilder) labelName(key string, rule nameRule) (string, error) {
 	if name, ok := b.names[rule][key]; ok {
 		return name, nil
@@ -161,7 +160,7 @@ func (b *labelBuilder) labelName(key string, rule nameRule) (string, error) {
 // maxKnownNames bounds the attribute keys that one builder remembers.
 const maxKnownNames = 256
 
-// nameRule is what of a kind decides the label of an attribute key.
+// nameRule says which label names a kind of metric reserves.
 type nameRule uint8
 
 const (
@@ -205,10 +204,10 @@ func (b *labelBuilder) build(name string, base []label, k kind, extra ...label) 
 	return b.inOrder(o)
 }
 
-// another returns what series did last, which had an extra label, with another value
-// of that. Between the two b was not asked for anything else.
+// another repeats the last call of series with a new value for its extra label. No
+// other call may come in between.
 func (b *labelBuilder) another(value string) (labels.Labels, error) {
-	b.list[len(b.list)-2].value = value // the name stands behind it, see build
+	b.list[len(b.list)-2].value = value // the metric name is last; see build
 	return b.inOrder(&b.orders[1])
 }
 
@@ -238,9 +237,8 @@ func (b *labelBuilder) inOrder(o *labelOrder) (labels.Labels, error) {
 	return b.scratch.Labels(), nil
 }
 
-// labelOrder is what becomes of a list of attributes and labels: their names as
-// labels, and the order of these. Points of a metric mostly have the same keys in
-// the same order, so that one is good for many.
+// labelOrder caches the label names and sort order for a list of keys. Most points
+// of a metric have the same keys in the same order.
 type labelOrder struct {
 	rule  nameRule
 	attrs int    // how many of the list are attributes
@@ -250,7 +248,7 @@ type labelOrder struct {
 	at    []int // of the list, in order; without those that cannot be labels
 }
 
-// is says whether o was learned of a list with these names.
+// is reports whether o was computed for a list with these names.
 func (o *labelOrder) is(list []label, attrs int, rule nameRule) bool {
 	if o.rule != rule || o.attrs != attrs || len(o.ends) != len(list) {
 		return false
@@ -265,8 +263,8 @@ func (o *labelOrder) is(list []label, attrs int, rule nameRule) bool {
 	return true
 }
 
-// learn makes o that of b.list, whose first elements are attributes. After an
-// error o is of none.
+// learn computes o for b.list, which starts with attrs attributes. After an error o
+// matches no list.
 func (o *labelOrder) learn(b *labelBuilder, attrs int, rule nameRule) error {
 	*o = labelOrder{rule: rule, attrs: attrs, keys: o.keys[:0], ends: o.ends[:0], names: o.names[:0], at: o.at[:0]}
 	for i, l := range b.list {
@@ -285,8 +283,8 @@ func (o *labelOrder) learn(b *labelBuilder, attrs int, rule nameRule) error {
 			o.at = append(o.at, i)
 		}
 	}
-	// Attributes whose names become equal go by their keys, so that they merge the
-	// same way in whatever order they came, and before a label of that name.
+	// Sort attributes with the same label name by their keys, so that they merge the
+	// same way in any order.
 	slices.SortStableFunc(o.at, func(x, y int) int {
 		if c := strings.Compare(o.names[x], o.names[y]); c != 0 || max(x, y) >= attrs {
 			return c

@@ -16,17 +16,17 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// Events takes what an operator should know. The manager's event log is one.
+// Events records events for operators. The manager's event log implements it.
 type Events interface {
 	Append(context.Context, api.Event) (api.Event, error)
 }
 
 const (
-	// tellEvery is how often one sender's series limit is told; it is in every
-	// partial success and in the counters all the time.
+	// tellEvery is the shortest time between two events about one sender's limit.
+	// Partial successes and counters show it continuously.
 	tellEvery = time.Hour
-	// toldAtOnce bounds the events of one round: a mistake in what all nodes
-	// do shows in a few of them.
+	// toldAtOnce limits the events per round. A few are enough to reveal a
+	// fleet-wide mistake.
 	toldAtOnce = 5
 )
 
@@ -35,16 +35,16 @@ type limitEvent struct {
 	Sender string `json:"sender"`
 	Series int64  `json:"series"`
 	Limit  int64  `json:"limit"`
-	// Metric has the most series of the sender, Attribute the most different
-	// values among these, as a label.
+	// Metric is the sender's metric with the most series, and Attribute its label
+	// with the most values.
 	Metric    string   `json:"metric,omitempty"`
 	Attribute string   `json:"attribute,omitempty"`
 	Values    int      `json:"values,omitempty"`
 	Examples  []string `json:"examples,omitempty"`
 }
 
-// tellLimits appends an event for each sender that was refused series since
-// the last call and was not told of lately.
+// tellLimits records an event for each sender that has hit its series limit since
+// the last call, unless it had one recently.
 func (s *Store) tellLimits(ctx context.Context, now time.Time) {
 	for _, o := range s.table.takeLimited(now, toldAtOnce) {
 		d, message := s.blame(o)
@@ -54,7 +54,7 @@ func (s *Store) tellLimits(ctx context.Context, now time.Time) {
 		}
 		data, err := json.Marshal(d)
 		if err != nil {
-			data = nil // strings and numbers: cannot be
+			data = nil // unreachable for strings and numbers
 		}
 		e := api.Event{Kind: events.MetricsSeriesLimit, Actor: "manager", Message: message, Data: data}
 		if o.managed {
@@ -66,9 +66,8 @@ func (s *Store) tellLimits(ctx context.Context, now time.Time) {
 	}
 }
 
-// blame finds what takes the room under the limit that o has reached: the
-// metric with the most series, and its label with the most values. Where the
-// limit is one that senders share, it looks at the largest of them.
+// blame explains why o reached its limit, by naming its largest metric and that
+// metric's most varied label. For a shared limit it examines the largest sender.
 func (s *Store) blame(o *owner) (limitEvent, string) {
 	d := limitEvent{Sender: o.name, Series: o.series.Load(), Limit: o.max}
 	if o == s.table.all {
@@ -104,7 +103,7 @@ func (c *census) add(lbls labels.Labels) {
 		c.values[name] = map[string]map[string]struct{}{}
 	}
 	lbls.Range(func(l labels.Label) {
-		// le and quantile make series that cost no attribute.
+		// Skip labels that do not come from the sender's attributes.
 		if l.Name == nameLabel || l.Name == leLabel || l.Name == quantileLabel || slices.Contains(identityLabels, l.Name) && l.Name != binnacle.LabelProcess {
 			return
 		}
@@ -142,8 +141,8 @@ func (c *census) worst() (metric, attribute string, values int, examples []strin
 	return metric, attribute, values, examples[:min(3, len(examples))]
 }
 
-// takeLimited returns the owners whose limit was hit since the last call, at
-// most n, without those told of lately.
+// takeLimited returns up to n owners that hit their limit since the last call and
+// had no recent event.
 func (t *table) takeLimited(now time.Time, n int) []*owner {
 	if !t.limited.Swap(false) {
 		return nil

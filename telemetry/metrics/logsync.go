@@ -14,9 +14,9 @@ import (
 // promised, so that a slow disk has the other half.
 const syncInterval = 500 * time.Millisecond
 
-// logSyncer syncs the newest segments of the TSDB's two logs (in order, and
-// out of order). The TSDB does not lend its files, but syncing a file through
-// another descriptor writes the same pages. Not safe for concurrent use.
+// logSyncer syncs the newest segments of the TSDB's WAL and out-of-order log. The
+// TSDB does not expose its files, but syncing another descriptor flushes the same
+// pages. It is not safe for concurrent use.
 type logSyncer struct {
 	logs []*syncedLog
 }

@@ -20,18 +20,17 @@ import (
 	"github.com/binnacle-project/binnacle/state/damage"
 )
 
-// The TSDB checks a chunk when a query reads it, fails the query, and goes on with
-// the block for ever. So the store watches what queries read, and reads all blocks
-// by itself from time to time. A damaged block is written anew without what cannot
-// be read of it, and the damaged one is kept aside.
+// The TSDB fails a query that meets a corrupt chunk, but keeps the block forever. So
+// the store watches for such errors, and also scrubs all blocks regularly. It
+// quarantines a damaged block and rewrites it without the unreadable parts.
 
-// inspectEvery is how often all blocks are read, the first time after the start.
+// inspectEvery is how often all blocks are scrubbed, beginning at the start.
 const inspectEvery = 24 * time.Hour
 
-// mender knows the blocks that queries could not read.
+// mender tracks the blocks that queries could not read.
 type mender struct {
 	mu   sync.Mutex      // held while blocks are mended
-	ctx  context.Context // of what goes on when its query has ended
+	ctx  context.Context // for repairs, which outlive the query that started them
 	stop context.CancelFunc
 	wg   sync.WaitGroup
 
@@ -71,7 +70,7 @@ func (m *mender) take() map[string]error {
 	return taken
 }
 
-// watch returns b so that it tells of what a query cannot read, if it is on disk.
+// watch wraps a block on disk, so that read errors mark it as suspect.
 func (m *mender) watch(b tsdb.BlockReader) tsdb.BlockReader {
 	if block, ok := b.(*tsdb.Block); ok {
 		return watched{block, m}
@@ -84,7 +83,7 @@ type watched struct {
 	m *mender
 }
 
-// found notes an error of reading the block, and names the block in it.
+// found marks the block as suspect, and adds its ID to the error.
 func (w watched) found(err error) error {
 	if err == nil || errors.Is(err, storage.ErrNotFound) {
 		return err
@@ -142,8 +141,8 @@ func (r watchedChunks) ChunkOrIterable(m chunks.Meta) (chunkenc.Chunk, chunkenc.
 	return c, it, r.of.found(err)
 }
 
-// mendSuspects mends the blocks that queries could not read. It reports whether
-// another try may succeed.
+// mendSuspects repairs the blocks that queries could not read. It reports whether a
+// retry may succeed.
 func (s *Store) mendSuspects(ctx context.Context) bool {
 	s.mender.mu.Lock()
 	defer s.mender.mu.Unlock()
@@ -172,7 +171,7 @@ func (s *Store) inspectRegularly(ctx context.Context) {
 	}
 }
 
-// inspectBlocks reads all blocks and mends those that are damaged.
+// inspectBlocks reads all blocks and repairs the damaged ones.
 func (s *Store) inspectBlocks(ctx context.Context) {
 	for _, b := range s.db.Blocks() {
 		found, err := inspect(ctx, b)
@@ -188,8 +187,8 @@ func (s *Store) inspectBlocks(ctx context.Context) {
 	}
 }
 
-// mendBlock writes a damaged block anew, without what is damaged, and keeps it
-// aside as it is. The TSDB takes the new block for the old one when it reloads.
+// mendBlock quarantines a damaged block and rewrites it without the unreadable
+// parts. The TSDB switches to the new block when it reloads.
 func (s *Store) mendBlock(ctx context.Context, b *tsdb.Block, found error) bool {
 	meta := b.Meta()
 	aside := filepath.Join(s.opts.Dir, corruptDir, meta.ULID.String())
@@ -228,20 +227,19 @@ func (s *Store) mendBlock(ctx context.Context, b *tsdb.Block, found error) bool 
 	return true
 }
 
-// reloadBlocks has the TSDB look at its folder now, not in a minute.
+// reloadBlocks makes the TSDB reload its blocks now, instead of within a minute.
 func (s *Store) reloadBlocks(ctx context.Context, changed bool) {
 	if !changed {
 		return
 	}
-	// Of all that reloads, this has the least other effect: late samples go into a
-	// block of their own a little earlier.
+	// This is the most harmless call that reloads. It only writes late samples to a
+	// block a little earlier.
 	if err := s.db.CompactOOOHead(ctx); err != nil {
 		s.log.Warn("the mended blocks of metrics are read in a minute", "err", err)
 	}
 }
 
-// mendingEngine asks again when a query failed over a damaged block, after that was
-// mended.
+// mendingEngine repairs a damaged block that failed a query, and retries the query.
 type mendingEngine struct {
 	promql.QueryEngine
 	s *Store
@@ -279,7 +277,8 @@ func (q *mendingQuery) Exec(ctx context.Context) *promql.Result {
 	if res.Err == nil || ctx.Err() != nil || !q.s.mender.suspicious() {
 		return res
 	}
-	// The mending goes on when the client has left: the next one needs it too.
+	// Finish the repair even if the client leaves, because the next query needs it
+	// too.
 	done := make(chan bool, 1)
 	q.s.mender.wg.Go(func() { done <- q.s.mendSuspects(q.s.mender.ctx) })
 	select {

@@ -21,12 +21,12 @@ import (
 	"github.com/binnacle-project/binnacle/state/recordlog"
 )
 
-// mendLogs readies the TSDB's logs for its start. The TSDB ends its replay at the
-// first damaged record and deletes all that follows; here a damaged segment is kept
-// aside and written anew with its whole records. It returns how many there were.
+// mendLogs repairs the TSDB's logs before it starts, and returns the number of
+// repaired segments. The TSDB would delete everything after the first damaged
+// record. Instead, a damaged segment is quarantined and rewritten with its intact
+// records.
 //
-// A log that ends within a record is left to the TSDB, which cuts that record off:
-// so ends every log of a process that was killed while it wrote.
+// A torn last record is normal after a kill, and the TSDB truncates it.
 func (s *Store) mendLogs() (mended int, _ error) {
 	wal := filepath.Join(s.opts.Dir, "wal")
 	first := 0 // segment after the checkpoint, or of all
@@ -48,11 +48,11 @@ func (s *Store) mendLogs() (mended int, _ error) {
 	return mended, nil
 }
 
-// maxMissing bounds the segments that are made for those that are gone.
+// maxMissing limits the empty files that are created in place of missing ones.
 const maxMissing = 1000
 
-// mendLog does this for one log. Its segments begin at first at the latest, unless
-// that is below 0.
+// mendLog repairs one log. Unless first is negative, segments must exist from that
+// number on.
 func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
 	segments, err := segmentsIn(dir)
 	if err != nil || len(segments) == 0 && first <= 0 {
@@ -71,7 +71,7 @@ func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
 	for i := first; i <= last; i++ {
 		path := wlog.SegmentName(dir, i)
 		if !slices.Contains(segments, i) {
-			// The TSDB wants them without a gap, and takes an empty one.
+			// The TSDB refuses a gap, but accepts an empty segment.
 			if err := os.WriteFile(path, nil, 0o600); err != nil {
 				return mended, err
 			}
@@ -94,7 +94,7 @@ func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
 	return mended, nil
 }
 
-// mendSegment replaces a segment by one with its whole records.
+// mendSegment rewrites a segment with its intact records.
 func (s *Store) mendSegment(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {

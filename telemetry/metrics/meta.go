@@ -19,7 +19,7 @@ type metaStore struct {
 	mu    sync.RWMutex
 	m     map[string][]Metadata
 	fresh map[string]bool // learned since the last keep
-	ours  map[string]bool // told by Describe: kept, whether stored yet or not
+	ours  map[string]bool // set by Describe, and kept even without samples
 
 	changed atomic.Bool // since it was saved
 	refused *vm.Counter // descriptions that found no room
@@ -42,8 +42,7 @@ func newMetaStore(refused *vm.Counter) *metaStore {
 	return &metaStore{refused: refused, m: map[string][]Metadata{}, fresh: map[string]bool{}, ours: map[string]bool{}}
 }
 
-// Describe tells what a metric that is written by Batch is, for the metadata
-// call.
+// Describe sets the metadata of a metric that is written through Batch.
 func (s *Store) Describe(name string, m Metadata) {
 	s.meta.put(name, m)
 	s.meta.mu.Lock()
@@ -51,8 +50,7 @@ func (s *Store) Describe(name string, m Metadata) {
 	s.meta.ours[name] = true
 }
 
-// add remembers what a family of OTLP says of itself. It keeps nothing of help's
-// memory.
+// add records the metadata of an OTLP metric. It copies help.
 func (m *metaStore) add(n *named, help string) {
 	md := Metadata{Type: n.key.kind.promType(), Unit: n.unit, Help: help}
 	m.mu.RLock()

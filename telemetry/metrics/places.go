@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// places are where requests to Handler are worked on. A quarter of them is kept for
-// callers that have no request running, so that nobody waits for another's heavy
-// queries to end. As many requests as there are places may wait of each caller.
+// places limits the concurrent requests to Handler. A quarter of the slots is
+// reserved for callers with no running request, so nobody waits behind another's
+// heavy queries. Each caller may queue as many requests as there are slots.
 type places struct {
 	size, kept int
 	timeout    time.Duration
@@ -23,13 +23,13 @@ type places struct {
 	queue   []*visitor     // in the order in which they came
 }
 
-// visitor is a request that waits.
+// visitor is a queued request.
 type visitor struct {
 	caller string
-	let    chan struct{} // closed when it has a place
+	let    chan struct{} // closed when it gets a slot
 }
 
-// mostWaiting bounds the requests that wait of all callers, for each place.
+// mostWaiting limits the queued requests of all callers, per slot.
 const mostWaiting = 16
 
 func newPlaces(size int, timeout time.Duration) *places {
@@ -40,7 +40,7 @@ func newPlaces(size int, timeout time.Duration) *places {
 	return p
 }
 
-// free reports whether the caller may have a place now.
+// free reports whether the caller may have a slot now.
 func (p *places) free(caller string) bool {
 	if p.running[caller] > 0 {
 		return p.taken < p.size-p.kept
@@ -53,7 +53,7 @@ func (p *places) take(caller string) {
 	p.running[caller]++
 }
 
-// enter waits for a place; the caller must call leave.
+// enter waits for a slot. The caller must call leave.
 func (p *places) enter(ctx context.Context, caller string) (leave func(), _ error) {
 	leave = sync.OnceFunc(func() { p.leave(caller) })
 	p.mu.Lock()
@@ -86,7 +86,7 @@ func (p *places) enter(ctx context.Context, caller string) (leave func(), _ erro
 		p.queue = slices.Delete(p.queue, i, i+1)
 	}
 	p.mu.Unlock()
-	if i < 0 { // it got a place at the same time
+	if i < 0 { // it got a slot at the same moment
 		leave()
 	}
 	return nil, fmt.Errorf("other queries were running for %s: try again later", p.timeout)
@@ -118,8 +118,8 @@ func (p *places) counts() (running, waiting int) {
 
 type callerKey struct{}
 
-// WithCaller names who asks Handler, for its fair shares. Without a name the address
-// of the caller counts.
+// WithCaller names the caller of Handler, for fair sharing. The default is the
+// client's address.
 func WithCaller(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, callerKey{}, name)
 }

@@ -2,18 +2,17 @@ package metrics
 
 import "strings"
 
-// pointRoom is where new points and their keys lie: many in one piece of memory,
-// because where every series is new, as when a gateway has restarted, allocating
-// them one by one is a good part of the work, and of the collector's. A piece lives
-// as long as one point in it; those of one sender mostly come and go together. The
-// zero value is ready. Not safe for concurrent use.
+// pointRoom allocates new points and their keys in bulk. After a gateway restarts,
+// all its series are new, and single allocations would be much of the cost. A piece
+// lives as long as any of its points, which usually expire together. The zero value
+// is ready. It is not safe for concurrent use.
 type pointRoom struct {
 	plain  []point
 	shaped []shapedPoint
 	keys   strings.Builder
 }
 
-// shapedPoint is a point of several values.
+// shapedPoint is a histogram or summary point, with its shape.
 type shapedPoint struct {
 	point
 	its shape
@@ -44,7 +43,7 @@ func (r *pointRoom) next(shaped bool) *point {
 	return &p.point
 }
 
-// taken says that the point of next is in use.
+// taken marks the point from next as used.
 func (r *pointRoom) taken(p *point) {
 	if p.shape == nil {
 		r.plain = r.plain[1:]

@@ -95,7 +95,7 @@ func (w *writer) exponential(res *resource, fam *family, dp *wire.Point) error {
 	return w.native(fam, p, t, d.start, d.expo, dp.Exemplars)
 }
 
-// nativeForm is what native asks of a histogram that was read.
+// nativeForm is a decoded histogram that can become a native one.
 type nativeForm interface {
 	encode(*bucketEncoder, *shape) (*histogram.Histogram, *smallHistogram, error)
 }
@@ -122,9 +122,8 @@ func (w *writer) native(fam *family, p *point, t int64, start uint64, e nativeFo
 	return nil
 }
 
-// exists reports whether a series has samples in memory. The end of one that has
-// none is not stored: there is nothing to end, and the zero before its first value
-// belongs there.
+// exists reports whether a series has samples in memory. If not, no stale marker is
+// stored, because it would block the zero before the first value.
 func (w *writer) exists(s *Series) bool {
 	if s.ref.Load() != 0 {
 		return true

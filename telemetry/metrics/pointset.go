@@ -15,9 +15,9 @@ type pointChain struct {
 	marks
 }
 
-// marks remember six bits of each hash in a chain, so that a look for what is not
-// there, as each new series begins with two, mostly ends before it reads memory
-// that is far away. Bits of what was dropped stay until the table grows.
+// marks is a 64-bit filter over the hashes in a chain. Each new series starts with
+// two failed lookups, and the filter usually saves their cache misses. Bits of
+// removed entries stay until the table grows.
 type marks uint64
 
 func (m marks) has(hash uint64) bool { return m>>(hash>>58)&1 != 0 }
@@ -40,7 +40,7 @@ func (ps *pointSet) get(h uint64, key []byte) *point {
 	return nil
 }
 
-// add takes in a point whose hash and key are set and in no set yet.
+// add inserts a new point, whose hash and key must be set.
 func (ps *pointSet) add(p *point) {
 	if ps.n >= len(ps.buckets) {
 		ps.grow()
@@ -68,7 +68,7 @@ func (ps *pointSet) grow() {
 	}
 }
 
-// drop takes out the points that f returns true for and returns how many.
+// drop removes the points for which f returns true, and returns their number.
 func (ps *pointSet) drop(f func(*point) bool) (dropped int) {
 	for i := range ps.buckets {
 		at := &ps.buckets[i].head

@@ -33,9 +33,9 @@ const corruptDir = "corrupt"
 // blockName is the name of a block's folder, a ULID.
 var blockName = regexp.MustCompile(`^[0-7][0-9A-HJKMNP-TV-Z]{25}$`)
 
-// mendFolders readies the blocks for the start of the TSDB, which does not open
-// while one of them does not. What the index alone tells is made anew; a block
-// without its index is put aside.
+// mendFolders repairs blocks before the TSDB starts, because one unreadable block
+// keeps it from opening. It rebuilds what it can from a block's index, and
+// quarantines a block without one.
 func (s *Store) mendFolders() error {
 	entries, err := os.ReadDir(s.opts.Dir)
 	if err != nil {
@@ -96,8 +96,9 @@ func metaVersion(dir string) int {
 	return meta.Version
 }
 
-// mendFiles makes anew what a block's index tells: its description, and the heads
-// of its files of chunks. Damaged tombstones are left out: nobody deletes series.
+// mendFiles rebuilds a block's meta.json from its index, and restores the headers of
+// its chunk files. It removes damaged tombstones, because the store never deletes
+// series.
 func mendFiles(dir string) error {
 	if err := mendChunkFiles(filepath.Join(dir, "chunks")); err != nil {
 		return err
@@ -150,8 +151,8 @@ func timesOf(path string) (from, to int64, err error) {
 	return from, to, nil
 }
 
-// mendChunkFiles gives each file of chunks its head, and makes an empty one for
-// each that is gone: chunks are found by the number of the file.
+// mendChunkFiles restores the header of each chunk file. It creates an empty file
+// for each missing one, because chunks are addressed by file number.
 func mendChunkFiles(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -204,9 +205,8 @@ func mendHead(path string, head []byte) (err error) {
 	return atomicfile.Rename(path+".tmp", path)
 }
 
-// suspects are what is put aside, step by step, while the TSDB does not open,
-// though its blocks and logs were mended: first the chunks of the last hours, which
-// are also in the log, then the logs.
+// suspects lists what to quarantine, step by step, if the TSDB still does not open
+// after repairs. The head's chunks go first, because the log has their samples too.
 var suspects = [][]string{nil, {"chunks_head"}, {"wal", "wbl"}}
 
 // putAside moves parts of the store to corruptDir and returns how many there

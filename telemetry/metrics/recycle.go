@@ -9,10 +9,9 @@ import (
 // smallHistogram is a histogram with room for the deltas of most, in one
 // allocation.
 //
-// The TSDB keeps the newest histogram of a series, to know a duplicate by, until
-// the next one follows it. Then it can be used again: 80 of them for each export
-// of a gateway were most of the store's garbage. It is only done where nothing
-// else can hold it:
+// The TSDB holds each series' newest histogram to detect duplicates, and releases it
+// when the next arrives. Recycling it then avoids most of the store's garbage. That
+// is safe only if nothing else can hold it:
 //
 //   - The sample is newer than all before of its series, so that it does not go
 //     to the chunk of late samples, which keeps what it is given. So the point must
@@ -42,15 +41,14 @@ type heldHistogram struct {
 	zero *smallHistogram // that came before h in the batch; mostly nil
 }
 
-// recent is how far behind the clock a sample may be to be recycled. The TSDB takes
-// in order what is less than an hour behind the newest sample, which can be
-// MaxAhead before the clock.
+// recent is the age up to which a sample can be recycled. The TSDB treats samples as
+// in order up to an hour behind the newest, which may be MaxAhead in the future.
 const recent = 30 * time.Minute
 
 // maxFree bounds what a writer keeps for the next batch.
 const maxFree = 4096
 
-// begin readies r for a batch. known says since when all samples are known.
+// begin prepares r for a batch. This process has seen all samples after known.
 func (r *recycler) begin(on bool, now time.Time, known int64) {
 	r.on, r.after = on, max(known, now.Add(-recent).UnixMilli())
 }
@@ -67,9 +65,9 @@ func (r *recycler) get() *smallHistogram {
 	return new(smallHistogram)
 }
 
-// hold notes that h was appended as the sample of p at t, after zero where that is
-// not nil. h is nil where it was too large for a smallHistogram. One that cannot be
-// used again is left to the collector.
+// hold records that h was appended to p at t, after zero if that is not nil. h is
+// nil for a large histogram. Those that are unsafe to recycle are left to the
+// garbage collector.
 func (r *recycler) hold(p *point, t int64, h, zero *smallHistogram) {
 	newer := t > p.shape.newest
 	p.shape.newest = max(p.shape.newest, t)
@@ -78,11 +76,11 @@ func (r *recycler) hold(p *point, t int64, h, zero *smallHistogram) {
 	}
 }
 
-// settle is called after a commit, and before the resource is unlocked. The
-// samples before those of the batch are free then.
+// settle frees the histograms that the batch has superseded. Call it after the
+// commit, before unlocking the resource.
 func (r *recycler) settle(committed bool) {
 	for i, x := range r.held {
-		// What was shared meanwhile may have been late after all.
+		// If the series became shared meanwhile, the sample may be out of order.
 		if committed && !x.p.series.shared.Load() {
 			r.release(x.p.shape.held)
 			r.release(x.zero)
@@ -93,7 +91,7 @@ func (r *recycler) settle(committed bool) {
 	r.held = r.held[:0]
 }
 
-// release takes in a histogram that nobody holds any more. nil is none.
+// release adds an unused histogram to the free list. h may be nil.
 func (r *recycler) release(h *smallHistogram) {
 	if h != nil && len(r.free) < maxFree {
 		r.free = append(r.free, h)

@@ -59,7 +59,8 @@ func (it *scalarIterator) Next() chunkenc.ValueType { return it.take(it.inner.Ne
 
 func (it *scalarIterator) Seek(t unixMillis) chunkenc.ValueType { return it.take(it.inner.Seek(t)) }
 
-// take reads the sample that inner stands on, or the next that is a histogram.
+// take reads the current sample, skipping ahead to the next histogram if it is a
+// float.
 func (it *scalarIterator) take(vt chunkenc.ValueType) chunkenc.ValueType {
 	for ; vt != chunkenc.ValNone; vt = it.inner.Next() {
 		if vt == chunkenc.ValFloat {
@@ -76,7 +77,7 @@ func (it *scalarIterator) take(vt chunkenc.ValueType) chunkenc.ValueType {
 			it.v, sum = h.Count, h.Sum
 		}
 		if it.part == partSum || value.IsStaleNaN(sum) {
-			it.v = sum // the marker of staleness stands there
+			it.v = sum // the sum carries the stale marker
 		}
 		return chunkenc.ValFloat
 	}

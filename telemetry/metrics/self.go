@@ -75,7 +75,7 @@ func (m *selfMetrics) queryFailed(status int) {
 	}
 }
 
-// watch adds what is read when asked for.
+// watch registers the gauges that read the store's state.
 func (m *selfMetrics) watch(s *Store) {
 	m.set.GetOrCreateGauge("binnacle_metrics_series", func() float64 { return float64(s.db.Head().NumSeries()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_resources", func() float64 { return float64(s.cache.resources.Load()) })
@@ -101,7 +101,7 @@ func (m *selfMetrics) watch(s *Store) {
 // namedSenders is how many senders /metrics names: those with the most series.
 const namedSenders = 20
 
-// writeSenders writes who has the most series in memory.
+// writeSenders writes a gauge for each of the largest senders.
 func (s *Store) writeSenders(w io.Writer) {
 	senders := s.Senders()
 	for _, x := range senders[:min(namedSenders, len(senders))] {

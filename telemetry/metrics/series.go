@@ -10,12 +10,10 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// Series is a prepared handle of one stored series: its labels and the
-// reference under which the TSDB knows it, so that an append costs neither
-// label strings nor a lookup. It stays good for ever: when the TSDB has
-// dropped the series from memory, the next append finds or makes it anew by
-// its labels and the handle learns the new reference. References are never
-// used twice while a process lives, so an old one cannot hit another series.
+// Series is a handle that caches a series' labels and TSDB reference, so that an
+// append needs no lookup. It never expires. If the TSDB drops the series, the next
+// append finds it by its labels and updates the reference. References are not reused
+// within a process, so a stale one cannot hit another series.
 //
 // A Series is safe for concurrent use, by several batches too.
 type Series struct {
@@ -47,8 +45,8 @@ func (s *Series) Labels() labels.Labels { return s.lbls }
 // under no cardinality limit. Two handles of equal labels work side by side.
 func (s *Store) Series(lbls labels.Labels) *Series { return &Series{lbls: lbls} }
 
-// append hands one sample to app by reference and remembers the reference
-// that comes back.
+// appendFloat appends one sample by reference, and saves the reference that it gets
+// back.
 func (s *Series) appendFloat(app storage.AppenderV2, t int64, v float64, o storage.AppendV2Options) error {
 	old := s.ref.Load()
 	ref, err := app.Append(storage.SeriesRef(old), s.lbls, 0, t, v, nil, nil, o)
@@ -93,7 +91,7 @@ func (s *Series) appendZero(app storage.AppenderV2, t int64, zero, like *histogr
 	return err
 }
 
-// noCounts returns n zeros, which nobody changes.
+// noCounts returns n zeros, which must not be modified.
 func noCounts(n int) []int64 {
 	if n > len(zeros) {
 		return make([]int64, n)

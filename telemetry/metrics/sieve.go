@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/index"
 )
 
-// sieve shows a block without the series and chunks that cannot be read, and counts
-// these. It is for one reader.
+// sieve is a view of a block that hides and counts its unreadable series and chunks.
+// It is not safe for concurrent use.
 type sieve struct {
 	tsdb.BlockReader
 	series, chunks int   // that cannot be read
@@ -48,8 +48,8 @@ type sieveIndex struct {
 	v      *sieve
 }
 
-// Postings implements tsdb.IndexReader. The list of all series can be had another
-// way where it is damaged: each has a name.
+// Postings implements tsdb.IndexReader. If the list of all series is damaged, it
+// collects them by metric name.
 func (i *sieveIndex) Postings(ctx context.Context, name string, values ...string) (index.Postings, error) {
 	p, err := i.IndexReader.Postings(ctx, name, values...)
 	if all, _ := index.AllPostingsKey(); err != nil && name == all {
@@ -84,9 +84,8 @@ func (i *sieveIndex) Close() error { return errors.Join(i.IndexReader.Close(), i
 // restAfter is how many series inspect reads before it rests for as long as that took.
 const restAfter = 1000
 
-// inspect reads all of a block: its series with their chunks, and its lists of
-// series by label. It returns the first thing that cannot be read, as an error
-// that is no error of ctx, or nil.
+// inspect reads all series, chunks and postings of a block. damage is the first read
+// error, if any. err means that the inspection was cut short.
 func inspect(ctx context.Context, b tsdb.BlockReader) (damage, err error) {
 	v := &sieve{BlockReader: b}
 	ir, err := v.Index()

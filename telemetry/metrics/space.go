@@ -13,29 +13,28 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 )
 
-// ErrReadOnly says that the store takes nothing now. Queries go on.
+// ErrReadOnly means that the store refuses writes. Queries still work.
 var ErrReadOnly = errors.New("metrics store is read-only")
 
-// space keeps the store from filling its disk. The TSDB must never meet a full
-// one: a record of its log that is cut off in the middle hides all that is
-// written after it from the next start, and a chunk file that cannot grow ends
-// the process. So writes are refused, as retryable, while there is still room
-// for what is on its way, and are taken again once there is more.
+// space keeps the store from filling its disk, which the TSDB cannot handle. A torn
+// log record hides all later ones from the next start, and a chunk file that cannot
+// grow ends the process. So writes are refused as retryable while a reserve is still
+// free.
 //
 // Safe for concurrent use.
 type space struct {
 	dir     string
-	minFree int64 // below 0: not looked at
+	minFree int64 // negative turns the check off
 	log     *slog.Logger
 	refused *vm.Counter
 
 	next atomic.Int64 // when to look again, Unix ms
 	full atomic.Bool
-	torn atomic.Pointer[error] // why the log may be torn, once it may be
+	torn atomic.Pointer[error] // the write error that may have torn the log
 }
 
-// spaceInterval is how often the disk is looked at while something is written:
-// at 50 MB a second of log, that is a tenth of the default reserve.
+// spaceInterval is how often writes check the free space. At 50 MB a second, that
+// uses a tenth of the default reserve.
 const spaceInterval = 100 * time.Millisecond
 
 // check returns an *Unavailable while nothing may be written.
@@ -56,7 +55,7 @@ func (sp *space) check(now time.Time) error {
 	return &Unavailable{After: retryAfter, Err: err}
 }
 
-// look reads the free space and tells of a change.
+// look reads the free space, and logs when writes stop or resume.
 func (sp *space) look() {
 	if sp.minFree < 0 {
 		return
@@ -80,8 +79,8 @@ func (sp *space) look() {
 // readOnly says whether writes are refused.
 func (sp *space) readOnly() bool { return sp.full.Load() || sp.torn.Load() != nil }
 
-// tear notes that a write of the log failed. What was appended after a torn
-// record would be lost at the next start, so nothing is.
+// tear stops all writes after a failed write to the log. Anything after a torn
+// record would be lost at the next start.
 func (sp *space) tear(err error) {
 	if sp.torn.CompareAndSwap(nil, &err) {
 		sp.log.Error("the log of the metrics store could not be written: metrics are refused until the manager is restarted", "dir", sp.dir, "err", err)

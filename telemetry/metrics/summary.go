@@ -53,8 +53,7 @@ func (w *writer) summary(res *resource, fam *family, dp *wire.Point) error {
 	return nil
 }
 
-// summarySeries makes the series of a summary whose quantiles are new; they
-// stand in p.shape.quantiles.
+// summarySeries creates a summary's series if its quantiles have changed.
 func (w *writer) summarySeries(res *resource, fam *family, p *point, dp *wire.Point) error {
 	qs := dp.Quantiles
 	same := len(p.shape.classic) > 0 && (len(p.shape.quantiles) == len(qs) || dp.NoValue)

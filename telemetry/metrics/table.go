@@ -20,10 +20,9 @@ import (
 // over a limit.
 var errSeriesLimit = errors.New("series limit reached")
 
-// An owner is who pays for series: an instance, and above it, for senders
-// without a certificate, the budget they share. The manager itself pays from
-// neither that nor the limit of all, so that it can be watched while they are used
-// up.
+// An owner is a budget of series. Each sender has one, and unmanaged senders also
+// share a parent. The manager is exempt from the shared and total limits, so it
+// stays observable when they are reached.
 type owner struct {
 	name     string
 	instance string
@@ -34,18 +33,18 @@ type owner struct {
 	series   atomic.Int64 // series of the owner that are in memory
 	points   atomic.Int64 // cache entries of the owner, see cache.go
 
-	limited atomic.Bool // its limit was hit since it was last looked at
-	told    time.Time   // of its limit; guarded by table.ownersMu
+	limited atomic.Bool // its limit was hit since the last check
+	told    time.Time   // time of its last limit event; guarded by table.ownersMu
 }
 
-// room returns an error if one more series of o would be over a limit, and
-// notes whose limit it is.
+// room returns an error if o may not add a series, and marks the owner whose limit
+// was hit.
 func (t *table) room(o *owner) error {
 	n, most := o.series.Load(), o.max
 	if n < most && o.parent != nil {
-		// A dynamic threshold, as switches share their buffer by: whoever has more than
-		// some times what is left gets no more. So none can take all, many heavy senders
-		// end with equal shares, and a new one always finds room.
+		// A dynamic threshold, as in the shared buffers of switches: a sender may
+		// hold a multiple of what is left. So heavy senders converge on equal
+		// shares, and a new one always finds room.
 		left := o.parent.max - o.parent.series.Load()
 		if most = min(most, shareOfLeft*left); n >= most {
 			o.parent.limited.Store(true)
@@ -61,9 +60,8 @@ func (t *table) room(o *owner) error {
 	return nil
 }
 
-// shareOfLeft is how many times what is left of a shared budget one sender may have.
-// At 2, fifty heavy senders have a fifty-first part each, nearly, and half of one is
-// left.
+// shareOfLeft is the multiple of the remaining shared budget that one sender may
+// hold. At 2, the free rest is half of a heavy sender's share.
 const shareOfLeft = 2
 
 func (o *owner) addSeries(d int64) {
@@ -154,8 +152,8 @@ func newTable(o Options) *table {
 // ownTelemetry reports whether a batch comes from this process.
 func ownTelemetry(from binnacle.Origin) bool { return !from.Managed && !from.Peer.IsValid() }
 
-// ownerOf returns the owner for an instance, making it at need. The caller
-// holds it by a resource, and sweep drops those that nothing is counted on.
+// ownerOf returns the owner of an instance, creating it if needed. A sweep drops
+// owners without series or points.
 func (t *table) ownerOf(from binnacle.Origin, instance string) *owner {
 	key, managed, own := "u"+instance, from.Managed, ownTelemetry(from)
 	switch {
@@ -177,8 +175,8 @@ func (t *table) ownerOf(from binnacle.Origin, instance string) *owner {
 	return o
 }
 
-// intern returns the Series of lbls, making it on the account of o at need, in
-// room, which must be empty. It keeps lbls.
+// intern returns the Series for lbls, and keeps lbls. A new series is charged to o
+// and stored in room, which must be empty.
 func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, error) {
 	hash := lbls.Hash()
 	sh := &t.shards[hash%tableShards]
@@ -205,8 +203,7 @@ func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, err
 	return room, nil
 }
 
-// remove takes the series of lbls out of the table if its reference is ref, and
-// tells its points by dead.
+// remove removes the series of lbls if its reference is ref, and marks it dead.
 func (t *table) remove(lbls labels.Labels, ref uint64) {
 	hash := lbls.Hash()
 	sh := &t.shards[hash%tableShards]
@@ -258,8 +255,8 @@ type Sender struct {
 	Limit    int
 }
 
-// Senders returns who has series in memory, the largest first, without the manager
-// itself.
+// Senders returns the senders with series in memory, largest first. It leaves out
+// the manager itself.
 func (s *Store) Senders() []Sender {
 	t := s.table
 	t.ownersMu.Lock()
@@ -282,7 +279,7 @@ func (s *Store) Senders() []Sender {
 	return list
 }
 
-// dropOwners forgets owners that nothing is counted on.
+// dropOwners removes the owners without series or points.
 func (t *table) dropOwners() {
 	t.ownersMu.Lock()
 	defer t.ownersMu.Unlock()
@@ -293,8 +290,8 @@ func (t *table) dropOwners() {
 	}
 }
 
-// PreCreation lets every series be: limits are kept where the sender can be
-// told, in intern.
+// PreCreation allows every series. intern enforces the limits, where the sender can
+// be told.
 func (t *table) PreCreation(labels.Labels) error { return nil }
 
 // PostCreation does nothing.

@@ -10,8 +10,8 @@ const targetInfoEvery = 60_000 // ms
 
 var targetInfoNamed = &named{key: familyKey{kind: kindGauge}, name: targetInfo}
 
-// targetInfo stores what else is known of a resource, as the labels of a
-// series whose value is 1. A refusal is not told: it is no point of the sender.
+// targetInfo stores a resource's other attributes as labels of a series with the
+// value 1. It does not report a refusal, because the sender did not send this point.
 func (w *writer) targetInfo(res *resource, t int64) {
 	if res.info == nil || t < res.infoAt+targetInfoEvery && t >= res.infoAt {
 		return

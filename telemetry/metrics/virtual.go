@@ -16,11 +16,9 @@ import (
 // queryable makes them while a query reads, so that ingest pays nothing for
 // them and they cost as much as classic ones to read (bucketset.go).
 //
-// They are made for who asks for them by name: __name__ equal to such a name, or
-// a regular expression that matches it, as http_.+ does, which also matches the
-// histogram itself and gets both. A selector without a name, or with an expression
-// that matches whatever a name may be (.+), gets the stored series only: {job="x"}
-// would be ten times as long otherwise.
+// A selector gets them if it matches their name, exactly or by a regular expression
+// such as http_.+. A selector without a name, or with one that matches anything
+// (.+), gets only stored series. Otherwise {job="x"} would return ten times as many.
 
 // queryable serves the store with virtual classic series.
 type queryable struct {
@@ -43,8 +41,7 @@ func (q *queryable) Querier(mint, maxt int64) (storage.Querier, error) {
 	return &querier{Querier: inner, q: q, mint: mint, maxt: maxt}, nil
 }
 
-// ChunkQuerier returns the stored series only: only remote read would use it,
-// and that is not served.
+// ChunkQuerier returns only stored series, because virtual ones have no chunks.
 func (q *queryable) ChunkQuerier(mint, maxt int64) (storage.ChunkQuerier, error) {
 	return q.db.ChunkQuerier(mint, maxt)
 }
@@ -124,7 +121,7 @@ func (m *metaStore) asked(matchers []*labels.Matcher) (virtual []virtualName, re
 	return virtual, rest
 }
 
-// noName is what no metric is called: an expression that matches it is one for
+// noName is an impossible metric name. A matcher that accepts it is taken to accept
 // any name.
 const noName = "\x00"
 
@@ -153,9 +150,9 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 	return storage.NewMergeSeriesSet(sets, limit, storage.ChainedSeriesMerge)
 }
 
-// lookupRange is how far back from the end of the asked range, or from the
-// newest sample, the series and label calls look for the buckets of virtual
-// series, in milliseconds: they are found in samples only.
+// lookupRange is how many milliseconds of samples the series and label calls read to
+// find virtual buckets. It counts back from the end of the range, or from the newest
+// sample.
 const lookupRange = 3_600_000
 
 // classic returns the virtual series of one name, sorted by labels.

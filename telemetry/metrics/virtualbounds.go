@@ -13,10 +13,9 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 )
 
-// allBounds returns the le values of the virtual buckets of all histograms
-// that the matchers, none of them on the name, leave over. They are those of the
-// chunks of the last hour of the range, of which it reads the first sample only:
-// within a chunk bounds do not change.
+// allBounds returns the le values of the virtual buckets of all matching histograms.
+// rest must not match on the name. It reads the first sample of each chunk in the
+// range's last hour, because bounds do not change within a chunk.
 func (q *querier) allBounds(ctx context.Context, rest []*labels.Matcher) ([]string, error) {
 	names := q.q.meta.histograms()
 	if len(names) == 0 {
