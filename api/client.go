@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -104,7 +105,17 @@ func (c *Client) CreateRevision(ctx context.Context, g binnacle.Group, r NewRevi
 	if r.Format != "" {
 		q.Set("format", r.Format)
 	}
-	return call[CreatedRevision](ctx, c, http.MethodPost, "/v1/groups/"+url.PathEscape(string(g))+"/revisions?"+q.Encode(), raw(r.Config))
+	if r.Commit != "" {
+		q.Set("commit", r.Commit)
+	}
+	if r.CommitURL != "" {
+		q.Set("commit_url", r.CommitURL)
+	}
+	path := groupPath(g, "/revisions?"+q.Encode())
+	if r.Sources != nil {
+		return callWith[CreatedRevision](ctx, c, http.MethodPost, path, Rendered{string(r.Config), *r.Sources}, http.Header{"Content-Type": {RenderedType}})
+	}
+	return call[CreatedRevision](ctx, c, http.MethodPost, path, raw(r.Config))
 }
 
 // StartRollout calls POST /v1/groups/{g}/rollouts.
@@ -244,33 +255,45 @@ func items[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 // call sends body, if any, and decodes the answer. An answer of 400 and above
 // becomes a *Problem.
 func call[T any](ctx context.Context, c *Client, method, path string, body any) (T, error) {
+	return callWith[T](ctx, c, method, path, body, nil)
+}
+
+// callWith is call with more headers.
+func callWith[T any](ctx context.Context, c *Client, method, path string, body any, header http.Header) (T, error) {
 	var out T
-	req, err := c.request(ctx, method, path, body)
-	if err != nil {
+	b, _, err := c.exchange(ctx, method, path, body, header)
+	if err != nil || len(b) == 0 {
 		return out, err
-	}
-	resp, err := c.send(req)
-	if err != nil {
-		return out, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
-	if err != nil {
-		return out, fmt.Errorf("read the answer of %s %s: %w", method, path, err)
-	}
-	if len(b) > maxResponseBytes {
-		return out, fmt.Errorf("%s %s: the answer is over %d MiB", method, path, maxResponseBytes>>20)
-	}
-	if resp.StatusCode >= 400 {
-		return out, problemOf(resp, b)
-	}
-	if len(b) == 0 {
-		return out, nil
 	}
 	if err := json.Unmarshal(b, &out); err != nil {
 		return out, fmt.Errorf("decode the answer of %s %s (is %s a manager?): %w", method, path, c.base, err)
 	}
 	return out, nil
+}
+
+// exchange sends a request and returns the body and the headers of its answer.
+func (c *Client) exchange(ctx context.Context, method, path string, body any, header http.Header) ([]byte, http.Header, error) {
+	req, err := c.request(ctx, method, path, body)
+	if err != nil {
+		return nil, nil, err
+	}
+	maps.Copy(req.Header, header)
+	resp, err := c.send(req)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the answer of %s %s: %w", method, path, err)
+	}
+	if len(b) > maxResponseBytes {
+		return nil, nil, fmt.Errorf("%s %s: the answer is over %d MiB", method, path, maxResponseBytes>>20)
+	}
+	if resp.StatusCode >= 400 {
+		return nil, nil, problemOf(resp, b)
+	}
+	return b, resp.Header, nil
 }
 
 func (c *Client) request(ctx context.Context, method, path string, body any) (*http.Request, error) {

@@ -82,27 +82,8 @@ func (c *Client) Do(ctx context.Context, method, path string, body []byte) ([]by
 	if body != nil {
 		b = raw(body)
 	}
-	req, err := c.request(ctx, method, path, b)
-	if err != nil {
-		return nil, "", err
-	}
-	req.Header.Set("Accept", "*/*")
-	resp, err := c.send(req)
-	if err != nil {
-		return nil, "", err
-	}
-	defer resp.Body.Close()
-	out, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
-	if err != nil {
-		return nil, "", fmt.Errorf("read the answer of %s %s: %w", method, path, err)
-	}
-	if len(out) > maxResponseBytes {
-		return nil, "", fmt.Errorf("%s %s: the answer is over %d MiB", method, path, maxResponseBytes>>20)
-	}
-	if resp.StatusCode >= 400 {
-		return nil, "", problemOf(resp, out)
-	}
-	return out, resp.Header.Get("Content-Type"), nil
+	out, header, err := c.exchange(ctx, method, path, b, http.Header{"Accept": {"*/*"}})
+	return out, header.Get("Content-Type"), err
 }
 
 // Backup calls GET /v1/backup and writes the snapshot to w. It returns its size.

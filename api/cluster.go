@@ -44,6 +44,11 @@ type Group struct {
 	Format string `json:"format"`
 	// Desired is what nodes of the group should run; 0 is their own file.
 	Desired binnacle.Revision `json:"desired"`
+	// Current is the revision that the next edit changes; 0 if there is none.
+	Current binnacle.Revision `json:"current,omitempty"`
+	// Git is the web address of a group that is managed in git. Such a group takes
+	// pushes and refuses edits.
+	Git string `json:"git,omitempty"`
 	// RollbackTo is the revision that a rollback leads to; 0 if there is none.
 	RollbackTo binnacle.Revision `json:"rollback_to,omitempty"`
 	Revisions  int               `json:"revisions"`

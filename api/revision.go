@@ -23,10 +23,17 @@ type Revision struct {
 	// Warnings came up in validation without refusing the revision; one says
 	// so when the build was not tried.
 	Warnings []Fault `json:"warnings,omitempty"`
+	// Source says what the configuration was made from: yaml, toml or template. It
+	// is empty when nodes get the text that was written.
+	Source string `json:"source,omitempty"`
+	// Commit and CommitURL name the commit that it was pushed from.
+	Commit    string `json:"commit,omitempty"`
+	CommitURL string `json:"commit_url,omitempty"`
 }
 
 // NewRevision is what POST /v1/groups/{g}/revisions takes. Config is the request
-// body; the others are query parameters: message, dry_run, format.
+// body; the others are query parameters: message, dry_run, format, commit,
+// commit_url. With Sources the body is a Rendered.
 type NewRevision struct {
 	// Config is JSON, YAML or TOML, which the manager tells apart. JSON in UTF-8
 	// is kept byte for byte, and the hash is over these bytes; all else becomes
@@ -40,12 +47,18 @@ type NewRevision struct {
 	// Format is krakend or opaque, for the first revision of a group, which
 	// settles it; empty is what the group has, else krakend.
 	Format string
+	// Commit is the commit that Config is from, and CommitURL its web address.
+	Commit, CommitURL string
+	// Sources are what Config was rendered from, if it was.
+	Sources *Sources
 }
 
 // Fault is one reason why a configuration is refused.
 type Fault struct {
 	// Stage is parse, schema, init or build.
 	Stage string `json:"stage"`
+	// File names one of the Sources. It is empty for the configuration itself.
+	File string `json:"file,omitempty"`
 	// Line and Column are 1-based, 0 when unknown.
 	Line   int `json:"line,omitempty"`
 	Column int `json:"column,omitempty"`
@@ -64,6 +77,9 @@ type Fault struct {
 func (f Fault) String() string {
 	var b strings.Builder
 	b.WriteString(f.Stage)
+	if f.File != "" {
+		b.WriteString(": " + f.File)
+	}
 	if f.Line > 0 {
 		fmt.Fprintf(&b, ": line %d, column %d", f.Line, f.Column)
 	}

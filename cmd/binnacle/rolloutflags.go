@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,38 +58,11 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 	if r.strategy != "steps" {
 		return req, usageError{errors.New("--steps goes with a rollout in steps")}
 	}
-	for part := range strings.SplitSeq(r.steps, ",") {
-		s, err := parseStep(strings.TrimSpace(part))
-		if err != nil {
-			return req, usageError{fmt.Errorf("--steps: %q: %w", part, err)}
-		}
-		req.Steps = append(req.Steps, s)
+	var err error
+	if req.Steps, err = api.ParseSteps(r.steps); err != nil {
+		return req, usageError{fmt.Errorf("--steps: %w", err)}
 	}
 	return req, nil
-}
-
-// parseStep reads 1/2m or 10%/30s.
-func parseStep(text string) (api.NewStep, error) {
-	var s api.NewStep
-	size, bake, ok := strings.Cut(text, "/")
-	if !ok {
-		return s, errors.New("want how many nodes and how long they are watched, such as 1/2m or 10%/2m")
-	}
-	d, err := time.ParseDuration(bake)
-	if err != nil || d < 0 {
-		return s, fmt.Errorf("%q is no duration, such as 90s or 2m", bake)
-	}
-	s.Bake = d.Seconds()
-	if percent, ok := strings.CutSuffix(size, "%"); ok {
-		if s.Percent, err = strconv.ParseFloat(percent, 64); err != nil || !(s.Percent > 0 && s.Percent <= 100) {
-			return s, fmt.Errorf("%q is no share up to 100%%", size)
-		}
-		return s, nil
-	}
-	if s.Nodes, err = strconv.Atoi(size); err != nil || s.Nodes < 1 {
-		return s, fmt.Errorf("%q is no number of nodes from 1", size)
-	}
-	return s, nil
 }
 
 // start shows what changes, starts the rollout and follows it.
