@@ -1,0 +1,121 @@
+package endpoints
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// Namespace lists the names of one block of extra_config: today's, and the one of
+// KrakenD 1.
+type Namespace [2]string
+
+// The blocks of an endpoint that summaries tell of.
+var (
+	RateLimit = Namespace{"qos/ratelimit/router", "github.com/devopsfaith/krakend-ratelimit/juju/router"}
+	Validator = Namespace{"auth/validator", "github.com/devopsfaith/krakend-jose/validator"}
+)
+
+// In returns the name that the block has in an extra_config, else today's.
+func (n Namespace) In(extra map[string]any) string {
+	if extra[n[0]] == nil && extra[n[1]] != nil {
+		return n[1]
+	}
+	return n[0]
+}
+
+// Summaries describes the endpoints of a configuration in its order, without their
+// activity. What an endpoint inherits from the service is filled in.
+func Summaries(config []byte) ([]api.Endpoint, error) {
+	var service map[string]any
+	if err := json.Unmarshal(config, &service); err != nil {
+		return nil, errors.New("the configuration is not a JSON object")
+	}
+	out := []api.Endpoint{}
+	for _, e := range list(field(service, "endpoints")) {
+		name := NewName(text(e, "method"), text(e, "endpoint"))
+		extra, _ := field(e, "extra_config").(map[string]any)
+		out = append(out, api.Endpoint{
+			Method: name.Method, Path: name.Path,
+			Backends:  backends(service, e),
+			Timeout:   cmp.Or(text(e, "timeout"), text(service, "timeout")),
+			RateLimit: rateLimit(extra[RateLimit.In(extra)]),
+			Access:    access(extra[Validator.In(extra)]),
+		})
+	}
+	return out, nil
+}
+
+func backends(service, endpoint any) []api.EndpointBackend {
+	out := []api.EndpointBackend{}
+	for _, b := range list(field(endpoint, "backend")) {
+		hosts := texts(b, "host")
+		if len(hosts) == 0 {
+			hosts = texts(service, "host")
+		}
+		out = append(out, api.EndpointBackend{Hosts: hosts, URLPattern: text(b, "url_pattern")})
+	}
+	return out
+}
+
+// rateLimit returns words such as "100/s, 5/s per client".
+func rateLimit(block any) string {
+	every := cmp.Or(text(block, "every"), "1s")
+	if slices.Contains([]string{"1s", "1m", "1h"}, every) {
+		every = every[1:]
+	}
+	var parts []string
+	for _, limit := range [][2]string{{"max_rate", ""}, {"client_max_rate", " per client"}} {
+		if rate := text(block, limit[0]); rate != "" && rate != "0" {
+			parts = append(parts, rate+"/"+every+limit[1])
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// access returns words such as "token, roles admin ops".
+func access(validator any) string {
+	if validator == nil {
+		return "anyone"
+	}
+	parts := []string{"token"}
+	for _, key := range []string{"roles", "scopes"} {
+		if values := texts(validator, key); len(values) > 0 {
+			parts = append(parts, key+" "+strings.Join(values, " "))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func field(v any, key string) any {
+	object, _ := v.(map[string]any)
+	return object[keyIn(object, key)]
+}
+
+// list takes a single value for a list of one, as the gateway does.
+func list(v any) []any {
+	if l, ok := v.([]any); ok || v == nil {
+		return l
+	}
+	return []any{v}
+}
+
+func text(v any, key string) string { return strings.Join(texts(v, key), " ") }
+
+func texts(v any, key string) []string {
+	out := []string{}
+	for _, e := range list(field(v, key)) {
+		switch e := e.(type) {
+		case string:
+			out = append(out, e)
+		case float64:
+			out = append(out, strconv.FormatFloat(e, 'f', -1, 64))
+		}
+	}
+	return out
+}
