@@ -2,13 +2,13 @@ package configfile
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"text/template"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // Flexible is KrakenD's flexible configuration: a file that is a Go template,
@@ -35,34 +35,47 @@ var errTooLarge = fmt.Errorf("the rendered configuration exceeds %d MiB", maxByt
 
 // Render returns what file renders to.
 func (f Flexible) Render(file string) ([]byte, error) {
-	vars, err := f.settings()
-	if err != nil {
-		return nil, fmt.Errorf("flexible configuration: settings: %w", err)
+	out, _, err := f.RenderWithSources(file)
+	return out, err
+}
+
+// RenderWithSources is Render that also returns what it has read: the file, the
+// settings, the templates, and those partials and variables that were asked for.
+func (f Flexible) RenderWithSources(file string) ([]byte, api.Sources, error) {
+	s := api.Sources{Main: filepath.Base(file), Files: map[string]string{}, Env: map[string]string{}}
+	if err := readFolder(s.Files, f.Settings, api.SettingsFolder, ".json"); err != nil {
+		return nil, s, fmt.Errorf("flexible configuration: settings: %w", err)
 	}
-	t := template.New("config").Funcs(f.functions())
+	if err := readFolder(s.Files, f.Templates, api.TemplatesFolder, ".tmpl"); err != nil {
+		return nil, s, fmt.Errorf("flexible configuration: templates: %w", err)
+	}
 	raw, err := readFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("flexible configuration: %w", err)
+		return nil, s, fmt.Errorf("flexible configuration: %w", err)
 	}
-	name := filepath.Base(file)
-	if _, err := t.New(name).Parse(string(raw)); err != nil {
-		return nil, fmt.Errorf("flexible configuration: %w", err)
+	s.Files[s.Main] = string(raw)
+	include := func(name string) (string, error) {
+		text, err := f.include(name)
+		s.Files[partialName(name)] = text
+		return text, err
 	}
-	if f.Templates != "" {
-		if err := addTemplates(t, f.Templates); err != nil {
-			return nil, fmt.Errorf("flexible configuration: templates: %w", err)
+	env := func(name string) (value string, _ error) {
+		if f.Env != nil {
+			value = f.Env(name)
 		}
+		s.Env[name] = value
+		return value, nil
 	}
-	var out bounded
-	if err := t.ExecuteTemplate(&out, name, vars); err != nil {
-		return nil, fmt.Errorf("flexible configuration: %w", err)
+	out, err := render(s, functions(include, env))
+	if err != nil {
+		return nil, s, fmt.Errorf("flexible configuration: %w", err)
 	}
 	if f.Out != "" {
-		if err := os.WriteFile(f.Out, out.Bytes(), 0o600); err != nil {
-			return nil, fmt.Errorf("flexible configuration: write the result (FC_OUT): %w", err)
+		if err := os.WriteFile(f.Out, out, 0o600); err != nil {
+			return nil, s, fmt.Errorf("flexible configuration: write the result (FC_OUT): %w", err)
 		}
 	}
-	return out.Bytes(), nil
+	return out, s, nil
 }
 
 // bounded is a buffer that does not grow without end.
@@ -76,53 +89,24 @@ func (b *bounded) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
-func (f Flexible) settings() (map[string]any, error) {
-	vars := map[string]any{}
-	if f.Settings == "" {
-		return vars, nil
+// readFolder adds the files of dir that end in suffix to files, below prefix.
+func readFolder(files map[string]string, dir, prefix, suffix string) error {
+	if dir == "" {
+		return nil
 	}
-	files, err := os.ReadDir(f.Settings)
-	if err != nil {
-		return nil, err
-	}
-	var errs []error
-	for _, e := range files {
-		name, ok := strings.CutSuffix(e.Name(), ".json")
-		if !ok || e.IsDir() {
-			continue
-		}
-		raw, err := readFile(filepath.Join(f.Settings, e.Name()))
-		var v map[string]any
-		if err == nil {
-			if err = json.Unmarshal(raw, &v); err != nil {
-				err = fmt.Errorf("%s: %w", e.Name(), err)
-			}
-		}
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		vars[name] = v
-	}
-	return vars, errors.Join(errs...)
-}
-
-func addTemplates(t *template.Template, dir string) error {
-	files, err := os.ReadDir(dir)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
-	for _, e := range files {
-		if e.IsDir() || !strings.HasSuffix(e.Name(), ".tmpl") {
+	for _, e := range entries {
+		if e.IsDir() || !strings.HasSuffix(e.Name(), suffix) {
 			continue
 		}
 		raw, err := readFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return err
 		}
-		if _, err := t.New(e.Name()).Parse(string(raw)); err != nil {
-			return err
-		}
+		files[prefix+e.Name()] = string(raw)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -17,18 +18,19 @@ const maxRepeat = 100_000
 // functions returns what templates can call besides Go's own: those of sprig, as
 // in KrakenD, and KrakenD's two. The environment is the one that was given, and
 // nothing is looked up on the network.
-func (f Flexible) functions() template.FuncMap {
-	env := func(name string) string {
-		if f.Env == nil {
-			return ""
-		}
-		return f.Env(name)
-	}
+func functions(include, env func(name string) (string, error)) template.FuncMap {
 	m := sprig.TxtFuncMap()
 	delete(m, "getHostByName")
 	m["env"] = env
-	m["expandenv"] = func(text string) string { return os.Expand(text, env) }
-	m["include"] = f.include
+	m["expandenv"] = func(text string) (out string, err error) {
+		out = os.Expand(text, func(name string) string {
+			value, missing := env(name)
+			err = cmp.Or(err, missing)
+			return value
+		})
+		return out, err
+	}
+	m["include"] = include
 	m["marshal"] = func(v any) (string, error) { b, err := json.Marshal(v); return string(b), err }
 	boundLoops(m)
 	return m

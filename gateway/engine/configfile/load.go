@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -68,20 +69,27 @@ func Read(file string, environ []string) (*krakendfile.Source, error) {
 // Text returns what stands in file, or, with FC_ENABLE set in environ, what it
 // renders to.
 func Text(file string, environ []string) (text []byte, rendered bool, err error) {
+	text, sources, err := TextWithSources(file, environ)
+	return text, sources != nil, err
+}
+
+// TextWithSources is Text that returns the sources of a rendered file, and nil for
+// any other.
+func TextWithSources(file string, environ []string) (text []byte, _ *api.Sources, err error) {
 	env := environment(environ)
 	if env["FC_ENABLE"] == "" {
 		text, err = readFile(file)
 		if err != nil {
-			return nil, false, fmt.Errorf("read the configuration: %w", err)
+			return nil, nil, fmt.Errorf("read the configuration: %w", err)
 		}
-		return text, false, nil
+		return text, nil, nil
 	}
 	f := Flexible{
 		Settings: env["FC_SETTINGS"], Partials: env["FC_PARTIALS"], Templates: env["FC_TEMPLATES"], Out: env["FC_OUT"],
 		Env: func(name string) string { return env[name] },
 	}
-	text, err = f.Render(file)
-	return text, true, err
+	text, sources, err := f.RenderWithSources(file)
+	return text, &sources, err
 }
 
 func environment(environ []string) map[string]string {

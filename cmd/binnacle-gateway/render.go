@@ -1,0 +1,33 @@
+package main
+
+import (
+	"encoding/json"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
+)
+
+// newRender is the command that a manager runs after an edit of templates, within
+// bounds of time and memory.
+func newRender() *cobra.Command {
+	return &cobra.Command{
+		Use: "render", Short: "Render the sources of a revision from standard input", Hidden: true, Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var sources api.Sources
+			if err := json.NewDecoder(cmd.InOrStdin()).Decode(&sources); err != nil {
+				return usageError{err}
+			}
+			var out struct {
+				report
+				Config []byte `json:"config"`
+			}
+			var fault *api.Fault
+			if out.Config, fault = configfile.RenderSources(sources); fault != nil {
+				out.Faults = []api.Fault{*fault}
+			}
+			return json.NewEncoder(cmd.OutOrStdout()).Encode(out)
+		},
+	}
+}
