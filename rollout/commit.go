@@ -21,6 +21,8 @@ type change struct {
 	done   []func(version int64) // the writes are durable
 	undo   []func()              // they failed
 	events []api.Event           // to be recorded then
+	// desired is what setGroup was last given.
+	desired *desiredRecord
 }
 
 // commit is the one way in which groups, revisions, rollouts and orders change.
@@ -92,6 +94,7 @@ func (c *change) put(key string, was int64, record any, done func(version int64)
 func (c *change) editRollout(r *rollout, edit func(*rolloutRecord)) api.Rollout {
 	rec := r.rec.clone()
 	edit(&rec)
+	c.moveCurrent(r.rec.State, rec)
 	was := r.unstored
 	r.unstored = false
 	c.undo = append(c.undo, func() { r.unstored = r.unstored || was })
@@ -124,6 +127,7 @@ func (c *change) dropRollouts() {
 // the polls of the group.
 func (c *change) setGroup(g binnacle.Group, desired desiredRecord, ahead stepsRecord) {
 	l := c.s.lineLocked(g)
+	c.desired = &desired
 	c.put(desiredKey(g), l.desiredAt, desired, func(version int64) {
 		l.desired, l.desiredAt = desired, version
 		c.s.wakeGroupLocked(g)

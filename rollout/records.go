@@ -66,6 +66,10 @@ type groupRecord struct {
 	Format string `json:"format"`
 	// Last is the highest number ever given to a revision of the group.
 	Last binnacle.Revision `json:"last"`
+	// Current is the revision that edits change (current.go). 0 means the desired one.
+	Current binnacle.Revision `json:"current,omitempty"`
+	// Git is the web address of a group that is managed in git.
+	Git string `json:"git,omitempty"`
 }
 
 // desiredRecord is what the nodes of a group should run. A number of 0 means
@@ -94,6 +98,8 @@ type revisionRecord struct {
 	api.Revision
 	Signature string  `json:"signature"`
 	Blob      blobRef `json:"blob"`
+	// SourceBlob holds what the configuration was made from, if Source is set.
+	SourceBlob blobRef `json:"source_blob,omitzero"`
 }
 
 // orderRecord is what one node alone is told to do.

@@ -3,21 +3,17 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// CreateRevision validates a configuration and makes it a revision of group g.
+// CreateRevision validates a configuration and makes it the current revision of group g.
 // The same bytes again give the revision that they are already. No node is
 // touched.
 //
@@ -31,66 +27,66 @@ func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.Ne
 	if err := s.checkNewGroup(g, r); err != nil {
 		return api.CreatedRevision{}, err
 	}
-	if len(r.Config) > maxConfigBytes {
-		return api.CreatedRevision{}, problem(http.StatusRequestEntityTooLarge, "Configuration too large",
-			"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", len(r.Config), maxConfigBytes)
-	}
-	if len(r.Message) > maxErrorBytes {
-		return api.CreatedRevision{}, invalid("the message has %d bytes, at most %d are taken", len(r.Message), maxErrorBytes)
-	}
-	format, err := s.formatFor(g, r.Format)
+	d, err := s.newDraft(g, r)
 	if err != nil {
 		return api.CreatedRevision{}, err
 	}
-	// Nodes take JSON, whatever was pushed.
-	config := r.Config
-	if format == formatKrakenD {
-		if source, err := krakendfile.NewSource("", r.Config); err == nil { // else the check says so
-			config = source.JSON
-		}
+	old := s.findRevision(g, d.SHA256)
+	if old != nil {
+		d.Warnings, d.warnings = old.Warnings, old.Warnings
+	} else if err := s.validate(ctx, d, r.DryRun); err != nil {
+		return api.CreatedRevision{}, err
 	}
-	sum := sha256.Sum256(config)
-	sha := hex.EncodeToString(sum[:])
-	if old := s.findRevision(g, sha); old != nil {
-		return api.CreatedRevision{Revision: *old, Existing: true}, nil
-	}
-	start := time.Now()
-	var faults, warnings []api.Fault
-	if format == formatOpaque {
-		faults, warnings = checkOpaque(config)
-	} else {
-		faults, warnings, err = s.validator.Check(ctx, r.Config)
-	}
-	s.m.validation.UpdateDuration(start)
-	if err != nil {
-		return api.CreatedRevision{}, fmt.Errorf("validate the configuration: %w", err)
-	}
-	if len(faults) > 0 {
-		s.m.refused.Inc()
-		p := refusal(faults)
-		p.Warnings = warnings
-		if !r.DryRun {
-			s.recordEvent(ctx, api.Event{Kind: events.RevisionRefused, Group: g, Actor: r.Author, Message: p.Detail, Data: encode(krakendfile.Public(faults[:min(len(faults), 20)]))})
-		}
-		return api.CreatedRevision{}, p
-	}
-	rev := api.Revision{
-		RevisionRef: api.RevisionRef{SHA256: sha},
-		Group:       g,
-		Author:      r.Author,
-		Message:     r.Message,
-		Created:     now(),
-		Bytes:       len(config),
-		Warnings:    krakendfile.Public(warnings), // revisions are for all to see
-	}
-	created := api.CreatedRevision{Revision: rev}
+	created := api.CreatedRevision{Revision: d.Revision}
 	if !r.DryRun {
-		if created, err = s.storeRevision(ctx, rev, format, config); err != nil {
-			return created, err
-		}
+		created, err = s.push(ctx, d)
+	} else if old != nil {
+		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
 	}
-	created.Warnings = warnings
-	return created, nil
+	created.Warnings = d.warnings
+	return created, err
+}
+
+// push makes d the current revision: a new one, or the one that has its bytes.
+func (s *Service) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
+	s.changes.Lock()
+	defer s.changes.Unlock()
+	if old := s.findRevision(d.Group, d.SHA256); old != nil {
+		rev, err := s.pushAgain(ctx, old, d)
+		return api.CreatedRevision{Revision: rev, Existing: true}, err
+	}
+	rev, err := s.storeRevision(ctx, d, nil)
+	return api.CreatedRevision{Revision: rev}, err
+}
+
+// pushAgain makes old the current revision again. It takes the source of d, whose
+// comments or templates may have changed without changing the configuration. It
+// keeps its commit unless they did. The caller holds s.changes.
+func (s *Service) pushAgain(ctx context.Context, old *revisionData, d *draft) (api.Revision, error) {
+	g, record := d.Group, old.revisionRecord
+	source, err := s.putSource(ctx, d)
+	if err != nil {
+		return api.Revision{}, err
+	}
+	if source != record.SourceBlob || record.Commit == "" {
+		record.Source, record.SourceBlob, record.Commit, record.CommitURL = d.Source, source, d.Commit, d.CommitURL
+	}
+	err = s.commit(ctx, "group "+string(g), func(c *change) error {
+		c.editGroup(g, func(group *groupRecord) { group.Current = old.Number })
+		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit {
+			c.put(revisionKey(g, old.Number), old.version, record, func(version int64) {
+				l := s.lineLocked(g)
+				if i := slices.Index(l.revisions, old); i >= 0 {
+					l.revisions[i] = &revisionData{record, version}
+				}
+			})
+		}
+		return nil
+	})
+	if err == nil {
+		s.dropBlobs(ctx, old)
+	}
+	return record.Revision, err
 }
 
 // refusal is the problem of a configuration with faults.
@@ -106,29 +102,30 @@ func refusal(faults []api.Fault) *api.Problem {
 	return &api.Problem{Title: "Configuration refused", Status: http.StatusUnprocessableEntity, Detail: detail, Faults: faults}
 }
 
-// storeRevision gives rev its number. The bytes are stored first, so that no
-// revision is ever without them.
-func (s *Service) storeRevision(ctx context.Context, rev api.Revision, format string, config []byte) (api.CreatedRevision, error) {
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	g := rev.Group
-	if old := s.findRevision(g, rev.SHA256); old != nil { // the same push twice at once
-		return api.CreatedRevision{Revision: *old, Existing: true}, nil
-	}
-	blob, err := s.blobs.put(ctx, config)
+// storeRevision gives d its number and makes it the current revision. The bytes
+// are stored first, so that no revision is ever without them. with, unless nil,
+// adds to the same transaction. The caller holds s.changes.
+func (s *Service) storeRevision(ctx context.Context, d *draft, with func(*change, binnacle.Revision)) (api.Revision, error) {
+	g, rev := d.Group, d.Revision
+	blob, err := s.blobs.put(ctx, d.config)
 	if err != nil {
-		return api.CreatedRevision{}, err
+		return api.Revision{}, err
+	}
+	source, err := s.putSource(ctx, d)
+	if err != nil {
+		return api.Revision{}, err
 	}
 	var old []*revisionData
 	err = s.commit(ctx, "group "+string(g), func(c *change) error {
 		l := s.lineLocked(g)
 		group := l.group
-		if group.Last > 0 && group.Format != format {
+		if group.Last > 0 && group.Format != d.format {
 			return conflict("group %s got its first revision at the same time, of format %s: push again", g, group.Format)
 		}
-		group.Format = format
+		group.Format = d.format
 		group.Last++
-		rev.Number, rev.Parent = group.Last, l.desired.Number
+		group.Current = group.Last
+		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, l.desired.Number)
 		if rev.Parent == 0 && len(l.revisions) > 0 {
 			rev.Parent = l.revisions[len(l.revisions)-1].Number
 		}
@@ -136,7 +133,7 @@ func (s *Service) storeRevision(ctx context.Context, rev api.Revision, format st
 		for _, r := range old {
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
-		record := revisionRecord{Revision: rev, Signature: api.SignRevision(s.o.Key, s.o.Cluster, g, rev.RevisionRef), Blob: blob}
+		record := revisionRecord{Revision: rev, Signature: api.SignRevision(s.o.Key, s.o.Cluster, g, rev.RevisionRef), Blob: blob, SourceBlob: source}
 		c.put(groupKey(g), l.version, group, func(version int64) { l.group, l.version = group, version })
 		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
 			l.revisions = slices.DeleteFunc(l.revisions, func(r *revisionData) bool { return slices.Contains(old, r) })
@@ -147,14 +144,17 @@ func (s *Service) storeRevision(ctx context.Context, rev api.Revision, format st
 			Message: fmt.Sprintf("revision %d (%.12s), %d bytes", rev.Number, rev.SHA256, rev.Bytes),
 			Data:    encode(rev.RevisionRef),
 		})
+		if with != nil {
+			with(c, rev.Number)
+		}
 		return nil
 	})
 	if err != nil {
-		return api.CreatedRevision{}, err
+		return api.Revision{}, err
 	}
-	s.dropBlobs(ctx, old)
+	s.dropBlobs(ctx, old...)
 	s.m.created.Inc()
-	return api.CreatedRevision{Revision: rev}, nil
+	return rev, nil
 }
 
 // beyondHistoryLocked returns the revisions that the history has no room for
@@ -181,35 +181,45 @@ func (s *Service) beyondHistoryLocked(g binnacle.Group, l *line) []*revisionData
 
 // dropBlobs removes the bytes of dropped revisions, unless another revision has
 // the same. What fails stays behind and harms nobody.
-func (s *Service) dropBlobs(ctx context.Context, old []*revisionData) {
+func (s *Service) dropBlobs(ctx context.Context, old ...*revisionData) {
 	for _, r := range old {
-		s.mu.Lock()
-		used := false
-		for _, l := range s.lines {
-			used = used || slices.ContainsFunc(l.revisions, func(have *revisionData) bool { return have.Blob.SHA256 == r.Blob.SHA256 })
-		}
-		s.mu.Unlock()
-		if used {
-			continue
-		}
-		if err := s.o.Store.Txn(context.WithoutCancel(ctx), nil, r.Blob.drop()); err != nil {
-			s.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
+		for _, blob := range []blobRef{r.Blob, r.SourceBlob} {
+			if blob.Chunks == 0 || s.blobInUse(blob) {
+				continue
+			}
+			if err := s.o.Store.Txn(context.WithoutCancel(ctx), nil, blob.drop()); err != nil {
+				s.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
+			}
 		}
 	}
 }
 
-// findRevision returns the revision of the group with this hash, or nil.
-func (s *Service) findRevision(g binnacle.Group, sha string) *api.Revision {
+func (s *Service) blobInUse(blob blobRef) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.lines {
+		if slices.ContainsFunc(l.revisions, func(r *revisionData) bool { return r.Blob == blob || r.SourceBlob == blob }) {
+			return true
+		}
+	}
+	return false
+}
+
+// findRevision returns a revision of the group with this hash, or nil. Edits that
+// undo others make several: it is the desired one then, else the newest.
+func (s *Service) findRevision(g binnacle.Group, sha string) *revisionData {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.lines[g]
 	if l == nil {
 		return nil
 	}
-	for _, r := range l.revisions {
+	if l.desired.SHA256 == sha {
+		return s.revisionLocked(g, l.desired.Number)
+	}
+	for _, r := range slices.Backward(l.revisions) {
 		if r.SHA256 == sha {
-			rev := r.Revision
-			return &rev
+			return r
 		}
 	}
 	return nil
@@ -234,6 +244,15 @@ func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revisi
 // Revision returns one revision with its configuration, byte for byte as it was
 // pushed. One that does not exist is an *api.Problem.
 func (s *Service) Revision(ctx context.Context, g binnacle.Group, n binnacle.Revision) (api.Revision, []byte, error) {
+	r, err := s.revision(g, n)
+	if err != nil {
+		return api.Revision{}, nil, err
+	}
+	config, err := s.readBlob(ctx, r, r.Blob)
+	return r.Revision, config, err
+}
+
+func (s *Service) revision(g binnacle.Group, n binnacle.Revision) (*revisionData, error) {
 	s.mu.Lock()
 	r, missing := s.revisionLocked(g, n), error(nil)
 	if r == nil {
@@ -241,17 +260,21 @@ func (s *Service) Revision(ctx context.Context, g binnacle.Group, n binnacle.Rev
 	}
 	s.mu.Unlock()
 	if missing != nil {
-		return api.Revision{}, nil, cmp.Or(s.CheckGroup(g), missing)
+		return nil, cmp.Or(s.CheckGroup(g), missing)
 	}
-	data, err := s.blobs.get(ctx, r.Blob)
+	return r, nil
+}
+
+// readBlob returns the configuration or the source of r.
+func (s *Service) readBlob(ctx context.Context, r *revisionData, blob blobRef) ([]byte, error) {
+	data, err := s.blobs.get(ctx, blob)
+	if err == nil {
+		data, err = decompress(data)
+	}
 	if err != nil {
-		return api.Revision{}, nil, fmt.Errorf("revision %d of group %s: %w", n, g, err)
+		return nil, fmt.Errorf("revision %d of group %s: %w", r.Number, r.Group, err)
 	}
-	config, err := decompress(data)
-	if err != nil {
-		return api.Revision{}, nil, fmt.Errorf("revision %d of group %s: %w", n, g, err)
-	}
-	return r.Revision, config, nil
+	return data, nil
 }
 
 // noRevisionLocked is the error for a revision that does not exist. It names those

@@ -53,6 +53,8 @@ type rolloutRecord struct {
 	api.Rollout
 	SHA256   string `json:"sha256"`
 	Rollback bool   `json:"rollback,omitempty"`
+	// GathersUntil is set for a rollout of edits (gather.go). It begins no earlier.
+	GathersUntil time.Time `json:"gathers_until,omitzero"`
 	// Before is the order by which the group ran From.
 	Before uint64 `json:"before,omitempty"`
 	// Stale has the time of failed attempts with the same revision from before

@@ -177,10 +177,10 @@ func (s *Service) advanceRollout(ctx context.Context, r *rollout, at time.Time) 
 	s.mu.Lock()
 	st, strategy, g := r.rec.State, r.rec.Strategy, r.rec.Group
 	queued := st == api.RolloutQueued
-	free := queued && s.runningLocked(g) == nil && s.queuedLocked(g)[0] == r
+	free := queued && s.runningLocked(g) == nil && s.queuedLocked(g)[0] == r && !at.Before(r.rec.GathersUntil)
 	s.mu.Unlock()
 	switch {
-	case queued && !free:
+	case queued && !free, st.Ended(): // the failure of one rollout ends those that gathered behind it
 		return nil
 	case queued:
 		alive := s.o.Nodes.InGroup(g)

@@ -94,6 +94,8 @@ type Service struct {
 	blobs     *blobs
 	validator *validate.Validator
 
+	// edits lets one edit at a time read, validate and store. It is taken before changes.
+	edits sync.Mutex
 	// changes orders all writes of groups, revisions and rollouts. It is held
 	// over writes to the state, so no poll and no report ever takes it.
 	changes  sync.Mutex
@@ -262,6 +264,8 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 			Name:       g,
 			Format:     l.group.Format,
 			Desired:    l.desired.Number,
+			Current:    l.current(),
+			Git:        l.group.Git,
 			RollbackTo: s.rollbackToLocked(g),
 			Revisions:  len(l.revisions),
 		})

@@ -19,6 +19,17 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	if err := s.CheckGroup(g); err != nil {
 		return api.Rollout{}, err
 	}
+	rec, err := s.checkRollout(g, r, author)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	s.changes.Lock()
+	defer s.changes.Unlock()
+	return s.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
+}
+
+// checkRollout returns the record of what r asks for, with its defaults.
+func (s *Service) checkRollout(g binnacle.Group, r api.NewRollout, author string) (rolloutRecord, error) {
 	var steps []api.NewStep
 	switch r.Strategy {
 	case "":
@@ -27,32 +38,30 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	case StrategySteps:
 		var err error
 		if steps, err = checkSteps(r.Steps); err != nil {
-			return api.Rollout{}, err
+			return rolloutRecord{}, err
 		}
 		if len(r.Steps) == 0 {
 			steps = reaching(steps, len(s.o.Nodes.InGroup(g)))
 		}
 	default:
-		return api.Rollout{}, invalid(`strategy %.40q is none: use "all" or "steps"`, r.Strategy)
+		return rolloutRecord{}, invalid(`strategy %.40q is none: use "all" or "steps"`, r.Strategy)
 	}
 	if r.Strategy != StrategySteps && len(r.Steps) > 0 {
-		return api.Rollout{}, invalid(`steps go with the strategy "steps", not with %q`, r.Strategy)
+		return rolloutRecord{}, invalid(`steps go with the strategy "steps", not with %q`, r.Strategy)
 	}
 	if r.MaxUnavailable < 0 {
-		return api.Rollout{}, invalid("max_unavailable is a number of nodes, not %d", r.MaxUnavailable)
+		return rolloutRecord{}, invalid("max_unavailable is a number of nodes, not %d", r.MaxUnavailable)
 	}
 	if r.WhenBusy != "" && r.WhenBusy != WhenBusySupersede && r.WhenBusy != WhenBusyQueue {
-		return api.Rollout{}, invalid(`when_busy %.40q is none: use "supersede" or "queue"`, r.WhenBusy)
+		return rolloutRecord{}, invalid(`when_busy %.40q is none: use "supersede" or "queue"`, r.WhenBusy)
 	}
-	s.changes.Lock()
-	defer s.changes.Unlock()
 	rec := rolloutRecord{Rollout: api.Rollout{
 		Group: g, To: r.Revision, Strategy: r.Strategy, Author: author, MaxUnavailable: r.MaxUnavailable,
 	}}
 	for _, step := range steps {
 		rec.Steps = append(rec.Steps, api.RolloutStep{NewStep: step, State: api.StepWaiting})
 	}
-	return s.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
+	return rec, nil
 }
 
 // submit takes in a new rollout: it begins at once, or, if it is to, waits for the
@@ -70,13 +79,7 @@ func (s *Service) submit(ctx context.Context, rec rolloutRecord, queue bool) (ou
 			out = running.rec.clone().Rollout
 			return nil
 		}
-		r := &rollout{number: 1}
-		if n := len(s.rollouts); n > 0 {
-			r.number = s.rollouts[n-1].number + 1
-		}
-		rec.ID, rec.Started = rolloutID(r.number), now()
-		rec.Confirmed, rec.Pending = []binnacle.NodeID{}, []binnacle.NodeID{}
-		r.rec = rec
+		r := s.newRolloutLocked(rec)
 		behind := running
 		if q := s.queuedLocked(g); len(q) > 0 { // they begin any moment, if nobody is under way
 			behind = q[len(q)-1]
@@ -92,6 +95,18 @@ func (s *Service) submit(ctx context.Context, rec rolloutRecord, queue bool) (ou
 		return err
 	})
 	return out, err
+}
+
+// newRolloutLocked gives rec the next number. editRollout stores it.
+func (s *Service) newRolloutLocked(rec rolloutRecord) *rollout {
+	r := &rollout{number: 1}
+	if n := len(s.rollouts); n > 0 {
+		r.number = s.rollouts[n-1].number + 1
+	}
+	rec.ID, rec.Started = rolloutID(r.number), now()
+	rec.Confirmed, rec.Pending = []binnacle.NodeID{}, []binnacle.NodeID{}
+	r.rec = rec
+	return r
 }
 
 // begin makes a new or a queued rollout the group's own, and supersedes what is

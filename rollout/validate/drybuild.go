@@ -34,19 +34,38 @@ const (
 //
 // err says that the attempt failed for reasons that are not the configuration's.
 func dryBuild(ctx context.Context, binary string, text []byte) (faults, warnings []api.Fault, err error) {
+	said, err := job{"build", []string{"check", "--revision", "--format", "report"}, buildOutput}.run(ctx, binary, text)
+	return said.Faults, said.Warnings, err
+}
+
+// job is a command of the gateway that runs within bounds of time and memory.
+type job struct {
+	name      string // for messages
+	args      []string
+	maxOutput int
+}
+
+// report is what a job prints.
+type report struct {
+	Faults, Warnings []api.Fault
+	Config           []byte // of a rendering
+}
+
+// run gives text to the job. A job that is ended or crashes is a fault of text.
+func (j job) run(ctx context.Context, binary string, text []byte) (said report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, buildWithin)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, "check", "--revision", "--format", "report")
+	cmd := exec.CommandContext(ctx, binary, j.args...)
 	cmd.Dir = "/"
 	cmd.Stdin = bytes.NewReader(text)
 	// Nothing of the manager's environment: a configuration can read it.
-	cmd.Env = []string{"HOME=/", "PATH=/usr/bin:/bin", fmt.Sprintf("GOMEMLIMIT=%d", buildMemory), "GOMAXPROCS=2"}
+	cmd.Env = []string{"HOME=/", "TZ=UTC", "PATH=/usr/bin:/bin", fmt.Sprintf("GOMEMLIMIT=%d", buildMemory), "GOMAXPROCS=2"}
 	cmd.WaitDelay = 2 * time.Second
-	stdout, stderr := &headBuffer{max: buildOutput}, &tailBuffer{max: buildStderr}
+	stdout, stderr := &headBuffer{max: j.maxOutput}, &tailBuffer{max: buildStderr}
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	defer isolate(cmd)()
 	if err := cmd.Start(); err != nil {
-		return nil, nil, fmt.Errorf("start the dry build: is --gateway-binary right? %w", err)
+		return said, fmt.Errorf("start the %s: is --gateway-binary right? %w", j.name, err)
 	}
 	limit(cmd.Process.Pid, buildMemory+buildMemory/4)
 	waitErr := cmd.Wait()
@@ -54,23 +73,22 @@ func dryBuild(ctx context.Context, binary string, text []byte) (faults, warnings
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return []api.Fault{{Stage: krakendfile.StageBuild, Message: fmt.Sprintf("the build did not end within %v", buildWithin)}}, nil, nil
+		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: fmt.Sprintf("the %s did not end within %v", j.name, buildWithin)}}}, nil
 	case ctx.Err() != nil:
-		return nil, nil, ctx.Err()
+		return said, ctx.Err()
 	case waitErr != nil && !errors.As(waitErr, &exit):
-		return nil, nil, fmt.Errorf("run the dry build: %w", waitErr)
+		return said, fmt.Errorf("run the %s: %w", j.name, waitErr)
 	}
-	var said struct{ Faults, Warnings []api.Fault }
 	parseErr := json.Unmarshal(stdout.buf.Bytes(), &said)
 	code := cmd.ProcessState.ExitCode()
 	if parseErr == nil && (code == 0 || code == 1 && len(said.Faults) > 0) {
-		return said.Faults, said.Warnings, nil
+		return said, nil
 	}
-	if strings.Contains(stderr.text(), "unknown flag") {
-		return nil, nil, fmt.Errorf("run the dry build: is --gateway-binary of this version? %s", stderr.text())
+	if strings.Contains(stderr.text(), "unknown flag") || strings.Contains(stderr.text(), "unknown command") {
+		return said, fmt.Errorf("run the %s: is --gateway-binary of this version? %s", j.name, stderr.text())
 	}
-	message := fmt.Sprintf("the build ended with %s", cmd.ProcessState)
-	return []api.Fault{{Stage: krakendfile.StageBuild, Message: message, Detail: message + ": " + stderr.text()}}, nil, nil
+	message := fmt.Sprintf("the %s ended with %s", j.name, cmd.ProcessState)
+	return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: message, Detail: message + ": " + stderr.text()}}}, nil
 }
 
 // headBuffer keeps the first max bytes.
