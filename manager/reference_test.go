@@ -54,7 +54,7 @@ var apiWords = map[string][2]string{
 
 	"GET /v1/groups":                       {"configuration lines", "config groups"},
 	"GET /v1/groups/{group}/revisions":     {"the revisions of a group", "config history"},
-	"POST /v1/groups/{group}/revisions":    {"validate the body and make a revision; touches no node; `?message=`, `&dry_run=`, `&format=`", "config push FILE"},
+	"POST /v1/groups/{group}/revisions":    {"validate the body and make a revision; touches no node; `?message=`, `&dry_run=`, `&format=`, `&commit=`, `&commit_url=`", "config push FILE"},
 	"GET /v1/groups/{group}/revisions/{n}": {"one of them", "config show REVISION"},
 	"GET /v1/configs/{sha256}":             {"its bytes", "config show --raw"},
 	"GET /v1/groups/{group}/diff":          {"structural diff of two revisions with traffic; `?from=`, `&to=`", "config diff FROM TO"},
@@ -84,6 +84,19 @@ var apiWords = map[string][2]string{
 	"POST /v1/managers/invitations": {"an invitation for one more manager; it gives the cluster key", "managers invite"},
 	"POST /v1/managers/{name}/lead": {"move the lead", "managers lead NAME"},
 	"DELETE /v1/managers/{name}":    {"take a manager out of the group", "managers remove NAME"},
+
+	"GET /v1/groups/{group}/config":                          {"the current revision as it was written, with an `ETag`; `?revision=`", "config pull"},
+	"PUT /v1/groups/{group}/config":                          {"replace its text; needs `If-Match`. Every edit takes `?message=`, `&dry_run=`, `&diff=`, `&rollout=`, `&steps=`", "config edit"},
+	"PATCH /v1/groups/{group}/config":                        {"change it by a JSON Merge Patch (RFC 7396) or a JSON Patch (RFC 6902)", "config patch FILE"},
+	"GET /v1/groups/{group}/sources":                         {"the templates, settings and partials that it was rendered from; `?revision=`", "config pull --sources DIR"},
+	"PUT /v1/groups/{group}/sources":                         {"replace them and render again; needs `If-Match`", "config edit SOURCE"},
+	"GET /v1/groups/{group}/endpoints":                       {"its endpoints with their activity; `?revision=`, `&window=`", "endpoint list"},
+	"GET /v1/groups/{group}/endpoints/{method}/{path...}":    {"one of them as it was written, with an `ETag`; `?revision=`", "endpoint show METHOD PATH"},
+	"PUT /v1/groups/{group}/endpoints/{method}/{path...}":    {"add, replace or rename it; with `If-None-Match: *` only add", "endpoint add METHOD PATH"},
+	"PATCH /v1/groups/{group}/endpoints/{method}/{path...}":  {"change it by a patch of either kind", "endpoint set METHOD PATH --patch JSON"},
+	"DELETE /v1/groups/{group}/endpoints/{method}/{path...}": {"remove it", "endpoint remove METHOD PATH"},
+	"PUT /v1/groups/{group}/git":                             {"mark the group as managed in git: it takes pushes and refuses edits", "config git URL"},
+	"DELETE /v1/groups/{group}/git":                          {"remove that mark", "config git --off"},
 
 	"GET /v1/sessions":         {"browsers that are logged in, by which token and until when", "login list"},
 	"DELETE /v1/sessions/{id}": {"log one out", "login end SESSION"},

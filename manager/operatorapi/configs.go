@@ -2,7 +2,6 @@ package operatorapi
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -59,22 +58,25 @@ func (a *API) handleCreateRevision(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
-	conf, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxConfigBytes))
-	if err != nil {
+	q := r.URL.Query()
+	rev := api.NewRevision{
+		Message: q.Get("message"), Author: principal(r.Context()).Name, DryRun: q.Get("dry_run") == "true", Format: q.Get("format"),
+		Commit: q.Get("commit"), CommitURL: q.Get("commit_url"),
+	}
+	if rev.Config, rev.Sources, err = readPush(w, r); err != nil {
 		return err
 	}
-	q := r.URL.Query()
-	created, err := a.Rollout.CreateRevision(r.Context(), g, api.NewRevision{
-		Config: conf, Message: q.Get("message"), Author: principal(r.Context()).Name, DryRun: q.Get("dry_run") == "true", Format: q.Get("format"),
-	})
+	before := a.Rollout.Current(g)
+	created, err := a.Rollout.CreateRevision(r.Context(), g, rev)
 	if err != nil {
 		return err
 	}
 	status := http.StatusCreated
-	if created.Existing || q.Get("dry_run") == "true" {
+	if created.Existing || rev.DryRun {
 		status = http.StatusOK
-		callOf(r.Context()).unchanged = true
+		callOf(r.Context()).unchanged = rev.DryRun || created.Number == before && created.Source == "" // else its sources may be new
 	}
+	changed(r.Context(), "commit", "", rev.Commit)
 	changed(r.Context(), "revision", "", created.Number.String())
 	return httpkit.WriteJSONStatus(w, status, created)
 }
@@ -217,7 +219,7 @@ func (a *API) handleDiffConfig(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	conf, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxConfigBytes))
+	conf, err := readConfig(w, r, maxConfigBytes)
 	if err != nil {
 		return err
 	}

@@ -93,6 +93,20 @@ func (a *API) Routes() []Route {
 		// Some versions of Grafana search here, whatever path the data source's URL has.
 		{"GET /api/traces", access.Operator, access.RightTracesRead, wholeCluster, plain(traceAPI)},
 
+		// Edits of the current revision.
+		{"GET /v1/groups/{group}/config", access.Operator, "", ofGroup, a.handleGroupConfig},
+		{"PUT /v1/groups/{group}/config", access.Operator, "", ofGroup, a.handlePutConfig},
+		{"PATCH /v1/groups/{group}/config", access.Operator, "", ofGroup, a.handlePatchConfig},
+		{"GET /v1/groups/{group}/sources", access.Operator, "", ofGroup, a.handleSources},
+		{"PUT /v1/groups/{group}/sources", access.Operator, "", ofGroup, a.handlePutSources},
+		{"GET /v1/groups/{group}/endpoints", access.Operator, "", ofGroup, a.handleEndpoints},
+		{"GET /v1/groups/{group}/endpoints/{method}/{path...}", access.Operator, "", ofGroup, a.handleEndpoint},
+		{"PUT /v1/groups/{group}/endpoints/{method}/{path...}", access.Operator, "", ofGroup, a.handlePutEndpoint},
+		{"PATCH /v1/groups/{group}/endpoints/{method}/{path...}", access.Operator, "", ofGroup, a.handlePatchEndpoint},
+		{"DELETE /v1/groups/{group}/endpoints/{method}/{path...}", access.Operator, "", ofGroup, a.handleRemoveEndpoint},
+		{"PUT /v1/groups/{group}/git", access.Operator, "", ofGroup, a.handleSetGit},
+		{"DELETE /v1/groups/{group}/git", access.Operator, "", ofGroup, a.handleSetGit},
+
 		// Who did what.
 		{"GET /v1/audit", access.Admin, access.RightAuditRead, wholeCluster, a.handleAudit},
 		{"GET /v1/audit/export", access.Admin, access.RightAuditRead, wholeCluster, a.handleAuditExport},
