@@ -17,17 +17,19 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/api/configschema"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 func newConfig(conn *connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "Push configurations and look at their history"}
-	cmd.AddCommand(newConfigPush(conn), newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigSchema())
+	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and look at their history"}
+	cmd.AddCommand(newConfigPush(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigGit(conn),
+		newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigSchema())
 	return cmd
 }
 
 func newConfigPush(conn *connection) *cobra.Command {
-	var group, message, format string
-	var dryRun, noWait, wait bool
+	var group, message, format, commit, commitURL string
+	var dryRun, noWait, wait, noSources bool
 	var flags rolloutFlags
 	cmd := &cobra.Command{
 		Use:   "push FILE",
@@ -37,13 +39,16 @@ func newConfigPush(conn *connection) *cobra.Command {
 here first, as flexible configuration. A faulty file is refused with every reason. The same
 configuration is the same revision: pushing again is harmless.
 
+A rendered revision keeps its sources: the templates, the settings, and the partials and
+environment variables that were read. The group's operators can read and edit them.
+
 Without --rollout no node is touched. With --rollout=all every node of the group gets the
 revision at once. With --rollout=steps a few nodes get it first, and gates compare them with the
 others before the next ones follow; a revision that is worse is taken back. Push follows the
 rollout to its end, and ends with 4 when it did not complete.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conf, rendered, err := readConfig(cmd.InOrStdin(), args[0])
+			conf, sources, err := readConfig(cmd.InOrStdin(), args[0])
 			if err != nil {
 				return err
 			}
@@ -58,8 +63,16 @@ rollout to its end, and ends with 4 when it did not complete.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
 			defer cancel()
-			rev, err := client.CreateRevision(ctx, binnacle.Group(group), api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format})
-			if rendered {
+			push := api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format, Commit: commit, CommitURL: commitURL}
+			if sources != nil && !noSources {
+				if err := krakendfile.CheckSources(*sources); err != nil {
+					printf(cmd.ErrOrStderr(), "warning: the sources are not kept: %v\n", err)
+				} else {
+					push.Sources = sources
+				}
+			}
+			rev, err := client.CreateRevision(ctx, binnacle.Group(group), push)
+			if sources != nil {
 				withoutLines(rev.Warnings, err)
 			}
 			if err != nil {
@@ -107,6 +120,9 @@ rollout to its end, and ends with 4 when it did not complete.`,
 	f.StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` whose configuration it is")
 	f.StringVarP(&message, "message", "m", "", "what changed and why (`TEXT`), kept with the revision")
 	f.StringVar(&format, "format", "", "`FORMAT` of a new group, which is made only with this flag if no node or join token names it: krakend, or opaque for programs under supervise")
+	f.StringVar(&commit, "commit", "", "the `COMMIT` that the file is from, shown with the revision")
+	f.StringVar(&commitURL, "commit-url", "", "the web address of that commit (`URL`)")
+	f.BoolVar(&noSources, "no-sources", false, "send only what a flexible configuration renders to")
 	f.StringVar(&flags.strategy, "rollout", "", "also start a rollout: `STRATEGY` all or steps")
 	f.StringVar(&flags.strategy, "strategy", "", "the same as --rollout")
 	f.BoolVar(&dryRun, "dry-run", false, "validate and compare only, store nothing")
@@ -277,15 +293,15 @@ func readFile(stdin io.Reader, name string) ([]byte, error) {
 
 // readConfig reads a configuration, and renders it first where the environment
 // asks for that, as a gateway does with its own file (FC_ENABLE).
-func readConfig(stdin io.Reader, name string) (text []byte, rendered bool, err error) {
+func readConfig(stdin io.Reader, name string) (text []byte, sources *api.Sources, err error) {
 	if name == "-" {
 		text, err = readFile(stdin, name)
-		return text, false, err
+		return text, nil, err
 	}
-	if text, rendered, err = configfile.Text(name, os.Environ()); err != nil {
-		return nil, false, usageError{err}
+	if text, sources, err = configfile.TextWithSources(name, os.Environ()); err != nil {
+		return nil, nil, usageError{err}
 	}
-	return text, rendered, nil
+	return text, sources, nil
 }
 
 // withoutLines takes away the lines of a rendered text, which nobody sees.
@@ -321,7 +337,7 @@ func newConfigHistory(conn *connection) *cobra.Command {
 				return conn.print(cmd.OutOrStdout(), revs, func(w io.Writer) {
 					fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE")
 					for _, r := range revs {
-						printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime), r.Author, r.Bytes, r.Message)
+						printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime), r.Author, r.Bytes, messageWithCommit(r))
 					}
 				})
 			})
@@ -329,6 +345,13 @@ func newConfigHistory(conn *connection) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to list")
 	return cmd
+}
+
+func messageWithCommit(r api.Revision) string {
+	if r.Commit == "" {
+		return r.Message
+	}
+	return fmt.Sprintf("%s (commit %.12s)", firstOf(r.Message, dash), r.Commit)
 }
 
 // running says of the revisions of a group how many nodes run them, and which one
@@ -393,6 +416,12 @@ run. --raw prints the configuration itself, byte for byte: redirect it to a file
 				return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) {
 					printf(w, "revision\t%d of group %s\nsha256\t%s\ncreated\t%s by %s\nmessage\t%s\nbytes\t%d\n", r.Number, r.Group, r.SHA256,
 						r.Created.Local().Format(time.DateTime), firstOf(r.Author, dash), firstOf(r.Message, dash), r.Bytes)
+					if r.Commit != "" {
+						printf(w, "commit\t%s %s\n", r.Commit, r.CommitURL)
+					}
+					if r.Source != "" {
+						printf(w, "made from\t%s\n", r.Source)
+					}
 					for _, f := range r.Warnings {
 						printf(w, "warning\t%s\n", f)
 					}

@@ -124,7 +124,7 @@ than completed; 5 no manager answered.`,
 		newStatus(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn),
 		newEvents(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Steer it:",
-		newConfig(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
+		newConfig(&conn), newEndpoint(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Keep a node up but let its traffic move to the others"),
 		newDrain(&conn, "undrain", "Let a drained node take traffic again"))
 	group("admin", "Look after it:",

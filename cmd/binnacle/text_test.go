@@ -89,6 +89,8 @@ func wickedManager(t *testing.T, refuses bool) string {
 	}}}
 	diff := filled[api.Diff]().(*api.Diff)
 	diff.Lines = strings.ReplaceAll(wicked, "\n", "") // a document: its lines are its own
+	edited := filled[api.Edited]().(*api.Edited)
+	edited.Diff = diff
 	mux := http.NewServeMux()
 	for pattern, answer := range map[string]any{
 		"/v1/me": filled[api.Me](), "/v1/cluster": filled[api.Cluster](), "/v1/nodes": list[api.Node](), "/v1/nodes/{id}": filled[api.Node](),
@@ -97,6 +99,7 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/events": list[api.Event](), "/v1/license": filled[api.License](), "/v1/license/simulate": filled[api.Simulation](),
 		"/v1/groups": list[api.Group](), "GET /v1/groups/{g}/revisions": list[api.Revision](), "POST /v1/groups/{g}/revisions": filled[api.CreatedRevision](),
 		"/v1/groups/{g}/revisions/{n}": filled[api.Revision](), "/v1/groups/{g}/diff": diff, "/v1/groups/{g}/{action}": filled[api.Rollout](),
+		"/v1/groups/{g}/endpoints": filled[api.EndpointList](), "/v1/groups/{g}/endpoints/{rest...}": edited, "/v1/groups/{g}/config": edited,
 		"/v1/rollouts": list[api.Rollout](), "/v1/rollouts/{id}": filled[api.Rollout](), "/v1/rollouts/{id}/{action}": filled[api.Rollout](),
 		"GET /v1/tokens": list[api.Token](), "POST /v1/tokens": filled[api.CreatedToken](), "/v1/tokens/{id}": nil, "/v1/login-codes": filled[api.LoginCode](),
 		"/v1/alerts": filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
@@ -135,11 +138,13 @@ func TestTextStaysText(t *testing.T) {
 	flags := map[string][]string{
 		"binnacle top": {"-n", "1"}, "binnacle config show": {"1"}, "binnacle license simulate": {"--expire-in", "1h"},
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
+		"binnacle endpoint add": {"--backend", "http://a/b"}, "binnacle endpoint set": {"--timeout", "1s"},
 		"binnacle login sso": {"--device"},
 	}
 	// These call no manager, or write what it answers into files.
 	elsewhere := []string{"binnacle demo", "binnacle context", "binnacle completion", "binnacle help", "binnacle license issue", "binnacle license keygen",
-		"binnacle license inspect", "binnacle grafana", "binnacle alert rules", "binnacle backup", "binnacle audit export", "binnacle config schema"}
+		"binnacle license inspect", "binnacle grafana", "binnacle alert rules", "binnacle backup", "binnacle audit export", "binnacle config schema",
+		"binnacle config pull", "binnacle config edit"}
 	managers := map[string]string{"answers": wickedManager(t, false), "refuses": wickedManager(t, true)}
 
 	var walk func(*cobra.Command)

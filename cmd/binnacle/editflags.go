@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// editTimeout bounds one edit, which waits for the validation of those before it.
+const editTimeout = 5 * time.Minute
+
+// editFlags are the flags of all commands that edit the current revision.
+type editFlags struct {
+	api.EditOptions
+	group     binnacle.Group
+	yes, wait bool
+}
+
+func groupFlag(cmd *cobra.Command, g *binnacle.Group) {
+	cmd.Flags().StringVar((*string)(g), "group", string(binnacle.DefaultGroup), "the `GROUP` whose configuration it is")
+}
+
+func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
+	groupFlag(cmd, &e.group)
+	f := cmd.Flags()
+	f.StringVarP(&e.Message, "message", "m", "", "what changed and why (`TEXT`), kept with the revision")
+	f.BoolVar(&e.DryRun, "dry-run", false, "validate and compare only, store nothing")
+	f.StringVar(&e.Rollout, "rollout", "", "bring the edit to the nodes, in one rollout with others of the same time: `STRATEGY` all or steps")
+	f.StringVar(&e.Steps, "steps", "", "steps of that rollout with their bakes (`LIST`), e.g. 1/2m,50%/2m,100%/5m")
+	f.BoolVar(&e.wait, "wait", false, "follow that rollout to its end")
+	f.BoolVarP(&e.yes, "yes", "y", false, "roll out also when an endpoint that has traffic goes")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if e.Rollout == "" && (e.Steps != "" || e.wait) {
+			return usageError{errors.New("--steps and --wait go with --rollout")}
+		}
+		_, err := (&rolloutFlags{strategy: firstOf(e.Rollout, "all"), steps: e.Steps}).request(0)
+		return err
+	}
+	return cmd
+}
+
+// sendEdit makes one call that edits.
+type sendEdit func(context.Context, *api.Client, api.EditOptions) (api.Edited, error)
+
+// run makes an edit and reports on it.
+func (e *editFlags) run(cmd *cobra.Command, conn *connection, send sendEdit) error {
+	c, err := conn.client()
+	if err != nil {
+		return err
+	}
+	edited, err := e.submit(cmd, c, send)
+	if err != nil {
+		return err
+	}
+	return e.report(cmd, conn, c, edited)
+}
+
+// submit makes an edit, unless its rollout would take traffic away unasked.
+func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (api.Edited, error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), editTimeout)
+	defer cancel()
+	if e.DryRun || e.Rollout != "" && !e.yes {
+		o := e.EditOptions
+		o.DryRun, o.Diff = true, true
+		tried, err := send(ctx, c, o)
+		if err != nil || e.DryRun {
+			return tried, err
+		}
+		if tried.Diff != nil && tried.Diff.RemovesTraffic {
+			printDiff(cmd.ErrOrStderr(), *tried.Diff)
+			return tried, errNeedsYes
+		}
+	}
+	return send(ctx, c, e.EditOptions)
+}
+
+// report prints what came of an edit, and follows its rollout if asked to.
+func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, edited api.Edited) error {
+	for _, f := range edited.Warnings {
+		printf(cmd.ErrOrStderr(), "warning: %s\n", f)
+	}
+	out := cmd.OutOrStdout()
+	if done, err := conn.encode(out, edited); err != nil {
+		return err
+	} else if done {
+		out = io.Discard
+	}
+	if edited.Diff != nil {
+		printDiff(out, *edited.Diff)
+	}
+	switch {
+	case e.DryRun:
+		printf(out, "the edit is valid; nothing was stored\n")
+		return nil
+	case edited.Unchanged:
+		printf(out, "nothing changed: group %s stays at revision %d\n", edited.Group, edited.Number)
+	default:
+		printf(out, "revision %d of group %s: %s\n", edited.Number, edited.Group, edited.Message)
+	}
+	switch ro := edited.Rollout; {
+	case ro != nil && e.wait:
+		return follow(cmd.Context(), out, c, *ro)
+	case ro != nil:
+		printf(out, "rollout %s takes it to the nodes: follow it with `binnacle rollout watch %s`\n", ro.ID, ro.ID)
+	case !edited.Unchanged:
+		printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", edited.Number, edited.Group)
+	}
+	return nil
+}
