@@ -61,6 +61,10 @@ sim: ## Membership simulated at 300 members too: some 20 minutes. SEED=n repeats
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.
 	BINNACLE_NET=1 $(GO) test -count=1 -timeout 30m -run '^TestNet' -v ./e2e
 
+.PHONY: test-group
+test-group: binaries ## Five faults of one manager in three, RUNS times each (default 10, half an hour); needs root, ip and iptables.
+	BINNACLE_NET=1 $(GO) test -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
+
 .PHONY: lint
 lint: web/node_modules ## gofmt, go vet, staticcheck, and the page's type check and linter.
 	@scripts/lint

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -14,10 +15,17 @@ import (
 // nothing twice: half of them keep their connections, a fifth post, and a fifth ask for
 // what takes 300 ms. A connection that ends without having said so is a loss.
 func startStrictLoad(addr string, clients, rate int) *frontLoad {
+	return startStrictLoadFrom(new(net.Dialer).DialContext, addr, clients, rate)
+}
+
+type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// startStrictLoadFrom is startStrictLoad on another machine.
+func startStrictLoadFrom(dial dialFunc, addr string, clients, rate int) *frontLoad {
 	l := &frontLoad{quit: make(chan struct{})}
 	pace := time.Second * time.Duration(clients) / time.Duration(rate)
 	for i := range clients {
-		c := strictClient{addr: addr, request: "GET /x HTTP/1.1\r\nHost: g\r\n"}
+		c := strictClient{dial: dial, addr: addr, request: "GET /x HTTP/1.1\r\nHost: g\r\n"}
 		switch i / 2 % 5 {
 		case 0:
 			c.request = "POST /x HTTP/1.1\r\nHost: g\r\nContent-Length: 9\r\n"
@@ -56,6 +64,7 @@ func startStrictLoad(addr string, clients, rate int) *frontLoad {
 // strictClient sends one request again and again, on one connection as long as that
 // is kept.
 type strictClient struct {
+	dial          dialFunc
 	addr, request string
 	conn          net.Conn
 	answers       *bufio.Reader
@@ -73,7 +82,9 @@ func (c *strictClient) call() (err error) {
 		}
 	}()
 	if c.conn == nil {
-		if c.conn, err = net.DialTimeout("tcp", c.addr, 10*time.Second); err != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		if c.conn, err = c.dial(ctx, "tcp", c.addr); err != nil {
 			return err
 		}
 		c.answers = bufio.NewReader(c.conn)

@@ -251,6 +251,7 @@ var rolloutModel = (&porcupine.NondeterministicModel{
 type history struct {
 	t     *testing.T
 	fleet *fleet
+	group *modelGroup // nil for a single manager
 
 	mu      sync.Mutex // guards what follows
 	store   *state.Store
@@ -274,6 +275,10 @@ type history struct {
 // live opens the service anew over what is durable. The caller holds h.mu, or is
 // alone.
 func (h *history) live() {
+	if h.group != nil {
+		h.group.failOver(h)
+		return
+	}
 	if h.store == nil {
 		s, err := state.OpenMemory(context.Background(), state.Options{})
 		if err != nil {
@@ -288,19 +293,35 @@ func (h *history) live() {
 		h.store = s
 		h.kills++
 	}
+	h.svc, h.stop = h.open(h.store)
+	h.life++
+}
+
+// doom ends the manager of now at one of its next writes.
+func (h *history) doom() {
+	if n, kept := 1+h.rnd.IntN(40), h.rnd.IntN(2) == 0; h.group != nil {
+		h.group.stores[h.group.leader].CutAfter(n, kept)
+	} else {
+		h.store.KillAfter(n, kept)
+	}
+}
+
+// open runs a service over a store.
+func (h *history) open(store *state.Store) (_ *rollout.Service, stop func()) {
 	log := slog.New(slog.DiscardHandler)
-	l, err := events.Open(context.Background(), events.Options{Store: h.store, Log: log})
+	l, err := events.Open(context.Background(), events.Options{Store: store, Log: log})
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	svc, err := rollout.Open(context.Background(), rollout.Options{Store: h.store, Events: l, Cluster: clusterID, Key: clusterKey, Nodes: h.fleet, Log: log})
+	svc, err := rollout.Open(context.Background(), rollout.Options{Store: store, Events: l, Cluster: clusterID, Key: clusterKey, Nodes: h.fleet, Log: log})
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	go l.Run(ctx)
 	done := make(chan struct{})
 	go func() { _ = svc.Run(ctx); close(done) }() // of a dead store it cannot end well
-	h.svc, h.stop, h.life = svc, func() { cancel(); <-done }, h.life+1
+	return svc, func() { cancel(); <-done }
 }
 
 // now returns the service, and which one it is.
@@ -321,7 +342,7 @@ func (h *history) kill(life int, last bool) {
 	dead := h.stop
 	h.live()
 	if !last {
-		h.store.KillAfter(1+h.rnd.IntN(40), h.rnd.IntN(2) == 0)
+		h.doom()
 	}
 	dead() // its store takes nothing any more
 }
@@ -482,7 +503,14 @@ func (h *history) node(client int, me uint8, quit <-chan struct{}) {
 			applied = &api.LedgerEntry{RevisionRef: p.Revision.RevisionRef, Time: time.Now()}
 			attempted = applied
 		}
-		_ = svc.Report(context.Background(), id, def, api.Status{Attempted: attempted, Applied: applied, LastGood: good, Crashes: crashes, Serving: true})
+		services := []*rollout.Service{svc}
+		if h.group != nil {
+			services = h.group.services
+			h.group.comparePlans(h, id)
+		}
+		for _, svc := range services {
+			_ = svc.Report(context.Background(), id, def, api.Status{Attempted: attempted, Applied: applied, LastGood: good, Crashes: crashes, Serving: true})
+		}
 	}
 }
 
@@ -526,12 +554,16 @@ func (h *history) fetch(svc *rollout.Service, p api.Plan) error {
 
 // playHistory is one history of three operators, three nodes and a manager that
 // dies again and again. At its end it lives on, and everything must settle.
-func playHistory(t *testing.T, seed uint64, killer string) *history {
+func playHistory(t *testing.T, seed uint64, killer string, managers int) *history {
 	h := &history{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), pushed: map[string]bool{}, numbers: map[uint8]string{},
 		killer: killer, died: map[binnacle.NodeID]int{},
 		fleet: &fleet{groups: map[binnacle.Group][]binnacle.NodeID{def: {"n-0", "n-1", "n-2"}}}}
+	if managers > 1 {
+		h.group = newModelGroup(h, managers)
+		defer h.group.end(h)
+	}
 	h.live()
-	h.store.KillAfter(1+h.rnd.IntN(40), h.rnd.IntN(2) == 0)
+	h.doom()
 	quit := make(chan struct{})
 	var nodes, operators sync.WaitGroup
 	for i := range uint8(modelNodes) {
@@ -575,7 +607,9 @@ func playHistory(t *testing.T, seed uint64, killer string) *history {
 
 // TestHistories checks histories against the model: 1,000 with
 // BINNACLE_LOAD=full and fresh seeds.
-func TestHistories(t *testing.T) {
+func TestHistories(t *testing.T) { checkHistories(t, 1) }
+
+func checkHistories(t *testing.T, managers int) {
 	n, seed := 40, uint64(1)
 	if os.Getenv("BINNACLE_LOAD") == "full" {
 		n, seed = 1000, uint64(time.Now().UnixNano())
@@ -583,7 +617,7 @@ func TestHistories(t *testing.T) {
 	ops, kills, polls, unknown := 0, 0, 0, 0
 	for i := range n {
 		synctest.Test(t, func(t *testing.T) {
-			h := playHistory(t, seed+uint64(i), "")
+			h := playHistory(t, seed+uint64(i), "", managers)
 			ops, kills, polls = ops+len(h.ops), kills+h.kills, polls+h.rolled
 			for _, op := range h.ops {
 				if op.Output.(modelOut).Unknown {
@@ -623,7 +657,7 @@ func TestHistoriesOfAKiller(t *testing.T) {
 	deaths := 0
 	for i := 0; i < n && !t.Failed(); i++ {
 		synctest.Test(t, func(t *testing.T) {
-			h := playHistory(t, seed+uint64(i), killer)
+			h := playHistory(t, seed+uint64(i), killer, 1)
 			revs, err := h.svc.Revisions(context.Background(), def)
 			if err != nil {
 				t.Fatal(err)
