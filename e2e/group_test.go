@@ -86,6 +86,14 @@ func TestManagerGroup(t *testing.T) {
 	testkit.Eventually(t, groupWithin, "b takes the lead", func() error { _, err := c.client.MoveLead(t.Context(), "b"); return err })
 	c.refuses("the group has", "managers", "lead", "x")
 
+	t.Log("restart one after another, as for an upgrade")
+	for _, name := range g.except() {
+		g.await("any one may fail", g.except()...)
+		g.by[name].manager.stop(t)
+		g.by[g.except(name)[0]].must("token", "create")
+		g.by[name].runManager()
+	}
+
 	t.Log("pause the leader")
 	leader := g.await("any one may fail", g.except()...)
 	paused := g.by[leader].manager.cmd.Process

@@ -108,6 +108,7 @@ func (o Options) sharedSettings() map[string]string {
 		"lease-life":         o.LeaseLife.String(),
 		"metrics-retention":  o.MetricsRetention.String(),
 		"metrics-histograms": o.MetricsHistograms,
+		"metrics-max-series": strconv.Itoa(o.MetricsMaxSeries),
 		"traces-retention":   o.TracesRetention.String(),
 		"traces-sample":      strconv.Quote(strings.Join(o.TracesSample, "; ")),
 		"anonymous-role":     cmp.Or(o.AnonymousRole, given[false]),

@@ -175,7 +175,7 @@ func (r *Registry) followLifeLocked(n *node, l life) {
 	if !l.SeatSince.IsZero() {
 		n.seatSince = l.SeatSince
 	}
-	if n.contact.report == nil || n.contact.silent { // no report reaches this manager
+	if c := n.contact; c.report == nil || c.silent && c.reportedAt == c.polledAt { // no report reaches this manager
 		n.serving, n.address, n.versionName = l.Serving, l.Address, l.Version
 		n.signs.DrainingSince, n.signs.LeftAt = l.DrainingSince, l.LeftAt
 	}
