@@ -147,6 +147,10 @@ bench-pace: binaries bench-peers ## Share of a core and memory of 1,000 nodes at
 bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.
 	$(GO) run ./bench group -nodes 1000 -interval 10s $(BENCH_ARGS)
 
+.PHONY: load-replication
+load-replication: ## Three managers: one killed for a minute, one paused; PromQL and Jaeger answers compared.
+	@scripts/load ./e2e TestTelemetryOfAGroup
+
 .PHONY: bench-query
 bench-query: binaries bench-peers ## Range queries over an hour beside Prometheus and VictoriaMetrics.
 	$(GO) run ./bench query -nodes 20 $(BENCH_ARGS)

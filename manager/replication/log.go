@@ -20,6 +20,8 @@ import (
 var logFormat = diskqueue.Format{Suffix: ".frames", Magic: "binnacle-replication v1\n", Order: binary.BigEndian, Cursor: "cursor", CursorChecksum: true}
 
 const (
+	// logDir holds the log, in a folder named by the ID of its manager.
+	logDir = "log"
 	// fullFrameBytes is the size of entries at which a frame does not wait for more.
 	fullFrameBytes = 2 << 20
 	// fullPageBytes is the size of frames at which a page takes no more.

@@ -22,6 +22,9 @@ const (
 	// lateAfter is the delay from which metrics come too late for the roll-ups of their
 	// time, which are written 11 s after it.
 	lateAfter = 15 * time.Second
+	// uncountedAfter is the delay from which they stay out of the roll-ups. With less,
+	// they are counted when they arrive, and distort that time too.
+	uncountedAfter = 30 * time.Second
 	// tolerated is the longest loss of a peer's log that makes no hole: the last moment
 	// of a manager that died. Cumulative points make up for it.
 	tolerated = 2 * time.Second
@@ -206,12 +209,12 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 
 // noteDelay makes a hole of the time whose roll-ups were written without this log.
 func (rd *reader) noteDelay(written time.Time) {
-	switch now := time.Now(); {
-	case now.Sub(written) < lateAfter:
+	switch delay := time.Since(written); {
+	case delay < lateAfter:
 		rd.lateSince = time.Time{}
 	case rd.lateSince.IsZero():
 		rd.lateSince = written
 	case written.Sub(rd.lateSince) > tolerated:
-		rd.r.addHole(rd.lateSince, now.Add(lateAfter), rd.peer, errors.New("its metrics came too late for the roll-ups"), Metrics)
+		rd.r.addHole(rd.lateSince, written.Add(min(delay, uncountedAfter)+lateAfter), rd.peer, errors.New("its metrics came too late for the roll-ups"), Metrics)
 	}
 }

@@ -128,7 +128,7 @@ func Open(ctx context.Context, o Options) (*Replicator, error) {
 	}
 	inGroup := len(o.Group.Peers()) > 0
 	var err error
-	r.own, err = openLog(filepath.Join(r.dir, "log"), cmp.Or(o.MaxBytes, DefaultMaxBytes), r.cursor(r.self).Frame, inGroup, r.log, r.meters)
+	r.own, err = openLog(filepath.Join(r.dir, logDir, r.self), cmp.Or(o.MaxBytes, DefaultMaxBytes), r.cursor(r.self).Frame, inGroup, r.log, r.meters)
 	if err != nil {
 		return nil, err
 	}

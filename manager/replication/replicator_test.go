@@ -247,6 +247,23 @@ func TestLogOfALostManager(t *testing.T) {
 	})
 }
 
+func TestReturnUnderANewID(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a, b := c.join("a"), c.join("b")
+		settle(20 * time.Second)
+		b.stop()
+		settle(30 * time.Second)
+		b = &member{c: c, name: "new-b", dataDir: b.dataDir, stop: func() {}}
+		c.mu.Lock()
+		c.members[1] = b
+		c.mu.Unlock()
+		b.start()
+		settle(30 * time.Second)
+		a.wantSameAs(b)
+		b.wantSameAs(a)
+	})
+}
+
 func TestUnknownPast(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		a := c.join("a")

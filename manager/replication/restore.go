@@ -17,7 +17,7 @@ import (
 // restore fills empty stores from a peer and loads the progress. Where it is unknown
 // what the stores hold, all of the past is a hole.
 func (r *Replicator) restore(ctx context.Context) error {
-	if err := errors.Join(os.RemoveAll(filepath.Join(r.dir, scratchDir)), r.installCopy()); err != nil {
+	if err := errors.Join(os.RemoveAll(filepath.Join(r.dir, scratchDir)), r.removeFormerLogs(), r.installCopy()); err != nil {
 		return err
 	}
 	unknown := false
@@ -59,6 +59,18 @@ func (r *Replicator) restore(ctx context.Context) error {
 		return err
 	}
 	return writeProgress(r.dir, r.progress)
+}
+
+// removeFormerLogs is for a manager that has a new ID, because its control state was
+// emptied or restored. Peers would take its old log for new, and for late.
+func (r *Replicator) removeFormerLogs() (err error) {
+	logs, _ := os.ReadDir(filepath.Join(r.dir, logDir)) // a single manager has none
+	for _, l := range logs {
+		if l.Name() != r.self {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(r.dir, logDir, l.Name())))
+		}
+	}
+	return err
 }
 
 // installCopy moves a complete copy into place. After a crash it goes on.
