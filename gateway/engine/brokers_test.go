@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -14,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -100,10 +103,72 @@ func (w *wire) cut() {
 	w.conns = nil
 }
 
-// TestRabbitMQ publishes requests, gets them back as answers and by an agent,
-// over swaps and a lost connection.
 func TestRabbitMQ(t *testing.T) {
-	broker := newWire(t, rabbit(t))
+	port := rabbit(t)
+	t.Run("amqp", func(t *testing.T) { testAMQP(t, newWire(t, port)) })
+	t.Run("pubsub", func(t *testing.T) { testPubSub(t, port) })
+}
+
+// testPubSub gets every published message back, over swaps and a lost connection.
+func testPubSub(t *testing.T, port int) {
+	conn, err := amqp.Dial(fmt.Sprint("amqp://guest:guest@127.0.0.1:", port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	ch, err := conn.Channel()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = ch.QueueDeclare("inbox", true, false, false, false, nil)
+	if err := errors.Join(err, ch.QueueBind("inbox", "", "amq.fanout", false, nil)); err != nil {
+		t.Fatal(err)
+	}
+	broker := newWire(t, port)
+	t.Setenv("RABBIT_SERVER_URL", "amqp://guest:guest@"+broker.Addr().String())
+	raw := []byte(`{"version": 3, "endpoints": [
+		{"endpoint": "/publish", "method": "POST", "backend": [{"host": ["rabbit://"], "disable_host_sanitize": true, "url_pattern": "/",
+			"extra_config": {"backend/pubsub/publisher": {"topic_url": "amq.fanout"}}}]},
+		{"endpoint": "/next", "backend": [{"host": ["rabbit://"], "disable_host_sanitize": true, "url_pattern": "/",
+			"extra_config": {"backend/pubsub/subscriber": {"subscription_url": "inbox"}}}]}]}`)
+	e := newEngine(t, raw)
+	_, url := serve(t, e, ServerSettings{})
+	swap := func() {
+		if err := e.Apply(t.Context(), raw, ref(2)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for round, disturb := range []func(){swap, swap, broker.cut, swap} {
+		disturb()
+		missing := map[string]bool{}
+		for i := range 10 {
+			body := fmt.Sprintf(`{"n":%d}`, 10*round+i)
+			missing[body] = true
+			postUntilOK(t, url+"/publish", body)
+		}
+		testkit.WaitFor(t, fmt.Sprint("all messages of round ", round), func() bool {
+			_, _, body := get(t, url+"/next")
+			delete(missing, body)
+			return len(missing) == 0
+		})
+	}
+}
+
+func postUntilOK(t *testing.T, url, body string) {
+	t.Helper()
+	testkit.WaitFor(t, "a message to be published", func() bool {
+		resp, err := http.Post(url, "application/json", strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		return resp.StatusCode == http.StatusOK
+	})
+}
+
+// testAMQP publishes requests, gets them back as answers and by an agent,
+// over swaps and a lost connection.
+func testAMQP(t *testing.T, broker *wire) {
 	var mu sync.Mutex
 	passed := map[string]int{}
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -124,17 +189,7 @@ func TestRabbitMQ(t *testing.T) {
 			"extra_config": {"async/amqp": {"name": "orders", "host": "BROKER", "exchange": "shop", "durable": true, "prefetch_count": 10}}}]}`))
 	e := newEngine(t, raw)
 	_, url := serve(t, e, ServerSettings{})
-	publish := func(key, body string) {
-		t.Helper()
-		testkit.WaitFor(t, "a message to be published", func() bool {
-			resp, err := http.Post(url+"/publish/"+key, "application/json", strings.NewReader(body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			resp.Body.Close()
-			return resp.StatusCode == http.StatusOK
-		})
-	}
+	publish := func(key, body string) { postUntilOK(t, url+"/publish/"+key, body) }
 	next := func(want string) {
 		t.Helper()
 		testkit.WaitFor(t, "the message as an answer", func() bool {

@@ -56,15 +56,15 @@ var namespaces = []namespace{
 	{name: "backend/lambda", module: "github.com/devopsfaith/krakend-lambda", levels: atBackend, shape: lambda.Config{},
 		note: "the block needs no `host`; `max_retries` counts, which it does not in KrakenD"},
 	{name: "backend/pubsub/publisher", module: "github.com/devopsfaith/krakend-pubsub/publisher", levels: atBackend, shape: pubsub.PublisherConfig{},
-		note: "connects with the first request, and anew after a failure"},
+		note: "connects with the first request, and again after a failure"},
 	{name: "backend/pubsub/subscriber", module: "github.com/devopsfaith/krakend-pubsub/subscriber", levels: atBackend, shape: pubsub.SubscriberConfig{},
 		note: "the same"},
 	{name: "backend/amqp/consumer", module: "github.com/devopsfaith/krakend-amqp/consume", levels: atBackend, shape: broker.ConsumerConfig{},
-		note: "the connection lasts over swaps. It is tried again for as long as the gateway runs, whatever `max_retries` says. Set `prefetch_count`: without it the broker sends all that it has"},
+		note: "the connection lasts over swaps. After `max_retries` failed reconnects in a row (0 is no limit), the next request starts another round. Set `prefetch_count`: without it the broker sends all that it has"},
 	{name: "backend/amqp/producer", module: "github.com/devopsfaith/krakend-amqp/produce", levels: atBackend, shape: broker.ProducerConfig{},
 		note: "the same"},
 	{name: "async/amqp", module: "github.com/devopsfaith/krakend-amqp/agent", levels: atAgent, shape: broker.AgentConfig{},
-		note: "the same. An agent finishes the messages that it has when a swap or a stop ends it"},
+		note: "after `connection.max_retries` failed reconnects in a row (0 is no limit), the agent stops until the next revision or restart. It finishes the messages that it has when a swap or a stop ends it"},
 
 	// Authentication.
 	{name: "auth/validator", module: jose.ValidatorNamespace, levels: atService | atEndpoint, shape: validatorShape{},

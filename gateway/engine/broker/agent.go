@@ -34,7 +34,8 @@ type Agent struct {
 // NewAgent returns an agent that calls next.
 func NewAgent(c AgentConfig, a *config.AsyncAgent, next proxy.Proxy, log *slog.Logger) *Agent {
 	consumer := NewConsumer(c.Host, ConsumerConfig{
-		Queue: c.Queue, Delivery: c.Delivery, RoutingKey: []string{a.Consumer.Topic}, Backoff: a.Connection.BackoffStrategy,
+		Queue: c.Queue, Delivery: c.Delivery, RoutingKey: []string{a.Consumer.Topic},
+		MaxRetries: a.Connection.MaxRetries, Backoff: a.Connection.BackoffStrategy,
 	}, log)
 	consumer.tag = "krakend" // as operators know it from KrakenD
 	limit := rate.NewLimiter(rate.Inf, 1)

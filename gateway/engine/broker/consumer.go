@@ -41,16 +41,22 @@ type Consumer struct {
 
 // NewConsumer returns a consumer for a broker.
 func NewConsumer(host string, c ConsumerConfig, log *slog.Logger) *Consumer {
-	return &Consumer{conf: c, link: newLink(host, c.Backoff, log), messages: make(chan amqp.Delivery)}
+	return &Consumer{conf: c, link: newLink(host, c.Backoff, c.MaxRetries, log), messages: make(chan amqp.Delivery)}
 }
 
 // Run takes messages from the broker until ctx ends. Those that nobody wanted go
 // back to the queue.
 func (c *Consumer) Run(ctx context.Context) {
 	c.link.run(ctx, func(ctx context.Context, ch *amqp.Channel) error {
-		deliveries, err := c.begin(ch)
+		deliveries, err := c.subscribe(ch)
 		if err != nil {
 			return err
+		}
+		// A message of a lost channel cannot be acknowledged, and the broker delivers
+		// it again. With auto_ack this is the only copy, so it is kept.
+		var closed chan *amqp.Error
+		if !c.conf.AutoAck {
+			closed = ch.NotifyClose(make(chan *amqp.Error, 1))
 		}
 		c.link.open(ch)
 		for {
@@ -61,6 +67,8 @@ func (c *Consumer) Run(ctx context.Context) {
 				}
 				select {
 				case c.messages <- m:
+				case <-closed:
+					return amqp.ErrClosed
 				case <-ctx.Done():
 					return ctx.Err()
 				}
@@ -71,7 +79,7 @@ func (c *Consumer) Run(ctx context.Context) {
 	})
 }
 
-func (c *Consumer) begin(ch *amqp.Channel) (<-chan amqp.Delivery, error) {
+func (c *Consumer) subscribe(ch *amqp.Channel) (<-chan amqp.Delivery, error) {
 	conf := c.conf
 	if err := declare(ch, conf.Queue); err != nil {
 		return nil, err
@@ -101,6 +109,7 @@ func (c *Consumer) begin(ch *amqp.Channel) (<-chan amqp.Delivery, error) {
 // for it until its time is up.
 func (c *Consumer) Proxy(decode encoding.Decoder, format proxy.EntityFormatter) proxy.Proxy {
 	return func(ctx context.Context, _ *proxy.Request) (*proxy.Response, error) {
+		c.link.resume()
 		var m amqp.Delivery
 		select {
 		case <-ctx.Done():

@@ -20,11 +20,10 @@ import (
 )
 
 const (
-	// dialTimeout bounds a connection until the broker knows us.
+	// dialTimeout bounds connecting and logging in.
 	dialTimeout = 10 * time.Second
-	// mostFailures is how many failures make the pause before the next attempt
-	// longer.
-	mostFailures = 5
+	// maxBackoffSteps is how often the pause between attempts grows.
+	maxBackoffSteps = 5
 )
 
 // Queue are the keys that all blocks have.
@@ -55,49 +54,64 @@ func Files(host string) []string {
 	return []string{uri.CACertFile, uri.CertFile, uri.KeyFile}
 }
 
-// link keeps a channel to a broker, and opens another when it was lost.
+// link keeps a channel to a broker open.
 type link struct {
-	host    string
-	pause   backoff.TimeToWaitBeforeRetry
-	log     *slog.Logger
-	channel atomic.Pointer[amqp.Channel] // nil while there is none
-	tried   chan struct{}                // closed once the first attempt has ended
-	ended   func()                       // closes it
-	away    bool                         // and the log says so; for run only
+	host       string
+	pause      backoff.TimeToWaitBeforeRetry
+	maxRetries int // in a row; 0 or less is no limit
+	log        *slog.Logger
+	channel    atomic.Pointer[amqp.Channel] // nil while there is none
+	tried      chan struct{}                // closed once the first attempt has ended
+	markTried  func()
+	demand     chan struct{} // run receives from it after it has given up
+	failures   int           // in a row; for run only
 }
 
-func newLink(host, strategy string, log *slog.Logger) *link {
+func newLink(host, strategy string, maxRetries int, log *slog.Logger) *link {
 	uri, _ := amqp.ParseURI(host) // see CheckHost
-	l := &link{host: host, pause: backoff.GetByName(strategy), log: log.With("broker", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))), tried: make(chan struct{})}
-	l.ended = sync.OnceFunc(func() { close(l.tried) })
+	l := &link{
+		host: host, pause: backoff.GetByName(strategy), maxRetries: maxRetries,
+		log:   log.With("broker", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port))),
+		tried: make(chan struct{}), demand: make(chan struct{}),
+	}
+	l.markTried = sync.OnceFunc(func() { close(l.tried) })
 	return l
 }
 
-// run has use work with one channel after the other until ctx ends. use returns
-// when its channel is lost.
+// run calls use with one channel after another until ctx ends. use returns when its
+// channel is lost. After maxRetries failed retries, run waits for a request.
 func (l *link) run(ctx context.Context, use func(context.Context, *amqp.Channel) error) {
-	for failures := 0; ctx.Err() == nil; {
-		began := false
-		err := l.once(ctx, func(ctx context.Context, ch *amqp.Channel) error {
-			began = true
-			return use(ctx, ch)
-		})
-		l.ended()
+	for ctx.Err() == nil {
+		err := l.once(ctx, use)
+		l.markTried()
 		if ctx.Err() != nil {
 			return
 		}
-		if began {
-			failures = 0
+		if l.failures++; l.failures == 1 {
+			l.log.Warn("the message broker is away; trying again", "err", err)
 		}
-		failures = min(failures+1, mostFailures)
-		if !l.away {
-			l.away = true
-			l.log.Warn("the message broker is away; it is tried again until it is back", "err", err)
+		if l.maxRetries > 0 && l.failures > l.maxRetries {
+			l.log.Error("gave up on the message broker; a backend tries again at its next request, an async agent at the next revision or restart",
+				"max_retries", l.maxRetries, "err", err)
+			l.failures = 0
+			select {
+			case <-ctx.Done():
+			case <-l.demand:
+			}
+			continue
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(l.pause(failures)):
+		case <-time.After(l.pause(min(l.failures, maxBackoffSteps))):
 		}
+	}
+}
+
+// resume starts another round of attempts if the link has given up.
+func (l *link) resume() {
+	select {
+	case l.demand <- struct{}{}:
+	default:
 	}
 }
 
@@ -108,7 +122,7 @@ func (l *link) once(ctx context.Context, use func(context.Context, *amqp.Channel
 		if err != nil {
 			return nil, err
 		}
-		return c, c.SetDeadline(time.Now().Add(dialTimeout)) // the library takes it away
+		return c, c.SetDeadline(time.Now().Add(dialTimeout)) // the library clears it after the login
 	}})
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
@@ -125,9 +139,9 @@ func (l *link) once(ctx context.Context, use func(context.Context, *amqp.Channel
 // open makes ch the one that others use. It is called within run.
 func (l *link) open(ch *amqp.Channel) {
 	l.channel.Store(ch)
-	l.ended()
-	if l.away {
-		l.away = false
+	l.markTried()
+	if l.failures > 0 {
+		l.failures = 0
 		l.log.Info("the message broker is back")
 	}
 }
@@ -135,6 +149,7 @@ func (l *link) open(ch *amqp.Channel) {
 // current returns the channel; nil while the broker is away. The first requests
 // after a start wait until that is known.
 func (l *link) current(ctx context.Context) *amqp.Channel {
+	l.resume()
 	select {
 	case <-l.tried:
 	case <-ctx.Done():

@@ -38,7 +38,7 @@ type Producer struct {
 
 // NewProducer returns a producer for a broker.
 func NewProducer(host string, c ProducerConfig, log *slog.Logger) *Producer {
-	return &Producer{conf: c, link: newLink(host, c.Backoff, log)}
+	return &Producer{conf: c, link: newLink(host, c.Backoff, c.MaxRetries, log)}
 }
 
 // Run keeps the connection until ctx ends.

@@ -7,17 +7,14 @@ import (
 	"time"
 )
 
-// openTime bounds an attempt to connect, and a farewell.
-const openTime = 10 * time.Second
+// openTimeout bounds an attempt to connect or to shut down.
+const openTimeout = 10 * time.Second
 
 var errClosed = errors.New("the configuration has ended")
 
-// lazy opens a connection when it is first wanted, and anew after a failure:
+// lazy opens a connection when it is first wanted, and again after a failure:
 // drivers do not come back by themselves.
-type lazy[T interface {
-	comparable
-	Shutdown(context.Context) error
-}] struct {
+type lazy[T handle] struct {
 	open func(context.Context) (T, error)
 
 	mu      sync.Mutex // guards what follows
@@ -27,7 +24,7 @@ type lazy[T interface {
 	closed  bool
 }
 
-// get returns the connection. Of many that want it one opens it.
+// get returns the connection. Concurrent callers share one attempt to open it.
 func (l *lazy[T]) get(ctx context.Context) (T, error) {
 	var none T
 	l.mu.Lock()
@@ -60,7 +57,7 @@ func (l *lazy[T]) get(ctx context.Context) (T, error) {
 
 func (l *lazy[T]) connect(done chan struct{}) {
 	defer close(done)
-	ctx, cancel := context.WithTimeout(context.Background(), openTime)
+	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	value, err := l.open(ctx)
 	l.mu.Lock()
@@ -70,7 +67,7 @@ func (l *lazy[T]) connect(done chan struct{}) {
 		return
 	}
 	if l.closed {
-		go end(value)
+		go shutDown(value)
 		return
 	}
 	l.value = value
@@ -78,7 +75,7 @@ func (l *lazy[T]) connect(done chan struct{}) {
 
 // failed forgets a connection that had an error of its own.
 func (l *lazy[T]) failed(ctx context.Context, value T) {
-	if ctx.Err() != nil { // it was the request's
+	if ctx.Err() != nil { // the request ended, not the connection
 		return
 	}
 	l.mu.Lock()
@@ -86,7 +83,7 @@ func (l *lazy[T]) failed(ctx context.Context, value T) {
 	if l.value == value {
 		var none T
 		l.value = none
-		go end(value)
+		go shutDown(value)
 	}
 }
 
@@ -95,13 +92,7 @@ func (l *lazy[T]) close() {
 	defer l.mu.Unlock()
 	var none T
 	if l.value != none {
-		go end(l.value)
+		go shutDown(l.value)
 	}
 	l.closed, l.value = true, none
-}
-
-func end[T interface{ Shutdown(context.Context) error }](value T) {
-	ctx, cancel := context.WithTimeout(context.Background(), openTime)
-	defer cancel()
-	_ = value.Shutdown(ctx) // nobody is left to be told
 }

@@ -21,7 +21,6 @@ import (
 	_ "gocloud.dev/pubsub/gcppubsub"
 	_ "gocloud.dev/pubsub/kafkapubsub"
 	_ "gocloud.dev/pubsub/natspubsub"
-	_ "gocloud.dev/pubsub/rabbitpubsub"
 )
 
 // PublisherConfig is the block of backend/pubsub/publisher.
@@ -60,7 +59,7 @@ type Publisher struct{ topic lazy[*pubsub.Topic] }
 
 // NewPublisher returns a publisher that connects with its first request.
 func NewPublisher(topic string) *Publisher {
-	return &Publisher{lazy[*pubsub.Topic]{open: func(ctx context.Context) (*pubsub.Topic, error) { return pubsub.OpenTopic(ctx, topic) }}}
+	return &Publisher{lazy[*pubsub.Topic]{open: func(ctx context.Context) (*pubsub.Topic, error) { return open(ctx, topic, opener.OpenTopicURL) }}}
 }
 
 // Close ends the connection.
@@ -102,12 +101,12 @@ type Subscriber struct {
 func NewSubscriber(subscription string, decode encoding.Decoder, format proxy.EntityFormatter) *Subscriber {
 	return &Subscriber{decode: decode, format: format, subscription: lazy[*pubsub.Subscription]{
 		open: func(ctx context.Context) (*pubsub.Subscription, error) {
-			return pubsub.OpenSubscription(ctx, subscription)
+			return open(ctx, subscription, opener.OpenSubscriptionURL)
 		},
 	}}
 }
 
-// Close ends the connection. Messages that nobody wanted come again.
+// Close ends the connection. The service redelivers unread messages.
 func (s *Subscriber) Close() { s.subscription.close() }
 
 // Next is the proxy of the backend: it waits for a message until the request's
