@@ -16,7 +16,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // defaultBuildTimeout is generous: builds take milliseconds, but a module may
@@ -121,6 +120,17 @@ func (e *Engine) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRe
 }
 
 func (e *Engine) apply(ctx context.Context, raw []byte, ref api.RevisionRef, leave *Leave) error {
+	c, err := Parse(raw)
+	if err != nil {
+		e.refused.Inc()
+		return fmt.Errorf("apply revision %d: %w", ref.Number, err)
+	}
+	return e.ApplyConfig(ctx, c, ref, leave)
+}
+
+// ApplyConfig is Apply, or with a leave ApplyWithin, for a caller that has parsed the
+// configuration to read its settings.
+func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef, leave *Leave) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
@@ -128,13 +138,9 @@ func (e *Engine) apply(ctx context.Context, raw []byte, ref api.RevisionRef, lea
 	}
 	bctx, cancel := context.WithTimeout(ctx, e.opts.BuildTimeout)
 	defer cancel()
-	s, err := krakendfile.NewSource("", raw)
-	if err != nil {
-		e.refused.Inc()
-		return fmt.Errorf("apply revision %d: %w", ref.Number, err)
-	}
-	g, err := build(bctx, s, buildOptions{
-		log: e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
+	g, err := build(bctx, c.file.Source, buildOptions{
+		file: c.file,
+		log:  e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
 	})
 	if err != nil {
 		e.refused.Inc()

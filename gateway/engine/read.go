@@ -36,6 +36,33 @@ func read(s *krakendfile.Source, use krakendfile.Use) *krakendfile.File {
 	return f
 }
 
+// Config is a parsed configuration. Building changes it, so it can be applied once.
+type Config struct {
+	Server    ServerSettings
+	Telemetry TelemetrySettings
+
+	file *krakendfile.File
+}
+
+// Parse reads a configuration that is merged and resolved. An error is a *BuildError.
+// Other faults show only when the configuration is applied.
+func Parse(raw []byte) (*Config, error) {
+	s, err := krakendfile.NewSource("", raw)
+	if err != nil {
+		return nil, err
+	}
+	c := &Config{file: read(s, krakendfile.ToRun)}
+	c.Server = settingsOf(c.file.Config)
+	if c.Telemetry, _, err = telemetrySettings(c.file.Config.ExtraConfig); err != nil {
+		c.file.Fault(krakendfile.StageBuild, "/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "%v", err)
+	}
+	if len(c.file.Faults) > 0 {
+		(&survey{file: c.file}).all()
+		return nil, &BuildError{Faults: c.file.Faults}
+	}
+	return c, nil
+}
+
 // readService reads what a configuration says of the service as a whole, and
 // nothing of its endpoints. An error is a *BuildError.
 func readService(raw []byte) (config.ServiceConfig, error) {

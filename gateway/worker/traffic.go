@@ -97,15 +97,13 @@ func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) er
 func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
 	t.applying.Lock()
 	defer t.applying.Unlock()
-	settings, err := engine.SettingsOf(raw)
+	conf, err := engine.Parse(raw)
 	if err != nil {
-		return refused(err)
+		if t.opts.Metrics != nil {
+			t.opts.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`).Inc()
+		}
+		return refused(fmt.Errorf("apply revision %d: %w", ref.Number, err))
 	}
-	told, err := engine.TelemetrySettingsOf(raw)
-	if err != nil {
-		return refused(err)
-	}
-	resource := told.TelemetryProcess
 	t.mu.Lock()
 	eng, stopping := t.engine, t.stopping
 	have, haveResource := t.settings, t.resource
@@ -114,27 +112,20 @@ func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionR
 		return ErrStopping
 	}
 	if eng == nil {
-		return t.first(ctx, raw, ref, leave, settings, resource)
+		return t.start(ctx, conf, ref, leave)
 	}
-	if keys := have.Changed(settings); len(keys) > 0 {
+	if keys := have.Changed(conf.Server); len(keys) > 0 {
 		return &control.Error{Method: control.MethodApply, Code: control.CodeRestart,
 			Message: "changes " + strings.Join(keys, ", ") + ": that takes a new worker process"}
 	}
-	if !resource.Same(haveResource) {
+	if !conf.Telemetry.Same(haveResource) {
 		return &control.Error{Method: control.MethodApply, Code: control.CodeRestart,
 			Message: "changes where telemetry goes or what it says of the service: that takes a new worker process"}
 	}
-	if err := applyTo(ctx, eng, raw, ref, leave); err != nil {
+	if err := eng.ApplyConfig(ctx, conf, ref, leave); err != nil {
 		return refused(err)
 	}
 	return nil
-}
-
-func applyTo(ctx context.Context, eng *engine.Engine, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
-	if leave == nil {
-		return eng.Apply(ctx, raw, ref)
-	}
-	return eng.ApplyWithin(ctx, raw, ref, *leave)
 }
 
 // refused marks err as the configuration's own fault.
@@ -142,9 +133,10 @@ func refused(err error) error {
 	return &control.Error{Method: control.MethodApply, Code: control.CodeRefused, Message: err.Error()}
 }
 
-// first builds the engine around the first configuration and begins to accept.
+// start builds the engine around the first configuration and begins to accept.
 // Nothing is left behind when it fails.
-func (t *Traffic) first(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave, settings engine.ServerSettings, resource engine.TelemetryProcess) (err error) {
+func (t *Traffic) start(ctx context.Context, conf *engine.Config, ref api.RevisionRef, leave *engine.Leave) (err error) {
+	settings, resource := conf.Server, conf.Telemetry.TelemetryProcess
 	var tel *telemetry.Telemetry
 	var eng *engine.Engine
 	defer func() {
@@ -170,7 +162,7 @@ func (t *Traffic) first(ctx context.Context, raw []byte, ref api.RevisionRef, le
 		o.AccessLog = t.access
 	}
 	eng = engine.New(o)
-	if err := applyTo(ctx, eng, raw, ref, leave); err != nil {
+	if err := eng.ApplyConfig(ctx, conf, ref, leave); err != nil {
 		return refused(err)
 	}
 	srv, err := eng.NewServer(settings)
