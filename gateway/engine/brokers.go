@@ -100,7 +100,7 @@ func (b *builder) agents(proxies proxy.Factory) {
 		for j, remote := range e.Backend {
 			remote.ParentEndpoint = a.Name
 			b.backendPaths[remote] = fmt.Sprintf("%s/backend/%d", path, j)
-			b.checkBackend(b.backendPaths[remote], remote)
+			b.checkBackend(b.backendPaths[remote], e, remote)
 		}
 		var c broker.AgentConfig
 		block, ok := e.ExtraConfig[n.key()]

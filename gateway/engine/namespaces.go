@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -177,38 +178,56 @@ func (s *survey) all() {
 		s.file.Warn("/plugin", "plugins are not loaded, and the key is ignored: the gateway is built without support for them")
 	}
 	s.extra("", atService, doc)
-	for i, e := range objects(doc, "endpoints") {
-		at := fmt.Sprintf("/endpoints/%d", i)
-		s.extra(at, atEndpoint, e)
-		for j, b := range objects(e, "backend") {
-			s.extra(fmt.Sprintf("%s/backend/%d", at, j), atBackend, b)
-		}
-	}
-	for i, a := range objects(doc, "async_agent") {
-		at := fmt.Sprintf("/async_agent/%d", i)
-		s.extra(at, atAgent|atEndpoint, a) // an agent has the proxy of an endpoint
-		for j, b := range objects(a, "backend") {
-			s.extra(fmt.Sprintf("%s/backend/%d", at, j), atBackend, b)
+	s.routes("endpoints", atEndpoint)
+	s.routes("async_agent", atAgent|atEndpoint) // an agent has the proxy of an endpoint
+}
+
+// routes surveys the endpoints or the agents, with their backends.
+func (s *survey) routes(key string, l level) {
+	for at, route := range objects("", s.file.Document, key) {
+		s.extra(at, l, route)
+		for at, backend := range objects(at, route, "backend") {
+			s.extra(at, atBackend, backend)
 		}
 	}
 }
 
-// objects yields the objects in the list at key with their index, in order.
-func objects(m map[string]any, key string) iter.Seq2[int, map[string]any] {
-	return func(yield func(int, map[string]any) bool) {
-		list, _ := m[key].([]any)
-		for i, v := range list {
-			if o, ok := v.(map[string]any); ok && !yield(i, o) {
+// objects yields the objects under key with their pointers; m stands at the pointer
+// at. Like the decoder, it takes a key in any case, and one object for a list of one.
+func objects(at string, m map[string]any, key string) iter.Seq2[string, map[string]any] {
+	return func(yield func(string, map[string]any) bool) {
+		for _, k := range slices.Sorted(maps.Keys(m)) {
+			if !strings.EqualFold(k, key) {
+				continue
+			}
+			if o, ok := m[k].(map[string]any); ok && !yield(at+"/"+k, o) {
 				return
+			}
+			list, _ := m[k].([]any)
+			for i, v := range list {
+				if o, ok := v.(map[string]any); ok && !yield(fmt.Sprintf("%s/%s/%d", at, k, i), o) {
+					return
+				}
 			}
 		}
 	}
 }
 
+// usualPointer matches an extra_config that is written as KrakenD documents it.
+var usualPointer = regexp.MustCompile(`^(/(endpoints|async_agent)/\d+(/backend/\d+)?)?/extra_config$`)
+
 func (s *survey) extra(at string, l level, owner map[string]any) {
-	e, _ := owner[keyExtraConfig].(map[string]any)
+	for at, e := range objects(at, owner, keyExtraConfig) {
+		// Earlier versions overlooked other spellings, and their revisions go on running.
+		if !s.stored || usualPointer.MatchString(at) {
+			s.blocks(at, l, e)
+		}
+	}
+}
+
+func (s *survey) blocks(at string, l level, e map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(e)) {
-		path := at + "/" + keyExtraConfig + "/" + krakendfile.EscapePointer(name)
+		path := at + "/" + krakendfile.EscapePointer(name)
 		n := byName[name]
 		switch {
 		case isComment(name):
@@ -251,7 +270,7 @@ func (s *survey) unknown(path, name string) {
 func (s *survey) enterprise(path string, n *namespace, block any) (found bool) {
 	m, _ := block.(map[string]any)
 	for _, k := range n.enterpriseKeys {
-		if _, ok := m[k]; ok {
+		if v := m[k]; v != nil && !reflect.ValueOf(v).IsZero() { // false, 0 and "" turn it off
 			s.lately(path+"/"+k, "%s of %q is of KrakenD's Enterprise Edition and not supported", krakendfile.Known(k), krakendfile.Known(n.name))
 			found = true
 		}
@@ -263,6 +282,9 @@ func (s *survey) enterprise(path string, n *namespace, block any) (found bool) {
 func (s *survey) block(path string, l level, n *namespace, block any) {
 	if n.name == nsTelemetry {
 		s.telemetry(path, l, block)
+	}
+	if m, _ := block.(map[string]any); n.name == "auth/validator" && l == atService && m["alg"] != nil {
+		s.file.Warn(path, "at the service level this block checks no tokens, and only shared_cache_duration counts; put it into each endpoint to protect")
 	}
 	if n.shape == nil {
 		return

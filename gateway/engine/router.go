@@ -23,6 +23,7 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/server"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // newRouter builds the gin engine with all endpoints. It does what Lura's own
@@ -107,8 +108,12 @@ func (b *builder) endpoints(r *gin.Engine) {
 	methods := map[string][]string{}
 	for _, e := range b.cfg.Endpoints {
 		path := b.endpointPaths[e]
-		b.checkEndpoint(path, e)
 		method := strings.ToUpper(e.Method)
+		if method == http.MethodHead || method == http.MethodOptions {
+			b.file.Warn(path+"/method", "an endpoint with the method %s is not served, as in KrakenD; security/cors and auto_options answer OPTIONS", krakendfile.Known(method))
+			continue
+		}
+		b.checkEndpoint(path, e)
 		b.register(path, method+" "+template(e.Endpoint), func() {
 			p, err := proxies.New(e)
 			if err != nil {
@@ -156,26 +161,31 @@ func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	}
 	b.checkTelemetry(path, e)
 	for j, remote := range e.Backend {
-		b.checkBackend(fmt.Sprintf("%s/backend/%d", path, j), remote)
+		b.checkBackend(fmt.Sprintf("%s/backend/%d", path, j), e, remote)
 	}
 }
 
-func (b *builder) checkBackend(at string, remote *config.Backend) {
+func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *config.Backend) {
 	if len(remote.Host) == 0 && remote.ExtraConfig[byName["backend/lambda"].key()] != nil {
 		remote.Host = []string{"lambda"} // Lura wants one
 	}
-	if len(remote.Host) == 0 {
+	proxyBlock, _ := e.ExtraConfig[byName["proxy"].key()].(map[string]any)
+	switch {
+	case len(remote.Host) > 0:
+	case proxyBlock["static"] != nil:
+		b.file.Warn(at, "the backend has no host and always fails; the endpoint has its static data to answer with")
+	default:
 		b.fault(at, "the backend has no host; set host here or for the whole service")
 	}
 	switch remote.SD {
 	case "", "static", "dns":
 	default:
-		b.fault(at+"/sd", "service discovery %q is not supported; use static or dns", remote.SD)
+		b.file.Warn(at+"/sd", "want static or dns; the hosts are taken as static, as in KrakenD: found %q", remote.SD)
 	}
 	switch strings.ToLower(remote.Encoding) {
 	case "", encoding.JSON, encoding.STRING, encoding.NOOP, "safejson", "fast-json", xml.Name, rss.Name:
 	default:
-		b.fault(at+"/encoding", "encoding %q is not supported in this version", remote.Encoding)
+		b.file.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; answers are read as json, as in KrakenD: found %q", remote.Encoding)
 	}
 }
 
