@@ -55,6 +55,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	logWarnings(ctx, o.Log, file)
 	block, err := ParseBlock(raw)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
@@ -65,6 +66,15 @@ func Run(ctx context.Context, o Options) error {
 		err = runMember(ctx, o, block)
 	}
 	return asChecked(ctx, file, err)
+}
+
+// logWarnings logs the warnings that Check has for a file. Its faults come with the
+// start that fails.
+func logWarnings(ctx context.Context, log *slog.Logger, file string) {
+	_, warnings, _ := Check(ctx, file)
+	for _, w := range warnings {
+		log.Warn("the configuration has a warning", "file", file, "warning", w.String())
+	}
 }
 
 // asChecked gives the reasons why a file is refused as Check does: with the lines
