@@ -1,16 +1,19 @@
 package agent
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
@@ -66,6 +69,11 @@ func ownMetrics(set *metrics.Set, instance string, started, now time.Time) ([]by
 			}
 		}
 	}
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(&text)
+	if err != nil {
+		return nil, fmt.Errorf("read the agent's own metrics: %w", err)
+	}
 
 	md := pmetric.NewMetrics()
 	rm := md.ResourceMetrics().AppendEmpty()
@@ -80,36 +88,24 @@ func ownMetrics(set *metrics.Set, instance string, started, now time.Time) ([]by
 	sm.Scope().SetName("github.com/binnacle-project/binnacle/gateway/agent")
 	sm.Scope().SetVersion(binnacle.Version)
 
-	byName := map[string]pmetric.NumberDataPointSlice{}
 	series := 0
-	scanner := bufio.NewScanner(&text)
-	for scanner.Scan() && series < maxOwnSeries {
-		name, labels, value, ok := parseSample(scanner.Text())
-		if !ok || strings.HasSuffix(name, "_bucket") {
+	for _, name := range slices.Sorted(maps.Keys(families)) {
+		samples := families[name].GetMetric()
+		samples = samples[:min(len(samples), maxOwnSeries-series)]
+		if len(samples) == 0 || strings.HasSuffix(name, "_bucket") {
 			continue
 		}
-		points, ok := byName[name]
-		if !ok {
-			m := sm.Metrics().AppendEmpty()
-			m.SetName(name)
-			if strings.HasSuffix(name, "_total") {
-				sum := m.SetEmptySum()
-				sum.SetIsMonotonic(true)
-				sum.SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
-				points = sum.DataPoints()
-			} else {
-				points = m.SetEmptyGauge().DataPoints()
+		series += len(samples)
+		points := addMetric(sm, name)
+		for _, sample := range samples {
+			p := points.AppendEmpty()
+			p.SetStartTimestamp(pcommon.NewTimestampFromTime(started))
+			p.SetTimestamp(pcommon.NewTimestampFromTime(now))
+			p.SetDoubleValue(sample.GetUntyped().GetValue())
+			for _, l := range sample.GetLabel() {
+				p.Attributes().PutStr(l.GetName(), l.GetValue())
 			}
-			byName[name] = points
 		}
-		p := points.AppendEmpty()
-		p.SetStartTimestamp(pcommon.NewTimestampFromTime(started))
-		p.SetTimestamp(pcommon.NewTimestampFromTime(now))
-		p.SetDoubleValue(value)
-		for _, l := range labels {
-			p.Attributes().PutStr(l[0], l[1])
-		}
-		series++
 	}
 	body, err := pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
 	if err != nil {
@@ -118,31 +114,15 @@ func ownMetrics(set *metrics.Set, instance string, started, now time.Time) ([]by
 	return body, nil
 }
 
-// parseSample reads a line of our own Prometheus text: name{label="value",…}
-// value. Our label values need no escapes.
-func parseSample(line string) (name string, labels [][2]string, value float64, ok bool) {
-	i := strings.LastIndexByte(line, ' ')
-	if i < 0 || line[0] == '#' {
-		return "", nil, 0, false
+// addMetric adds a counter or a gauge to sm. The text has no types, so the name decides.
+func addMetric(sm pmetric.ScopeMetrics, name string) pmetric.NumberDataPointSlice {
+	m := sm.Metrics().AppendEmpty()
+	m.SetName(name)
+	if !strings.HasSuffix(name, "_total") {
+		return m.SetEmptyGauge().DataPoints()
 	}
-	value, err := strconv.ParseFloat(line[i+1:], 64)
-	if err != nil {
-		return "", nil, 0, false
-	}
-	name, rest, found := strings.Cut(line[:i], "{")
-	if !found {
-		return name, nil, value, true
-	}
-	rest, found = strings.CutSuffix(rest, "}")
-	if !found {
-		return "", nil, 0, false
-	}
-	for _, pair := range strings.Split(rest, `",`) {
-		k, v, found := strings.Cut(strings.TrimSuffix(pair, `"`), `="`)
-		if !found {
-			return "", nil, 0, false
-		}
-		labels = append(labels, [2]string{k, v})
-	}
-	return name, labels, value, true
+	sum := m.SetEmptySum()
+	sum.SetIsMonotonic(true)
+	sum.SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
+	return sum.DataPoints()
 }

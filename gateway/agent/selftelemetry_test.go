@@ -68,19 +68,3 @@ func TestOwnMetrics(t *testing.T) {
 		t.Errorf("%d bytes; want a bounded export", len(body))
 	}
 }
-
-func TestParseSample(t *testing.T) {
-	f := func(line, name string, labels int, value float64, ok bool) {
-		t.Helper()
-		n, l, v, got := parseSample(line)
-		if n != name || len(l) != labels || v != value || got != ok {
-			t.Errorf("parseSample(%q): got %q %v %v %v", line, n, l, v, got)
-		}
-	}
-	f("a_total 7", "a_total", 0, 7, true)
-	f(`a_total{x="1",y="b c"} 7.5`, "a_total", 2, 7.5, true)
-	f(`a{x="1"`, "", 0, 0, false)
-	f("# TYPE a gauge", "", 0, 0, false)
-	f("a{x=1} 3", "", 0, 0, false)
-	f("", "", 0, 0, false)
-}
