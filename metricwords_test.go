@@ -23,6 +23,7 @@ var metricWords = map[string]string{
 	"binnacle_agent_lease_falls_total":                 "Alert: times that the node's lease ended and the fallback rate began",
 	"binnacle_agent_lease_left_seconds":                "time until the node's lease ends",
 	"binnacle_agent_lease_state":                       "1 for the state that holds",
+	"binnacle_agent_bootstraps_total":                  "requests of new nodes for the group's configuration, served or refused by this peer",
 	"binnacle_agent_manager_moves_total":               "moves from one manager of a group to another",
 	"binnacle_agent_plans_refused_total":               "Alert: plans that the agent did not believe: older than what it has, or not signed by the cluster",
 	"binnacle_agent_polls_total":                       "polls of the manager, by result",

@@ -26,7 +26,7 @@ import (
 type Block struct {
 	// Manager is host:port of one or several managers of one cluster; without
 	// a port the default one is meant.
-	Manager managerList `json:"manager"`
+	Manager addressList `json:"manager"`
 	// TokenFile holds the join token.
 	TokenFile string `json:"token_file"`
 	// Name is the node's name for people; the host's name if it is not set.
@@ -41,6 +41,8 @@ type Block struct {
 	StateDir string `json:"state_dir"`
 	// Gossip is the bind address of gossip, or "off" to poll only.
 	Gossip string `json:"gossip"`
+	// Bootstrap lets new nodes start from their peers while no manager answers.
+	Bootstrap BootstrapBlock `json:"bootstrap"`
 	// Allow says which of its environment variables and files this node lets
 	// revisions use by ${env:NAME} and ${file:PATH}; none if it is not set.
 	Allow AllowBlock `json:"allow"`
@@ -85,14 +87,22 @@ type AllowBlock struct {
 	LuaLibs bool `json:"lua_libs"`
 }
 
-// managerList takes a string or a list of strings.
-type managerList []string
+// BootstrapBlock has the two sides of a start from a peer. Both are off if not set.
+type BootstrapBlock struct {
+	// Listen is the bind address at which this node serves new nodes.
+	Listen string `json:"listen"`
+	// Peers are host:port of the nodes to ask when this one is new.
+	Peers addressList `json:"peers"`
+}
+
+// addressList takes a string or a list of strings.
+type addressList []string
 
 // UnmarshalJSON takes a string or a list of strings.
-func (m *managerList) UnmarshalJSON(b []byte) error {
+func (m *addressList) UnmarshalJSON(b []byte) error {
 	var one string
 	if json.Unmarshal(b, &one) == nil {
-		*m = managerList{one}
+		*m = addressList{one}
 		return nil
 	}
 	var many []string
@@ -178,6 +188,14 @@ func (b *Block) check() error {
 	if host, port, err := net.SplitHostPort(b.Advertise); b.Advertise != "" {
 		if err == nil && (host == "" || !isPort(port, 1)) || strings.ContainsAny(b.Advertise, "/ ") {
 			fail("advertise", "%q is not an address; write host or host:port", b.Advertise)
+		}
+	}
+	if _, port, err := net.SplitHostPort(b.Bootstrap.Listen); b.Bootstrap.Listen != "" && (err != nil || !isPort(port, 1)) {
+		fail("bootstrap.listen", `%q is not a bind address; write host:port or ":9896"`, b.Bootstrap.Listen)
+	}
+	for _, peer := range b.Bootstrap.Peers {
+		if host, port, err := net.SplitHostPort(peer); err != nil || host == "" || !isPort(port, 1) {
+			fail("bootstrap.peers", "%q is not an address; write host:port, with the port of that node's bootstrap.listen", peer)
 		}
 	}
 	if n := b.SpoolBytes; n != nil && *n != 0 && *n < minSpool {
@@ -272,6 +290,7 @@ func (b *Block) Options(configFile string) agent.Options {
 		o.Gossip = b.Gossip
 	}
 	o.Allow = krakendfile.AllowList{Env: b.Allow.Env, Files: b.Allow.Files}
+	o.BootstrapListen, o.BootstrapPeers = b.Bootstrap.Listen, b.Bootstrap.Peers
 	o.LuaLibs = b.Allow.LuaLibs
 	if d := b.DrainDelay; d != nil {
 		o.DrainDelay = time.Duration(*d)

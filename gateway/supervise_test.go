@@ -58,7 +58,7 @@ func TestProgramOutlivesItsAgent(t *testing.T) {
 	}
 	write("one")
 	spec, err := json.Marshal(superviseSpec{
-		Block:      Block{Manager: managerList{"127.0.0.1:1"}, TokenFile: filepath.Join(dir, "token"), StateDir: filepath.Join(dir, "state"), Gossip: "off", Advertise: "127.0.0.1:1"},
+		Block:      Block{Manager: addressList{"127.0.0.1:1"}, TokenFile: filepath.Join(dir, "token"), StateDir: filepath.Join(dir, "state"), Gossip: "off", Advertise: "127.0.0.1:1"},
 		ConfigFile: file,
 		Program: program.Options{Reload: "USR1", // a shell cannot trap a HUP that was ignored when it began, as below nohup
 			Command: []string{"/bin/sh", "-c", `

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/membership/bootstrap"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
@@ -52,6 +54,8 @@ type TokensOptions struct {
 type storedToken struct {
 	api.Token
 	Hash []byte `json:"hash"`
+	// BootstrapKey is how peers know the token. Tokens of earlier versions have none.
+	BootstrapKey ed25519.PublicKey `json:"bootstrap_key,omitempty"`
 }
 
 // OpenTokens returns the tokens of o.Store.
@@ -86,6 +90,7 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 		Token: api.Token{ID: jt.ID, Kind: KindJoin, Name: n.Name, Group: n.Group, Created: now, UsesMax: n.UsesMax},
 		Hash:  hashSecret(jt.Secret),
 	}
+	tok.BootstrapKey = bootstrap.TokenKey(jt.Secret).Public().(ed25519.PublicKey)
 	if n.ExpiresIn > 0 {
 		tok.Expires = now.Add(time.Duration(n.ExpiresIn * float64(time.Second)))
 	}

@@ -55,6 +55,9 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	if s.Node != "" {
 		row("node", "%s (%s), group %s, cluster %s", s.Node, s.Name, s.Group, s.Cluster)
 	}
+	if s.FromPeer != "" {
+		row("bootstrap", "from peer %s; no manager has confirmed it yet", s.FromPeer)
+	}
 	if s.Manager != "" {
 		row("manager", "%s", s.Manager)
 	}

@@ -49,6 +49,8 @@ with ` + "`binnacle config push --group G --format opaque FILE`" + `.
 	f.StringVar(&o.Block.Advertise, "advertise", "", "`HOST[:PORT]` where others reach the program")
 	f.StringVar(&o.Block.StateDir, "state-dir", "", "`FOLDER` for identity, last good configurations and spool (default /var/lib/binnacle/NAME)")
 	f.StringVar(&o.Block.Gossip, "gossip", "", fmt.Sprintf("bind `ADDRESS` of gossip, or off (default :%d)", binnacle.PortGossip))
+	f.StringVar(&o.Block.Bootstrap.Listen, "bootstrap-listen", "", "bind `ADDRESS` at which new nodes get the group's configuration while no manager answers; off if not given")
+	f.StringSliceVar((*[]string)(&o.Block.Bootstrap.Peers), "bootstrap-peer", nil, "`HOST:PORT` of such a node, for when this one is new; repeatable")
 	f.Int64Var(&spool, "spool-bytes", 0, "most `BYTES` of telemetry on disk while the manager is away; 0 keeps none (default 256 MiB)")
 	f.StringSliceVar(&o.Block.Allow.Env, "allow-env", nil, "`NAME`s that revisions may use by ${env:NAME}; a trailing * matches any rest")
 	f.StringSliceVar(&o.Block.Allow.Files, "allow-file", nil, "`PATH`s that revisions may use by ${file:PATH}; a trailing / allows a folder")

@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/membership/bootstrap"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -39,10 +40,12 @@ type Agent struct {
 	reporter   *reporter
 	gossip     *gossiper
 	supervisor *supervisor
+	peer       *peer
 
-	identity    atomic.Pointer[identity] // nil: not a member
-	plan        atomic.Pointer[api.Plan] // nil: never had one
-	lastPoll    atomic.Int64             // Unix nanoseconds of the last good answer
+	identity    atomic.Pointer[identity]         // nil: not a member
+	plan        atomic.Pointer[api.Plan]         // nil: never had one
+	fromPeer    atomic.Pointer[bootstrap.Result] // nil: no peer gave a configuration
+	lastPoll    atomic.Int64                     // Unix nanoseconds of the last good answer
 	trafficPort atomic.Int32
 	started     time.Time
 
@@ -109,6 +112,7 @@ func New(o Options) (_ *Agent, err error) {
 		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.leaveFor}
 	a.reporter = newReporter(a)
 	a.gossip = newGossiper(a)
+	a.peer = &peer{a: a, wake: make(chan struct{}, 1)}
 	a.supervisor = newSupervisor(a)
 	if o.Program == nil {
 		a.supervisor.runner = &workerRunner{launcher: a.launcher, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, values: a.values, log: a.supervisor.log}
@@ -186,8 +190,8 @@ func (a *Agent) loadState() error {
 
 // setIdentity takes up an identity.
 func (a *Agent) setIdentity(id *identity) {
+	a.managers.use(transport(id.tls)) // first: whoever sees an identity has a link
 	a.identity.Store(id)
-	a.managers.use(transport(id.tls))
 }
 
 // Run serves until ctx ends, then drains, says good-bye and returns. An error
@@ -229,6 +233,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	wg.Go(func() { a.exportOwnMetrics(bg) })
 	wg.Go(func() { a.gossip.run(bg) })
 	wg.Go(func() { a.lease.run(bg) })
+	wg.Go(func() { a.peer.run(bg) })
 	relayCtx, stopRelay := context.WithCancel(bg)
 	relayDone := make(chan struct{})
 	go func() {

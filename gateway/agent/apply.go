@@ -66,6 +66,11 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 		}
 	}
 	s.retryAt, s.retries = time.Time{}, 0
+	s.attempt(ctx, want, raw, p)
+}
+
+// attempt applies the revision that p wants and records the outcome in the ledger.
+func (s *supervisor) attempt(ctx context.Context, want api.RevisionRef, raw []byte, p api.Plan) {
 	if s.ledger.killsNode(want, p) {
 		s.refuse(want, p, fmt.Errorf("%s %d times while it ran this revision, each time before it had served for %v", api.NodeEnded, s.ledger.Unproven.Starts, s.a.opts.ServedAfter))
 		return

@@ -47,6 +47,11 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 			return nil, nil, ctx.Err()
 		}
 		a.metric("binnacle_agent_enroll_failures_total").Inc()
+		if api.RefusedWith(err)/100 != 4 && a.needsBootstrap() { // a manager's refusal stands
+			if perr := a.fetchFromPeers(ctx); perr != nil {
+				err = fmt.Errorf("%w; no peer gave the group's configuration: %w", err, perr)
+			}
+		}
 		a.setJoin(joinWaiting, err.Error())
 		// The same news again and again is for the debug log.
 		if err.Error() != last {
@@ -99,7 +104,7 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519Key) (*identity, api.
 		if err == nil {
 			return id, resp, nil
 		}
-		if failed == nil || api.RefusedWith(err) != 0 && api.RefusedWith(failed) == 0 {
+		if failed == nil || merit(err) > merit(failed) {
 			failed = err
 		}
 	}

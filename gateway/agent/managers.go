@@ -165,11 +165,11 @@ type reply struct {
 	err  error
 }
 
-// merit orders replies. A refusal of the node says more than a manager's own
+// merit orders the outcomes of a request. A refusal of the node says more than a manager's own
 // trouble, and that says more than silence.
-func (r reply) merit() int {
-	switch status := api.RefusedWith(r.err); {
-	case r.err == nil:
+func merit(err error) int {
+	switch status := api.RefusedWith(err); {
+	case err == nil:
 		return 3
 	case status/100 == 4:
 		return 2
@@ -211,7 +211,7 @@ func bestReply(ctx context.Context, addrs []string, ask func(context.Context, st
 			if r.upToDate() {
 				return r
 			}
-			if replied == 0 || r.merit() > best.merit() {
+			if replied == 0 || merit(r.err) > merit(best.err) {
 				best = r
 			}
 			replied++

@@ -48,6 +48,11 @@ type Options struct {
 	StateDir string
 	// Gossip is the bind address of gossip, or GossipOff.
 	Gossip string
+	// BootstrapListen is the bind address at which this node hands its group's
+	// configuration to new nodes while no manager answers. Empty is off.
+	BootstrapListen string
+	// BootstrapPeers are host:port of such nodes, for when this one is new.
+	BootstrapPeers []string
 	// Allow says which environment variables and files revisions may use.
 	Allow krakendfile.AllowList
 	// LuaLibs lets revisions use the Lua functions that reach files and processes.

@@ -147,6 +147,7 @@ func (p *poller) arrived(addr string) {
 	}
 	// Even the same address may lead to a restarted manager, or to another one.
 	a.reporter.again()
+	signal(a.peer.wake)
 }
 
 // take acts on the lease and the plan of an answer.
@@ -248,6 +249,7 @@ func (a *Agent) takePlan(p api.Plan) verdict {
 		a.log.Info("new plan", "epoch", p.Epoch, "serial", p.Serial, "revision", planRevision(p), "drain", p.Drain)
 		a.supervisor.wakeUp()
 		a.gossip.wakeUp()
+		signal(a.peer.wake)
 	}
 	return v
 }

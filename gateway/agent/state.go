@@ -45,6 +45,7 @@ const (
 	fileLock     = "agent.lock"
 	filePeers    = "peers.json"
 	fileFree     = "free.json"
+	fileBundle   = "bootstrap.json"
 	dirConfigs   = "configs"
 	// socketAgent answers the status command.
 	socketAgent = "agent.sock"

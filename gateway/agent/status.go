@@ -37,6 +37,9 @@ type NodeStatus struct {
 	// before.
 	CertificateUntil time.Time `json:"certificate_until,omitzero"`
 
+	// FromPeer is the node that gave this one its configuration, until a manager confirms it.
+	FromPeer binnacle.NodeID `json:"from_peer,omitempty"`
+
 	Epoch  uint64 `json:"epoch,omitempty"`
 	Serial uint64 `json:"serial,omitempty"`
 	// Status is what the manager was told last.
@@ -112,6 +115,8 @@ func (a *Agent) Status() NodeStatus {
 	}
 	if p := a.plan.Load(); p != nil {
 		s.Epoch, s.Serial = p.Epoch, p.Serial
+	} else if got := a.fromPeer.Load(); got != nil {
+		s.FromPeer = got.Peer
 	}
 	s.Lease = a.lease.note()
 	if s.Node != "" && !a.lease.member() {

@@ -42,6 +42,8 @@ type supervisor struct {
 	probed    chan probeResult
 	healthy   bool // the last probe was answered, or there was none yet
 	unhealthy int  // probes without an answer since
+
+	triedFromPeer bool
 }
 
 const (
@@ -117,6 +119,9 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	}
 	s.sendLimit(ctx)
 	p := s.a.plan.Load()
+	if p == nil && s.worker != nil {
+		s.reconcileBootstrap(ctx)
+	}
 	if p == nil || s.worker == nil || !s.a.lease.member() {
 		return // without a lease nothing that the manager wants is done
 	}

@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/membership"
+	"github.com/binnacle-project/binnacle/membership/bootstrap"
+)
+
+// TestNewNodeStartsFromAPeer kills the manager, adds a node, and brings the manager back.
+func TestNewNodeStartsFromAPeer(t *testing.T) {
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) }))
+	defer backend.Close()
+	c := startManager(t)
+	cli := func(args ...string) string {
+		t.Helper()
+		out, stderr, code := c.cli(args...)
+		if code != 0 {
+			t.Fatalf("binnacle %v: %s%s", args, out, stderr)
+		}
+		return out
+	}
+	push := func(name string) {
+		file := filepath.Join(c.dir, name+".json")
+		writeJSON(t, file, json.RawMessage(fmt.Sprintf(`{"version": 3, "endpoints": [{"endpoint": "/which", "output_encoding": "no-op",
+			"backend": [{"host": [%q], "url_pattern": "/%s/${env:ZONE}"}]}]}`, backend.URL, name)))
+		cli("config", "push", "--group", "edge", "--rollout=all", file)
+	}
+	serves := func(n *node, want string) {
+		t.Helper()
+		testkit.WaitFor(t, n.name+" to answer "+want, func() bool {
+			resp, err := http.Get("http://" + n.addr + "/which")
+			if err != nil {
+				return false
+			}
+			defer resp.Body.Close()
+			body, _ := io.ReadAll(resp.Body)
+			return string(body) == want
+		})
+	}
+	token, tokenFile, peerAddr := cli("token", "create", "--group", "edge"), filepath.Join(c.dir, "edge.token"), testkit.FreeAddr(t)
+	if err := os.WriteFile(tokenFile, []byte(token), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	add := func(name, key, addr string) *node {
+		t.Setenv("ZONE", name)
+		return c.addNodeWith(name, map[string]any{"version": 3}, func(block map[string]any) {
+			block["token_file"], block["bootstrap"], block["allow"] = tokenFile, map[string]any{key: addr}, map[string]any{"env": []string{"ZONE"}}
+		})
+	}
+	refused := func(what, token, why string) {
+		t.Helper()
+		tok, err := membership.ParseJoinToken(token)
+		if err != nil {
+			t.Fatal(err)
+		}
+		testkit.WaitFor(t, "the refusal of "+what, func() bool {
+			_, err := bootstrap.Fetch(t.Context(), bootstrap.Request{Peers: []string{peerAddr}, Secret: tok.Secret, Fingerprint: tok.Fingerprint})
+			if err == nil {
+				t.Fatalf("%s got the configuration", what)
+			}
+			return strings.Contains(err.Error(), why)
+		})
+	}
+	unfit := map[string]string{
+		"a revoked token":          cli("token", "create", "--group", "edge", "--name", "lost"),
+		"a token of another group": cli("token", "create", "--group", "payments"),
+		"a token for one use":      cli("token", "create", "--group", "edge", "--uses", "1"),
+		"a token without a group":  c.token("join.token"),
+	}
+
+	old := add("old", "listen", peerAddr)
+	refused("a good token while the manager is up", unfit["a revoked token"], "a manager answers")
+	cli("token", "revoke", "lost")
+	push("one")
+	serves(old, "/one/old")
+	refused("a revoked token", unfit["a revoked token"], "not valid here")
+
+	c.manager.kill(t)
+	old.stop(t) // the bundle outlasts a restart
+	c.runNode(old)
+	for what, token := range unfit {
+		refused(what, token, "not valid here")
+	}
+	began := time.Now()
+	fresh := add("new", "peers", peerAddr)
+	serves(fresh, "/one/new") // with its own values, not the peer's
+	t.Logf("the new node served the group's revision after %v", time.Since(began))
+
+	c.runManager()
+	c.waitStates(time.Minute, map[string]api.NodeState{"new": api.Alive})
+	push("two")
+	serves(fresh, "/two/new")
+}

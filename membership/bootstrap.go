@@ -1,0 +1,29 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/membership/bootstrap"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// BootstrapBundle authorizes a node to hand its group's revision to new nodes while
+// no manager answers. It names the tokens of exactly that group that have no limit of
+// uses, because peers cannot count uses.
+func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
+	tokens, err := state.ListJSON[storedToken](ctx, r.o.Store, PrefixTokens)
+	if err != nil {
+		return bootstrap.Signed{}, fmt.Errorf("list join tokens: %w", err)
+	}
+	now := time.Now().UTC()
+	b := bootstrap.Bundle{Group: peer.Group, Revision: revision, Peer: peer.ID, PeerKey: peer.PublicKey, Issued: now, Expires: now.Add(bootstrap.Life)}
+	for _, t := range tokens {
+		if t.BootstrapKey != nil && t.Group == peer.Group && t.UsesMax == 0 && (use{token: t}).expired(now) == nil {
+			b.Tokens = append(b.Tokens, bootstrap.Token{ID: t.ID, Key: t.BootstrapKey, Expires: t.Expires})
+		}
+	}
+	return b.Sign(r.o.Authority.Key())
+}
