@@ -29,6 +29,7 @@ var badConfigs = map[string]string{
 	"null backend":    `{"version": 3, "endpoints": [{"endpoint": "/u", "backend": [null]}]}`,
 	"jwt ignored":     `{"version": 3, "endpoints": [{"endpoint": "/u", "extra_config": {"auth/validator": {}}, ` + okBackend + `}]}`,
 	"async":           `{"version": 3, "async_agent": [{"name": "a"}]}`,
+	"encoding":        `{"version": 3, "endpoints": [{"endpoint": "/u", "backend": [{"host": ["http://127.0.0.1:10"], "url_pattern": "/x", "encoding": "protobuf"}]}]}`,
 	"trusted proxies": `{"version": 3, "extra_config": {"router": {"trusted_proxies": ["nonsense"]}}}`,
 	"router block":    `{"version": 3, "extra_config": {"router": {"use_h2c": "yes"}}}`,
 	"sample rate":     `{"version": 3, "extra_config": {"telemetry/opentelemetry": {"trace_sample_rate": 7}}}`,

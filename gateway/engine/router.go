@@ -180,12 +180,14 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 	switch remote.SD {
 	case "", "static", "dns":
 	default:
-		b.file.Warn(at+"/sd", "want static or dns; the hosts are taken as static, as in KrakenD: found %q", remote.SD)
+		b.fault(at+"/sd", "service discovery %q is not supported; use static or dns", remote.SD)
 	}
 	switch strings.ToLower(remote.Encoding) {
 	case "", encoding.JSON, encoding.STRING, encoding.NOOP, "safejson", "fast-json", xml.Name, rss.Name:
-	default:
+	case "noop", "no_op", "json-collection", "negotiate": // slips that go unnoticed before a JSON backend
 		b.file.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; answers are read as json, as in KrakenD: found %q", remote.Encoding)
+	default:
+		b.fault(at+"/encoding", "encoding %q is not supported in this version", remote.Encoding)
 	}
 }
 

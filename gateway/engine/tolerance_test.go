@@ -12,7 +12,7 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 	const host = `"host": ["http://127.0.0.1:10"], "url_pattern": "/"`
 	for _, c := range []struct{ service, endpoint, fault, warning string }{
 		{endpoint: `"backend": [{` + host + `, "encoding": "noop"}]`, warning: "read as json"},
-		{endpoint: `"backend": [{` + host + `, "sd": "consul"}]`, warning: "taken as static"},
+		{endpoint: `"backend": [{` + host + `, "sd": "consul"}]`, fault: "consul"},
 		{endpoint: `"method": "OPTIONS", "backend": [{` + host + `}]`, warning: "is not served"},
 		{endpoint: `"method": "GTE", "backend": [{` + host + `}]`, fault: "GTE"},
 		{endpoint: `"backend": [{"url_pattern": "/"}], "extra_config": {"proxy": {"static": {"data": {"ok": true}}}}`, warning: "static data"},
