@@ -18,7 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// File is a configuration that was read: once, for all who judge or run it.
+// File is a parsed configuration with its faults and warnings.
 type File struct {
 	Report
 	Source *Source
@@ -44,8 +44,8 @@ const (
 	ToCheck
 )
 
-// Read reads and initializes a configuration as KrakenD does, and finds all that
-// speaks against it.
+// Read parses and initializes a configuration as KrakenD does, and collects all its
+// faults.
 func Read(s *Source, use Use) *File {
 	f := &File{Source: s, Report: Report{source: s}}
 	if err := json.Unmarshal(s.JSON, &f.Document); err != nil || f.Document == nil {
@@ -203,7 +203,7 @@ func (f *File) hosts(path string, hosts []string) []string {
 	return good
 }
 
-// shallow copies what an initialization changes.
+// shallow copies an endpoint and its backends, which Lura's initialization changes.
 func shallow(e *config.EndpointConfig) *config.EndpointConfig {
 	c := *e
 	c.Backend = nil
@@ -292,7 +292,7 @@ func (f *File) drop(pointer string) {
 
 var pointerParts = strings.NewReplacer("~1", "/", "~0", "~")
 
-// find returns what holds the value at a JSON pointer, and its key in there.
+// find returns the parent of the value at a JSON pointer, and the value's key in it.
 func (f *File) find(pointer string) (parent any, key string) {
 	parts := strings.Split(pointer, "/")
 	if len(parts) < 2 {

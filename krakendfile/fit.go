@@ -167,7 +167,7 @@ func isUnsigned(t reflect.Type) bool {
 	return t.Kind() >= reflect.Uint && t.Kind() <= reflect.Uint64
 }
 
-// kindName says a Go type in the words of a configuration.
+// KindName names a Go type in the words of a configuration.
 func KindName(t reflect.Type) string {
 	switch {
 	case t == durationType:

@@ -22,7 +22,7 @@ const (
 // MaxFaults bounds a report; a reader has enough after that many.
 const MaxFaults = 50
 
-// CheckSyntax finds what is no JSON object.
+// CheckSyntax returns a fault unless raw is one JSON object.
 func CheckSyntax(raw []byte) *api.Fault {
 	var doc map[string]json.RawMessage
 	err := json.Unmarshal(raw, &doc)

@@ -14,8 +14,8 @@ const (
 	placeholderPort = 8080
 )
 
-// StandsForReference reports whether a text is all that a check knows of a node's
-// own value.
+// StandsForReference reports whether text is the placeholder that a check puts in for
+// a reference.
 func StandsForReference(text string) bool { return text == placeholder }
 
 // fillReferences puts placeholders into the document where a node will put its

@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// ReadService reads what a configuration says of the service as a whole, without
-// its endpoints: that takes a fraction of the time, and is all that somebody
-// needs who directs a gateway.
+// ReadService reads only the service-level keys of a configuration. That is much
+// faster than Read, and all that an agent needs.
 func ReadService(s *Source) *File {
 	var doc map[string]json.RawMessage
 	if json.Unmarshal(s.JSON, &doc) != nil || doc == nil {

@@ -25,9 +25,8 @@ type Source struct {
 	places func() places
 }
 
-// NewSource takes text. Its form is told by the extension of name and, where
-// that tells nothing, by the text itself. An error is an *Error; broken JSON is
-// none here, but a fault of Read.
+// NewSource decodes text. The extension of name selects the format, or else the text
+// itself does. An error is an *Error. Broken JSON is reported later, by Read.
 func NewSource(name string, text []byte) (*Source, error) {
 	text, f := toUTF8(text)
 	if f != nil {
@@ -50,12 +49,11 @@ func NewSource(name string, text []byte) (*Source, error) {
 	return s, nil
 }
 
-// With is the source with other values, such as those of the environment laid
-// over it. What stands where in the text stays as it was.
+// With returns the source with other values and the same line numbers.
 func (s *Source) With(json []byte) *Source { return &Source{JSON: json, places: s.places} }
 
-// WithoutPlaces is the source of a text that nobody sees, such as what a
-// template renders to: its lines would mislead.
+// WithoutPlaces returns the source without line numbers, for rendered templates, whose
+// lines would mislead.
 func (s *Source) WithoutPlaces() *Source {
 	return &Source{JSON: s.JSON, places: func() places { return places{} }}
 }

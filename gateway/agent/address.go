@@ -86,8 +86,8 @@ func (a *Agent) gossipAdvertised() string {
 func (g *gossiper) addr() (string, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.life == nil {
+	if g.session == nil {
 		return "", false
 	}
-	return g.life.Addr().String(), true
+	return g.session.Addr().String(), true
 }

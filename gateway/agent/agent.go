@@ -27,11 +27,11 @@ import (
 
 // Agent is the parent process of one node.
 type Agent struct {
-	opts   Options
-	log    *slog.Logger
-	state  *stateDir
-	values *values
-	free   []string // see leaveFor
+	opts     Options
+	log      *slog.Logger
+	state    *stateDir
+	redactor *redactor
+	exempt   []string // see permissionsOf
 
 	managers   *managers
 	lease      *leaseHolder
@@ -62,7 +62,7 @@ type Agent struct {
 	stopping   bool
 }
 
-// workerView is what others than the supervisor see of the worker.
+// workerView is the worker's state for goroutines other than the supervisor.
 type workerView struct {
 	pid     int
 	since   time.Time
@@ -83,8 +83,8 @@ func New(o Options) (_ *Agent, err error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("the @cluster block: %w", err)
 	}
-	a := &Agent{opts: o, values: new(values), join: joinWaiting, started: time.Now()}
-	a.log = a.values.logTo(o.Log).With("component", "agent")
+	a := &Agent{opts: o, redactor: new(redactor), join: joinWaiting, started: time.Now()}
+	a.log = a.redactor.logTo(o.Log).With("component", "agent")
 	var own []byte
 	if o.Program == nil {
 		if own, err = a.readOwn(); err != nil {
@@ -109,15 +109,15 @@ func New(o Options) (_ *Agent, err error) {
 		Metrics: o.Metrics, Log: a.log,
 	})
 	a.launcher = &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
-		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.leaveFor}
+		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.permissionsOf}
 	a.reporter = newReporter(a)
 	a.gossip = newGossiper(a)
 	a.peer = &peer{a: a, wake: make(chan struct{}, 1)}
 	a.supervisor = newSupervisor(a)
 	if o.Program == nil {
-		a.supervisor.runner = &workerRunner{launcher: a.launcher, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, values: a.values, log: a.supervisor.log}
+		a.supervisor.runner = &workerRunner{launcher: a.launcher, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor, log: a.supervisor.log}
 	} else {
-		r := &programRunner{allow: o.Allow, values: a.values, drainTimeout: o.DrainTimeout, log: a.supervisor.log}
+		r := &programRunner{allow: o.Allow, redactor: a.redactor, drainTimeout: o.DrainTimeout, log: a.supervisor.log}
 		if r.program, own, err = program.New(*o.Program, program.Host{
 			ConfigFile: o.ConfigFile, State: a.state, Dir: a.state.dir, Relay: a.relay, Output: o.WorkerCommand, Log: a.log, DieWithParent: o.DieWithParent,
 		}); err != nil {
@@ -146,8 +146,8 @@ func (a *Agent) readOwn() ([]byte, error) {
 	return own, nil
 }
 
-// loadState reads what earlier runs kept. What cannot be read is told, moved
-// aside and done without.
+// loadState reads the files of earlier runs. A damaged file is logged, moved aside and
+// skipped.
 func (a *Agent) loadState() error {
 	key, err := a.state.loadKey()
 	if err != nil {
@@ -169,7 +169,7 @@ func (a *Agent) loadState() error {
 		a.log.Warn("the ledger cannot be read; the node begins with its own file", "err", err)
 		a.supervisor.ledger = ledger{}
 	}
-	if err := a.loadFree(); err != nil {
+	if err := a.loadExempt(); err != nil {
 		return err
 	}
 	if id == nil {
@@ -188,7 +188,7 @@ func (a *Agent) loadState() error {
 	return nil
 }
 
-// setIdentity takes up an identity.
+// setIdentity switches all requests to the certificate of id.
 func (a *Agent) setIdentity(id *identity) {
 	a.managers.use(transport(id.tls)) // first: whoever sees an identity has a link
 	a.identity.Store(id)
@@ -248,13 +248,13 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.mu.Lock()
 	a.stopping = true
 	a.mu.Unlock()
-	stopReporter() // or an older account might be told after the last ones
+	stopReporter() // or an older status might be told after the last ones
 	<-reporterDone
 	// Load balancers first: they stop sending while the worker still serves.
 	last := a.reporter.get()
 	last.Draining = true
-	silent := errors.Is(a.sayLast(bg, last), context.DeadlineExceeded)
-	a.supervisor.sayNotReady(bg)
+	silent := errors.Is(a.reportAtStop(bg, last), context.DeadlineExceeded)
+	a.supervisor.drainBeforeStop(bg)
 	stopErr := a.supervisor.stop()
 	a.exportOwn()
 	stopRelay()
@@ -269,7 +269,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	fcancel()
 	if !silent {
 		last.Serving, last.Leaving = false, true
-		a.sayLast(bg, last) //nolint:errcheck // it has told the log
+		a.reportAtStop(bg, last) //nolint:errcheck // it has told the log
 	}
 	a.gossip.end(true, true)
 	cancel()
@@ -281,18 +281,17 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	return nil
 }
 
-// lastWordTime bounds each of the two accounts of a stop. A manager that is silent
-// for so long is not waited for again.
-const lastWordTime = 1500 * time.Millisecond
+// stopReportTimeout bounds each of the two reports at a stop. If the first one times
+// out, the second is skipped.
+const stopReportTimeout = 1500 * time.Millisecond
 
-// sayLast reports s directly, for a short time, at a stop, when nobody else makes
-// accounts any more.
-func (a *Agent) sayLast(ctx context.Context, s api.Status) error {
+// reportAtStop sends s directly, after the reporter has ended.
+func (a *Agent) reportAtStop(ctx context.Context, s api.Status) error {
 	a.reporter.set(s)
 	if a.identity.Load() == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastWordTime)
+	ctx, cancel := context.WithTimeout(ctx, stopReportTimeout)
 	defer cancel()
 	err := a.reporter.send(ctx)
 	if err != nil {
@@ -332,9 +331,9 @@ func (a *Agent) runMembership(ctx context.Context) {
 			a.setJoin(joinMember, "")
 			if resp != nil {
 				a.lease.offer(resp.Lease, id, 0, time.Time{})
-				a.takePlan(resp.Plan)
+				a.acceptPlan(resp.Plan)
 			}
-			a.reporter.again()
+			a.reporter.resend()
 			a.supervisor.wakeUp()
 			a.gossip.wakeUp()
 		}
@@ -372,7 +371,7 @@ func (a *Agent) setJoin(state, detail string) {
 	a.join, a.joinDetail = state, detail
 }
 
-// setStatus takes the supervisor's newest account.
+// setStatus takes the supervisor's newest status.
 func (a *Agent) setStatus(s api.Status, p *process.Process) {
 	v := workerView{serving: s.Serving}
 	if p != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine"
 )
 
-// running is the configuration that the worker was brought to last.
+// running is a configuration that is prepared for the worker, with its history there.
 type running struct {
 	ref        api.RevisionRef // number 0: the node's own file
 	raw        []byte          // as pushed, or as in the file
@@ -92,10 +92,10 @@ func (s *supervisor) attempt(ctx context.Context, want api.RevisionRef, raw []by
 	}
 	s.log.Info("applied", "revision", want.Number, "sha256", want.SHA256)
 	s.a.metric(`binnacle_agent_applies_total{result="ok"}`).Inc()
-	s.a.state.keepConfigs(s.needed())
+	s.a.state.pruneConfigs(s.needed())
 }
 
-// refuse notes that a desired revision cannot be run; what ran runs on.
+// refuse records that a desired revision cannot run. The current one keeps serving.
 func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 	s.log.Error("the desired revision cannot be run; what ran before runs on", "revision", ref.Number, "err", err)
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
@@ -116,8 +116,8 @@ func (s *supervisor) needed() map[string]bool {
 	return keep
 }
 
-// fetch returns the bytes of a revision, from disk or from the manager, and
-// only those that the hash names.
+// fetch returns the bytes of a revision from disk or from the manager, verified by
+// their hash.
 func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) ([]byte, error) {
 	if raw, err := s.a.state.loadConfig(ref.SHA256); err == nil {
 		return raw, nil
@@ -141,16 +141,15 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) ([]byte, er
 	return raw, nil
 }
 
-// apply makes raw what serves: inside the process that runs or, if there is none,
-// if only another can run it or if renew asks for one, in a new process that takes
-// over. On error what served before goes on, or is started again by the next
-// revive.
+// apply makes raw serve. It swaps inside the running process if it can, and starts a
+// new one otherwise or if renew is set. On error the previous configuration keeps
+// serving, or the next revive starts it again.
 func (s *supervisor) apply(ctx context.Context, ref api.RevisionRef, raw []byte, renew bool) error {
 	next, err := s.runner.prepare(s.own, ref, raw)
 	if err != nil {
 		return err
 	}
-	actx, cancel := context.WithTimeout(ctx, applyTime)
+	actx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	if err := s.runner.check(actx, next); err != nil {
 		return err
@@ -159,7 +158,7 @@ func (s *supervisor) apply(ctx context.Context, ref api.RevisionRef, raw []byte,
 		err := s.worker.Apply(actx, ref, next.effective)
 		switch {
 		case err == nil:
-			s.settled(next)
+			s.recordApplied(next)
 			return nil
 		case control.HasCode(err, control.CodeRestart):
 			s.log.Info("this revision takes a new process", "revision", ref.Number, "why", err)
@@ -175,7 +174,7 @@ func (s *supervisor) apply(ctx context.Context, ref api.RevisionRef, raw []byte,
 	if err := s.replace(ctx, next); err != nil {
 		return err
 	}
-	s.settled(next)
+	s.recordApplied(next)
 	return nil
 }
 
@@ -189,13 +188,13 @@ func (s *supervisor) diedApplying(err error) error {
 		if s.worker.Cause() != nil {
 			err = s.worker.Cause()
 		}
-	case <-time.After(callTime):
+	case <-time.After(callTimeout):
 	}
 	return fmt.Errorf("the worker died while it took this revision: %w", err)
 }
 
-// settled notes that next serves now.
-func (s *supervisor) settled(next *running) {
+// recordApplied records and reports that next serves now.
+func (s *supervisor) recordApplied(next *running) {
 	now := time.Now()
 	next.applied = now
 	s.run = next

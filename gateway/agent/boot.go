@@ -8,9 +8,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// boot brings the first worker to serve: what served last, else what served
-// before it, else the node's own file, so that a node starts without a
-// manager and from a disk that lost files.
+// boot starts the first worker without a manager. It tries the last good
+// configuration, the one before it, and then the node's own file.
 func (s *supervisor) boot(ctx context.Context) error {
 	direct, replaced, err := s.runner.takeOver(ctx, s.own)
 	if err != nil {
@@ -53,8 +52,7 @@ func (s *supervisor) bytesOf(ref api.RevisionRef) (api.RevisionRef, []byte, erro
 	return ref, raw, err
 }
 
-// reread takes the node's own file as it is now. What cannot be used changes
-// nothing.
+// reread reloads the node's own file. A faulty file changes nothing.
 func (s *supervisor) reread(ctx context.Context) {
 	if s.run == nil {
 		return

@@ -9,10 +9,10 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// revive starts a worker with what ran when the last one died.
+// revive starts a worker with the current configuration after the last one died.
 func (s *supervisor) revive(ctx context.Context) {
 	run := s.run
-	err := s.again(ctx)
+	err := s.respawn(ctx)
 	if err == nil {
 		s.log.Info("the worker is back", "worker_pid", s.worker.PID, "revision", run.ref.Number)
 		if s.ledger.Applied == nil || s.ledger.Applied.RevisionRef != run.ref {
@@ -33,7 +33,7 @@ func (s *supervisor) revive(ctx context.Context) {
 	s.startAt = time.Now().Add(max(restartDelay(run.crashes, time.Now()), retryBase))
 }
 
-// crashed notes that the worker has ended by itself.
+// crashed handles the unexpected end of the worker.
 func (s *supervisor) crashed() {
 	now := time.Now()
 	cause := s.worker.Cause()
@@ -68,7 +68,7 @@ func (s *supervisor) crashed() {
 func (s *supervisor) fallBack(cause error) {
 	bad := s.run
 	s.ledger.Unproven = nil
-	s.ledger.strike(bad.ref)
+	s.ledger.dropLastGood(bad.ref)
 	s.ledger.refuse(bad.ref, time.Now().UTC(), api.WorkerDied+", which was taken back: "+cause.Error())
 	if p := s.a.plan.Load(); p != nil {
 		s.refused = refusal{ref: bad.ref, epoch: p.Epoch, serial: p.Serial}

@@ -91,7 +91,7 @@ func retryDelay(n int, phase time.Duration, rnd float64) time.Duration {
 	return d
 }
 
-// served follows whether what runs has served long enough to become last good.
+// served tracks whether a configuration has served long enough to become last good.
 type served struct {
 	since time.Time // of the unbroken row of good probes; zero before the first
 }

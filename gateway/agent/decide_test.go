@@ -169,7 +169,7 @@ func TestLedger(t *testing.T) {
 	if l.good(ref(3), now) {
 		t.Error("revision 3 again: got news")
 	}
-	l.strike(ref(3))
+	l.dropLastGood(ref(3))
 	f("revision 3 crashed", 2, 0)
 	l.good(ref(3), now)
 	l.good(ref(2), now)

@@ -1,15 +1,21 @@
-// Package agent is the parent process of a node in a cluster. It owns what
-// must outlive a worker: the listening sockets, the node's identity, the lease,
-// the plan it was given, the last configurations that served, and the relay
-// that takes the worker's telemetry. It enrolls, polls its plan, brings the
-// worker to it and says so; when no manager answers it goes on with what is on
-// disk, because nothing the manager does or fails to do may stop traffic.
+// Package agent is the parent process of a node in a cluster. It owns everything that
+// must outlive a worker: the listening sockets, the identity, the lease, the plan, the
+// last good configurations and the telemetry relay. Without a manager it goes on from
+// its disk, because no state of the manager may stop traffic.
 //
-// One goroutine, the supervisor, owns the worker and the ledger; polls, reports,
-// relay and gossip run beside it and meet it in mailboxes where the newest
-// wins. What is decided (is a plan newer, does a crash mean the last good
-// configuration, which one is that) is decided by pure functions.
+// One goroutine, the supervisor, owns the worker and the ledger. The other parts run
+// beside it and hand over only their newest value. The files, by job:
 //
-// The data path is gateway/worker, the wire to it gateway/control, the wire to
-// the manager api. gateway assembles it.
+//   - assembly: agent, options, status
+//   - membership: enroll, identity, lease, gossip, address
+//   - talking to managers: poll, longpoll, report, selftelemetry
+//   - choosing a manager: managers, link, scout
+//   - starting from a peer: bootstrap (the new node), peer (the one that serves it)
+//   - supervising: supervisor, boot, apply, replace, crash, probe, orders, upgrade
+//   - starting processes: runner, workerrunner, programrunner, launcher, leftbehind
+//   - protecting the machine: permissions, redactor
+//   - on disk: state, ledger
+//   - pure decisions: decide
+//
+// The data path is gateway/worker, and gateway/control is the protocol to it.
 package agent

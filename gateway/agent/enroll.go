@@ -23,10 +23,9 @@ const (
 	refusedCap  = 30 * time.Second
 )
 
-// enroll asks for membership until it is given or ctx ends. Meanwhile the node
-// serves standalone. former, if not nil, is what the node was until a manager
-// said that it does not know it: should one take it back, it is that again, and
-// the answer is nil.
+// enroll asks for membership until it is granted or ctx ends. Meanwhile the node
+// serves standalone. former, if not nil, is an identity that a manager no longer knew.
+// If one accepts it again, enroll returns it with a nil response.
 func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.EnrollResponse, error) {
 	key, err := a.state.loadKey()
 	if err != nil {
@@ -129,7 +128,7 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 	return id, resp, a.state.saveIdentity(id)
 }
 
-// token reads the join token, anew at each try: it may be put in place, or
+// token reads the join token, again at each try: it may be put in place, or
 // replaced, while the node runs.
 func (a *Agent) token() (membership.JoinToken, error) {
 	b, err := os.ReadFile(a.opts.TokenFile)
@@ -169,7 +168,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 }
 
 // forgotten reports whether err says that the manager does not know this node:
-// it was forgotten, and a valid token enrolls it anew.
+// it was forgotten, and a valid token enrolls it again.
 func forgotten(err error) bool { return api.RefusedWith(err) == http.StatusUnauthorized }
 
 // sleep waits for d or ctx, whose end is the error.

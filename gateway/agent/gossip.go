@@ -12,18 +12,17 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// gossiper runs the node's part of the gossip, from the first plan that brings
-// keys on. Gossip is a hint: without it everything else goes on, so a failure
-// is told and tried again, and stops nothing.
+// gossiper runs the node's gossip once a plan has brought the keys. A failure is
+// logged and retried, and stops nothing else.
 type gossiper struct {
 	a    *Agent
 	log  *slog.Logger
 	wake chan struct{}
 
-	mu     sync.Mutex // guards what follows
-	life   *gossip.Gossip
-	status api.Status // the newest, to be told
-	ended  bool       // the node stops: no further life
+	mu      sync.Mutex // guards what follows
+	session *gossip.Gossip
+	status  api.Status // the newest, to be told
+	ended   bool       // the node stops: no further session
 }
 
 func newGossiper(a *Agent) *gossiper {
@@ -35,7 +34,7 @@ func (g *gossiper) off() bool { return g.a.opts.Gossip == GossipOff }
 
 func (g *gossiper) wakeUp() { signal(g.wake) }
 
-// set takes the newest account, of which gossip tells a part.
+// set stores the newest status, part of which becomes gossip metadata.
 func (g *gossiper) set(s api.Status) {
 	g.mu.Lock()
 	g.status = s
@@ -46,20 +45,20 @@ func (g *gossiper) set(s api.Status) {
 func (g *gossiper) keyID() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.life == nil {
+	if g.session == nil {
 		return ""
 	}
-	return g.life.KeyID()
+	return g.session.KeyID()
 }
 
 // members lists the others, nil without gossip.
 func (g *gossiper) members() []gossip.Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.life == nil {
+	if g.session == nil {
 		return nil
 	}
-	return g.life.Members()
+	return g.session.Members()
 }
 
 // run keeps the gossip in step with plan and status until ctx ends. It does not
@@ -70,7 +69,7 @@ func (g *gossiper) run(ctx context.Context) {
 	}
 	for failures := 0; ; {
 		var retry <-chan time.Time
-		if err := g.step(ctx); err != nil && ctx.Err() == nil {
+		if err := g.reconcile(ctx); err != nil && ctx.Err() == nil {
 			if failures == 0 {
 				g.log.Warn("gossip does not work; the node goes on with polls alone", "err", err)
 			}
@@ -88,28 +87,29 @@ func (g *gossiper) run(ctx context.Context) {
 	}
 }
 
-// step starts gossip if it can and does not run, and tells it what is new.
-func (g *gossiper) step(ctx context.Context) error {
+// reconcile starts or stops gossip as plan and lease require, and updates its keys and
+// metadata.
+func (g *gossiper) reconcile(ctx context.Context) error {
 	id, plan := g.a.identity.Load(), g.a.plan.Load()
 	if id == nil || plan == nil || len(plan.Gossip.Keys) == 0 || id.membership == nil {
 		return nil
 	}
 	g.mu.Lock()
-	life, meta, ended := g.life, g.metaLocked(), g.ended
+	session, meta, ended := g.session, g.metaLocked(), g.ended
 	g.mu.Unlock()
 	if ended {
 		return nil
 	}
 	if !g.a.lease.member() {
-		if life != nil {
+		if session != nil {
 			g.log.Info("leaving the gossip: there is no valid lease")
 			g.end(true, false)
 			g.a.supervisor.wakeUp() // the status says so
 		}
-		return nil // back with a lease, in a new life
+		return nil // back with a lease, in a new session
 	}
-	if life == nil {
-		life, err := gossip.Start(ctx, gossip.Options{
+	if session == nil {
+		session, err := gossip.Start(ctx, gossip.Options{
 			Identity: pki.Identity{ID: id.NodeID, Key: id.key, Cert: id.membership},
 			Cluster:  id.Cluster, CAPub: id.clusterKey,
 			Bind: g.a.opts.Gossip, Advertise: g.a.gossipHost(), Label: id.GossipLabel,
@@ -123,22 +123,22 @@ func (g *gossiper) step(ctx context.Context) error {
 		now := g.a.identity.Load()
 		stale := g.ended || now == nil || now.NodeID != id.NodeID || !g.a.lease.member()
 		if !stale {
-			g.life = life
+			g.session = session
 		}
 		g.mu.Unlock()
 		if stale { // ended, or became another node, or lost its lease meanwhile
-			return life.Close()
+			return session.Close()
 		}
 		g.a.supervisor.wakeUp() // the status names the key and the address
 		return nil
 	}
-	if err := life.SetKeys(plan.Gossip.Keys); err != nil {
+	if err := session.SetKeys(plan.Gossip.Keys); err != nil {
 		return err
 	}
-	if err := life.SetMeta(meta); err != nil {
+	if err := session.SetMeta(meta); err != nil {
 		return err
 	}
-	if g.statusKeyID() != life.KeyID() {
+	if g.statusKeyID() != session.KeyID() {
 		g.a.supervisor.wakeUp()
 	}
 	return nil
@@ -169,27 +169,27 @@ func (g *gossiper) metaLocked() gossip.Metadata {
 	return m
 }
 
-// end closes the gossip: with a good-bye when the node stops, which is for good,
-// or leaves the cluster, without one when it becomes another node.
-func (g *gossiper) end(leave, forGood bool) {
+// end closes the gossip session. With leave, the other members are told. With final,
+// no other session follows.
+func (g *gossiper) end(leave, final bool) {
 	g.mu.Lock()
-	life := g.life
-	g.life = nil
-	g.ended = g.ended || forGood
+	session := g.session
+	g.session = nil
+	g.ended = g.ended || final
 	g.mu.Unlock()
-	if life == nil {
+	if session == nil {
 		return
 	}
 	var err error
 	if leave {
-		err = life.Leave(leaveTime)
+		err = session.Leave(gossipLeaveTimeout)
 	} else {
-		err = life.Close()
+		err = session.Close()
 	}
 	if err != nil {
 		g.log.Debug("gossip did not end cleanly", "err", err)
 	}
 }
 
-// leaveTime bounds the good-bye.
-const leaveTime = 3 * time.Second
+// gossipLeaveTimeout bounds the good-bye.
+const gossipLeaveTimeout = 3 * time.Second

@@ -15,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// savedIdentity is what enrollment gave, as kept on disk beside the key.
+// savedIdentity is the result of an enrollment, as stored on disk.
 type savedIdentity struct {
 	NodeID         binnacle.NodeID    `json:"node_id"`
 	Cluster        binnacle.ClusterID `json:"cluster"`
@@ -28,8 +28,8 @@ type savedIdentity struct {
 	Enrolled       time.Time          `json:"enrolled"`
 }
 
-// identity is a member's: immutable, replaced as a whole when the certificate
-// is renewed.
+// identity is a member's id, key and certificates. It is immutable: a renewal replaces
+// it.
 type identity struct {
 	savedIdentity
 	key        ed25519.PrivateKey
@@ -39,7 +39,7 @@ type identity struct {
 	tls        *tls.Config
 }
 
-// newIdentity checks all of s: what does not fit together is of no use.
+// newIdentity parses s and checks that its parts match each other and the key.
 func newIdentity(s savedIdentity, key ed25519.PrivateKey) (*identity, error) {
 	if err := checkNodeID(s.NodeID); err != nil {
 		return nil, err
@@ -112,9 +112,8 @@ func (s *stateDir) loadKey() (ed25519.PrivateKey, error) {
 	return key, s.saveTwice(fileKey, pem)
 }
 
-// loadIdentity returns the identity of an earlier enrollment, nil when there is
-// none that can be used. Another cluster than want (from the join token; empty
-// for any) is not the one this node shall be in.
+// loadIdentity returns the stored identity, or nil if it is missing, unusable or of
+// another cluster than want. An empty want matches any cluster.
 func (s *stateDir) loadIdentity(key ed25519.PrivateKey, want binnacle.ClusterID) (*identity, error) {
 	var saved savedIdentity
 	if err := s.loadJSON(fileIdentity, &saved); err != nil {

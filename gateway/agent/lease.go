@@ -20,9 +20,9 @@ import (
 // must do.
 type VerifyLease func(token string, clusterKey ed25519.PublicKey, cluster binnacle.ClusterID, id binnacle.NodeID, keyFingerprint string) (licensing.Lease, error)
 
-// leaseHolder holds the newest lease, verified, counts how much of it is left, in
-// memory and on disk, and tells when what the node may do by it changes. What
-// that is decides licensing.StandingOf alone. It is safe for concurrent use.
+// leaseHolder holds the newest verified lease, counts its remaining time, and notifies
+// the agent when its standing changes. licensing.StandingOf decides the standing. It
+// is safe for concurrent use.
 type leaseHolder struct {
 	state  *stateDir
 	verify VerifyLease
@@ -42,16 +42,16 @@ type leaseHolder struct {
 	fail   string             // why the last one was refused
 }
 
-// savedLease is the file: a lease and what is gone of it belong together. One
-// without the other gives nothing.
+// savedLease is the lease file. A lease is worthless without the record of its used
+// time.
 type savedLease struct {
 	Token  string           `json:"token"`
 	Tenure licensing.Tenure `json:"tenure"`
 }
 
-// countEvery is how often what is gone of a lease is written, with a sync: the
-// most that a machine that fails gives away.
-const countEvery = time.Minute
+// leaseSaveInterval is how often the used time of a lease is synced to disk. A crash
+// loses at most that much of the count.
+const leaseSaveInterval = time.Minute
 
 func newLeaseHolder(state *stateDir, verify VerifyLease, set *metrics.Set, log *slog.Logger) *leaseHolder {
 	l := &leaseHolder{
@@ -112,19 +112,19 @@ func (l *leaseHolder) load(id *identity) {
 		l.saveLocked()
 	}
 	l.mu.Unlock()
-	l.look()
+	l.notifyChange()
 }
 
 func (l *leaseHolder) check(token string, id *identity) (licensing.Lease, error) {
 	return l.verify(token, id.clusterKey, id.Cluster, id.NodeID, id.keyFingerprint())
 }
 
-// offer takes a lease that came with an answer; the empty one is none. epoch is
-// the newest that the node knows, date the manager's clock, which has a say in
-// what is gone of the lease held (licensing.Tenure.Confirm).
+// offer considers the lease of a manager's answer, which may be empty. epoch is the
+// newest that the node knows. date is the manager's clock, which corrects the used
+// time of the lease held.
 func (l *leaseHolder) offer(token string, id *identity, epoch uint64, date time.Time) {
 	l.mu.Lock()
-	l.takeLocked(token, id, epoch)
+	l.acceptLocked(token, id, epoch)
 	if token == "" && l.lease != nil {
 		before := l.tenure.Doubt
 		l.countLocked()
@@ -135,10 +135,10 @@ func (l *leaseHolder) offer(token string, id *identity, epoch uint64, date time.
 		}
 	}
 	l.mu.Unlock()
-	l.look()
+	l.notifyChange()
 }
 
-func (l *leaseHolder) takeLocked(token string, id *identity, epoch uint64) {
+func (l *leaseHolder) acceptLocked(token string, id *identity, epoch uint64) {
 	if token == "" {
 		return
 	}
@@ -164,7 +164,7 @@ func (l *leaseHolder) takeLocked(token string, id *identity, epoch uint64) {
 	signal(l.kick)
 }
 
-// drop forgets the lease of another life.
+// drop deletes the lease of an earlier enrollment.
 func (l *leaseHolder) drop() {
 	l.mu.Lock()
 	l.token, l.lease, l.tenure, l.fail = "", nil, licensing.Tenure{}, ""
@@ -172,7 +172,7 @@ func (l *leaseHolder) drop() {
 		l.log.Warn("an old lease could not be removed", "err", err)
 	}
 	l.mu.Unlock()
-	l.look()
+	l.notifyChange()
 }
 
 // countLocked brings the tenure up to now.
@@ -191,11 +191,11 @@ func (l *leaseHolder) saveLocked() {
 	}
 }
 
-// run counts until ctx ends, and acts in the moment at which something changes.
+// run counts the lease's time until ctx ends, and wakes when its standing changes.
 func (l *leaseHolder) run(ctx context.Context) {
 	saved := time.Now()
 	for {
-		wait := countEvery
+		wait := leaseSaveInterval
 		if next := l.standing().Next; next > 0 {
 			wait = min(wait, next)
 		}
@@ -206,8 +206,8 @@ func (l *leaseHolder) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 		timer.Stop()
-		l.look()
-		if time.Since(saved) >= countEvery || ctx.Err() != nil {
+		l.notifyChange()
+		if time.Since(saved) >= leaseSaveInterval || ctx.Err() != nil {
 			l.mu.Lock()
 			l.countLocked()
 			l.saveLocked()
@@ -220,8 +220,8 @@ func (l *leaseHolder) run(ctx context.Context) {
 	}
 }
 
-// look tells, once, what has become of the standing since it was told last.
-func (l *leaseHolder) look() {
+// notifyChange logs a change of standing once and calls changed.
+func (l *leaseHolder) notifyChange() {
 	l.mu.Lock()
 	was, now := l.known, l.standingLocked()
 	l.known = now
@@ -254,8 +254,8 @@ func sameRate(a, b *float64) bool {
 	return a == b || a != nil && b != nil && *a == *b
 }
 
-// expires is what a poll says of the lease held; the zero time for none, and
-// for one that has ended: it is worth nothing by whatever clock.
+// expires returns the end of the lease for a poll, or the zero time if no valid lease
+// is held.
 func (l *leaseHolder) expires() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -273,13 +273,13 @@ func (a *Agent) epoch() uint64 {
 	return 0
 }
 
-// leaseChanged makes everyone who goes by the lease look again.
+// leaseChanged wakes the parts that depend on the lease.
 func (a *Agent) leaseChanged() {
-	a.supervisor.wakeUp() // the limit, and the account for the manager
+	a.supervisor.wakeUp() // the limit, and the status for the manager
 	a.gossip.wakeUp()
 }
 
-// note tells of the lease for the status command.
+// note describes the lease for the status command.
 func (l *leaseHolder) note() LeaseNote {
 	l.mu.Lock()
 	defer l.mu.Unlock()

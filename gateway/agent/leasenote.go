@@ -8,7 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
-// LeaseNote tells of the lease held.
+// LeaseNote describes the node's lease.
 type LeaseNote struct {
 	*api.LeaseInfo
 	// State is none, valid, warning, fallen or restored, Since when it began
@@ -61,8 +61,7 @@ func daysText(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
-// joinDetail says why a node that has an identity is no member, before what is
-// known of the manager.
+// joinDetail explains why an enrolled node is not a member.
 func joinDetail(why, membership, detail string) string {
 	if membership == joinMember {
 		return why + "; the manager answers and gives none"

@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// ledger is what the node tells of its configurations, as kept on disk.
+// ledger records on disk which configurations were attempted, applied and proven.
 type ledger struct {
 	Attempted *api.LedgerEntry `json:"attempted,omitempty"`
 	Applied   *api.LedgerEntry `json:"applied,omitempty"`
@@ -24,7 +24,7 @@ type ledger struct {
 }
 
 // stoppedFor reports whether a try of what p wants would only stop a working program
-// again. Somebody has to order the revision anew.
+// again. Somebody has to order the revision again.
 func (l *ledger) stoppedFor(p api.Plan) bool {
 	return l.StoppedFor != nil && p.Revision != nil && l.StoppedFor.RevisionRef == p.Revision.RevisionRef && l.StoppedFor.Since.Equal(p.Revision.Since)
 }
@@ -49,8 +49,8 @@ func (l *ledger) start(ref api.RevisionRef, p api.Plan) {
 	l.Unproven = &u
 }
 
-// killsNode decides whether ref under p has ended the whole node, agent and
-// all, as often as it may.
+// killsNode reports whether ref has ended the whole node too often under plan p to be
+// tried again.
 func (l *ledger) killsNode(ref api.RevisionRef, p api.Plan) bool {
 	u := l.Unproven
 	return u != nil && u.RevisionRef == ref && u.Epoch == p.Epoch && u.Serial == p.Serial && u.Starts >= crashesAfterApply
@@ -75,8 +75,8 @@ func (l *ledger) apply(ref api.RevisionRef, at time.Time) {
 	l.Applied = &api.LedgerEntry{RevisionRef: ref, Time: at}
 }
 
-// good notes that ref has served long enough to go back to. It reports whether
-// that is news.
+// good records ref as the last good configuration, and reports whether that is a
+// change.
 func (l *ledger) good(ref api.RevisionRef, at time.Time) bool {
 	l.Unproven = nil
 	if len(l.LastGood) > 0 && l.LastGood[0].RevisionRef == ref {
@@ -92,8 +92,8 @@ func (l *ledger) good(ref api.RevisionRef, at time.Time) bool {
 	return true
 }
 
-// strike takes ref off the configurations to go back to.
-func (l *ledger) strike(ref api.RevisionRef) {
+// dropLastGood removes ref from the configurations to fall back to.
+func (l *ledger) dropLastGood(ref api.RevisionRef) {
 	var list []api.LedgerEntry
 	for _, e := range l.LastGood {
 		if e.RevisionRef != ref {

@@ -17,10 +17,9 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// leftBehind finds the workers that an agent before this one left in the state
-// folder, still serving, and takes their telemetry again where they send it: their
-// counts are cumulative, so that nothing of the time without an agent is missing.
-// Sockets of dead ones are removed. Those in known are passed over.
+// leftBehind finds the workers of an earlier agent that still serve, and reopens the
+// ports for their telemetry. It removes the sockets of dead workers and skips those in
+// known.
 func leftBehind(ctx context.Context, s *stateDir, r *relay.Relay, known []*process.Process, log *slog.Logger) []*process.Process {
 	paths, err := filepath.Glob(filepath.Join(s.dir, "worker-*.sock"))
 	if err != nil {

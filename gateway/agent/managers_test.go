@@ -104,7 +104,7 @@ func startSimGroup(t *testing.T, planned []string, faults map[string]fault) *sim
 		}
 		return ln.dial(ctx, network, addr)
 	}})
-	a.takePlan(g.plan)
+	a.acceptPlan(g.plan)
 	var wg sync.WaitGroup
 	wg.Go(func() { a.poll(t.Context(), id) })
 	wg.Go(func() { a.reporter.run(t.Context()) })

@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// orders are what a worker is told beside configurations. A new worker knows
-// nothing of the ones before.
+// orders are a worker's settings apart from its configuration. Each new worker needs
+// them again.
 type orders struct {
 	draining bool
 	interval time.Duration
@@ -32,7 +32,7 @@ func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
 	if s.worker == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if p.Drain != s.ordered.draining {
 		if err := s.worker.Drain(ctx, p.Drain); err != nil {
@@ -57,7 +57,7 @@ func (s *supervisor) sendLimit(ctx context.Context) {
 	if s.worker == nil || sameRate(limit, s.ordered.limit) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if err := s.worker.SetLimit(ctx, limit); err != nil {
 		s.log.Warn("the worker did not take the fallback rate", "err", err)

@@ -103,7 +103,7 @@ func (p *poller) follow(ctx context.Context, l *link, first reply) (next string,
 	var began time.Time // of the last held poll
 	older := false      // this manager's plan is older than the node's
 	for ans := first.PlanAnswer; ; {
-		v := p.take(ans)
+		v := p.handleAnswer(ans)
 		if ans.Plan != nil {
 			older = v == planOlder
 		}
@@ -113,7 +113,7 @@ func (p *poller) follow(ctx context.Context, l *link, first reply) (next string,
 			}
 		}
 		if r, ok := scout.found(); ok {
-			p.take(r.PlanAnswer)
+			p.handleAnswer(r.PlanAnswer)
 			return r.addr, nil
 		}
 		if !began.IsZero() && p.renewalDue() {
@@ -146,12 +146,12 @@ func (p *poller) arrived(addr string) {
 		p.paths[addr] = &longPolls{log: a.log}
 	}
 	// Even the same address may lead to a restarted manager, or to another one.
-	a.reporter.again()
+	a.reporter.resend()
 	signal(a.peer.wake)
 }
 
-// take acts on the lease and the plan of an answer.
-func (p *poller) take(ans api.PlanAnswer) verdict {
+// handleAnswer acts on the lease and the plan of an answer.
+func (p *poller) handleAnswer(ans api.PlanAnswer) verdict {
 	a := p.a
 	a.metric(`binnacle_agent_polls_total{result="ok"}`).Inc()
 	if ans.Behind {
@@ -164,7 +164,7 @@ func (p *poller) take(ans api.PlanAnswer) verdict {
 	if ans.Plan == nil {
 		return planSame
 	}
-	return a.takePlan(*ans.Plan)
+	return a.acceptPlan(*ans.Plan)
 }
 
 func (p *poller) renewalDue() bool { return time.Now().After(pki.RenewAt(p.id.cert)) }
@@ -227,8 +227,8 @@ func (a *Agent) exportPause(n int) time.Duration {
 	return retryDelay(n, a.phase(), rand.Float64())
 }
 
-// takePlan judges a plan and passes a new one on.
-func (a *Agent) takePlan(p api.Plan) verdict {
+// acceptPlan judges a plan and passes a new one on.
+func (a *Agent) acceptPlan(p api.Plan) verdict {
 	v := judgePlan(a.plan.Load(), p)
 	switch v {
 	case planOlder:

@@ -13,7 +13,7 @@ type probeResult struct {
 	err    error
 }
 
-// probe asks the worker, beside the loop, whether what runs answers.
+// probe starts a health check of the worker in the background.
 func (s *supervisor) probe() {
 	if s.probeBusy || s.worker == nil {
 		return
@@ -21,16 +21,16 @@ func (s *supervisor) probe() {
 	s.probeBusy = true
 	p := s.worker
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), callTime)
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		defer cancel()
 		err := p.Probe(ctx)
 		s.probed <- probeResult{p, err == nil, err} // has room: one probe at a time
 	}()
 }
 
-// probedNow makes what runs the last good configuration once its probes were
-// answered for long enough.
-func (s *supervisor) probedNow(r probeResult) {
+// recordProbe handles a health check. A configuration becomes last good once it has
+// passed them for long enough.
+func (s *supervisor) recordProbe(r probeResult) {
 	s.probeBusy = false
 	if r.worker != s.worker || s.run == nil {
 		return // of a worker that has been replaced meanwhile
@@ -57,12 +57,12 @@ func (s *supervisor) probedNow(r probeResult) {
 	}
 	s.ledger.good(s.run.ref, time.Now().UTC())
 	s.saveLedger()
-	s.a.state.keepConfigs(s.needed())
+	s.a.state.pruneConfigs(s.needed())
 	s.log.Info("this configuration has served and is the last good one now", "revision", s.run.ref.Number)
 }
 
-// judgeHealth ends a process that lives and has not answered for as long as its
-// runner has patience, which then counts as a crash.
+// judgeHealth kills a process that has failed too many health checks in a row. That
+// counts as a crash.
 func (s *supervisor) judgeHealth(r probeResult) {
 	patience := s.runner.patience()
 	if r.ok || patience == 0 {

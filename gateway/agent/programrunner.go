@@ -20,7 +20,7 @@ const maxUnhealthy = 10
 type programRunner struct {
 	program      *program.Program
 	allow        krakendfile.AllowList
-	values       *values
+	redactor     *redactor
 	drainTimeout time.Duration
 	log          *slog.Logger
 }
@@ -33,7 +33,7 @@ func (r *programRunner) takeOver(context.Context, []byte) (direct *process.Proce
 func (r *programRunner) prepare(_ []byte, ref api.RevisionRef, raw []byte) (*running, error) {
 	effective := raw
 	if ref.Number != 0 {
-		lookup, filled := r.values.filling(r.allow)
+		lookup, filled := r.redactor.recordingLookup(r.allow)
 		defer filled()
 		var err error
 		if effective, err = r.program.Fill(raw, lookup); err != nil {

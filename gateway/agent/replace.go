@@ -9,22 +9,22 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// replace starts a process for next and brings it to serve. The one before drains
-// then, or had to end first if the two cannot run side by side. On error the old
-// one serves on, or none runs and the next revive starts what ran.
+// replace starts a process for next. The old one drains afterwards, or stops first if
+// the two cannot run side by side. On error the old one keeps serving, or the next
+// revive restarts it.
 func (s *supervisor) replace(ctx context.Context, next *running) error {
-	ctx, cancel := context.WithTimeout(ctx, applyTime)
+	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	old := s.worker
 	if old != nil && !s.runner.sideBySide() {
-		s.turnAway(ctx, old)
+		s.drainBeforeRestart(ctx, old)
 		defer func() { s.away = false }()
 	}
 	o := orders{interval: s.interval(), limit: s.a.lease.limit()}
 	p, settle, err := s.runner.launch(ctx, next, s.run, old, o)
 	if err == nil {
 		s.a.metric("binnacle_agent_worker_starts_total").Inc()
-		err = s.begin(ctx, p, next, &o)
+		err = s.activate(ctx, p, next, &o)
 		settle(err == nil)
 	}
 	if err != nil {
@@ -43,9 +43,9 @@ func (s *supervisor) replace(ctx context.Context, next *running) error {
 	return nil
 }
 
-// turnAway says that this node takes no new traffic, and gives load balancers the
+// drainBeforeRestart says that this node takes no new traffic, and gives load balancers the
 // drain delay to notice, before the one program that serves is stopped.
-func (s *supervisor) turnAway(ctx context.Context, p *process.Process) {
+func (s *supervisor) drainBeforeRestart(ctx context.Context, p *process.Process) {
 	if s.ordered.draining || s.a.opts.DrainDelay <= 0 {
 		return
 	}
@@ -64,7 +64,7 @@ func (s *supervisor) turnAway(ctx context.Context, p *process.Process) {
 // stopped.
 type stoppedForError struct{ error }
 
-// Error says it.
+// Error returns the cause, and says that traffic was interrupted.
 func (e *stoppedForError) Error() string {
 	return "the program was stopped for this, and did not come to serve: " + e.error.Error()
 }
@@ -72,8 +72,8 @@ func (e *stoppedForError) Error() string {
 // Unwrap returns what failed.
 func (e *stoppedForError) Unwrap() error { return e.error }
 
-// begin brings next to serve in a new process, or ends it.
-func (s *supervisor) begin(ctx context.Context, p *process.Process, next *running, o *orders) error {
+// activate applies next in a new process, and kills the process if that fails.
+func (s *supervisor) activate(ctx context.Context, p *process.Process, next *running, o *orders) error {
 	if o.limit != nil { // before it serves
 		if err := p.SetLimit(ctx, o.limit); err != nil {
 			s.log.Warn("a new worker did not take the fallback rate", "err", err)
@@ -88,7 +88,7 @@ func (s *supervisor) begin(ctx context.Context, p *process.Process, next *runnin
 		select {
 		case <-p.Exited():
 			err = errors.Join(p.Cause(), err)
-		case <-time.After(callTime):
+		case <-time.After(callTimeout):
 		}
 	}
 	p.Kill()
@@ -97,8 +97,9 @@ func (s *supervisor) begin(ctx context.Context, p *process.Process, next *runnin
 	return err
 }
 
-// again starts another process with what ran already. Its crashes stay counted.
-func (s *supervisor) again(ctx context.Context) error {
+// respawn starts another process with the current configuration. Its crashes stay
+// counted.
+func (s *supervisor) respawn(ctx context.Context) error {
 	run := s.run
 	next, err := s.runner.prepare(s.own, run.ref, run.raw)
 	if err != nil {
@@ -112,7 +113,7 @@ func (s *supervisor) again(ctx context.Context) error {
 	return nil
 }
 
-// retire lets a worker finish what it has in flight and end, beside the rest.
+// retire drains and stops a replaced worker in the background.
 func (s *supervisor) retire(p *process.Process) {
 	limit := s.drainLimit()
 	s.retiring.Go(func() {
@@ -136,7 +137,7 @@ func (s *supervisor) drainLimit() time.Duration {
 // configuration takes over.
 func (s *supervisor) restart(ctx context.Context, id string) {
 	s.log.Info("restarting the worker as ordered", "order", id)
-	if err := s.again(ctx); err != nil {
+	if err := s.respawn(ctx); err != nil {
 		if ctx.Err() != nil {
 			return
 		}

@@ -11,13 +11,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// reporter sends the node's own account to the manager at each change, and
-// keeps trying with the newest one. Accounts in between are skipped: each is
-// whole.
+// reporter sends the node's status to the manager at each change, and retries with the
+// newest one. Each report is complete, so older ones can be skipped.
 type reporter struct {
 	a    *Agent
 	wake chan struct{}
-	// sending is held to send: an account must not arrive after a newer one.
+	// sending is held to send: a status must not arrive after a newer one.
 	sending chan struct{}
 	runID   string // tells this start of the agent from others
 	count   uint64 // of reports sent; guarded by sending
@@ -31,9 +30,9 @@ func newReporter(a *Agent) *reporter {
 	return &reporter{a: a, runID: strconv.FormatUint(rand.Uint64(), 36), wake: make(chan struct{}, 1), sending: make(chan struct{}, 1)}
 }
 
-// set takes a new account. Each that leaves the node passes here.
+// set stores a new status, with the node's secrets redacted.
 func (r *reporter) set(s api.Status) {
-	s = putBackIn(r.a.values, s)
+	s = redactAll(r.a.redactor, s)
 	r.mu.Lock()
 	changed := !reflect.DeepEqual(s, r.status)
 	r.status = s
@@ -44,15 +43,15 @@ func (r *reporter) set(s api.Status) {
 	}
 }
 
-// get returns the newest account.
+// get returns the newest status.
 func (r *reporter) get() api.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.status
 }
 
-// again sends the account once more although it has not changed.
-func (r *reporter) again() {
+// resend sends the status once more although it has not changed.
+func (r *reporter) resend() {
 	r.mu.Lock()
 	r.dirty = true
 	r.mu.Unlock()
@@ -106,7 +105,7 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
-// send sends the newest account.
+// send sends the newest status.
 func (r *reporter) send(ctx context.Context) error {
 	id, c := r.a.identity.Load(), r.a.managers.client()
 	if id == nil || c == nil {
@@ -119,7 +118,7 @@ func (r *reporter) send(ctx context.Context) error {
 		return ctx.Err()
 	}
 	s := r.get()
-	s.LeaseEnded = !r.a.lease.member() // as of now: the account may be older
+	s.LeaseEnded = !r.a.lease.member() // as of now: the status may be older
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	r.count++

@@ -8,19 +8,17 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 )
 
-// runner is how the one thing that an agent supervises is run: our own worker
-// (workerRunner), or any other program (programRunner). It knows how to make
-// processes; when, and with which configuration, decides the supervisor, whose
-// goroutine calls all of it.
+// runner starts the processes that an agent supervises: our own worker (workerRunner)
+// or any other program (programRunner). The supervisor decides when, and only its
+// goroutine calls these methods.
 type runner interface {
-	// takeOver finds what an earlier agent left running and opens what the first
-	// start needs. direct, if not nil, is directed on; those in replace end once
-	// another process serves.
+	// takeOver finds the processes of an earlier agent and prepares the first start.
+	// direct, if not nil, stays in use. Those in replace end once another process serves.
 	takeOver(ctx context.Context, own []byte) (direct *process.Process, replace []*process.Process, err error)
-	// prepare makes of a configuration, raw, what is to run on this node. Number 0
-	// is the node's own file.
+	// prepare merges and resolves a configuration for this node. Number 0 is the node's
+	// own file.
 	prepare(own []byte, ref api.RevisionRef, raw []byte) (*running, error)
-	// check refuses, before anything is touched, what would not run.
+	// check validates a configuration before anything is changed.
 	check(ctx context.Context, next *running) error
 	// launch starts a process for next, which serves once it has applied it. What
 	// cannot run beside old stops old first. settle, not nil without an error, is
@@ -43,6 +41,6 @@ type runner interface {
 	patience() int
 	// port is where the traffic comes in.
 	port() int
-	// close ends what outlives processes.
+	// close releases the sockets that outlive single processes.
 	close()
 }

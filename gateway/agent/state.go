@@ -44,7 +44,7 @@ const (
 	fileLease    = "lease.json"
 	fileLock     = "agent.lock"
 	filePeers    = "peers.json"
-	fileFree     = "free.json"
+	fileExempt   = "free.json"
 	fileBundle   = "bootstrap.json"
 	dirConfigs   = "configs"
 	// socketAgent answers the status command.
@@ -149,8 +149,7 @@ func (s *stateDir) Load(name string) ([]byte, error) {
 	return nil, fmt.Errorf("load %s: %w", path, fs.ErrNotExist)
 }
 
-// saveTwice is Save for what is written once in a node's life, so that it has a
-// version before it as well.
+// saveTwice saves a file that is never rewritten, so that it also has a backup.
 func (s *stateDir) saveTwice(name string, body []byte) error {
 	if err := s.Save(name, body); err != nil {
 		return err
@@ -225,8 +224,8 @@ func (s *stateDir) loadConfig(sha string) ([]byte, error) {
 	return raw, nil
 }
 
-// keepConfigs deletes all configurations but those.
-func (s *stateDir) keepConfigs(shas map[string]bool) {
+// pruneConfigs deletes all configurations but those.
+func (s *stateDir) pruneConfigs(shas map[string]bool) {
 	entries, err := os.ReadDir(filepath.Join(s.dir, dirConfigs))
 	if err != nil {
 		s.log.Warn("old configurations were not cleaned up", "err", err)

@@ -143,7 +143,7 @@ func TestConfigsAreProvedByTheirHash(t *testing.T) {
 			t.Errorf("loadConfig(%q): got %v; want that it does not exist", bad, err)
 		}
 	}
-	s.keepConfigs(map[string]bool{})
+	s.pruneConfigs(map[string]bool{})
 	if _, err := s.loadConfig(sha); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("after cleaning up: got %v", err)
 	}

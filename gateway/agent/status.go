@@ -15,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
-// NodeStatus is a node's account to its own operator, who may be cut off from
+// NodeStatus is a node's status to its own operator, who may be cut off from
 // the manager: the answer to the status command.
 type NodeStatus struct {
 	Version string    `json:"version"`
@@ -95,7 +95,7 @@ func peersOf(members []gossip.Member) []GossipPeer {
 	return out
 }
 
-// Status returns the node's account.
+// Status returns the node's status.
 func (a *Agent) Status() NodeStatus {
 	s := NodeStatus{Version: binnacle.Version, PID: os.Getpid(), Started: a.started, Managers: slices.Clone(a.managers.ranking()), Status: a.reporter.get()}
 	a.mu.Lock()

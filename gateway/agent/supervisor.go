@@ -16,9 +16,8 @@ import (
 // ed25519Key shortens signatures.
 type ed25519Key = ed25519.PrivateKey
 
-// supervisor owns what serves and the ledger, and reconciles them with what the
-// plan says. All of it happens in the goroutine of loop; the others leave word
-// with wakeUp.
+// supervisor owns the serving process and the ledger, and reconciles them with the
+// plan. It works in the goroutine of loop; other goroutines only call wakeUp.
 type supervisor struct {
 	a    *Agent
 	log  *slog.Logger
@@ -47,12 +46,12 @@ type supervisor struct {
 }
 
 const (
-	// applyTime bounds bringing one configuration to serve.
-	applyTime = 60 * time.Second
-	// callTime bounds the small calls to a worker.
-	callTime = 5 * time.Second
-	// probeEvery is the pause between two probes of what runs.
-	probeEvery = time.Second
+	// applyTimeout bounds bringing one configuration to serve.
+	applyTimeout = 60 * time.Second
+	// callTimeout bounds the small calls to a worker.
+	callTimeout = 5 * time.Second
+	// probeInterval is the pause between two probes of what runs.
+	probeInterval = time.Second
 )
 
 func newSupervisor(a *Agent) *supervisor {
@@ -64,7 +63,7 @@ func (s *supervisor) wakeUp() { signal(s.wake) }
 
 // loop supervises until ctx ends. The worker serves on then.
 func (s *supervisor) loop(ctx context.Context) {
-	tick := time.NewTicker(probeEvery)
+	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	for {
 		s.reconcile(ctx)
@@ -87,7 +86,7 @@ func (s *supervisor) loop(ctx context.Context) {
 			s.probe()
 			s.upgradeWorker(ctx)
 		case r := <-s.probed:
-			s.probedNow(r)
+			s.recordProbe(r)
 		case <-ctx.Done():
 			timer.Stop()
 			return
@@ -96,7 +95,7 @@ func (s *supervisor) loop(ctx context.Context) {
 	}
 }
 
-// nextTry is the time until something is due that no channel tells of.
+// nextTry returns the time until the next retry of a fetch or a start.
 func (s *supervisor) nextTry() time.Duration {
 	d := time.Hour
 	if !s.retryAt.IsZero() {
@@ -135,13 +134,13 @@ func (s *supervisor) reconcile(ctx context.Context) {
 }
 
 func (s *supervisor) saveLedger() {
-	s.ledger = putBackIn(s.a.values, s.ledger) // the next agent may not know the values
+	s.ledger = redactAll(s.a.redactor, s.ledger) // the next agent may not know the values
 	if err := s.a.state.saveJSON(fileLedger, s.ledger); err != nil {
 		s.log.Error("the ledger could not be kept on disk", "err", err)
 	}
 }
 
-// report gives the newest account to those who pass it on.
+// report publishes the node's status to the reporter and to gossip.
 func (s *supervisor) report() {
 	if port := s.runner.port(); port != 0 {
 		s.a.trafficPort.Store(int32(port))
@@ -163,11 +162,10 @@ func (s *supervisor) report() {
 	s.a.setStatus(st, s.worker)
 }
 
-// sayNotReady turns the node's readiness red and serves on, taking new clients,
-// so that load balancers look elsewhere before the listeners close: until no
-// request has come for control.QuietEnough, for the drain delay at most. A node that was
-// drained before has said it long ago.
-func (s *supervisor) sayNotReady(ctx context.Context) {
+// drainBeforeStop fails the readiness check and keeps serving, so that load balancers
+// turn away before the listeners close. It returns when traffic has ceased, or after
+// the drain delay.
+func (s *supervisor) drainBeforeStop(ctx context.Context) {
 	if s.worker == nil || s.ordered.draining || s.a.opts.DrainDelay <= 0 {
 		return
 	}

@@ -59,7 +59,7 @@ func (s *supervisor) upgradeWorker(ctx context.Context) {
 	if s.worker == nil || s.run == nil || !s.runner.outdated(time.Now()) {
 		return
 	}
-	err := s.again(ctx)
+	err := s.respawn(ctx)
 	switch {
 	case err == nil:
 		s.a.metric(`binnacle_agent_worker_upgrades_total{result="ok"}`).Inc()

@@ -23,7 +23,7 @@ type workerRunner struct {
 	file     string // the node's own file
 	readFile func(path string) ([]byte, error)
 	allow    krakendfile.AllowList
-	values   *values
+	redactor *redactor
 	log      *slog.Logger
 
 	listener net.Listener
@@ -38,7 +38,7 @@ func (r *workerRunner) takeOver(ctx context.Context, own []byte) (direct *proces
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", r.file, err)
 	}
-	for end := time.Now().Add(lostWorkerTime); ; {
+	for end := time.Now().Add(lostWorkerTimeout); ; {
 		found := leftBehind(ctx, r.launcher.state, r.launcher.relay, replace, r.log)
 		r.adopt(ctx, found, settings)
 		replace = append(replace, found...)
@@ -51,7 +51,7 @@ func (r *workerRunner) takeOver(ctx context.Context, own []byte) (direct *proces
 		if !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(end) {
 			return nil, replace, err
 		}
-		if err := sleep(ctx, lostWorkerTime/20); err != nil {
+		if err := sleep(ctx, lostWorkerTimeout/20); err != nil {
 			return nil, replace, err
 		}
 	}
@@ -59,10 +59,10 @@ func (r *workerRunner) takeOver(ctx context.Context, own []byte) (direct *proces
 	return nil, replace, nil
 }
 
-// lostWorkerTime is how long a port in use may turn out to be that of this node's
+// lostWorkerTimeout is how long a port in use may turn out to be that of this node's
 // own worker, whose control socket was removed with the rest of the state folder
 // and comes back.
-const lostWorkerTime = 3 * control.KeepEvery
+const lostWorkerTimeout = 3 * control.KeepEvery
 
 // adopt takes over the socket at the address of the settings, if one of the workers
 // has it.
@@ -93,10 +93,10 @@ func (r *workerRunner) prepare(own []byte, ref api.RevisionRef, raw []byte) (*ru
 			return nil, fmt.Errorf("join the revision with the node's own file: %w", err)
 		}
 	}
-	lookup, filled := r.values.filling(r.allow)
+	lookup, filled := r.redactor.recordingLookup(r.allow)
 	defer filled()
 	if next.effective, err = krakendfile.ResolveBy(merged, lookup); err != nil {
-		return nil, fmt.Errorf("fill in the node's own values: %w", err)
+		return nil, fmt.Errorf("fill in the node's own redactor: %w", err)
 	}
 	if next.settings, err = engine.SettingsOf(next.effective); err != nil {
 		return nil, err

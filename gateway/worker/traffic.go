@@ -92,8 +92,8 @@ func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) er
 	return t.ApplyWithin(ctx, raw, ref, nil)
 }
 
-// ApplyWithin is Apply for a configuration that others wrote, which reaches no more of
-// this machine than it has leave for; nil is for everything.
+// ApplyWithin is Apply for a pushed revision, which may use only the files and Lua
+// libraries in leave. A nil leave allows all.
 func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
 	t.applying.Lock()
 	defer t.applying.Unlock()
@@ -212,7 +212,7 @@ func (t *Traffic) accept(srv *engine.Server, ln net.Listener) {
 	}
 }
 
-// Status fills in what a Traffic knows of a worker's account.
+// Status fills in what a Traffic knows of a worker's status.
 func (t *Traffic) Status() control.WorkerStatus {
 	t.mu.Lock()
 	defer t.mu.Unlock()

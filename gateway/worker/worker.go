@@ -184,7 +184,7 @@ type worker struct {
 	stop    chan time.Duration // has room for the one stop that counts
 }
 
-// agentGone is told when the last control connection has ended.
+// agentGone is called when the last control connection has ended.
 func (w *worker) agentGone() {
 	if !w.launch.DieWithParent || w.traffic.Status().Stopping {
 		return
@@ -206,7 +206,7 @@ func (w *worker) status() control.WorkerStatus {
 	return s
 }
 
-// handle does what the agent says.
+// handle answers one call of the agent.
 func (w *worker) handle(ctx context.Context, method string, body json.RawMessage) (any, []*os.File, error) {
 	switch method {
 	case control.MethodApply:

@@ -98,8 +98,8 @@ func (p *Process) Gone() bool {
 // Running reports whether this agent has started the process.
 func (p *Process) Running() bool { return p.cmd != nil }
 
-// Start runs cmd. At its end, ended makes the cause of what Wait said and puts
-// away what belonged to the process.
+// Start runs cmd. When it exits, ended turns the error of Wait into the cause and
+// cleans up.
 func (p *Process) Start(cmd *exec.Cmd, dieWithParent bool, ended func(err error) (cause error)) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

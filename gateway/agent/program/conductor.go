@@ -35,22 +35,22 @@ func (c *conductor) Apply(ctx context.Context, ref api.RevisionRef, effective []
 	before := c.loaded
 	if before != nil && bytes.Equal(before, effective) {
 		if b, _, err := c.pr.changedByHand(); err != nil || !bytes.Equal(b, effective) {
-			if err := c.pr.place(effective); err != nil {
+			if err := c.pr.install(effective); err != nil {
 				return err
 			}
 		}
-		c.took(ref, effective)
+		c.recordApplied(ref, effective)
 		return c.settle(ctx)
 	}
 	if c.pr.Reload == "" {
 		return &control.Error{Method: control.MethodApply, Code: control.CodeRestart, Message: "there is no reload command"}
 	}
-	if err := c.pr.place(effective); err != nil {
+	if err := c.pr.install(effective); err != nil {
 		return err
 	}
 	err := c.reload(ctx)
 	if err == nil {
-		c.took(ref, effective)
+		c.recordApplied(ref, effective)
 		return nil
 	}
 	if before == nil {
@@ -58,7 +58,7 @@ func (c *conductor) Apply(ctx context.Context, ref api.RevisionRef, effective []
 	}
 	rctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.pr.Settle)
 	defer cancel()
-	if perr := c.pr.place(before); perr != nil {
+	if perr := c.pr.install(before); perr != nil {
 		return errors.Join(err, perr)
 	}
 	if !c.p.Gone() {
@@ -69,20 +69,20 @@ func (c *conductor) Apply(ctx context.Context, ref api.RevisionRef, effective []
 	return err
 }
 
-// took notes what the program runs, also for the next agent.
-func (c *conductor) took(ref api.RevisionRef, effective []byte) {
+// recordApplied notes what the program runs, also for the next agent.
+func (c *conductor) recordApplied(ref api.RevisionRef, effective []byte) {
 	c.loaded = effective
 	c.revision.Store(uint64(ref.Number))
 	start, err := process.StartTime(c.p.PID)
 	if err != nil {
 		return // it has ended, which is told elsewhere
 	}
-	way := c.pr.way
+	port := c.pr.relayPort
 	if c.p.Relay != nil {
-		way = c.p.Relay // it was started by an agent with another one
+		port = c.p.Relay // it was started by an agent with another one
 	}
 	saved := savedProgram{PID: c.p.PID, Start: start, Instance: c.p.Instance, Revision: ref.Number, SHA256: hashOf(effective),
-		Relay: strings.TrimPrefix(way.URL, "http://")}
+		Relay: strings.TrimPrefix(port.URL, "http://")}
 	if err := c.pr.saveJSON(fileProgram, saved); err != nil {
 		c.pr.log.Warn("should this agent die, the next one will not know the program that runs", "err", err)
 	}
@@ -100,8 +100,8 @@ func (c *conductor) reload(ctx context.Context) error {
 	return c.settle(ctx)
 }
 
-// Drain does nothing: the node is not ready, so nobody is sent here; a stock
-// program has no word for more.
+// Drain does nothing: a stock program cannot be told to drain. The node leaves
+// discovery all the same.
 func (c *conductor) Drain(context.Context, bool) error { return nil }
 
 // Quiet knows nothing: a program's requests do not pass through us.

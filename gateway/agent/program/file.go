@@ -37,9 +37,9 @@ func (pr *Program) changedByHand() (b []byte, changed bool, err error) {
 	return b, true, nil
 }
 
-// place makes b the program's configuration file, atomically, with the mode and
+// install makes b the program's configuration file, atomically, with the mode and
 // the owner of the one before.
-func (pr *Program) place(b []byte) error {
+func (pr *Program) install(b []byte) error {
 	hash := hashOf(b)
 	if len(pr.written) == 0 || pr.written[0] != hash {
 		// Known as ours before it is there; the one before is there still.
@@ -96,7 +96,7 @@ func (pr *Program) Fill(raw []byte, lookup func(kind, name string) (string, erro
 	out := textReference.ReplaceAllFunc(raw, func(ref []byte) []byte {
 		switch {
 		case bytes.Equal(ref, relayPort):
-			_, port, _ := strings.Cut(strings.TrimPrefix(pr.way.URL, "http://"), ":")
+			_, port, _ := strings.Cut(strings.TrimPrefix(pr.relayPort.URL, "http://"), ":")
 			return []byte(port)
 		case bytes.HasPrefix(ref, []byte("$$")):
 			return ref[1:]

@@ -12,18 +12,17 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// output takes what a program writes, so that its last words are known when it ends.
-// A process of its own does it: the program runs on when the agent dies, and must
-// not die of a closed pipe.
+// output keeps the last lines that a program writes. A separate process does the
+// copying, because the program must not die of a closed pipe when the agent ends.
 type output struct {
 	in    *os.File // for the program; ours is closed once it runs
 	file  string   // has the last words in the end
 	ended chan struct{}
 }
 
-// lastWordsTime is how long the last words may take once the program has ended.
-// Others that it started may hold its output open.
-const lastWordsTime = 2 * time.Second
+// outputTimeout bounds the wait for output after the program has ended. Its children
+// may hold the pipe open.
+const outputTimeout = 2 * time.Second
 
 func (pr *Program) outputFile(instance string) string {
 	return filepath.Join(pr.host.Dir, "program-"+instance+".out")
@@ -60,7 +59,7 @@ func (pr *Program) startOutput(instance string) (*output, error) {
 func (o *output) last() string {
 	select {
 	case <-o.ended:
-	case <-time.After(lastWordsTime):
+	case <-time.After(outputTimeout):
 		return ""
 	}
 	return takeLastWords(o.file)

@@ -39,7 +39,7 @@ const (
 	fileProgram   = "program.json"
 )
 
-// Host is what a program uses of the node that runs it.
+// Host is the part of the node that a program uses.
 type Host struct {
 	// ConfigFile is what the program reads and the agent writes.
 	ConfigFile string
@@ -63,8 +63,8 @@ type Program struct {
 	secret bool // values of this node were filled in
 
 	// way is where programs send their telemetry, one after the other.
-	way     *relay.Port
-	serving atomic.Pointer[conductor] // whose telemetry it is; nil before the first
+	relayPort *relay.Port
+	serving   atomic.Pointer[conductor] // whose telemetry it is; nil before the first
 	// written are the hashes of what we wrote to file, newest first: any other
 	// content is a change by hand.
 	written []string
@@ -81,7 +81,7 @@ func New(o Options, host Host) (*Program, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return pr, own, pr.openWay()
+	return pr, own, pr.openRelayPort()
 }
 
 // findOwn returns the node's own file.
@@ -100,9 +100,9 @@ func (pr *Program) findOwn() ([]byte, error) {
 	return own, nil
 }
 
-// openWay opens the way for telemetry: at the port that was asked for, else where it
-// was for an earlier agent, else anywhere. Telemetry stops no program.
-func (pr *Program) openWay() (err error) {
+// openRelayPort opens the port for telemetry: the configured one, else that of an
+// earlier agent, else a free one.
+func (pr *Program) openRelayPort() (err error) {
 	want := relay.AnyPort
 	var s savedProgram
 	if pr.OTLPPort != 0 {
@@ -110,17 +110,17 @@ func (pr *Program) openWay() (err error) {
 	} else if pr.loadJSON(fileProgram, &s) == nil && s.Relay != "" {
 		want = s.Relay
 	}
-	pr.way, err = pr.host.Relay.Open(want, pr.revision)
+	pr.relayPort, err = pr.host.Relay.Open(want, pr.revision)
 	if err != nil && want != relay.AnyPort {
 		if pr.OTLPPort != 0 {
 			pr.log.Error("the port for telemetry is another program's: another one is used, and what names this one sends its telemetry elsewhere", "err", err)
 		}
-		pr.way, err = pr.host.Relay.Open(relay.AnyPort, pr.revision)
+		pr.relayPort, err = pr.host.Relay.Open(relay.AnyPort, pr.revision)
 	}
 	return err
 }
 
-// revision is what the telemetry that comes in is of.
+// revision returns the revision that incoming telemetry belongs to.
 func (pr *Program) revision() binnacle.Revision {
 	if c := pr.serving.Load(); c != nil {
 		return c.current()
@@ -128,8 +128,8 @@ func (pr *Program) revision() binnacle.Revision {
 	return 0
 }
 
-// Close ends the way for telemetry.
-func (pr *Program) Close() { pr.way.Close() }
+// Close closes the port for telemetry.
+func (pr *Program) Close() { pr.relayPort.Close() }
 
 // KeepOwn keeps the node's own file, which a revision may take the place of.
 func (pr *Program) KeepOwn(b []byte) error {
@@ -146,7 +146,7 @@ func (pr *Program) Reread(runs []byte) (b []byte, changed bool, err error) {
 	if b, changed, err = pr.changedByHand(); err != nil || !changed {
 		return nil, false, err
 	}
-	if err := pr.place(runs); err != nil {
+	if err := pr.install(runs); err != nil {
 		return nil, false, fmt.Errorf("put the file back as it was: %w", err)
 	}
 	return b, true, nil
@@ -162,15 +162,14 @@ func (pr *Program) Launch(effective []byte, old *process.Process, limit time.Dur
 			pr.log.Warn("the program did not end in order", "err", err)
 		}
 	}
-	if err := pr.place(effective); err != nil {
+	if err := pr.install(effective); err != nil {
 		return nil, err
 	}
 	return pr.start(effective)
 }
 
-// PutBack makes a configuration that ran before stand in the file again, after
-// another one has failed.
-func (pr *Program) PutBack(effective []byte) error { return pr.place(effective) }
+// PutBack restores the previous configuration file after a revision has failed.
+func (pr *Program) PutBack(effective []byte) error { return pr.install(effective) }
 
 // Check runs the check command on a configuration.
 func (pr *Program) Check(ctx context.Context, effective []byte) error {

@@ -99,7 +99,7 @@ func TestFilesWithValues(t *testing.T) {
 		if err := pr.Check(t.Context(), b); err != nil {
 			t.Fatal(err)
 		}
-		if err := pr.place(b); err != nil {
+		if err := pr.install(b); err != nil {
 			t.Fatal(err)
 		}
 		fi, err := os.Stat(file)

@@ -97,7 +97,7 @@ func (pr *Program) environment(p *process.Process) []string {
 		env = append(env, "OTEL_SERVICE_NAME="+filepath.Base(pr.Command[0]))
 	}
 	return append(env,
-		"OTEL_EXPORTER_OTLP_ENDPOINT="+pr.way.URL, "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
+		"OTEL_EXPORTER_OTLP_ENDPOINT="+pr.relayPort.URL, "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
 		"OTEL_RESOURCE_ATTRIBUTES="+strings.Join(add, ","))
 }
 
@@ -122,7 +122,7 @@ func (pr *Program) LeftBehind() *process.Process {
 	}
 	p.Conductor = c
 	pr.serving.Store(c)
-	if "http://"+s.Relay != pr.way.URL {
+	if "http://"+s.Relay != pr.relayPort.URL {
 		var err error
 		if p.Relay, err = pr.host.Relay.Open(s.Relay, c.current); err != nil {
 			pr.log.Warn("the telemetry of a program that outlived its agent is lost until it is restarted", "program_pid", s.PID, "err", err)
@@ -142,7 +142,7 @@ func (pr *Program) LeftBehind() *process.Process {
 		}
 		p.ClearGroup()
 		err := errors.New("it ended; its status only the agent that started it could have known")
-		time.Sleep(lastWordsTime / 10) // for the process that has its output
+		time.Sleep(outputTimeout / 10) // for the process that has its output
 		if last := takeLastWords(pr.outputFile(s.Instance)); last != "" {
 			err = fmt.Errorf("%w: %s", err, last)
 		}

@@ -32,7 +32,7 @@ func mark(v reflect.Value, text string) {
 		mark(v.Index(0), text)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.IsExported() && !slices.Contains(forMachines, f.Name) {
+			if f := v.Type().Field(i); f.IsExported() && !slices.Contains(unredactedFields, f.Name) {
 				mark(v.Field(i), text)
 			}
 		}
@@ -50,8 +50,8 @@ func TestNoValueInReports(t *testing.T) {
 		t.Setenv("BINNACLE_TEST_"+name, value)
 		allow.Env = append(allow.Env, "BINNACLE_TEST_"+name)
 	}
-	v := new(values)
-	lookup, filled := v.filling(allow)
+	v := new(redactor)
+	lookup, filled := v.recordingLookup(allow)
 	for name := range secrets {
 		if _, err := lookup("env", "BINNACLE_TEST_"+name); err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestNoValueInReports(t *testing.T) {
 		secrets["QUOTED"], string(quoted), secrets["LINES"], "line 2: marked-4", "marked-5",
 	} {
 		var log bytes.Buffer
-		r := &reporter{a: &Agent{values: v}, wake: make(chan struct{}, 1)}
+		r := &reporter{a: &Agent{redactor: v}, wake: make(chan struct{}, 1)}
 		var s api.Status
 		mark(reflect.ValueOf(&s).Elem(), "it says "+text+".")
 		r.set(s)

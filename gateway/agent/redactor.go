@@ -16,28 +16,29 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// values knows which values of this node were filled in for which references, and
-// puts the references back into every text that leaves the node: they are secrets
-// which neither the manager nor its users shall see. It is safe for concurrent use.
-type values struct {
+// redactor replaces the values of ${env:…} and ${file:…} with their references in all
+// text that leaves the node, because they may be secrets. It is safe for concurrent
+// use.
+type redactor struct {
 	mu     sync.Mutex          // guards what follows
 	recent []map[string]string // value to reference, by configuration, newest first
 	back   *strings.Replacer   // nil without values
 }
 
 const (
-	// keptValues is of how many configurations the values are known: what runs, what
-	// was tried beside it, and one to go back to.
+	// keptValues is the number of configurations whose values are remembered: the running
+	// one, an attempted one and a fallback.
 	keptValues = 3
-	// minValue is the shortest value that is put back. Shorter ones are in any text,
-	// and no secrets.
+	// minValue is the length of the shortest value that is redacted. Shorter ones occur in
+	// any text.
 	minValue = 4
-	// maxValueLines is the largest value whose lines are known apart.
+	// maxValueLines is the size of the largest value whose lines are also redacted one by
+	// one.
 	maxValueLines = 64 << 10
 )
 
-// filling returns a lookup for one configuration that remembers what it finds.
-func (v *values) filling(allow krakendfile.AllowList) (lookup func(kind, name string) (string, error), filled func()) {
+// recordingLookup returns a lookup for one configuration that remembers what it finds.
+func (v *redactor) recordingLookup(allow krakendfile.AllowList) (lookup func(kind, name string) (string, error), filled func()) {
 	found := map[string]string{}
 	lookup = func(kind, name string) (string, error) {
 		value, err := allow.Lookup(kind, name)
@@ -49,7 +50,7 @@ func (v *values) filling(allow krakendfile.AllowList) (lookup func(kind, name st
 	return lookup, func() { v.remember(found) }
 }
 
-func (v *values) remember(found map[string]string) {
+func (v *redactor) remember(found map[string]string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(found) == 0 || slices.ContainsFunc(v.recent, func(m map[string]string) bool { return reflect.DeepEqual(m, found) }) {
@@ -109,8 +110,8 @@ func formsOf(value string) []string {
 	return forms
 }
 
-// putBack returns text with references in the place of values.
-func (v *values) putBack(text string) string {
+// redact returns text with references in the place of values.
+func (v *redactor) redact(text string) string {
 	v.mu.Lock()
 	back := v.back
 	v.mu.Unlock()
@@ -120,24 +121,22 @@ func (v *values) putBack(text string) string {
 	return back.Replace(text)
 }
 
-// forMachines are the fields of an account that are no texts: addresses, hashes and
-// ids, which a value may equal by chance.
-var forMachines = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID"}
+// unredactedFields hold addresses, hashes and ids, which a value may equal by chance.
+var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID"}
 
-// putBackIn does it for all texts of an account, and of all that it refers to. It
-// returns a copy where something changes.
-func putBackIn[T any](v *values, account T) T {
+// redactAll returns a deep copy of x with its strings redacted.
+func redactAll[T any](v *redactor, x T) T {
 	out := reflect.New(reflect.TypeFor[T]()).Elem()
-	out.Set(v.copyOf(reflect.ValueOf(&account).Elem()))
+	out.Set(v.copyOf(reflect.ValueOf(&x).Elem()))
 	return out.Interface().(T)
 }
 
-func (v *values) copyOf(x reflect.Value) reflect.Value {
+func (v *redactor) copyOf(x reflect.Value) reflect.Value {
 	out := reflect.New(x.Type()).Elem()
 	out.Set(x)
 	switch x.Kind() {
 	case reflect.String:
-		out.SetString(v.putBack(x.String()))
+		out.SetString(v.redact(x.String()))
 	case reflect.Pointer:
 		if !x.IsNil() {
 			out.Set(reflect.New(x.Type().Elem()))
@@ -159,7 +158,7 @@ func (v *values) copyOf(x reflect.Value) reflect.Value {
 		}
 	case reflect.Struct:
 		for i := range x.NumField() {
-			if f := x.Type().Field(i); f.IsExported() && !slices.Contains(forMachines, f.Name) {
+			if f := x.Type().Field(i); f.IsExported() && !slices.Contains(unredactedFields, f.Name) {
 				out.Field(i).Set(v.copyOf(x.Field(i)))
 			}
 		}
@@ -167,20 +166,19 @@ func (v *values) copyOf(x reflect.Value) reflect.Value {
 	return out
 }
 
-// logTo returns a logger whose lines say references in the place of values: logs are
-// sent to where others read them.
-func (v *values) logTo(log *slog.Logger) *slog.Logger {
-	return slog.New(valuesHandler{log.Handler(), v})
+// logTo returns a logger that redacts its records.
+func (v *redactor) logTo(log *slog.Logger) *slog.Logger {
+	return slog.New(redactingHandler{log.Handler(), v})
 }
 
-type valuesHandler struct {
+type redactingHandler struct {
 	slog.Handler
-	values *values
+	redactor *redactor
 }
 
 // Handle passes a record on.
-func (h valuesHandler) Handle(ctx context.Context, r slog.Record) error {
-	out := slog.NewRecord(r.Time, r.Level, h.values.putBack(r.Message), r.PC)
+func (h redactingHandler) Handle(ctx context.Context, r slog.Record) error {
+	out := slog.NewRecord(r.Time, r.Level, h.redactor.redact(r.Message), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
 		out.AddAttrs(h.attr(a))
 		return true
@@ -188,23 +186,23 @@ func (h valuesHandler) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, out)
 }
 
-// WithAttrs is that of the handler within.
-func (h valuesHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return valuesHandler{h.Handler.WithAttrs(attrs), h.values}
+// WithAttrs implements slog.Handler.
+func (h redactingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return redactingHandler{h.Handler.WithAttrs(attrs), h.redactor}
 }
 
-// WithGroup is that of the handler within.
-func (h valuesHandler) WithGroup(name string) slog.Handler {
-	return valuesHandler{h.Handler.WithGroup(name), h.values}
+// WithGroup implements slog.Handler.
+func (h redactingHandler) WithGroup(name string) slog.Handler {
+	return redactingHandler{h.Handler.WithGroup(name), h.redactor}
 }
 
-func (h valuesHandler) attr(a slog.Attr) slog.Attr {
+func (h redactingHandler) attr(a slog.Attr) slog.Attr {
 	switch x := a.Value.Resolve(); x.Kind() {
 	case slog.KindString:
-		return slog.String(a.Key, h.values.putBack(x.String()))
+		return slog.String(a.Key, h.redactor.redact(x.String()))
 	case slog.KindAny:
 		if err, ok := x.Any().(error); ok {
-			return slog.String(a.Key, h.values.putBack(err.Error()))
+			return slog.String(a.Key, h.redactor.redact(err.Error()))
 		}
 	}
 	return a

@@ -10,20 +10,19 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// leaveFor says what a configuration may reach on this machine: the node's own file
-// all that its user can, a revision what the allow block says. Revisions that ran
-// before the block had a say in it are in a.free, and go on as they were.
-func (a *Agent) leaveFor(ref api.RevisionRef) *control.Leave {
-	if ref.Number == 0 || slices.Contains(a.free, ref.SHA256) {
+// permissionsOf returns which files and Lua libraries a configuration may use; nil is
+// all. The allow block limits revisions, except those that ran before it covered Lua.
+func (a *Agent) permissionsOf(ref api.RevisionRef) *control.Leave {
+	if ref.Number == 0 || slices.Contains(a.exempt, ref.SHA256) {
 		return nil
 	}
 	return &control.Leave{LuaLibs: a.opts.LuaLibs, Files: a.opts.Allow.Files}
 }
 
-// loadFree reads the hashes of the revisions that stay free. The first agent that
-// knows of them takes those that it finds in use.
-func (a *Agent) loadFree() error {
-	err := a.state.loadJSON(fileFree, &a.free)
+// loadExempt reads the hashes of the revisions that are exempt from the allow block.
+// If the file is missing, it is created from the revisions in use.
+func (a *Agent) loadExempt() error {
+	err := a.state.loadJSON(fileExempt, &a.exempt)
 	if err == nil {
 		return nil
 	}
@@ -31,15 +30,15 @@ func (a *Agent) loadFree() error {
 		a.log.Warn("it is not known which revisions ran before the allow block decided about Lua; all need its leave", "err", err)
 		return nil
 	}
-	a.free = []string{}
+	a.exempt = []string{}
 	l := &a.supervisor.ledger
 	for _, e := range append(slices.Clone(l.LastGood), value(l.Applied)) {
-		if e.Number != 0 && !slices.Contains(a.free, e.SHA256) {
-			a.free = append(a.free, e.SHA256)
+		if e.Number != 0 && !slices.Contains(a.exempt, e.SHA256) {
+			a.exempt = append(a.exempt, e.SHA256)
 		}
 	}
 	for range 2 { // it is written once, and must have a version before it as well
-		if err := a.state.saveJSON(fileFree, a.free); err != nil {
+		if err := a.state.saveJSON(fileExempt, a.exempt); err != nil {
 			return fmt.Errorf("remember the revisions in use: %w", err)
 		}
 	}

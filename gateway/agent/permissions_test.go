@@ -43,7 +43,7 @@ func TestLeaveOfRevisions(t *testing.T) {
 	n.stop()
 
 	// What an agent left that knew of no such leave.
-	left, err := filepath.Glob(filepath.Join(n.state, fileFree+"*"))
+	left, err := filepath.Glob(filepath.Join(n.state, fileExempt+"*"))
 	if err != nil || len(left) == 0 {
 		t.Fatalf("%q, %v", left, err)
 	}
