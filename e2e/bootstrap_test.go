@@ -35,7 +35,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 		file := filepath.Join(c.dir, name+".json")
 		writeJSON(t, file, json.RawMessage(fmt.Sprintf(`{"version": 3, "endpoints": [{"endpoint": "/which", "output_encoding": "no-op",
 			"backend": [{"host": [%q], "url_pattern": "/%s/${env:ZONE}"}]}]}`, backend.URL, name)))
-		cli("config", "push", "--group", "edge", "--rollout=all", file)
+		cli("config", "push", "--group", "edge", "--rollout=all", "--no-wait", file)
 	}
 	serves := func(n *node, want string) {
 		t.Helper()
@@ -98,8 +98,18 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	serves(fresh, "/one/new") // with its own values, not the peer's
 	t.Logf("the new node served the group's revision after %v", time.Since(began))
 
+	old.stop(t)
 	c.runManager()
 	c.waitStates(time.Minute, map[string]api.NodeState{"new": api.Alive})
 	push("two")
 	serves(fresh, "/two/new")
+
+	bundles := func() int {
+		files, _ := filepath.Glob(filepath.Join(c.dir, "old", "state", "bootstrap.json*"))
+		return len(files)
+	}
+	before := bundles()
+	cli("nodes", "revoke", "old")
+	c.runNode(old)
+	testkit.WaitFor(t, "the revoked peer to delete its bundle", func() bool { return before > 0 && bundles() == 0 })
 }
