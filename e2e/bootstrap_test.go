@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -23,19 +22,11 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) }))
 	defer backend.Close()
 	c := startManager(t)
-	cli := func(args ...string) string {
-		t.Helper()
-		out, stderr, code := c.cli(args...)
-		if code != 0 {
-			t.Fatalf("binnacle %v: %s%s", args, out, stderr)
-		}
-		return out
-	}
 	push := func(name string) {
 		file := filepath.Join(c.dir, name+".json")
 		writeJSON(t, file, json.RawMessage(fmt.Sprintf(`{"version": 3, "endpoints": [{"endpoint": "/which", "output_encoding": "no-op",
 			"backend": [{"host": [%q], "url_pattern": "/%s/${env:ZONE}"}]}]}`, backend.URL, name)))
-		cli("config", "push", "--group", "edge", "--rollout=all", "--no-wait", file)
+		c.must("config", "push", "--group", "edge", "--rollout=all", "--no-wait", file)
 	}
 	serves := func(n *node, want string) {
 		t.Helper()
@@ -49,10 +40,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 			return string(body) == want
 		})
 	}
-	token, tokenFile, peerAddr := cli("token", "create", "--group", "edge"), filepath.Join(c.dir, "edge.token"), testkit.FreeAddr(t)
-	if err := os.WriteFile(tokenFile, []byte(token), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	tokenFile, peerAddr := textFile(t, c.must("token", "create", "--group", "edge")), testkit.FreeAddr(t)
 	add := func(name, key, addr string) *node {
 		t.Setenv("ZONE", name)
 		return c.addNodeWith(name, map[string]any{"version": 3}, func(block map[string]any) {
@@ -74,15 +62,15 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 		})
 	}
 	unfit := map[string]string{
-		"a revoked token":          cli("token", "create", "--group", "edge", "--name", "lost"),
-		"a token of another group": cli("token", "create", "--group", "payments"),
-		"a token for one use":      cli("token", "create", "--group", "edge", "--uses", "1"),
+		"a revoked token":          c.must("token", "create", "--group", "edge", "--name", "lost"),
+		"a token of another group": c.must("token", "create", "--group", "payments"),
+		"a token for one use":      c.must("token", "create", "--group", "edge", "--uses", "1"),
 		"a token without a group":  c.token("join.token"),
 	}
 
 	old := add("old", "listen", peerAddr)
 	refused("a good token while the manager is up", unfit["a revoked token"], "a manager answers")
-	cli("token", "revoke", "lost")
+	c.must("token", "revoke", "lost")
 	push("one")
 	serves(old, "/one/old")
 	refused("a revoked token", unfit["a revoked token"], "not valid here")
@@ -109,7 +97,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 		return len(files)
 	}
 	before := bundles()
-	cli("nodes", "revoke", "old")
+	c.must("nodes", "revoke", "old")
 	c.runNode(old)
 	testkit.WaitFor(t, "the revoked peer to delete its bundle", func() bool { return before > 0 && bundles() == 0 })
 }

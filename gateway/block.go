@@ -100,6 +100,9 @@ type addressList []string
 
 // UnmarshalJSON takes a string or a list of strings.
 func (m *addressList) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
 	var one string
 	if json.Unmarshal(b, &one) == nil {
 		*m = addressList{one}
