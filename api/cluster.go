@@ -19,6 +19,8 @@ type Cluster struct {
 	License   LicenseSummary    `json:"license"`
 	Rollouts  []Rollout         `json:"rollouts"`
 	Health    *Health           `json:"health"`
+	// Remotes lists the remote engines that telemetry is sent to or read from.
+	Remotes []Remote `json:"remotes,omitempty"`
 }
 
 // Backend is a service that nodes call.

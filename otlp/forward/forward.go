@@ -1,11 +1,11 @@
 package forward
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"net/url"
 	"path/filepath"
 	"sync"
@@ -25,7 +25,7 @@ const formatVersion = 1
 // Options configures a Forwarder. Zero numbers take the defaults named here.
 type Options struct {
 	// URL is the base of the remote's OTLP over HTTP: /v1/metrics and /v1/traces
-	// are added to its path. Required.
+	// are added to its path.
 	URL string
 	// Signals is "metrics", "traces" or "metrics,traces". Default both.
 	Signals string
@@ -35,6 +35,8 @@ type Options struct {
 	// HeadersFile holds more headers, one "Name: value" a line, such as the tenant of
 	// Mimir or an API key. It is read anew for each request; empty sends none.
 	HeadersFile string
+	// MetricsTo and TracesTo give one signal a target of its own, in place of the above.
+	MetricsTo, TracesTo Target
 	// Dir holds the queues, a folder for each signal. Required.
 	Dir string
 	// MaxBytes bounds the queues on disk, shared alike between the signals;
@@ -50,14 +52,46 @@ type Options struct {
 
 // Validate reports what is wrong with the options an operator gives.
 func (o Options) Validate() error {
-	u, err := url.Parse(o.URL)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fmt.Errorf("%q: want http://HOST:PORT/PATH or https://…", o.URL)
+	if _, err := o.signals(); err != nil {
+		return err
 	}
-	if o.Signals != "" {
-		_, err = parseSignals(o.Signals)
+	metrics, traces := o.Targets()
+	if metrics.URL == "" && traces.URL == "" {
+		return errors.New("no URL is given")
 	}
-	return err
+	for _, t := range []Target{metrics, traces} {
+		if err := t.Validate(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Validate checks the URL, unless it is empty. The error does not repeat it,
+// since it may hold a password.
+func (t Target) Validate() error {
+	u, err := url.Parse(t.URL)
+	if t.URL != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+		return errors.New("want http://HOST:PORT/PATH or https://…")
+	}
+	return nil
+}
+
+func (o Options) signals() ([numSignals]bool, error) {
+	return parseSignals(cmp.Or(o.Signals, "metrics,traces"))
+}
+
+// Targets returns where each signal goes. The URL is empty for one that is not
+// forwarded.
+func (o Options) Targets() (metrics, traces Target) {
+	on, _ := o.signals() // Validate reports the error
+	of := func(s signal, own Target) Target {
+		if own.URL != "" || !on[s] {
+			return own
+		}
+		return Target{o.URL, o.TokenFile, cmp.Or(own.HeadersFile, o.HeadersFile)}
+	}
+	return of(metricsSignal, o.MetricsTo), of(tracesSignal, o.TracesTo)
 }
 
 // Forwarder is an otlp.Sink that passes on what it is given. Its writes never
@@ -67,15 +101,13 @@ func (o Options) Validate() error {
 // and not the other holds up nothing.
 type Forwarder struct {
 	lanes [numSignals]*lane // nil where the signal is not forwarded
+	share int64             // of Options.MaxBytes, for each lane
 }
 
 // Open opens the queues; Run passes on what is in them.
 func Open(o Options) (*Forwarder, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
-	}
-	if o.Signals == "" {
-		o.Signals = "metrics,traces"
 	}
 	if o.MaxBytes <= 0 {
 		o.MaxBytes = 1 << 30
@@ -86,29 +118,27 @@ func Open(o Options) (*Forwarder, error) {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	on, _ := parseSignals(o.Signals) // Validate has
 	if err := format.Check("forwarding queue", o.Dir, formatVersion); err != nil {
 		return nil, err
 	}
-	if o.HeadersFile != "" {
-		if _, err := readHeaders(o.HeadersFile); err != nil {
-			return nil, err
-		}
+	var targets [numSignals]Target
+	targets[metricsSignal], targets[tracesSignal] = o.Targets()
+	f := Forwarder{share: o.MaxBytes}
+	if targets[metricsSignal].URL != "" && targets[tracesSignal].URL != "" {
+		f.share /= 2
 	}
-	share := o.MaxBytes
-	if on[metricsSignal] && on[tracesSignal] {
-		share /= 2
-	}
-	var (
-		f   Forwarder
-		out = remote{url: o.URL, tokenFile: o.TokenFile, headers: o.HeadersFile, client: &http.Client{Timeout: requestTimeout}}
-	)
 	for s := range numSignals {
-		if !on[s] {
+		out := remote{targets[s], newClient()}
+		if out.URL == "" {
 			continue
 		}
+		if out.HeadersFile != "" {
+			if _, err := readHeaders(out.HeadersFile); err != nil {
+				return nil, errors.Join(err, f.Close())
+			}
+		}
 		dir := filepath.Join(o.Dir, s.String())
-		q, err := openQueue(dir, share)
+		q, err := openQueue(dir, f.share)
 		if err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
@@ -133,6 +163,19 @@ func (f *Forwarder) WriteTraces(_ context.Context, _ binnacle.Origin, t *wire.Tr
 		l.take(t.Spans(), body, err)
 	}
 	return otlp.Result{}, nil
+}
+
+// QueueMetrics takes an ExportMetricsServiceRequest in protobuf, and keeps body.
+func (f *Forwarder) QueueMetrics(points int, body []byte) {
+	if l := f.lanes[metricsSignal]; l != nil {
+		l.take(points, body, nil)
+	}
+}
+
+// Congested reports for each signal whether its queue cannot be written fast
+// enough. A manager that keeps no copy asks its senders to wait then.
+func (f *Forwarder) Congested() (metrics, traces bool) {
+	return f.lanes[metricsSignal].congested(), f.lanes[tracesSignal].congested()
 }
 
 // Run writes to the queues every half second and sends from them until ctx

@@ -45,10 +45,18 @@ func newEngine() *engine {
 	e := &engine{status: map[string]int{}}
 	r := otlp.New(otlp.Options{Sink: otlp.SinkFuncs{
 		Metrics: func(_ context.Context, _ binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
-			return e.keep(strings.Clone(m.Resources[0].Metrics[0].Name))
+			var names []string
+			for i := range m.Resources {
+				names = append(names, strings.Clone(m.Resources[i].Metrics[0].Name))
+			}
+			return e.keep(names)
 		},
 		Traces: func(_ context.Context, _ binnacle.Origin, t *wire.Traces) (otlp.Result, error) {
-			return e.keep(strings.Clone(t.Resources[0].Scopes[0].Spans[0].Name))
+			var names []string
+			for i := range t.Resources {
+				names = append(names, strings.Clone(t.Resources[i].Scopes[0].Spans[0].Name))
+			}
+			return e.keep(names)
 		},
 	}})
 	e.receiver = http.StripPrefix("/otlp", r.HTTPHandler(func(_ context.Context, s otlp.Sender) (binnacle.Origin, error) {
@@ -60,10 +68,16 @@ func newEngine() *engine {
 	return e
 }
 
-func (e *engine) keep(name string) (otlp.Result, error) {
+func (e *engine) keep(names []string) (otlp.Result, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.names = append(e.names, name)
+	switch {
+	case slices.Contains(names, "malformed"):
+		return otlp.Result{}, otlp.Permanent(errors.New("malformed"))
+	case slices.Contains(names, "poison"):
+		return otlp.Result{}, errors.New("crashed")
+	}
+	e.names = append(e.names, names...)
 	if e.rejects > 0 {
 		return otlp.Result{Rejected: e.rejects, Message: "too old"}, nil
 	}
@@ -306,17 +320,17 @@ func TestAnswersOfARemote(t *testing.T) {
 		sent, refused uint64
 		requests      [2]int // at least and at most, while it is ill
 	}{
-		{name: "partial success", rejects: 2, arrives: []string{"one", "two"}, sent: 6, refused: 4, requests: [2]int{2, 2}},
-		{name: "more rejected than sent", rejects: 9, arrives: []string{"one", "two"}, refused: 10, requests: [2]int{2, 2}},
+		{name: "partial success", rejects: 4, arrives: []string{"one", "two"}, sent: 6, refused: 4, requests: [2]int{1, 1}},
+		{name: "more rejected than sent", rejects: 19, arrives: []string{"one", "two"}, refused: 10, requests: [2]int{1, 1}},
 		{name: "503 for ten minutes", status: 503, after: 10 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{20, 60}},
 		{name: "503 with Retry-After", status: 503, retry: "120", after: 10 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{5, 6}},
 		{name: "429 with a date", status: 429, retry: "date", after: 10 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{4, 20}},
 		{name: "unreachable", gone: errors.New("connection refused"), after: 10 * minute, arrives: []string{"one", "two"}, sent: 10},
 		{name: "wrong token", status: 401, after: 10 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{20, 60}},
-		{name: "500 for a while", status: 500, after: 2 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{5, maxBroken - 1}},
-		{name: "500 for good", status: 500, after: 30 * minute, refused: 10, requests: [2]int{2 * maxBroken, 2 * maxBroken}},
-		{name: "bad request", status: 400, after: 10 * minute, refused: 10, requests: [2]int{2, 2}},
-		{name: "too large", status: 413, after: 10 * minute, refused: 10, requests: [2]int{2, 2}},
+		{name: "500 for a while", status: 500, after: 2 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{5, maxBroken + 1}},
+		{name: "500 for half an hour", status: 500, after: 30 * minute, arrives: []string{"one", "two"}, sent: 10, requests: [2]int{60, 250}},
+		{name: "bad request", status: 400, after: 10 * minute, refused: 10, requests: [2]int{3, 3}},
+		{name: "too large", status: 413, after: 10 * minute, refused: 10, requests: [2]int{3, 3}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -363,7 +377,9 @@ func TestDamageIsCounted(t *testing.T) {
 		o := Options{URL: "http://engine/otlp", Signals: "traces", Dir: dir, Metrics: set}
 		e.gone = errors.New("connection refused")
 		f, stop := start(t, o, e.wire)
-		forwardSpans(t, f, "a", "b", "c")
+		forwardSpans(t, f, "a", "b")
+		time.Sleep(time.Second)
+		forwardSpans(t, f, "c")
 		stop()
 		segments, _ := filepath.Glob(filepath.Join(dir, "traces", "*.queue"))
 		path := segments[0]
@@ -410,6 +426,7 @@ func TestHeaders(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "headers")
 	for text, want := range map[string]string{
 		"# Mimir\n\nX-Scope-OrgID: demo\napi-key:  s3cret \n": "",
+		"\ufeffX-Scope-OrgID: demo\r\napi-key: s3cret\r\n":    "",
 		"X-Scope-OrgID demo-s3cret":                           "line 1: want NAME: VALUE",
 		"a: b\ncontent-type: s3cret":                          "line 2: Content-Type is set by the manager",
 	} {
@@ -431,7 +448,7 @@ func TestHeaders(t *testing.T) {
 	tenant := make(chan string, 1)
 	srv := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { tenant <- r.Header.Get("X-Scope-OrgID") }))
 	defer srv.Close()
-	if a := (remote{url: srv.URL, headers: path, client: srv.Client()}).post(t.Context(), metricsSignal, nil); a.verdict != yes || <-tenant != "demo" {
+	if a := (remote{Target{URL: srv.URL, HeadersFile: path}, srv.Client()}).post(t.Context(), metricsSignal, nil); a.verdict != yes || <-tenant != "demo" {
 		t.Errorf("answer %+v; want the request taken, with its tenant", a)
 	}
 }

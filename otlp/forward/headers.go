@@ -2,12 +2,53 @@ package forward
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
+
+// Target is an engine's URL with the files that hold its credentials.
+type Target struct {
+	URL string
+	// TokenFile holds a bearer token, HeadersFile one "Name: value" a line. Either
+	// may be empty.
+	TokenFile, HeadersFile string
+}
+
+// Authorize adds the credentials to the headers of a request. It reads the files
+// each time, so that they can be replaced without a restart.
+func (t Target) Authorize(h http.Header) error {
+	if t.TokenFile != "" {
+		token, err := readText(t.TokenFile)
+		if err != nil {
+			return fmt.Errorf("read the token for the remote: %w", err)
+		}
+		h.Set("Authorization", "Bearer "+strings.TrimSpace(token))
+	}
+	if t.HeadersFile != "" {
+		headers, err := readHeaders(t.HeadersFile)
+		if err != nil {
+			return err
+		}
+		maps.Copy(h, headers)
+	}
+	return nil
+}
+
+// readText reads a file of UTF-8, or of what its byte order mark announces.
+func readText(path string) (string, error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b)
+	return string(b), err
+}
 
 // reserved are headers that say what a request is; nobody may set them otherwise.
 var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "Content-Length": true, "Transfer-Encoding": true, "Host": true}
@@ -15,13 +56,13 @@ var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "
 // readHeaders reads a file of headers, one "Name: value" a line. Empty lines and those
 // that begin with # are passed over. No error has a value: it may be a secret.
 func readHeaders(path string) (http.Header, error) {
-	b, err := os.ReadFile(path)
+	b, err := readText(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the headers for the remote: %w", err)
 	}
 	headers := http.Header{}
 	n := 0
-	for line := range strings.Lines(string(b)) {
+	for line := range strings.Lines(b) {
 		n++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {

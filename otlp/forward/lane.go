@@ -1,20 +1,17 @@
 package forward
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/klauspost/compress/gzip"
 
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/diskqueue"
@@ -22,11 +19,9 @@ import (
 
 const (
 	// maxPending bounds what waits in memory to be written to a queue.
-	maxPending = 16 << 20
+	maxPending = 64 << 20
 	// writeInterval is half of what is promised: on disk within a second.
 	writeInterval = 500 * time.Millisecond
-	firstBackoff  = time.Second
-	maxBackoff    = 30 * time.Second
 )
 
 // lane is the way of one signal: from memory to the queue on disk, and from
@@ -44,6 +39,7 @@ type lane struct {
 
 	written chan struct{} // holds one element after a write to the queue
 	meters  laneMeters
+	status  status
 }
 
 // laneMeters count items of binnacle_forward_items_total by their result.
@@ -75,7 +71,25 @@ func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, l
 		return float64(l.pendingBytes)
 	})
 	set.GetOrCreateGauge(name("binnacle_forward_queue_items{signal=%q}"), func() float64 { n, _ := q.Size(); return float64(n) })
+	set.GetOrCreateGauge(name("binnacle_forward_lag_seconds{signal=%q}"), func() float64 { _, lag := l.status.get(); return lag.Seconds() })
+	set.GetOrCreateGauge(name("binnacle_forward_refusing{signal=%q}"), func() float64 {
+		if w, _ := l.status.get(); w.Refusing {
+			return 1
+		}
+		return 0
+	})
 	return l
+}
+
+// congested reports whether the disk has fallen so far behind that take will
+// soon drop requests.
+func (l *lane) congested() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pendingBytes > maxPending/4
 }
 
 // take accepts one request; what does not fit in memory is dropped and counted.
@@ -87,6 +101,7 @@ func (l *lane) take(items int, body []byte, err error) {
 	defer l.mu.Unlock()
 	if err != nil || l.pendingBytes+len(body) > maxPending {
 		l.meters.overflow.Add(items)
+		l.status.lost("the manager's disk is full or too slow")
 		return
 	}
 	l.pending = append(l.pending, record{uint32(items), body})
@@ -119,23 +134,26 @@ func (l *lane) write() {
 	}
 	var written, size int
 	var dropped int64
-	for _, r := range records {
+	for written < len(records) {
+		r, n := join(records[written:])
 		lost, err := l.queue.Append(record{r.items, pack(r.body)}.encode())
 		dropped += lost
 		if err != nil {
 			l.log.Error("the queue of what is forwarded cannot be written, will try again", "err", err)
 			break // the rest waits on; take bounds it
 		}
-		written, size = written+1, size+len(r.body)
+		written, size = written+n, size+len(r.body)
 	}
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
+		l.status.lost("the queue is full; see --forward-otlp-bytes")
 		l.log.Warn("the queue of what is forwarded is full: the oldest were dropped", "items", dropped)
 	}
 	if err := l.queue.Sync(); err != nil {
 		l.log.Error("the queue of what is forwarded was not synced: a power failure would lose its end", "err", err)
 	}
 	l.mu.Lock()
+	clear(l.pending[:written])
 	l.pending, l.pendingBytes = l.pending[written:], l.pendingBytes-size
 	l.mu.Unlock()
 	select {
@@ -151,24 +169,9 @@ func (l *lane) release(next diskqueue.Position) {
 	}
 }
 
-func pack(b []byte) []byte {
-	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	_, err = w.Write(b)
-	if err = errors.Join(err, w.Close()); err != nil {
-		panic("BUG: " + err.Error()) // a buffer takes all
-	}
-	return out.Bytes()
-}
-
 // send passes on what is in the queue, in order, until ctx ends. A request that
-// the remote may still take is tried again, and holds up what is behind it,
-// until the queue drops it.
+// the remote may still take is tried again, and holds up what is behind it.
 func (l *lane) send(ctx context.Context) {
-	backoff, broken := firstBackoff, 0
 	for ctx.Err() == nil {
 		data, next, err := l.queue.Peek()
 		if d, ok := errors.AsType[*diskqueue.DamageError](err); ok {
@@ -178,7 +181,9 @@ func (l *lane) send(ctx context.Context) {
 			continue
 		}
 		if err != nil {
-			if !errors.Is(err, io.EOF) {
+			if errors.Is(err, io.EOF) {
+				l.status.sending(time.Time{})
+			} else {
 				l.log.Warn("the queue of what is forwarded cannot be read, will try again", "err", err)
 			}
 			select {
@@ -188,31 +193,10 @@ func (l *lane) send(ctx context.Context) {
 			continue
 		}
 		r := decodeRecord(data)
-		a := l.remote.post(ctx, l.signal, r.body)
-		if a.verdict == broke {
-			if broken++; broken >= maxBroken {
-				a.verdict = no
-			}
-		}
-		if a.verdict == yes || a.verdict == no {
-			l.done(r, a)
+		l.status.sending(packedAt(r.body))
+		if a := l.deliver(ctx, r, maxBroken); a.verdict != later {
+			l.status.answered(a)
 			l.release(next)
-			backoff, broken = firstBackoff, 0
-			continue
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		l.meters.retries.Inc()
-		if backoff == firstBackoff {
-			l.log.Warn("forwarding fails, will try again", "url", l.remote.url, "err", a.err)
-		}
-		// Between half and all of it, so that many do not come at once.
-		pause := max(a.wait, backoff/2+rand.N(backoff/2))
-		backoff = min(2*backoff, maxBackoff)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
 		}
 	}
 }
@@ -231,20 +215,6 @@ func (l *lane) leaveOut(d *diskqueue.DamageError) {
 	}
 	l.report.Report(l.log, damage.Report{
 		Store: "forward", File: filepath.Join(l.signal.String(), name), KeptAt: aside, Err: d.Err,
-		Lost: fmt.Sprintf("%d points or spans, and what else is damaged in that file, are not forwarded; this manager has them", d.Items),
+		Lost: fmt.Sprintf("%d points or spans, and what else is damaged in that file, are not forwarded", d.Items),
 	})
-}
-
-// done counts a request that will not be sent again.
-func (l *lane) done(r record, a answer) {
-	rejected := min(a.rejected, int(r.items))
-	switch {
-	case a.verdict == no:
-		rejected = int(r.items)
-		l.log.Warn("the remote refused what was forwarded", "items", r.items, "err", a.err)
-	case rejected > 0:
-		l.log.Warn("the remote refused a part of what was forwarded", "items", rejected, "of", r.items, "message", a.message)
-	}
-	l.meters.refused.Add(rejected)
-	l.meters.sent.Add(int(r.items) - rejected)
 }

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"os"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -19,10 +18,6 @@ import (
 
 const (
 	requestTimeout = 30 * time.Second
-	// maxBroken is how often one request is sent to a remote that answers 500,
-	// over some four minutes: it may be ill, or the request may be what makes it
-	// so, and then all behind it would wait for good.
-	maxBroken = 12
 	// maxAnswer bounds what is read of an answer.
 	//
 	// Source: OTLP specification, clients must bound it, 4 MiB suggested.
@@ -31,20 +26,30 @@ const (
 
 // remote is the engine that is forwarded to.
 type remote struct {
-	url       string
-	tokenFile string
-	headers   string // a file
-	client    *http.Client
+	Target
+	client *http.Client
+}
+
+// newClient follows only redirects that repeat the POST. After
+// any other, the 200 of a login page would count as delivery.
+func newClient() *http.Client {
+	return &http.Client{Timeout: requestTimeout, CheckRedirect: func(req *http.Request, via []*http.Request) error {
+		if req.Method != http.MethodPost || len(via) >= 10 {
+			return http.ErrUseLastResponse
+		}
+		return nil
+	}}
 }
 
 // verdict is what an answer means for the request.
 type verdict uint8
 
 const (
-	yes   verdict = iota // taken, less answer.rejected
-	no                   // refused for good
-	later                // to be sent again
-	broke                // to be sent again, within reason
+	yes    verdict = iota // taken, less answer.rejected
+	no                    // refused for good
+	later                 // to be sent again
+	denied                // to be sent again, but an operator has to act first
+	broke                 // to be sent again, within reason
 )
 
 // answer is what came of sending a request.
@@ -58,29 +63,21 @@ type answer struct {
 
 // post sends one request.
 func (m remote) post(ctx context.Context, s signal, body []byte) answer {
-	address := strings.TrimSuffix(m.url, "/") + "/v1/" + s.String()
+	address := strings.TrimSuffix(m.URL, "/") + "/v1/" + s.String()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
 	if err != nil {
 		return answer{verdict: no, err: err}
 	}
 	req.Header.Set("Content-Type", "application/x-protobuf")
 	req.Header.Set("Content-Encoding", "gzip")
-	if m.tokenFile != "" {
-		token, err := os.ReadFile(m.tokenFile)
-		if err != nil {
-			return answer{verdict: later, err: err}
-		}
-		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
-	}
-	if m.headers != "" {
-		headers, err := readHeaders(m.headers)
-		if err != nil {
-			return answer{verdict: later, err: err}
-		}
-		maps.Copy(req.Header, headers)
+	if err := m.Authorize(req.Header); err != nil {
+		return answer{verdict: denied, err: err}
 	}
 	resp, err := m.client.Do(req)
 	if err != nil {
+		if u, ok := errors.AsType[*url.Error](err); ok {
+			err = u.Err // the URL may hold credentials
+		}
 		return answer{verdict: later, err: err}
 	}
 	defer resp.Body.Close()
@@ -91,7 +88,7 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 		return a
 	}
 	a.wait = retryAfter(resp.Header)
-	a.err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, got), readErr)
+	a.err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, bytes.TrimSpace(got)), readErr)
 	return a
 }
 
@@ -102,14 +99,21 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 // Source: OTLP specification, "Retryable Response Codes".
 func judge(status int) verdict {
 	switch status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusRequestTimeout,
-		http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed,
+		http.StatusProxyAuthRequired, http.StatusUnsupportedMediaType, http.StatusNotImplemented:
+		return denied
+	case http.StatusRequestTimeout, http.StatusTooManyRequests:
 		return later
 	case http.StatusInternalServerError:
 		return broke
 	}
-	if status/100 == 2 {
+	switch status / 100 {
+	case 2:
 		return yes
+	case 3:
+		return denied
+	case 5:
+		return later
 	}
 	return no
 }
@@ -123,7 +127,7 @@ func retryAfter(h http.Header) time.Duration {
 	} else if at, err := http.ParseTime(text); err == nil {
 		wait = time.Until(at)
 	}
-	return min(max(wait, 0), 5*time.Minute)
+	return min(max(wait, 0), time.Hour)
 }
 
 // partial reads how many items the remote rejected of a request it took, and
@@ -142,5 +146,5 @@ func partial(s signal, body []byte) (rejected int, message string) {
 			n, message = resp.PartialSuccess().RejectedSpans(), resp.PartialSuccess().ErrorMessage()
 		}
 	}
-	return int(max(n, 0)), message
+	return int(max(n, 0)), fmt.Sprintf("%.200s", message)
 }

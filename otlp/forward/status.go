@@ -1,0 +1,67 @@
+package forward
+
+import (
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// usualLag is the age up to which a waiting request does not count as a backlog.
+// It covers a few retries, and is about one export interval of a node.
+const usualLag = 10 * time.Second
+
+// status is what a lane tells operators. It is safe for concurrent use.
+type status struct {
+	mu     sync.Mutex
+	oldest time.Time // when the request being sent was queued; zero without one
+	told   api.RemoteWrite
+}
+
+func (s *status) sending(queued time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.oldest = queued
+}
+
+func (s *status) answered(a answer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.told.Problem, s.told.Refusing = "", a.verdict == denied || a.verdict == no
+	if a.err != nil {
+		s.told.Problem = a.err.Error()
+	}
+}
+
+func (s *status) lost(because string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.told.LostAt, s.told.LostBecause = time.Now(), because
+}
+
+func (s *status) get() (w api.RemoteWrite, lag time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w = s.told
+	if !s.oldest.IsZero() {
+		lag = max(time.Since(s.oldest), 0)
+	}
+	if lag > usualLag {
+		w.BehindSince = s.oldest
+	}
+	return w, lag
+}
+
+// Status returns the state of both queues, nil for a signal that is not forwarded.
+func (f *Forwarder) Status() (metrics, traces *api.RemoteWrite) {
+	var all [numSignals]*api.RemoteWrite
+	for s, l := range f.lanes {
+		if l != nil {
+			w, _ := l.status.get()
+			w.Items, w.Bytes = l.queue.Size()
+			w.MaxBytes = f.share
+			all[s] = &w
+		}
+	}
+	return all[metricsSignal], all[tracesSignal]
+}
