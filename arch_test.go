@@ -23,7 +23,7 @@ const module = "github.com/binnacle-project/binnacle"
 var layers = [][]string{
 	{"cmd", "e2e", "bench"},
 	{"manager", "gateway", "demo"},
-	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
+	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
 	{"events"},
 	{"krakendfile"},
 	{"api", "state", "otlp/wire"},
@@ -33,6 +33,9 @@ var layers = [][]string{
 // allowed are the imports within a layer that are wanted.
 var allowed = map[[2]string]string{
 	{"telemetry/activity", "telemetry/metrics"}: "activity writes its roll-ups into the metrics store",
+	{"telemetry/remote", "telemetry/metrics"}:   "a remote engine extends the metrics store",
+	{"telemetry/remote", "telemetry/traces"}:    "a remote engine extends the trace store",
+	{"telemetry/remote", "telemetry/activity"}:  "roll-ups go to the remote engine too",
 	{"alerting", "grafana"}:                     "the rules for Grafana ask its provisioned data source",
 }
 

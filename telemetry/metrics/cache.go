@@ -353,6 +353,9 @@ const (
 func (s *Store) sweep(now time.Time) {
 	s.cache.sweep(now.Add(-idleAfter))
 	s.table.dropUnborn()
+	if s.opts.Discard {
+		s.table.dropDiscarded(now)
+	}
 	s.table.dropOwners()
 	s.scraped.sweep()
 	s.sweepMeta()

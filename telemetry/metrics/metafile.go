@@ -96,7 +96,9 @@ func (s *Store) sweepMeta() {
 	for _, n := range names {
 		has[n] = true
 	}
-	s.meta.keep(has)
+	if s.wider == nil { // else a remote engine still has the other names
+		s.meta.keep(has)
+	}
 	s.saveMeta()
 }
 

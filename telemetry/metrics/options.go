@@ -33,6 +33,9 @@ type Options struct {
 	// Retention is how long samples are kept (default 15 days). Blocks are
 	// dropped whole, so data lives up to a tenth longer.
 	Retention time.Duration
+	// Discard makes WriteMetrics translate and check samples for a Tap, and store
+	// none. MaxSeries does not apply then; the limits of senders do.
+	Discard bool
 	// MaxBytes bounds the size of the stored blocks and the log together; the
 	// oldest block goes first. 0 means no bound. The last two hours are kept
 	// in memory and log and are never dropped for size.

@@ -45,11 +45,11 @@ func (s *Store) Queryable() storage.SampleAndChunkQueryable { return s.queryable
 // for the manager's own questions: it takes no place among those of clients
 // that Handler counts, but the engine's limits hold.
 func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
-	q, err := s.asked.NewInstantQuery(ctx, s.queryable(), nil, expr, at)
+	q, err := s.view().Engine.NewInstantQuery(ctx, s.queryable(), nil, expr, at)
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)
 	}
-	res := q.Exec(ctx)
+	res := Complete(q.Exec(ctx))
 	defer q.Close() // gives back the memory of matrices only
 	if res.Err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, res.Err)
@@ -66,13 +66,13 @@ func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Ve
 // QueryRange evaluates expr from start to end, both included, every step. The
 // caller owns the result.
 func (s *Store) QueryRange(ctx context.Context, expr string, start, end time.Time, step time.Duration) (promql.Matrix, error) {
-	q, err := s.asked.NewRangeQuery(ctx, s.queryable(), nil, expr, start, end, step)
+	q, err := s.view().Engine.NewRangeQuery(ctx, s.queryable(), nil, expr, start, end, step)
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)
 	}
 	// q is not closed: that would hand the memory of the result to another
 	// query. The collector takes it instead.
-	m, err := q.Exec(ctx).Matrix()
+	m, err := Complete(q.Exec(ctx)).Matrix()
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)
 	}

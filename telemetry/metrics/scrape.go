@@ -40,7 +40,7 @@ func (s *Store) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labe
 	}
 	var text bytes.Buffer
 	write(&text)
-	n, err := s.scrapeText(text.Bytes(), lbls, at.UnixMilli())
+	n, err := s.scrapeText(ctx, text.Bytes(), lbls, at.UnixMilli())
 	s.self.ownSamples.Add(n)
 	if err != nil {
 		s.self.ownFailed.Inc()
@@ -50,11 +50,11 @@ func (s *Store) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labe
 
 // scrapeText appends each line of a text exposition. A line that cannot be
 // read is skipped and told in the error, with the rest stored.
-func (s *Store) scrapeText(text []byte, lbls labels.Labels, t int64) (stored int, _ error) {
+func (s *Store) scrapeText(ctx context.Context, text []byte, lbls labels.Labels, t int64) (stored int, _ error) {
 	if err := s.space.check(time.Now()); err != nil {
 		return 0, err
 	}
-	app := s.db.AppenderV2(context.Background())
+	app := s.appender(ctx, true)
 	var bad error
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)

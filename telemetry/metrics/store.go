@@ -48,6 +48,7 @@ type Store struct {
 	engine *promql.Engine
 	ranges *histsum.Engine    // in front of it
 	asked  promql.QueryEngine // in front of both: what queries go to
+	wider  *View              // see SetView
 	mender *mender
 	cache  *cache
 	table  *table

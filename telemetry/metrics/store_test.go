@@ -268,7 +268,7 @@ func TestScrape(t *testing.T) {
 	if n := len(s.scraped.m); n != 0 {
 		t.Errorf("%d handles left after two sweeps; want none", n)
 	}
-	if n, err := s.scrapeText([]byte("good 1\nbad{x=\"} 1\nworse\n"), lbls, now.Add(time.Minute).UnixMilli()); n != 1 || err == nil || !strings.Contains(err.Error(), "bad") {
+	if n, err := s.scrapeText(t.Context(), []byte("good 1\nbad{x=\"} 1\nworse\n"), lbls, now.Add(time.Minute).UnixMilli()); n != 1 || err == nil || !strings.Contains(err.Error(), "bad") {
 		t.Errorf("bad lines: stored %d, error %v; want 1 and an error with the line", n, err)
 	}
 }

@@ -37,6 +37,7 @@ func (s *Store) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Me
 	w := writers.Get().(*writer)
 	defer w.release()
 	w.begin(s, o, now)
+	w.app = s.appender(ctx, !s.opts.Discard)
 	// A batch of one resource, as nearly all are, stays locked until it is stored.
 	w.buckets.recycler.begin(len(md.Resources) == 1, now, s.knownSince)
 	for i := range md.Resources {
@@ -89,7 +90,6 @@ var writers = sync.Pool{New: func() any { return &writer{room: new(pointRoom)} }
 
 func (w *writer) begin(s *Store, o binnacle.Origin, now time.Time) {
 	w.s, w.origin = s, o
-	w.app = s.db.AppenderV2(context.Background())
 	w.now = now
 	w.limit = w.now.Add(s.opts.MaxAhead).UnixMilli()
 }

@@ -24,6 +24,9 @@ func (s *Store) Handler() http.Handler {
 	return jaegerapi.New(jaegerapi.Options{Store: apiStore{s}, Queries: s.o.Queries, Now: s.o.now, Log: s.log, Metrics: s.o.Metrics})
 }
 
+// Reader returns the store as Jaeger's query API reads it.
+func (s *Store) Reader() jaegerapi.Store { return apiStore{s} }
+
 // apiStore adapts a Store to jaegerapi.Store.
 type apiStore struct{ *Store }
 

@@ -102,6 +102,9 @@ type queryError struct {
 func (e *queryError) Error() string { return e.err.Error() }
 func (e *queryError) Unwrap() error { return e.err }
 
+// WithStatus returns an error for a Store whose text the client gets, with an HTTP status.
+func WithStatus(status int, err error) error { return &queryError{status, err} }
+
 func badQuery(format string, args ...any) error {
 	return &queryError{http.StatusBadRequest, fmt.Errorf(format, args...)}
 }
