@@ -22,8 +22,9 @@ type Telemetry interface {
 // which no longer changes, and their newest value, for a series that ends still
 // counts. It is for one gate and one goroutine.
 type reader struct {
-	t      Telemetry
-	series map[string]map[string]*gained // by selector and moment, then by labels
+	t       Telemetry
+	series  map[string]map[string]*gained // by selector and moment, then by labels
+	sources map[int64]queryFunc           // by moment
 }
 
 type gained struct {
@@ -32,7 +33,7 @@ type gained struct {
 }
 
 func newReader(t Telemetry) *reader {
-	return &reader{t: t, series: make(map[string]map[string]*gained)}
+	return &reader{t: t, series: make(map[string]map[string]*gained), sources: make(map[int64]queryFunc)}
 }
 
 // since returns what each series of the selector had at from, and has at the
@@ -42,7 +43,7 @@ func (r *reader) since(ctx context.Context, selector string, from, at time.Time)
 	all := r.series[key]
 	expr := selector
 	if all == nil {
-		begin, err := r.t.Query(ctx, "last_over_time("+selector+"["+promDuration(lookBehind)+"])", from)
+		begin, err := r.source(from)(ctx, "last_over_time("+selector+"["+promDuration(lookBehind)+"])", from)
 		if err != nil {
 			return nil, err
 		}
@@ -52,7 +53,7 @@ func (r *reader) since(ctx context.Context, selector string, from, at time.Time)
 		}
 		expr = "last_over_time(" + selector + "[" + promDuration(max(at.Sub(from), time.Second)+10*time.Second) + "])"
 	}
-	end, err := r.t.Query(ctx, expr, at)
+	end, err := r.source(from)(ctx, expr, at)
 	if err != nil {
 		return nil, err
 	}

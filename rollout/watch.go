@@ -115,6 +115,9 @@ func (w *watcher) look(ctx context.Context, r *rollout) {
 			known.warned = true
 			s.log.Warn("a gate could not look at the telemetry; it is inconclusive until it can", "rollout", rec.ID, "err", err)
 		}
+		if ctx.Err() != context.Canceled { // else the manager stops
+			s.hold(r, rec, err)
+		}
 		return
 	}
 	known.warned = false
