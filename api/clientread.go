@@ -205,6 +205,13 @@ type QueryResult struct {
 // Query calls the Prometheus HTTP API; at may be zero (now). With step above
 // zero it asks for the range from at-length to at.
 func (c *Client) Query(ctx context.Context, expr string, at time.Time, length, step time.Duration) ([]QueryResult, error) {
+	out, _, err := c.QueryWithWarnings(ctx, expr, at, length, step)
+	return out, err
+}
+
+// QueryWithWarnings is Query, and also returns the warnings of the answer, such as
+// that a part of the range could not be read.
+func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Time, length, step time.Duration) ([]QueryResult, []string, error) {
 	q := url.Values{"query": {expr}}
 	if at.IsZero() {
 		at = time.Now()
@@ -224,13 +231,14 @@ func (c *Client) Query(ctx context.Context, expr string, at time.Time, length, s
 			Type   string          `json:"resultType"`
 			Result json.RawMessage `json:"result"`
 		} `json:"data"`
+		Warnings []string `json:"warnings"`
 	}
 	b, _, err := c.Do(ctx, http.MethodGet, path+q.Encode(), nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := json.Unmarshal(b, &answer); err != nil {
-		return nil, fmt.Errorf("decode the answer to %s: %w", expr, err)
+		return nil, nil, fmt.Errorf("decode the answer to %s: %w", expr, err)
 	}
 	var out []QueryResult
 	if answer.Data.Type == "scalar" || answer.Data.Type == "string" {
@@ -240,7 +248,7 @@ func (c *Client) Query(ctx context.Context, expr string, at time.Time, length, s
 		err = json.Unmarshal(answer.Data.Result, &out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("decode the %s that answers %s: %w", answer.Data.Type, expr, err)
+		return nil, nil, fmt.Errorf("decode the %s that answers %s: %w", answer.Data.Type, expr, err)
 	}
-	return out, nil
+	return out, answer.Warnings, nil
 }

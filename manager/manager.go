@@ -39,7 +39,6 @@ import (
 	"github.com/binnacle-project/binnacle/membership/gossip"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/otlp"
-	"github.com/binnacle-project/binnacle/otlp/forward"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/damage"
@@ -71,7 +70,7 @@ type Manager struct {
 	traces      *traces.Store
 	activity    *activity.Aggregator
 	access      *access.Access
-	forward     *forward.Forwarder // nil when it is off
+	remotes     remotes
 	replication *replication.Replicator
 	receiver    *otlp.Receiver
 	audit       *audit.Log
@@ -210,7 +209,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 
 	// Telemetry: metrics, traces, live activity, and what receives them.
 	if m.metrics, err = tsmetrics.Open(tsmetrics.Options{
-		Dir: filepath.Join(o.DataDir, "metrics"), Retention: o.MetricsRetention, Histograms: o.MetricsHistograms,
+		Dir: filepath.Join(o.DataDir, "metrics"), Retention: max(o.MetricsRetention, minMetricsRetention), Discard: o.MetricsRetention == 0, Histograms: o.MetricsHistograms,
 		MaxBytes: o.MetricsMaxBytes, MaxSeries: o.MetricsMaxSeries, MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode,
 		Query:  tsmetrics.QueryLimits{MaxSamples: o.maxSamples(debug.SetMemoryLimit(-1)), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
 		Events: m.events, Rules: m.ruleGroups, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
@@ -223,31 +222,24 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, fmt.Errorf("--traces-sample: %w", err)
 	}
 	if m.traces, err = traces.Open(traces.Options{
-		Dir: filepath.Join(o.DataDir, "traces"), Retention: o.TracesRetention, MaxBytes: o.TracesMaxBytes, Queries: o.QueryConcurrency,
+		Dir: filepath.Join(o.DataDir, "traces"), Retention: max(o.TracesRetention, minTracesRetention), MaxBytes: o.TracesMaxBytes, Queries: o.QueryConcurrency,
 		Sampling: traces.Sampling{Rules: rules, Window: o.TracesSampleWindow, MaxBytes: o.TracesSampleBytes},
 		Damaged:  m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the trace store: %w", err)
 	}
 	m.onStop("traces", func(context.Context) error { return m.traces.Close() })
+	if err := m.openRemotes(); err != nil {
+		return nil, err
+	}
 	if m.activity, err = activity.Open(activity.Options{
-		Rollups: activity.OnStore(m.metrics, o.Log), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
-	local := otlp.Fan(metricsSink{m.activity, m.metrics}, tracesSink{m.traces})
-	sinks := []otlp.Sink{local}
-	if o.ForwardOTLP != "" {
-		fo := o.forward()
-		fo.Metrics, fo.Damaged = m.set, m.damaged
-		if m.forward, err = forward.Open(fo); err != nil {
-			return nil, fmt.Errorf("--forward-otlp: %w", err)
-		}
-		m.onStop("forwarding", func(context.Context) error { return m.forward.Close() })
-		sinks = append(sinks, m.forward)
-	}
+	local := otlp.Fan(metricsSink{m.activity, m.metrics}, m.tracesSink())
 	m.receiver = otlp.New(otlp.Options{
-		Sink: m.replicating(otlp.Fan(sinks...), local), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
+		Sink: m.replicating(m.forwarding(local), local), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
 		MaxBytes: o.MaxRequestBytes, Gather: gatherTelemetry, Events: m.events, Log: o.Log, Metrics: m.set,
 	})
 	if m.self, err = startSelfTelemetry(ctx, m.receiver, m.name, m.set, m.log); err != nil {
@@ -259,7 +251,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.rollout, err = rollout.Open(ctx, rollout.Options{
 		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(),
 		GatewayBinary: o.gatewayBinary(), Nodes: members{m.registry, m.tokens}, Labels: nodeLabels{m.registry},
-		Telemetry: m.metrics, Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Log: o.Log, Metrics: m.set,
+		Telemetry: m.evidence(), Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the configurations: %w", err)
 	}
@@ -292,6 +284,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		SSO: provider, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
+		TraceAPI: m.traceAPI(), Remotes: m.remotes.status,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,

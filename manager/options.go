@@ -126,6 +126,10 @@ type Options struct {
 	// ForwardHeadersFile holds more headers for it, one "Name: value" a line.
 	ForwardHeadersFile string
 	ForwardBytes       int64
+	// RemoteMetrics and RemoteTraces are engines of one signal each, which may be read
+	// back. RemoteTimeout bounds a query to them; the page waits for 15 s.
+	RemoteMetrics, RemoteTraces Remote
+	RemoteTimeout               time.Duration
 	// MaxRequestBytes bounds one OTLP request, on the wire and inflated.
 	MaxRequestBytes int64
 
@@ -181,7 +185,7 @@ func DefaultOptions() Options {
 		TracesRetention:    48 * time.Hour,
 		TracesSampleWindow: traces.DefaultSampling().Window, TracesSampleBytes: traces.DefaultSampling().MaxBytes,
 		MetricsHistograms: "native",
-		ForwardSignals:    "metrics,traces", ForwardBytes: 1 << 30,
+		ForwardSignals:    "metrics,traces", ForwardBytes: 1 << 30, RemoteTimeout: 10 * time.Second,
 		MaxPolls:        20_000,
 		MaxRequestBytes: 16 << 20,
 		DownAfter:       5 * time.Minute,
@@ -225,7 +229,9 @@ func (o Options) Validate() error {
 			bad("%s %q: want HOST:PORT, or :PORT for all addresses", a.flag, a.addr)
 		}
 	}
-	if o.ForwardOTLP != "" {
+	if err := o.validateRemotes(); err != nil {
+		errs = append(errs, err)
+	} else if o.ForwardOTLP != "" {
 		if err := o.forward().Validate(); err != nil {
 			bad("--forward-otlp, --forward-otlp-signals: %w", err)
 		}
@@ -267,8 +273,6 @@ func (o Options) Validate() error {
 		d    time.Duration
 		min  time.Duration
 	}{
-		{"--metrics-retention", o.MetricsRetention, 2 * time.Hour},
-		{"--traces-retention", o.TracesRetention, time.Hour},
 		{"--traces-sample-window", o.TracesSampleWindow, time.Second},
 		{"--down-after", o.DownAfter, time.Second},
 		{"--seat-hold", o.SeatHold, 0},
@@ -316,6 +320,7 @@ func (o Options) Validate() error {
 func (o Options) forward() forward.Options {
 	return forward.Options{
 		URL: o.ForwardOTLP, Signals: o.ForwardSignals, TokenFile: o.ForwardTokenFile, HeadersFile: o.ForwardHeadersFile, MaxBytes: o.ForwardBytes,
+		MetricsTo: o.RemoteMetrics.writeTarget(), TracesTo: o.RemoteTraces.writeTarget(),
 		Dir: filepath.Join(o.DataDir, "forward"), Log: o.Log,
 	}
 }

@@ -42,13 +42,11 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("metrics store", m.metrics.Run)
 	run("trace store", m.traces.Run)
 	run("replication and activity", m.replication.Run)
-	if m.forward != nil {
-		run("forwarding", m.forward.Run)
-	}
 	run("manager group", m.runGroup)
 	run("nodes of other managers", m.nodeAPI.FollowGroup)
 	run("events", m.events.Run)
 	run("tokens and sessions", m.access.Run)
+	run("remote engines", m.remotes.run)
 	run("node registry", m.registry.Run)
 	run("license", m.keeper.Run)
 	run("license changes", m.nodeAPI.FollowLicense)

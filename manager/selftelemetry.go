@@ -162,11 +162,11 @@ func (m *Manager) copyOwnMetrics(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case at := <-tick.C:
-			if err := m.replication.ScrapeFrom(ctx, m.writeMetrics, lbls, at); err != nil {
+			if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeMetrics, lbls, at); err != nil {
 				m.log.Warn("copy the own metrics into the store", "err", err)
 			}
 			// All managers write the same series; samples of the same time count once.
-			if err := m.replication.ScrapeFrom(ctx, m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
+			if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
 				m.log.Warn("write the names of nodes into the store", "err", err)
 			}
 		}

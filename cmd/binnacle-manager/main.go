@@ -137,6 +137,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&o.ForwardTokenFile, "forward-otlp-token-file", o.ForwardTokenFile, "`FILE` with a bearer token for it")
 	f.StringVar(&o.ForwardHeadersFile, "forward-otlp-headers-file", o.ForwardHeadersFile, "`FILE` with more headers for it, one \"Name: value\" a line, such as X-Scope-OrgID for Mimir")
 	f.Int64Var(&o.ForwardBytes, "forward-otlp-bytes", o.ForwardBytes, "disk for what waits while it is away, shared between the signals; beyond it the oldest are dropped (`BYTES`)")
+	remoteFlags(f, &o)
 	f.Int64Var(&o.MaxRequestBytes, "otlp-max-request-bytes", o.MaxRequestBytes, "largest OTLP request, on the wire and inflated (`BYTES`)")
 	f.IntVar(&o.MaxPolls, "max-polls", o.MaxPolls, "polls of nodes that are held at once, about 30 KiB each; one more is answered 503 with Retry-After (`N`)")
 	f.DurationVar(&o.DownAfter, "down-after", o.DownAfter, "`DURATION` from unreachable to down")
@@ -199,6 +200,9 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 		if err := yaml.Unmarshal(b, &values); err != nil {
 			return fmt.Errorf("--config %s: %w", file, err)
 		}
+	}
+	if err := liftTelemetry(values, flags); err != nil {
+		return fmt.Errorf("--config %s: %w", file, err)
 	}
 	for key := range values {
 		if flags.Lookup(key) == nil || key == "config" || key == "help" {

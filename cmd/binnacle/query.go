@@ -41,9 +41,12 @@ past, and the table shows the first, the lowest, the highest and the last value 
 				return usageError{fmt.Errorf("--range %v --step %v: want durations above zero, and no --step without --range", length, step)}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				rs, err := c.Query(ctx, args[0], when, length, step)
+				rs, warnings, err := c.QueryWithWarnings(ctx, args[0], when, length, step)
 				if err != nil {
 					return err
+				}
+				for _, w := range warnings {
+					printf(cmd.ErrOrStderr(), "warning: %s\n", w)
 				}
 				return conn.print(cmd.OutOrStdout(), rs, func(w io.Writer) { printSeries(w, rs, length > 0) })
 			})

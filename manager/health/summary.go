@@ -66,6 +66,8 @@ func without(all, some []api.Trouble) (rest []api.Trouble) {
 func nameTrouble(t *api.Trouble, now time.Time) []api.Phrase {
 	kind, text := " ", t.Text
 	switch {
+	case strings.HasPrefix(t.Key, remoteKey):
+		text, _, _ = strings.Cut(text, ": ")
 	case strings.HasPrefix(t.Key, backendKey):
 		kind = " Backend "
 	case strings.HasPrefix(t.Key, nodeKey):

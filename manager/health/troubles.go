@@ -37,6 +37,7 @@ type Seen struct {
 	// Managers is what the manager group says is wrong with itself.
 	Managers []api.Trouble
 	Alerts   api.Alerts
+	Remotes  []api.Remote
 }
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
@@ -62,6 +63,7 @@ func Troubles(s *Seen) []api.Trouble {
 	out = append(out, licenseTroubles(&s.License)...)
 	out = append(out, s.Managers...)
 	out = append(out, alertTroubles(s.Alerts, out)...)
+	out = append(out, remoteTroubles(s)...)
 	order(out)
 	return out
 }

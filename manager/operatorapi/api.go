@@ -44,6 +44,10 @@ type Options struct {
 	Notifier *notify.Notifier
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
+	// TraceAPI serves Jaeger's query API; nil means that of Traces.
+	TraceAPI http.Handler
+	// Remotes returns the state of the remote engines; nil means that there are none.
+	Remotes func() []api.Remote
 	// SSO is the identity provider; nil when single sign-on is off.
 	SSO *sso.Provider
 	// Group is the manager group; nil is a manager that can have none.
@@ -90,6 +94,9 @@ type API struct {
 // New returns the operator API over the parts of a manager.
 func New(o Options) *API {
 	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{})}
+	if a.TraceAPI == nil {
+		a.TraceAPI = o.Traces.Handler()
+	}
 	a.hub = newHub(a.overview)
 	a.people = &people{provider: o.SSO, access: o.Access, leads: o.Store.Leads, log: o.Log, by: map[string]lastAnswer{}}
 	return a

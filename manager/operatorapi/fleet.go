@@ -42,6 +42,9 @@ func (a *API) cluster(nodes []api.Node) api.Cluster {
 	if a.Group != nil && a.Group.HasPeers() {
 		c.Managers = a.managers().Managers
 	}
+	if a.Remotes != nil {
+		c.Remotes = a.Remotes()
+	}
 	for _, n := range nodes {
 		if n.Managed {
 			c.Nodes[n.State]++

@@ -28,7 +28,7 @@ type Route struct {
 // walks it with every role.
 func (a *API) Routes() []Route {
 	page := plain(web.Handler())
-	promAPI, traceAPI := a.Metrics.Handler(promPrefix), a.Traces.Handler()
+	promAPI, traceAPI := a.Metrics.Handler(promPrefix), a.TraceAPI
 	if r := a.Replication; r != nil {
 		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
 	}

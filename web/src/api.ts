@@ -526,6 +526,30 @@ export interface Cluster {
   license: LicenseSummary;
   rollouts: Rollout[] | null;
   health: Health | null;
+  remotes?: Remote[];
+}
+
+export interface Remote {
+  signal: string;
+  write?: RemoteWrite;
+  read?: RemoteRead;
+}
+
+export interface RemoteWrite {
+  items: number;
+  bytes: number;
+  max_bytes: number;
+  behind_since?: string;
+  problem?: string;
+  refusing?: boolean;
+  lost_at?: string;
+  lost_because?: string;
+}
+
+export interface RemoteRead {
+  window: number;
+  away_since?: string;
+  problem?: string;
 }
 
 export type Severity = "critical" | "warning" | "info";

@@ -8,6 +8,7 @@ import type { Event } from "../api";
 import type { Exemplar } from "../exemplars";
 import { clock, rate, ratio, seconds, when, windowName } from "../format";
 import { may } from "../access";
+import { remoteNotice } from "../remote";
 import { parseLength, parseWindow, sameWindow, traceHref, type Window, WINDOWS, withoutZoom, withWindow } from "../routes";
 import { type ChartData, extent, needsLog, scopeOf, stack } from "../series";
 import { managerNow, type Store, useStore } from "../store";
@@ -42,6 +43,7 @@ export function Charts({ store }: { store: Store }) {
   const events = useStore(store, (s) => s.events);
   const me = useStore(store, (s) => s.me);
   const nodes = useStore(store, (s) => s.overview?.nodes);
+  const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
   const names = useMemo(() => new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), [nodes]);
   const [hover, setHover] = useState<number>();
   const data = charts.data;
@@ -66,7 +68,7 @@ export function Charts({ store }: { store: Store }) {
           {at !== undefined && data ? timeAt(at, data) : w.kind === "fixed" && data ? `${timeAt(data.from, data)} – ${timeAt(data.to, data)}` : newest !== undefined && data ? `values of ${timeAt(newest, data)}` : ""}
         </span>
       </header>
-      {state && <p class="problem" role="status">{state}</p>}
+      {(notice || state) && <p class="problem" role="status">{notice || state}</p>}
       {data ? (
         <Three slow={may(me, "operator", "traces:read")} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
       ) : (

@@ -1,0 +1,268 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+)
+
+// TestThePast runs one suite of the features that read the past, with the same
+// expected numbers, over the embedded store and over each engine. Beside an engine
+// the manager keeps nothing, so every answer is the engine's.
+func TestThePast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a minute")
+	}
+	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
+		readThePast(t, remoteEngine{}, remoteEngine{})
+	})
+	t.Run("linked", func(t *testing.T) {
+		t.Parallel()
+		readThePast(t, startLinkedPrometheus(t), startSecondManager(t))
+	})
+	for name, start := range realEngines {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := readThePast(t, start(t), startJaeger(t))
+			p.gateHolds()
+			checkDashboards(t, p.cluster)
+		})
+	}
+}
+
+// past is a cluster of two nodes under that suite.
+type past struct {
+	*cluster
+	engine   remoteEngine
+	backends rolloutBackends
+}
+
+func readThePast(t *testing.T, metrics, traces remoteEngine) past {
+	p := past{startManager(t, slices.Concat(metrics.flags, traces.flags)...), metrics, startRolloutBackends(t)}
+	for _, name := range []string{"edge-1", "edge-2"} {
+		p.addNode(name, p.config("own", p.backends.good))
+	}
+	p.waitStates(time.Minute, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
+	p.push(p.config("base", p.backends.good), "--rollout=all")
+	p.numbers()
+	p.traces()
+	p.diff()
+	t.Cleanup(startSteady(p.nodes, 40, "", "/a/%d").stop)
+	p.gateFails()
+	return p
+}
+
+// config has /a on the given backend, /b failing and /c slow.
+func (p past) config(name, a string) map[string]any {
+	var endpoints []any
+	for i, host := range []string{a, p.backends.failing, p.backends.slow} {
+		endpoints = append(endpoints, map[string]any{
+			"endpoint": fmt.Sprintf("/%c/{id}", 'a'+i), "timeout": "30s", "output_encoding": "no-op",
+			"backend": []any{map[string]any{"host": []string{host}, "url_pattern": "/", "encoding": "no-op"}},
+		})
+	}
+	return map[string]any{"version": 3, "name": name, "endpoints": endpoints}
+}
+
+func (p past) file(conf map[string]any) string {
+	file := filepath.Join(p.t.TempDir(), "krakend.json")
+	writeJSON(p.t, file, conf)
+	return file
+}
+
+func (p past) push(conf map[string]any, args ...string) {
+	p.t.Helper()
+	if _, stderr, code := p.cli(append([]string{"config", "push", p.file(conf)}, args...)...); code != 0 {
+		p.t.Fatalf("push: exit code %d: %s", code, stderr)
+	}
+}
+
+// expectNumber waits until a query gives one number from least to most.
+func (c *cluster) expectNumber(query string, least, most float64) {
+	c.t.Helper()
+	testkit.Eventually(c.t, time.Minute, query, func() error {
+		var out struct {
+			Data struct{ Result []struct{ Value [2]any } }
+		}
+		if err := c.get("/prometheus/api/v1/query?query="+url.QueryEscape(query), c.token("reader.token"), &out); err != nil {
+			return err
+		}
+		if r := out.Data.Result; len(r) == 1 {
+			if v, err := strconv.ParseFloat(fmt.Sprint(r[0].Value[1]), 64); err == nil && v >= least && v <= most {
+				return nil
+			}
+		}
+		return fmt.Errorf("got %v; want %v to %v", out.Data.Result, least, most)
+	})
+}
+
+// expectText waits until the answer of the API has a text.
+func (c *cluster) expectText(path, want string) {
+	c.t.Helper()
+	testkit.Eventually(c.t, time.Minute, path+" has "+want, func() error {
+		var out json.RawMessage
+		if err := c.get(path, c.token("admin.token"), &out); err != nil || !strings.Contains(string(out), want) {
+			return fmt.Errorf("got %.2000s, %v", out, err)
+		}
+		return nil
+	})
+}
+
+func (p past) numbers() {
+	for path, n := range map[string]int{"/a/1": 150, "/b/1": 10, "/c/1": 2, "/nowhere": 4} {
+		for i := range n {
+			_ = once(http.DefaultClient, "http://"+p.nodes[i%2].addr+path) // some are meant to fail
+		}
+	}
+	const raw = "http_server_request_duration_seconds"
+	for query, want := range map[string]float64{
+		`histogram_count(sum(` + binnacle.RollupGroup + `{revision="1"}))`:              166,
+		`sum(` + binnacle.RollupGroup + `_count{outcome="error"})`:                      10,
+		`max(histogram_count(sum by (instance) (` + binnacle.RollupNode + `)))`:         83,
+		`sum(` + binnacle.RollupEndpoint + `_bucket{http_route="/a/{id}",le="16"})`:     150,
+		`histogram_count(sum(` + binnacle.RollupBackend + `))`:                          162,
+		`sum(` + raw + `_count{group="default",http_response_status_code="404"})`:       4,
+		`histogram_count(sum(` + raw + `{job="binnacle-gateway"}))`:                     166,
+		`count(count by (instance) (` + raw + `) and on (instance) binnacle_node_info)`: 2,
+	} {
+		p.expectNumber(query, want, want)
+	}
+	p.expectNumber(`histogram_quantile(0.25, sum(rate(`+binnacle.RollupEndpoint+`{http_route="/c/{id}"}[5m])))`, 0.7, 2)
+	p.expectText("/prometheus/api/v1/label/outcome/values?match[]="+binnacle.RollupGroup, `["client_error","error","ok"]`)
+	if !p.engine.classic {
+		p.expectText("/prometheus/api/v1/query_exemplars?query="+raw, "trace_id")
+	}
+	if out, stderr, _ := p.cli("query", "histogram_count(sum("+binnacle.RollupNode+"))"); !strings.Contains(out, "166") {
+		p.t.Errorf("binnacle query: got %s%s; want 166", out, stderr)
+	}
+}
+
+func (p past) traces() {
+	fine, failed := fmt.Sprintf("%032x", 0xf1), strings.Repeat("ab", 16)
+	p.sendTrace(fine, 100*time.Second, false)
+	p.sendTrace(failed, 200*time.Second, true)
+	for path, want := range map[string][]string{
+		"/" + fine:                                    {fine},
+		"?lookback=1h&minDuration=90s":                {fine, failed},
+		"?lookback=1h&minDuration=150s":               {failed},
+		"?lookback=1h&minDuration=90s&tag=error:true": {failed},
+	} {
+		testkit.Eventually(p.t, time.Minute, "traces"+path, func() error {
+			var out struct{ Data []jaegerapi.Trace }
+			err := p.get("/jaeger/api/traces"+path, p.token("reader.token"), &out)
+			if !slices.EqualFunc(out.Data, want, func(t jaegerapi.Trace, id string) bool { return t.TraceID == id }) {
+				return fmt.Errorf("got %+v, %v; want %v", out.Data, err, want)
+			}
+			return nil
+		})
+	}
+	p.expectText("/jaeger/api/services", binnacle.ServiceManager)
+	p.expectText("/jaeger/api/services/"+binnacle.ServiceManager+"/operations", "/v1/nodes")
+	if p.hasTrace(strings.Repeat("cd", 16)) {
+		p.t.Error("a trace that nobody sent is found")
+	}
+}
+
+func (p past) diff() {
+	conf := p.config("without /b", p.backends.good)
+	conf["endpoints"] = slices.Delete(conf["endpoints"].([]any), 1, 2)
+	out, stderr, _ := p.cli("config", "diff", "-o", "json", p.file(conf))
+	var d struct{ Endpoints []api.EndpointDiff }
+	if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Endpoints) != 1 || d.Endpoints[0].Traffic == nil {
+		p.t.Fatalf("diff: got %s%s", out, stderr)
+	}
+	// increase() extrapolates.
+	if got := d.Endpoints[0].Traffic; got.Requests < 9.9 || got.Requests > 25 || got.ErrorRatio != 1 || time.Since(got.LastSeen) > 5*time.Minute {
+		p.t.Errorf("traffic of the removed endpoint: got %+v; want 10 failed requests, just now", got)
+	}
+}
+
+// rollout waits until the newest rollout is as wanted.
+func (p past) rollout(what string, is func(api.Rollout) bool) (ro api.Rollout) {
+	p.t.Helper()
+	testkit.Eventually(p.t, 3*time.Minute, what, func() error {
+		all, err := p.client.Rollouts(p.t.Context())
+		if err != nil {
+			return err
+		}
+		if ro, err = p.client.Rollout(p.t.Context(), all[len(all)-1].ID); err != nil || !is(ro) {
+			return fmt.Errorf("%s: %s: %v", ro.State, ro.Reason, err)
+		}
+		return nil
+	})
+	return ro
+}
+
+// gateFails rolls out a slow revision, which only the buckets of histograms give away.
+func (p past) gateFails() {
+	p.push(p.config("slow", p.backends.slow), "--rollout=steps", "--wait=false", "--steps", "1/30s,100%/30s")
+	ro := p.rollout("the rollout ends", func(ro api.Rollout) bool { return ro.State.Ended() })
+	if ro.State != api.RolloutFailed || !strings.Contains(ro.Reason, "slow") {
+		p.t.Errorf("got %s: %s; want it failed as slow", ro.State, ro.Reason)
+	}
+	p.picture("rollout", "/rollouts/"+ro.ID)
+}
+
+// gateHolds takes the engine away from a gate that was about to pass.
+func (p past) gateHolds() {
+	p.push(p.config("good", p.backends.good), "--rollout=steps", "--wait=false", "--steps", "1/45s,100%/10s")
+	p.rollout("the gate is content", func(ro api.Rollout) bool {
+		return ro.Steps[0].Verdict != nil && ro.Steps[0].Verdict.Result == api.VerdictPass
+	})
+	p.engine.down()
+	p.rollout("the gate holds", func(ro api.Rollout) bool {
+		return ro.Step == 0 && strings.Contains(ro.Reason, "cannot be read") && ro.Steps[0].Verdict.Result == api.VerdictInconclusive
+	})
+	p.expectText("/v1/cluster", "remote/metrics/behind")
+	p.picture("away", "/")
+	p.engine.up()
+	p.rollout("it completes, with a report", func(ro api.Rollout) bool { return ro.State == api.RolloutCompleted && ro.Report != nil })
+	p.expectNumber(`histogram_count(sum(rate(`+binnacle.RollupGroup+`[1m])))`, 72, 88)
+	p.picture("fleet", "/")
+
+	p.engine.down()
+	p.push(p.config("to all", p.backends.good), "--rollout=all")
+	p.engine.up()
+	p.expectNumber(`count(count by (revision) (`+binnacle.RollupGroup+`{revision="4"}))`, 1, 1)
+}
+
+// picture saves a view of the page into the folder that BINNACLE_PICTURES names.
+func (p past) picture(name, path string) {
+	dir := os.Getenv("BINNACLE_PICTURES")
+	if dir == "" {
+		return
+	}
+	p.t.Run("picture of "+name, func(t *testing.T) {
+		link, _, _ := p.cli("login")
+		_, code, _ := strings.Cut(link, "code=")
+		var png []byte
+		ctx := browser(t, 1280, 1000)
+		err := chromedp.Do(ctx, chromedp.Navigate(p.base+"/login?code="+strings.Fields(code)[0]), chromedp.Sleep(2*time.Second),
+			chromedp.Navigate(p.base+path), chromedp.Sleep(8*time.Second))
+		if err == nil {
+			png, err = chromedp.Run(ctx, chromedp.FullScreenshot(100))
+		}
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, "remote-"+name+"-1280-light.png"), png, 0o644)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/otlp"
+	"github.com/binnacle-project/binnacle/otlp/forward"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/rollout"
+	"github.com/binnacle-project/binnacle/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/telemetry/remote"
+	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+)
+
+// remotes are the manager's ties to remote engines. Each is nil when it is off.
+type remotes struct {
+	forward *forward.Forwarder
+	metrics *remote.Metrics
+	writer  remote.Writer // with metrics
+	traces  *remote.Traces
+}
+
+// openRemotes opens the queues to remote engines, and has the embedded stores
+// answer queries together with those that are read back.
+func (m *Manager) openRemotes() (err error) {
+	o, r := m.opts, &m.remotes
+	coverage := filepath.Join(o.DataDir, "metrics", "remote.json")
+	if o.RemoteMetrics.Read == "" {
+		// An engine that is added again will lack what comes in until then.
+		if err := os.Remove(coverage); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			m.log.Warn("an outdated file was not removed", "err", err)
+		}
+	}
+	if !o.forwards() {
+		return nil
+	}
+	fo := o.forward()
+	fo.Metrics, fo.Damaged = m.set, m.damaged
+	if r.forward, err = forward.Open(fo); err != nil {
+		return fmt.Errorf("open the queues to remote engines: %w", err)
+	}
+	m.onStop("forwarding", func(context.Context) error { return r.forward.Close() })
+
+	endpoint := func(t forward.Target) remote.Endpoint {
+		return remote.Endpoint{URL: t.URL, Authorize: t.Authorize, Timeout: o.RemoteTimeout, Log: o.Log, Metrics: m.set}
+	}
+	metricsTo, tracesTo := fo.Targets()
+	if o.RemoteMetrics.Read != "" {
+		r.writer = remote.Writer{Queue: r.forward.QueueMetrics, Classic: o.victoria()}
+		r.metrics = remote.NewMetrics(remote.MetricsOptions{
+			Endpoint: endpoint(o.RemoteMetrics.readTarget(metricsTo)), Victoria: o.victoria(), File: coverage,
+			Store: m.metrics, Window: o.MetricsRetention, OwnWindow: max(o.MetricsRetention, minMetricsRetention),
+			BehindSince: func() time.Time { queue, _ := r.forward.Status(); return queue.BehindSince },
+		})
+		m.metrics.SetView(r.metrics.View())
+	}
+	if o.RemoteTraces.Read != "" {
+		r.traces = remote.NewTraces(remote.TracesOptions{
+			Endpoint: endpoint(o.RemoteTraces.readTarget(tracesTo)), Tempo: o.RemoteTraces.Engine == engineTempo,
+			Local: m.traces.Reader(), Window: o.TracesRetention,
+		})
+	}
+	return nil
+}
+
+// run sends and probes until ctx ends.
+func (r *remotes) run(ctx context.Context) error {
+	if r.forward == nil {
+		return nil
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if r.metrics != nil {
+		wg.Go(func() { r.metrics.Run(ctx) })
+	}
+	if r.traces != nil {
+		wg.Go(func() { r.traces.Run(ctx) })
+	}
+	return r.forward.Run(ctx)
+}
+
+func (r *remotes) status() []api.Remote {
+	if r.forward == nil {
+		return nil
+	}
+	metrics, traces := api.Remote{Signal: "metrics"}, api.Remote{Signal: "traces"}
+	metrics.Write, traces.Write = r.forward.Status()
+	if r.metrics != nil {
+		metrics.Read = r.metrics.Status()
+	}
+	if r.traces != nil {
+		traces.Read = r.traces.Status()
+	}
+	return slices.DeleteFunc([]api.Remote{metrics, traces}, func(r api.Remote) bool { return r.Write == nil })
+}
+
+// tap returns the context for one write to the metrics store that the engine is
+// to get as well.
+func (r *remotes) tap(ctx context.Context) context.Context {
+	if r.metrics == nil {
+		return ctx
+	}
+	return tsmetrics.WithTap(ctx, r.writer.Tap())
+}
+
+var errCongested = otlp.Retry(errors.New("the queue to the remote engine cannot be written: the manager's disk is full or too slow"), 5*time.Second)
+
+// forwarding returns the sink for what this manager receives itself: local, and
+// then the remote engines.
+func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
+	r := &m.remotes
+	if r.forward == nil {
+		return local
+	}
+	both := otlp.Fan(local, r.forward)
+	return otlp.SinkFuncs{
+		Metrics: func(ctx context.Context, o binnacle.Origin, md *wire.Metrics) (otlp.Result, error) {
+			if r.metrics == nil {
+				return both.WriteMetrics(ctx, o, md)
+			}
+			if congested, _ := r.forward.Congested(); congested {
+				return otlp.Result{}, errCongested
+			}
+			return local.WriteMetrics(r.tap(ctx), o, md)
+		},
+		Traces: func(ctx context.Context, o binnacle.Origin, td *wire.Traces) (otlp.Result, error) {
+			if _, congested := r.forward.Congested(); congested && r.traces != nil {
+				return otlp.Result{}, errCongested
+			}
+			return both.WriteTraces(ctx, o, td)
+		},
+	}
+}
+
+// tracesSink returns the sink of the embedded trace store, which gets nothing
+// with a retention of 0.
+func (m *Manager) tracesSink() otlp.Sink {
+	if m.opts.TracesRetention == 0 {
+		return otlp.SinkFuncs{}
+	}
+	return tracesSink{m.traces}
+}
+
+// rollups returns where the live activity writes its roll-ups.
+func (m *Manager) rollups() activity.Rollups {
+	local, r := activity.OnStore(m.metrics, m.opts.Log), &m.remotes
+	if r.metrics == nil {
+		return local
+	}
+	if m.opts.MetricsRetention == 0 {
+		local = nil
+	}
+	return remote.NewRollups(remote.RollupOptions{
+		Local: local, Writer: r.writer, SentUntil: r.metrics.RollupsSentUntil,
+	})
+}
+
+// evidence returns what gates, diffs and reports read.
+func (m *Manager) evidence() rollout.Telemetry {
+	if m.remotes.metrics == nil {
+		return m.metrics
+	}
+	return struct {
+		rollout.Telemetry
+		rollout.Sources
+	}{m.metrics, m.remotes.metrics}
+}
+
+// traceAPI returns the handler of Jaeger's query API.
+func (m *Manager) traceAPI() http.Handler {
+	if m.remotes.traces == nil {
+		return m.traces.Handler()
+	}
+	return jaegerapi.New(jaegerapi.Options{Store: m.remotes.traces, Queries: m.opts.QueryConcurrency, Log: m.log, Metrics: m.set})
+}
