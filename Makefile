@@ -131,6 +131,19 @@ bench-peers:
 	cd bench/peers && $(GO) build -tags remove_all_sd -o ../../$(BIN)/prometheus github.com/prometheus/prometheus/cmd/prometheus
 	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../$(BIN)/victoria-metrics github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics
 
+.PHONY: remote-engines
+remote-engines: bench-peers
+	cd bench/peers/jaeger && $(GO) build -o ../../../$(BIN)/jaeger github.com/jaegertracing/jaeger/cmd/jaeger
+	cd bench/peers/cortex && $(GO) build -tags slicelabels -o ../../../$(BIN)/cortex github.com/cortexproject/cortex/cmd/cortex
+
+.PHONY: test-remote
+test-remote: remote-engines ## All that reads the past, over real Prometheus, VictoriaMetrics, Cortex and Jaeger.
+	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e '(TestThePast|TestRemotePanels|TestRemoteGroup)'
+
+.PHONY: load-remote
+load-remote: remote-engines ## Those engines killed for ten minutes under load: every point and span must arrive.
+	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e TestRemoteOutage
+
 BENCH_ARGS ?=
 
 .PHONY: bench-ingest

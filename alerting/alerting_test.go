@@ -129,6 +129,18 @@ var situations = map[string]struct{ fires, quiet string }{
 		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="error"} 0+30x90
 		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="ok"} 0+1000x90`,
 	},
+	"BinnacleRemoteRefuses": {
+		`binnacle_forward_refusing{signal="metrics",instance="m"} 0x88 1 1`,
+		`binnacle_forward_refusing{signal="metrics",instance="m"} 1x80 0x9`,
+	},
+	"BinnacleRemoteAway": {
+		`binnacle_forward_lag_seconds{signal="metrics",instance="m"} 0x80 0+60x9`,
+		`binnacle_remote_up{signal="metrics",instance="m"} 1x87 0x2`, // it restarts
+	},
+	"BinnacleRemoteLoss": {
+		`binnacle_forward_items_total{signal="traces",result="dropped",instance="m"} 0x85 9x4`,
+		`binnacle_forward_items_total{signal="traces",result="sent",instance="m"} 0+9x90`,
+	},
 	"BinnacleFleetErrors": {`
 		group:http_server_request_duration_seconds_count{group="edge",outcome="error"} 0+10x90
 		group:http_server_request_duration_seconds_count{group="edge",outcome="ok"} 0+90x90`, `

@@ -149,6 +149,21 @@ func Rules() []Rule {
 			Summary:     "More than 5 % of the answers of {{ with $labels.group }}{{ . }}{{ else }}unmanaged gateways{{ end }} are errors",
 			Description: "The page says on which nodes and backends, and since when.",
 		},
+		{
+			Name: "BinnacleRemoteRefuses", Expr: `binnacle_forward_refusing == 1`, Severity: Critical,
+			Summary:     "The remote engine refuses the {{ $labels.signal }} of {{ $labels.instance }}",
+			Description: "`binnacle status` has its answer. Check the URL, the token and the tenant before the queue is full.",
+		},
+		{
+			Name: "BinnacleRemoteAway", Expr: `binnacle_forward_lag_seconds > 60 or binnacle_remote_up == 0`, For: 3 * time.Minute, Severity: Warning,
+			Summary:     "The remote engine for {{ $labels.signal }} is away or behind",
+			Description: "Telemetry waits on the disk of {{ $labels.instance }}. Gates and alerts that need the engine wait too.",
+		},
+		{
+			Name: "BinnacleRemoteLoss", Expr: `increase(binnacle_forward_items_total{result!="sent"}[10m]) > 0`, Severity: Warning,
+			Summary:     "Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}",
+			Description: "`binnacle status` and the log of {{ $labels.instance }} have the reason.",
+		},
 	}
 }
 

@@ -63,7 +63,7 @@ func (m *Manager) openAlerts() (err error) {
 		RulesFile: o.RulesFile, Interval: cmp.Or(o.Interval, ownInterval), PageURL: o.PageURL,
 		Query: m.queryForAlerts, WriteOwn: m.writeMetrics,
 		OwnLabels:  labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name),
-		Appendable: m.metrics.RuleAppendable(), Queryable: m.metrics.Queryable(),
+		Appendable: ruleResults{m}, Queryable: m.metrics.Queryable(),
 		Notify: m.notifier.Update, Log: m.opts.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("--alert-rules: %w", err)

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/prometheus/storage"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -115,6 +117,21 @@ func (r *remotes) tap(ctx context.Context) context.Context {
 	return tsmetrics.WithTap(ctx, r.writer.Tap())
 }
 
+// tapOnce is tap for series that all managers of a group compute alike.
+func (m *Manager) tapOnce(ctx context.Context) context.Context {
+	if !m.store.Leads() {
+		return ctx
+	}
+	return m.remotes.tap(ctx)
+}
+
+// ruleResults takes what alerting and recording rules write.
+type ruleResults struct{ m *Manager }
+
+func (r ruleResults) Appender(ctx context.Context) storage.Appender {
+	return tsmetrics.TapFloats(r.m.tapOnce(ctx), r.m.metrics.RuleAppendable().Appender(ctx))
+}
+
 var errCongested = otlp.Retry(errors.New("the queue to the remote engine cannot be written: the manager's disk is full or too slow"), 5*time.Second)
 
 // forwarding returns the sink for what this manager receives itself: local, and
@@ -164,6 +181,7 @@ func (m *Manager) rollups() activity.Rollups {
 	}
 	return remote.NewRollups(remote.RollupOptions{
 		Local: local, Writer: r.writer, SentUntil: r.metrics.RollupsSentUntil,
+		Leads: m.store.Leads, Alone: func() bool { return !m.group.HasPeers() },
 	})
 }
 

@@ -166,7 +166,7 @@ func (m *Manager) copyOwnMetrics(ctx context.Context) error {
 				m.log.Warn("copy the own metrics into the store", "err", err)
 			}
 			// All managers write the same series; samples of the same time count once.
-			if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
+			if err := m.replication.ScrapeFrom(m.tapOnce(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
 				m.log.Warn("write the names of nodes into the store", "err", err)
 			}
 		}

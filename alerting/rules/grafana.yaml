@@ -706,3 +706,108 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-remote-refuses
+        title: BinnacleRemoteRefuses
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: '`binnacle status` has its answer. Check the URL, the token and the tenant before the queue is full.'
+          summary: The remote engine refuses the {{ $labels.signal }} of {{ $labels.instance }}
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_forward_refusing == 1) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-remote-away
+        title: BinnacleRemoteAway
+        condition: fires
+        for: 3m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: Telemetry waits on the disk of {{ $labels.instance }}. Gates and alerts that need the engine wait too.
+          summary: The remote engine for {{ $labels.signal }} is away or behind
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_forward_lag_seconds > 60 or binnacle_remote_up == 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-remote-loss
+        title: BinnacleRemoteLoss
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: '`binnacle status` and the log of {{ $labels.instance }} have the reason.'
+          summary: 'Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (increase(binnacle_forward_items_total{result!="sent"}[10m]) > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold

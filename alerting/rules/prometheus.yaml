@@ -142,6 +142,28 @@ groups:
         annotations:
           description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.
           summary: A rollout of {{ $labels.group }} failed
+      - alert: BinnacleRemoteRefuses
+        expr: binnacle_forward_refusing == 1
+        labels:
+          severity: critical
+        annotations:
+          description: '`binnacle status` has its answer. Check the URL, the token and the tenant before the queue is full.'
+          summary: The remote engine refuses the {{ $labels.signal }} of {{ $labels.instance }}
+      - alert: BinnacleRemoteAway
+        expr: binnacle_forward_lag_seconds > 60 or binnacle_remote_up == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          description: Telemetry waits on the disk of {{ $labels.instance }}. Gates and alerts that need the engine wait too.
+          summary: The remote engine for {{ $labels.signal }} is away or behind
+      - alert: BinnacleRemoteLoss
+        expr: increase(binnacle_forward_items_total{result!="sent"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          description: '`binnacle status` and the log of {{ $labels.instance }} have the reason.'
+          summary: 'Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}'
   - name: binnacle-traffic
     rules:
       - alert: BinnacleBackendErrors

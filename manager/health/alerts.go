@@ -45,7 +45,7 @@ func alertTroubles(alerts api.Alerts, known []api.Trouble) (out []api.Trouble) {
 func covered(a api.Alert, listed map[string]bool) bool {
 	switch a.Name() {
 	case "BinnacleNodeDown", "BinnacleRolloutAsks", "BinnacleRolloutFailed", "BinnacleAlertsUndelivered",
-		"BinnacleNoQuorum", "BinnacleManagerSilent":
+		"BinnacleNoQuorum", "BinnacleManagerSilent", "BinnacleRemoteRefuses", "BinnacleRemoteAway", "BinnacleRemoteLoss":
 		return true // alert and trouble come from the same facts, and the trouble is newer
 	case "BinnacleLicenseEnds":
 		return listed["license/warning"] || listed["license/expired"]

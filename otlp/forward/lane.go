@@ -176,6 +176,7 @@ func (l *lane) send(ctx context.Context) {
 		data, next, err := l.queue.Peek()
 		if d, ok := errors.AsType[*diskqueue.DamageError](err); ok {
 			l.meters.torn.AddInt64(d.Items)
+			l.status.lost("a file of the queue is damaged")
 			l.leaveOut(d)
 			l.release(next)
 			continue

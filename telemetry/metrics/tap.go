@@ -72,6 +72,36 @@ func (a tapped) Commit() error {
 	return err
 }
 
+// TapFloats returns app with its float samples going to the tap of ctx too, if
+// there is one.
+func TapFloats(ctx context.Context, app storage.Appender) storage.Appender {
+	if t, ok := ctx.Value(tapKey{}).(Tap); ok {
+		return tappedFloats{app, t}
+	}
+	return app
+}
+
+type tappedFloats struct {
+	storage.Appender
+	tap Tap
+}
+
+func (a tappedFloats) Append(ref storage.SeriesRef, ls labels.Labels, t int64, v float64) (storage.SeriesRef, error) {
+	ref, err := a.Appender.Append(ref, ls, t, v)
+	if err == nil {
+		a.tap.Add(Sample{Labels: ls, T: t, Value: v})
+	}
+	return ref, err
+}
+
+func (a tappedFloats) Commit() error {
+	err := a.Appender.Commit()
+	if err == nil {
+		a.tap.Commit()
+	}
+	return err
+}
+
 // discard is the appender of Options.Discard. No TSDB says then when a series has
 // gone idle, so the reference that it hands out is the time of the write.
 type discard struct{ ref storage.SeriesRef }

@@ -61,7 +61,10 @@ type Rollups struct {
 }
 
 // term is a time in which this manager sends. Without an id, counts go out as they are.
-type term struct{ id string }
+type term struct {
+	id    string
+	after time.Time // ticks up to here were another manager's to send
+}
 
 // tick is the samples of one Append; at is the time of the newest.
 type tick struct {
@@ -125,6 +128,7 @@ func (r *Rollups) Append(samples []activity.RollupSample) error {
 	r.held = append(r.held, tick{time.UnixMilli(newest), samples})
 	r.followLead(time.Now())
 	if r.term != nil {
+		r.skip(r.term.after)
 		for _, t := range r.held {
 			r.send(t)
 		}
@@ -144,7 +148,7 @@ func (r *Rollups) followLead(now time.Time) {
 	case alone && len(r.held) == 1: // it has not followed anybody
 		r.term = &term{}
 		if r.o.Local == nil {
-			r.term = newTerm()
+			r.term = newTerm(time.Time{})
 		}
 	case r.elected.IsZero():
 		r.elected = now
@@ -154,12 +158,11 @@ func (r *Rollups) followLead(now time.Time) {
 			// The old leader may have the rest in its queue. Better a gap than twice.
 			until = r.elected.Add(-time.Second)
 		}
-		r.skip(until)
-		r.term = newTerm()
+		r.term = newTerm(until)
 	}
 }
 
-func newTerm() *term { return &term{id: strings.ToLower(rand.Text()[:8])} }
+func newTerm(after time.Time) *term { return &term{strings.ToLower(rand.Text()[:8]), after} }
 
 // skip leaves the held ticks up to a time to another manager.
 func (r *Rollups) skip(until time.Time) {

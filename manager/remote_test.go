@@ -1,0 +1,59 @@
+package manager
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/otlp/forward"
+	"github.com/binnacle-project/binnacle/telemetry/remote/remotetest"
+)
+
+func TestRefusingRemoteIsAnAlert(t *testing.T) {
+	engine := remotetest.Start(t)
+	engine.Fault.Store(http.StatusUnauthorized)
+	m := startTest(t, func(o *Options) {
+		o.RemoteMetrics, o.MetricsRetention, o.Alerts.Interval = Remote{Write: engine.URL, Read: engine.URL}, 0, 200*time.Millisecond
+	})
+	sendMetrics(t, m, ways()[0], everyKind("sender", time.Now().Add(-time.Minute), time.Now(), 1))
+	fires := func() bool {
+		return slices.ContainsFunc(m.alerts.Firing(), func(a api.Alert) bool { return a.Name() == "BinnacleRemoteRefuses" })
+	}
+	testkit.WaitFor(t, "the alert fires", fires)
+	var c api.Cluster
+	getJSON(t, m, "/v1/cluster", &c)
+	if first := c.Health.Attention[0]; first.Key != "remote/metrics/refusing" || !strings.Contains(first.Text, "401") {
+		t.Errorf("first trouble: got %+v; want the refusal", first)
+	}
+	engine.Fault.Store(0)
+	for _, query := range []string{`count({instance="sender"})`, `count(count_over_time({alertname="BinnacleRemoteRefuses",alertstate="firing"}[5m]))`} {
+		testkit.WaitFor(t, "the alert ends and the engine answers "+query, func() bool {
+			v, _ := m.metrics.Query(t.Context(), query, time.Now())
+			return len(v) == 1 && !fires()
+		})
+	}
+}
+
+func TestRemoteOptions(t *testing.T) {
+	for want, r := range map[string]Remote{
+		"give --metrics-write":  {Read: "http://e"},
+		"--metrics-read: want":  {Write: "http://e", Read: "user:s3cret@e:9090"},
+		"leave out /v1/metrics": {Write: "http://e/v1/metrics"},
+		"want prometheus or":    {Engine: "influx"},
+	} {
+		o := DefaultOptions()
+		o.RemoteMetrics = r
+		if err := o.Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%+v: got %v; want %q", r, err, want)
+		}
+	}
+	for read, want := range map[string]string{"https://e/prometheus": "token", "http://e": "", "https://other": ""} {
+		if got := (Remote{Read: read}).readTarget(forward.Target{URL: "https://e/otlp", TokenFile: "token"}); got.TokenFile != want {
+			t.Errorf("token file for %s: got %q; want %q", read, got.TokenFile, want)
+		}
+	}
+}
