@@ -1,34 +1,12 @@
 package gateway
 
 import (
-	"net"
-	"os"
-	"time"
-
 	"github.com/binnacle-project/binnacle/gateway/agent"
+	"github.com/binnacle-project/binnacle/gateway/systemd"
 )
 
-// notifyService tells the service manager how the node is, as systemd's
-// Type=notify asks for. Without one it does nothing. What it cannot send is of
-// no consequence for traffic.
-//
-// Source: sd_notify(3).
-func notifyService(p agent.Phase) {
-	name := os.Getenv("NOTIFY_SOCKET")
-	if name == "" {
-		return
-	}
-	if name[0] == '@' {
-		name = "\x00" + name[1:] // an abstract socket
-	}
-	c, err := net.DialTimeout("unixgram", name, time.Second)
-	if err != nil {
-		return
-	}
-	defer c.Close()
-	c.SetWriteDeadline(time.Now().Add(time.Second))
-	c.Write([]byte(notification(p)))
-}
+// notifyService reports the node's phase, as systemd's Type=notify expects.
+func notifyService(p agent.Phase) { systemd.Notify(notification(p)) }
 
 // notification is the text for a phase.
 func notification(p agent.Phase) string {

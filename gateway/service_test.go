@@ -25,6 +25,9 @@ func notifySocket(t *testing.T) (path string, next func() string) {
 		b := make([]byte, 1024)
 		c.SetReadDeadline(time.Now().Add(30 * time.Second))
 		n, err := c.Read(b)
+		for err == nil && strings.HasPrefix(string(b[:n]), "FDSTORE") { // package systemd tests these
+			n, err = c.Read(b)
+		}
 		if err != nil {
 			t.Fatalf("no notification came: %v", err)
 		}

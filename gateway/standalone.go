@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/gateway/systemd"
 	"github.com/binnacle-project/binnacle/gateway/worker"
 )
 
@@ -87,6 +88,7 @@ func (s *standalone) take(ctx context.Context, raw []byte) error {
 		s.retiring.Go(func() { s.end(old, limit) })
 	}
 	s.ln, s.traffic, s.settings = ln, t, settings
+	systemd.Keep(ln)
 	return nil
 }
 
@@ -111,7 +113,7 @@ func (s *standalone) start(ctx context.Context, ln net.Listener, raw []byte) (*w
 
 // listen opens the socket that the settings of file ask for.
 func listen(settings engine.ServerSettings, file string) (net.Listener, error) {
-	ln, err := net.Listen("tcp", settings.Addr())
+	ln, err := systemd.Listen(settings.Addr())
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("port %d (\"port\" in %s) is in use: %w", settings.Port, file, err)

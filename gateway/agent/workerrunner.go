@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/gateway/systemd"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -123,6 +124,7 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *running, _ *process.
 		case !serves && ln != r.listener:
 			ln.Close()
 		case serves:
+			systemd.Keep(ln)
 			r.upgrade.runs = file
 			if ln != r.listener {
 				r.log.Info("listening on another address", "from", r.listener.Addr().String(), "to", ln.Addr().String())
@@ -186,7 +188,7 @@ func (r *workerRunner) close() {
 // listen opens the socket for traffic that the settings ask for. Backlog and
 // all stay with this process for as long as it lives.
 func listen(s engine.ServerSettings, file string) (net.Listener, error) {
-	ln, err := net.Listen("tcp", s.Addr())
+	ln, err := systemd.Listen(s.Addr())
 	if err == nil {
 		return ln, nil
 	}
