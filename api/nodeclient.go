@@ -170,12 +170,12 @@ func (c *NodeClient) Config(ctx context.Context, sha256 string) ([]byte, error) 
 
 // PutStatus reports the node's status.
 func (c *NodeClient) PutStatus(ctx context.Context, id binnacle.NodeID, s Status) error {
-	return c.call(ctx, http.MethodPut, statusPath(id), nil, s, nil)
+	return c.putStatus(ctx, id, nil, s)
 }
 
 // PutNumberedStatus is PutStatus for report n of one run of an agent; see HeaderReport.
 func (c *NodeClient) PutNumberedStatus(ctx context.Context, id binnacle.NodeID, s Status, run string, n uint64) error {
-	return c.call(ctx, http.MethodPut, statusPath(id), http.Header{HeaderReport: {fmt.Sprintf("%s.%d", run, n)}}, s, nil)
+	return c.putStatus(ctx, id, http.Header{HeaderReport: {fmt.Sprintf("%s.%d", run, n)}}, s)
 }
 
 func statusPath(id binnacle.NodeID) string {

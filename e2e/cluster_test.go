@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
-		cmd := exec.Command("go", "build", "-o", dir+"/", "./cmd/...")
+		cmd := exec.Command("go", "build", "-ldflags=-s", "-o", dir+"/", "./cmd/...")
 		cmd.Dir = ".."
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -147,6 +147,8 @@ type cluster struct {
 	host    *netHost // where the manager runs; nil is here
 	// drainDelay is that of nodes; empty is none, so that tests end soon.
 	drainDelay string
+	// programs is the folder that processes are started from; empty is bin.
+	programs string
 }
 
 // caller reaches the manager.
@@ -187,9 +189,17 @@ func prepareManager(t *testing.T, extra ...string) *cluster {
 	return c
 }
 
+// start runs one of the cluster's programs on host.
+func (c *cluster) start(host *netHost, name, binary string, args ...string) *process {
+	if c.programs != "" {
+		return startCommand(c.t, name, filepath.Join(c.programs, binary), args...)
+	}
+	return host.start(c.t, name, binary, args...)
+}
+
 func (c *cluster) runManager() {
 	c.t.Helper()
-	c.manager = c.host.start(c.t, "manager", "binnacle-manager", c.args...)
+	c.manager = c.start(c.host, "manager", "binnacle-manager", c.args...)
 	testkit.Eventually(c.t, 30*time.Second, "the manager is ready", func() error {
 		resp, err := c.caller().Get(c.base + "/readyz")
 		if err != nil {
@@ -275,7 +285,7 @@ func (c *cluster) addNodeWith(name string, conf map[string]any, change func(bloc
 }
 
 func (c *cluster) runNode(n *node) {
-	n.process = n.host.start(c.t, n.name, "binnacle-gateway", "run", "-c", n.conf, "--die-with-parent", "--drain-delay", cmp.Or(c.drainDelay, "0s"))
+	n.process = c.start(n.host, n.name, "binnacle-gateway", "run", "-c", n.conf, "--die-with-parent", "--drain-delay", cmp.Or(c.drainDelay, "0s"))
 }
 
 // waitStates waits until the node names have the states wanted.
