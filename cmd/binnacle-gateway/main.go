@@ -81,7 +81,7 @@ func newRoot() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newSupervise(), newAdopt(), newRelease(), newVersion())
+	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newSupervise(), newAdopt(), newRelease(), newVersion())
 	return root
 }
 

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/gateway/agent"
+)
+
+const defaultHealthURL = "http://127.0.0.1:8080/__health"
+
+func newHealth() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "health",
+		Short: "Exit with 0 if the gateway is ready and with 1 if not, as the health check of a container",
+		Args:  noArgs,
+	}
+	url := cmd.Flags().String("url", "", "`URL` of the health endpoint (default $BINNACLE_HEALTH_URL, or "+defaultHealthURL+")")
+	dir := cmd.Flags().String("state-dir", "", "ask instead whether the node with this `DIR` has got its group's revision, as a startup probe")
+	cmd.MarkFlagsMutuallyExclusive("url", "state-dir")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
+		defer cancel()
+		if *dir != "" {
+			err = agent.CheckStarted(ctx, *dir)
+		} else {
+			err = checkHealth(ctx, cmp.Or(*url, os.Getenv("BINNACLE_HEALTH_URL"), defaultHealthURL))
+		}
+		if err == nil {
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ready")
+		}
+		return err
+	}
+	return cmd
+}
+
+func checkHealth(ctx context.Context, url string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return usageError{fmt.Errorf("--url: %w", err)}
+	}
+	// A proxy in the environment is meant for backends, so this client has none.
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s answers %s", req.URL.Redacted(), resp.Status)
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+// TestStartupProbe runs the command by which the chart keeps traffic from a new pod.
+func TestStartupProbe(t *testing.T) {
+	t.Setenv("TEST_NAME", "shop")
+	c, b := startManager(t), startBackends(t)
+	revision, file := b.config(), filepath.Join(c.dir, "revision.json")
+	revision["name"] = "${env:TEST_NAME}" // only nodes that allow it can apply this
+	writeJSON(t, file, revision)
+	if out, errs, code := c.cli("config", "push", "--rollout=all", file); code != 0 {
+		t.Fatalf("push: exit code %d\n%s%s", code, out, errs)
+	}
+	f := func(name, key string, value any, want string) {
+		t.Helper()
+		c.addNodeWith(name, b.config(), func(block map[string]any) { block[key] = value })
+		testkit.Eventually(t, time.Minute, name+" says "+want, func() error {
+			out, err := exec.Command(filepath.Join(bin, "binnacle-gateway"), "health", "--state-dir", filepath.Join(c.dir, name, "state")).CombinedOutput()
+			if !strings.Contains(string(out), want) || (err == nil) != (want == "ready") {
+				return fmt.Errorf("got %v: %s", err, out)
+			}
+			return nil
+		})
+	}
+	f("no-token", "token_file", "missing", "has not joined")
+	f("refusing", "allow", nil, "has not applied revision 1")
+	f("applying", "allow", map[string]any{"env": []string{"TEST_NAME"}}, "ready")
+	f("no-revision", "group", "other", "ready")
+}
