@@ -1,0 +1,1 @@
+../../../../alerting/rules/prometheus.yaml

@@ -1,0 +1,40 @@
+{{- $policy := .Values.networkPolicy }}
+{{- range list "manager" "gateway" }}
+{{- if and $policy.enabled (get $.Values .).enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "binnacle.name" $ }}-{{ . }}
+  {{- include "binnacle.metadata" (list $ .) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "binnacle.selector" (list $ .) | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: 9898}
+        - {port: 9898, protocol: UDP}
+        {{- if eq . "manager" }}
+        - {port: 9899}
+        {{- end }}
+      {{- with $policy.nodesFrom }}
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: {{ quote $.Release.Name }}
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- if eq . "manager" }}
+    - ports: [{port: 9897}]
+      from: {{ toJson $policy.apiFrom }}
+    - ports: [{port: 4317}, {port: 4318}]
+      from: {{ toJson $policy.otlpFrom }}
+    {{- else }}
+    - ports: [{port: {{ int $.Values.gateway.config.port }}}]
+      from: {{ toJson $policy.trafficFrom }}
+    {{- end }}
+{{- end }}
+{{- end }}

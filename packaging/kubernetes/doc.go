@@ -1,0 +1,4 @@
+// Package kubernetes holds the Helm chart and the plain manifests rendered from it.
+// Its only code is the tests, which render the chart with Helm and check the result
+// against the API types of Kubernetes and against our own programs.
+package kubernetes

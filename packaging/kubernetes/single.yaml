@@ -1,0 +1,443 @@
+# Rendered from the chart by `make manifests`. docs/kubernetes.md explains its use.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: binnacle-gateway
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.1.0"
+data:
+  krakend.json: |
+    {
+      "endpoints": [],
+      "extra_config": {
+        "@cluster": {
+          "manager": "binnacle-manager.binnacle.svc.cluster.local:9899",
+          "state_dir": "/data/gateway",
+          "token_file": "/run/secrets/binnacle/token"
+        }
+      },
+      "port": 8080,
+      "version": 3
+    }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: binnacle-gateway
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  replicas: 3
+  minReadySeconds: 10
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: binnacle
+      app.kubernetes.io/instance: "binnacle"
+      app.kubernetes.io/component: gateway
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: binnacle
+        app.kubernetes.io/instance: "binnacle"
+        app.kubernetes.io/component: gateway
+        app.kubernetes.io/version: "0.1.0"
+      annotations:
+        checksum/config: "7d667207535db132091fa5480625f66fc0d720ac2032337b89e3902cf8042083"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+              app.kubernetes.io/component: gateway
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+              app.kubernetes.io/component: gateway
+      terminationGracePeriodSeconds: 40
+      containers:
+        - name: gateway
+          image: "binnacle-gateway:0.1.0"
+          imagePullPolicy: IfNotPresent
+          command: [binnacle-gateway]
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 256Mi
+          args: [run, --config=/etc/binnacle/krakend.json, --log-format=json]
+          ports:
+            - {name: traffic, containerPort: 8080}
+            - {name: gossip-tcp, containerPort: 9898}
+            - {name: gossip-udp, containerPort: 9898, protocol: UDP}
+          # A new pod gets no traffic until it runs the revision of its group.
+          startupProbe:
+            exec:
+              command: [binnacle-gateway, health, --state-dir=/data/gateway]
+            periodSeconds: 3
+            timeoutSeconds: 5
+            failureThreshold: 1200
+          readinessProbe:
+            httpGet:
+              path: "/__health"
+              port: traffic
+              scheme: HTTP
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # A drained node fails its health check on purpose and must stay alive.
+          livenessProbe:
+            tcpSocket: {port: traffic}
+            failureThreshold: 6
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/binnacle, readOnly: true}
+            - {name: token, mountPath: /run/secrets/binnacle, readOnly: true}
+      volumes:
+        - name: data
+          emptyDir: {}
+        - name: tmp
+          emptyDir: {}
+        - name: config
+          configMap: {name: binnacle-gateway}
+        # The token may come later: the gateway reads it at each attempt to enroll.
+        - name: token
+          secret: {secretName: "binnacle-join-token", optional: true, defaultMode: 288} # 0440
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: binnacle-gateway
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.1.0"
+  annotations: {}
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+  ports:
+    - {name: traffic, port: 80, targetPort: traffic}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: binnacle-gateway
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: binnacle
+      app.kubernetes.io/instance: "binnacle"
+      app.kubernetes.io/component: gateway
+---
+# Each pod has its own file, because only the first may create the cluster.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: binnacle-manager
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+    app.kubernetes.io/version: "0.1.0"
+data:
+  binnacle-manager-0.yaml: |
+    name: binnacle-manager-0
+    data-dir: /data/manager
+    http-addr: ":9897"
+    advertise-addr: binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    anonymous-role: nobody
+    forget-after: 1h
+    log-format: json
+    metrics-max-bytes: 8589934592
+    seat-hold: 1m
+    traces-max-bytes: 6442450944
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: binnacle-manager
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  replicas: 1
+  serviceName: binnacle-manager-peers
+  # A member of a group needs the others to become ready, so all start together.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: binnacle
+      app.kubernetes.io/instance: "binnacle"
+      app.kubernetes.io/component: manager
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: binnacle
+        app.kubernetes.io/instance: "binnacle"
+        app.kubernetes.io/component: manager
+        app.kubernetes.io/version: "0.1.0"
+      annotations:
+        checksum/config: "53a08c574603332d71b6d87e0514ab645106713298fc4045623804c0f1c6a435"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+              app.kubernetes.io/component: manager
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+              app.kubernetes.io/component: manager
+      terminationGracePeriodSeconds: 60
+      containers:
+        - name: manager
+          image: "binnacle-manager:0.1.0"
+          imagePullPolicy: IfNotPresent
+          command: [binnacle-manager]
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          args:
+            - run
+            - --config=/etc/binnacle/$(POD_NAME).yaml
+            - --advertise=$(POD_IP)
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            # These are for the command line under "kubectl exec".
+            - {name: BINNACLE_MANAGER, value: "http://localhost:9897"}
+            - {name: BINNACLE_TOKEN_FILE, value: /data/manager/tokens/admin.token}
+          ports:
+            - {name: http, containerPort: 9897}
+            - {name: nodes, containerPort: 9899}
+            - {name: gossip-tcp, containerPort: 9898}
+            - {name: gossip-udp, containerPort: 9898, protocol: UDP}
+            - {name: otlp-grpc, containerPort: 4317}
+            - {name: otlp-http, containerPort: 4318}
+          # A large store may take minutes to replay its log.
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
+            periodSeconds: 3
+            failureThreshold: 300
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: HTTP}
+            periodSeconds: 3
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/binnacle, readOnly: true}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: config
+          configMap: {name: binnacle-manager}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: "20Gi"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: binnacle-manager
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+    app.kubernetes.io/version: "0.1.0"
+  annotations: {}
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+  ports:
+    - {name: http, port: 9897, targetPort: http}
+    - {name: nodes, port: 9899, targetPort: nodes}
+    - {name: otlp-grpc, port: 4317, targetPort: otlp-grpc, appProtocol: grpc}
+    - {name: otlp-http, port: 4318, targetPort: otlp-http}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: binnacle-manager-peers
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  clusterIP: None
+  # Managers must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+  ports:
+    - {name: nodes, port: 9899, targetPort: nodes}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: binnacle-manager
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: manager
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: binnacle
+      app.kubernetes.io/instance: "binnacle"
+      app.kubernetes.io/component: manager
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: 9898}
+        - {port: 9898, protocol: UDP}
+        - {port: 9899}
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+    - ports: [{port: 9897}]
+      from: [{"namespaceSelector":{}}]
+    - ports: [{port: 4317}, {port: 4318}]
+      from: [{"namespaceSelector":{}}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: binnacle-gateway
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.1.0"
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: binnacle
+      app.kubernetes.io/instance: "binnacle"
+      app.kubernetes.io/component: gateway
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: 9898}
+        - {port: 9898, protocol: UDP}
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+    - ports: [{port: 8080}]
+      from: []

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"bytes"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	"golang.org/x/crypto/x509roots/fallback/bundle"
+)
+
+// imageUser is the conventional "nonroot" user of images without a distribution.
+const imageUser = 65532
+
+// image says how a service runs in a container. Each has an image of its own
+// because an image has only one health check.
+type image struct {
+	program
+	args, env, health []string
+	ports             map[string]struct{}
+}
+
+var images = []image{{
+	program: gateway,
+	args:    []string{"run", "-c", "/etc/binnacle/krakend.json"},
+	env:     []string{"STATE_DIRECTORY=/data/gateway"},
+	health:  []string{"CMD", gateway.name, "health"},
+	ports:   map[string]struct{}{"8080/tcp": {}, "9898/tcp": {}, "9898/udp": {}},
+}, {
+	program: manager,
+	args:    []string{"run"},
+	env:     []string{"BINNACLE_DATA_DIR=/data/manager", "BINNACLE_HTTP_ADDR=:9897"},
+	health:  []string{"CMD", cli.name, "health"},
+	ports:   map[string]struct{}{"9897/tcp": {}, "9898/tcp": {}, "9898/udp": {}, "9899/tcp": {}, "4317/tcp": {}, "4318/tcp": {}},
+}}
+
+// writeImages writes each image as an OCI archive of all architectures, for
+// registries, and as one archive per architecture for `docker load`.
+func (r *release) writeImages() error {
+	base, err := r.layer(r.baseFiles())
+	if err != nil {
+		return err
+	}
+	for _, spec := range images {
+		tag, err := name.NewTag(spec.name + ":" + r.version)
+		if err != nil {
+			return err
+		}
+		var index v1.ImageIndex = empty.Index
+		for _, arch := range r.archs {
+			img, err := r.buildImage(spec, arch, base)
+			if err != nil {
+				return err
+			}
+			file := fmt.Sprintf("%s_%s_%s.docker.tar", spec.name, r.version, arch)
+			if err := r.create(file, func(w io.Writer) error { return tarball.Write(tag, img, w) }); err != nil {
+				return err
+			}
+			platform := v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}
+			index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: platform})
+		}
+		file := fmt.Sprintf("%s_%s.oci.tar", spec.name, r.version)
+		if err := r.create(file, func(w io.Writer) error { return r.writeLayout(w, index) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// baseFiles returns what a static program needs around it.
+func (r *release) baseFiles() *tree {
+	t := newTree()
+	t.files["data/"] = file{mode: 0o700, owner: imageUser} // a new volume inherits the owner
+	t.add("tmp/", 0o1777, nil)
+	t.add("etc/passwd", 0o644, fmt.Appendf(nil, "root:x:0:0::/:/sbin/nologin\nnonroot:x:%d:%[1]d::/data:/sbin/nologin\n", imageUser))
+	t.add("etc/group", 0o644, fmt.Appendf(nil, "root:x:0:\nnonroot:x:%d:\n", imageUser))
+	// Mozilla's roots come from a pinned module, not from the machine that builds.
+	var roots []byte
+	for root := range bundle.Roots() {
+		if root.Constraint == nil { // a PEM file cannot express partial trust
+			roots = append(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate})...)
+		}
+	}
+	t.add("etc/ssl/certs/ca-certificates.crt", 0o644, roots)
+	r.installDocs(t, "usr/share/doc/binnacle")
+	return t
+}
+
+// buildImage gives each program a layer, so that both images share the gateway's.
+func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, error) {
+	created := v1.Time{Time: r.time}
+	layers := []mutate.Addendum{{Layer: base, History: v1.History{Created: created, CreatedBy: "base files"}}}
+	for _, program := range append(slices.Clone(spec.needs), spec.name) {
+		t := newTree()
+		t.add("usr/local/bin/"+program, 0o755, t.read(r.binary("linux", arch, program)))
+		layer, err := r.layer(t)
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: program}})
+	}
+	summary, _, _ := strings.Cut(spec.description, "\n")
+	img := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	img, err := mutate.ConfigFile(img, &v1.ConfigFile{
+		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"},
+		Config: v1.Config{
+			User:         fmt.Sprintf("%d:%[1]d", imageUser),
+			Entrypoint:   []string{"/usr/local/bin/" + spec.name},
+			Cmd:          spec.args,
+			Env:          append([]string{"PATH=/usr/local/bin"}, spec.env...),
+			ExposedPorts: spec.ports,
+			Volumes:      map[string]struct{}{"/data": {}},
+			Healthcheck:  &v1.HealthConfig{Test: spec.health, Interval: 10 * time.Second, Timeout: 5 * time.Second, StartPeriod: time.Minute, Retries: 3},
+			Labels: map[string]string{
+				"org.opencontainers.image.title":       spec.name,
+				"org.opencontainers.image.description": summary,
+				"org.opencontainers.image.version":     r.version,
+				"org.opencontainers.image.revision":    r.commit,
+				"org.opencontainers.image.source":      homepage,
+				"org.opencontainers.image.licenses":    license,
+			},
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return mutate.Append(img, layers...)
+}
+
+func (r *release) layer(t *tree) (v1.Layer, error) {
+	var b bytes.Buffer
+	if err := t.writeTarGz(&b, "", r.time); err != nil {
+		return nil, err
+	}
+	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(b.Bytes())), nil }
+	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
+}
+
+func (r *release) writeLayout(w io.Writer, index v1.ImageIndex) error {
+	dir, err := os.MkdirTemp("", "binnacle-image")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	tagged := v1.Descriptor{Annotations: map[string]string{"org.opencontainers.image.ref.name": r.version}}
+	if _, err := layout.Write(dir, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index, Descriptor: tagged})); err != nil {
+		return err
+	}
+	t := newTree()
+	t.addDir("", dir)
+	return t.writeTar(w, "", r.time)
+}
