@@ -3,13 +3,13 @@
 GO          ?= go
 NPM         ?= npm
 BIN         := bin
-BINARIES    := binnacle-manager binnacle-gateway binnacle
+export GO NPM
 # Pure Go throughout: one static binary each, the same on every Linux.
 export CGO_ENABLED := 0
 # Without paths of the checkout, builds are reproducible and all clones share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # Seconds a package's tests may take, the whole-binary runs included.
-TEST_TIMEOUT ?= 40m
+export TEST_TIMEOUT ?= 40m
 DEMO_ARGS    ?=
 
 .DEFAULT_GOAL := help
@@ -19,31 +19,39 @@ help: ## List the verbs.
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
-build: web binaries ## Build the page and the three binaries into bin/.
+build: binaries ## Build the page and the three binaries into bin/.
 
 .PHONY: web
-web: web/dist/index.html
+web: ## Rebuild web/dist, the committed page, if its sources changed.
+	@scripts/page build
 
 web/node_modules: web/package.json web/package-lock.json
 	cd web && $(NPM) ci --no-audit --no-fund --loglevel=error
 	@touch $@
 
-web/dist/index.html: web/node_modules $(shell find web/src web/public -type f 2>/dev/null) \
-		web/index.html web/login.html web/vite.config.ts web/tsconfig.json web/dev/size.mjs
-	cd web && $(NPM) run --silent build
-
 .PHONY: binaries
-binaries:
-	@mkdir -p $(BIN)
-	$(GO) build -o $(BIN)/ $(addprefix ./cmd/,$(BINARIES))
+binaries: web
+	@scripts/build $(BIN)
 
 .PHONY: run
 run: build ## Build everything and start a demo cluster.
 	$(BIN)/binnacle demo --dir demo-data $(DEMO_ARGS)
 
 .PHONY: test
-test: build ## Run all tests: the page's, then Go's, then whole processes.
+test: build web/node_modules ## Run all tests: the page's, then Go's, then whole processes.
 	@scripts/test
+
+.PHONY: dist
+dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" and FORMATS="tar deb rpm image chart" choose parts.
+	$(GO) -C packaging run ./release -out "$(CURDIR)/dist" -archs "$(ARCHS)" -formats "$(FORMATS)" -version "$(VERSION)"
+
+.PHONY: manifests
+manifests: ## Render the plain Kubernetes manifests from the chart.
+	$(GO) -C packaging test ./kubernetes -run TestManifests -update
+
+.PHONY: test-dist
+test-dist: ## Install, upgrade and purge the packages in dist/ on a fresh Debian, and run its images; needs root, debootstrap and systemd-nspawn.
+	@scripts/test-dist
 
 .PHONY: race
 race: ## Run the Go tests of our packages under the race detector.
@@ -197,11 +205,13 @@ fuzz: ## Fuzz every decoder of outside bytes, FUZZTIME each (default 20s).
 .PHONY: tidy
 tidy: ## Check that go.mod and go.sum are tidy.
 	$(GO) mod tidy -diff
+	$(GO) -C packaging mod tidy -diff
 	$(GO) mod verify
 
 .PHONY: check
-check: lint tidy test ## What CI runs, and lint and tidy before it.
+check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint and test.
+	@scripts/check
 
 .PHONY: clean
 clean: ## Remove what was built.
-	rm -rf $(BIN) web/node_modules web/dist/assets web/dist/*.html
+	rm -rf $(BIN) dist web/node_modules

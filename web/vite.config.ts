@@ -9,16 +9,20 @@ const root = new URL(".", import.meta.url).pathname;
  * placeholder that lets Go embed the folder before the page was built.
  */
 function clearDist(): Plugin {
+  let dist = "";
   return {
     name: "clear-dist",
     apply: "build",
+    configResolved({ build }) {
+      dist = build.outDir.startsWith("/") ? build.outDir : root + build.outDir;
+    },
     async buildStart() {
       for (const name of ["assets", "index.html", "login.html", "login.css", "favicon.svg"]) {
-        await rm(`${root}dist/${name}`, { recursive: true, force: true });
+        await rm(`${dist}/${name}`, { recursive: true, force: true });
       }
     },
     async closeBundle() {
-      await writeFile(`${root}dist/.keep`, "");
+      await writeFile(`${dist}/.keep`, "");
     },
   };
 }

@@ -5,9 +5,9 @@
 // and POST /login belong to the manager, which mounts Handler; the data come
 // from the operator API, which the page reads like any other client.
 //
-// Without npm the folder dist/ holds only a placeholder: the module still
-// compiles, and the handler then answers 503 with a sentence that says what to
-// run.
+// dist/ is committed, so that `go install` needs no Node.js; scripts/page keeps
+// it in step with the sources. If a failed build left it empty, the handler
+// answers 503 and says what to run.
 package web
 
 import (
