@@ -29,7 +29,7 @@ func inspect(t testing.TB, text string) (faults, warnings string) {
 func TestFaults(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{ // a line for each fault, without its stage
 		{"good", `{"version": 3, "endpoints": [{"endpoint": "/u/{id}", "backend": [{"host": ["users:8080"], "url_pattern": "/{id}"}]}]}`, ""},
-		{"empty", ``, "line 1, column 1: the file ends in the middle"},
+		{"empty", ``, "line 1, column 1: the file is empty"},
 		{"null", `null`, "line 1, column 1: a configuration is a JSON object"},
 		{"a list", "\n [1]", "line 1, column 1: a configuration is a JSON object"},
 		{"missing comma", "{\n  \"a\": 1\n  \"b\": 2\n}", "line 3, column 3: invalid character '\"' after object key:value pair"},

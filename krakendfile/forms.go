@@ -18,7 +18,7 @@ import (
 
 // fromYAML converts a document of YAML.
 func fromYAML(text []byte) ([]byte, *api.Fault) {
-	return convert("YAML", func() (any, error) {
+	return convert("YAML", text, func() (any, error) {
 		d := yaml.NewDecoder(bytes.NewReader(text))
 		var doc, next any
 		if err := d.Decode(&doc); err != nil {
@@ -33,7 +33,7 @@ func fromYAML(text []byte) ([]byte, *api.Fault) {
 
 // fromTOML converts a document of TOML.
 func fromTOML(text []byte) ([]byte, *api.Fault) {
-	return convert("TOML", func() (any, error) {
+	return convert("TOML", text, func() (any, error) {
 		t, err := toml.LoadBytes(text)
 		if err != nil {
 			return nil, err
@@ -46,7 +46,7 @@ func fromTOML(text []byte) ([]byte, *api.Fault) {
 var parserPlace = regexp.MustCompile(`(?:line (\d+)|\((\d+), (\d+)\)): `)
 
 // convert guards against parsers that panic on outside bytes.
-func convert(form string, parse func() (any, error)) (out []byte, f *api.Fault) {
+func convert(form string, text []byte, parse func() (any, error)) (out []byte, f *api.Fault) {
 	fault := func(err error) *api.Fault {
 		f := &api.Fault{Stage: StageParse, Message: "this cannot be read as " + form, Detail: "this cannot be read as " + form + ": " + err.Error()}
 		if m := parserPlace.FindStringSubmatch(err.Error()); m != nil {
@@ -54,6 +54,9 @@ func convert(form string, parse func() (any, error)) (out []byte, f *api.Fault) 
 			f.Column, _ = strconv.Atoi(m[3])
 			f.Column = max(f.Column, 1)
 		}
+		cause := hint(strings.ToLower(form), text, f.Line)
+		f.Message += cause
+		f.Detail += cause
 		return f
 	}
 	defer func() {

@@ -36,6 +36,8 @@ func CheckSyntax(raw []byte) *api.Fault {
 	at := int(syntax.Offset) - 1 // it counts the offending byte too
 	message := syntax.Error()
 	switch {
+	case len(bytes.TrimSpace(raw)) == 0:
+		message = "the file is empty"
 	case message == "unexpected end of JSON input":
 		at = len(raw)
 		message = "the file ends in the middle: a bracket or a quote is not closed"
@@ -44,6 +46,8 @@ func CheckSyntax(raw []byte) *api.Fault {
 	case at+1 < len(raw) && (raw[at] == '{' || raw[at] == '%') && raw[at+1] == raw[at],
 		at > 0 && raw[at] == '{' && raw[at-1] == '{':
 		message += ": a template has to be rendered first (FC_ENABLE=1)"
+	default:
+		message += jsonHint(raw, at)
 	}
 	line, column := LineColumn(raw, at)
 	return &api.Fault{Stage: StageParse, Line: line, Column: column, Message: message}

@@ -179,7 +179,7 @@ func newCheck() *cobra.Command {
 			r.Faults, r.Warnings = append(r.Faults, r.Warnings...), nil
 		}
 		if *debug > 0 && *format == "text" && !*revision {
-			if err := list(cmd.OutOrStdout(), name); err != nil {
+			if err := list(cmd.OutOrStdout(), name); err != nil && len(r.Faults) == 0 { // faults say it better
 				return usageError{err}
 			}
 		}
