@@ -68,11 +68,11 @@ func Run(ctx context.Context, o Options) error {
 	return asChecked(ctx, file, err)
 }
 
-// logWarnings logs the warnings that Check has for a file. Its faults come with the
-// start that fails.
+// logWarnings logs the warnings that Check has for a file, without the values that
+// they quote. Faults are reported by the start that fails.
 func logWarnings(ctx context.Context, log *slog.Logger, file string) {
 	_, warnings, _ := Check(ctx, file)
-	for _, w := range warnings {
+	for _, w := range krakendfile.Public(warnings) {
 		log.Warn("the configuration has a warning", "file", file, "warning", w.String())
 	}
 }
