@@ -10,11 +10,17 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"strings"
 	"time"
+)
+
+const (
+	quickParts = "cpu,memory,latency"
+	allParts   = quickParts + ",connections,profile"
 )
 
 // bench is one run.
@@ -26,8 +32,8 @@ type bench struct {
 }
 
 func main() {
-	quick := flag.Bool("quick", false, "take fewer and shorter turns: under two minutes on two idle cores")
-	parts := flag.String("parts", "cpu,memory,latency,connections,profile", "what to measure")
+	quick := flag.Bool("quick", false, "take fewer and shorter turns, to end within two minutes on two idle cores")
+	parts := flag.String("parts", "", "what to measure (default "+allParts+"; with -quick "+quickParts+")")
 	role := flag.String("role", "", "serve as this contender or as the backend; the benchmark sets it for its own processes")
 	backend := flag.String("backend", "", "addresses of the backend, for -role")
 	flag.Parse()
@@ -37,9 +43,9 @@ func main() {
 	case *role != "":
 		err = serve(*role, *backend)
 	case *quick:
-		err = (&bench{rounds: 5, slowRounds: 3, pacedTurn: 800 * time.Millisecond}).run(*parts)
+		err = (&bench{rounds: 5, slowRounds: 3, pacedTurn: 800 * time.Millisecond}).run(cmp.Or(*parts, quickParts))
 	default:
-		err = (&bench{rounds: 31, slowRounds: 9, pacedTurn: 3 * time.Second}).run(*parts)
+		err = (&bench{rounds: 31, slowRounds: 9, pacedTurn: 3 * time.Second}).run(cmp.Or(*parts, allParts))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -69,7 +75,7 @@ func (b *bench) run(parts string) (err error) {
 	}
 	for name := range strings.SplitSeq(parts, ",") {
 		if known[name] == nil {
-			return fmt.Errorf("-parts: %q is none of %s", name, flag.Lookup("parts").DefValue)
+			return fmt.Errorf("-parts: %q is none of %s", name, allParts)
 		}
 		if err := known[name](all); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
