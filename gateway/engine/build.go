@@ -239,7 +239,7 @@ func (b *builder) settings() {
 	if b.telemetry != nil {
 		b.scope = b.telemetry.NewScope(telemetry.ScopeOptions{
 			Revision: b.ref.Number, SkipPaths: append(slices.Clip(ts.SkipPaths), b.router.healthPath()),
-			Server: ts.Server, Headers: ts.ServerHeaders,
+			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.proxies(),
 		})
 	}
 }

@@ -34,7 +34,7 @@ type clientCredentials struct {
 func (b *builder) client(remote *config.Backend) *http.Client {
 	transport := b.transportOf(remote)
 	if b.scope != nil {
-		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote.URLPattern), b.backendTelemetry(remote).BackendOptions, transport)
+		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote), b.backendTelemetry(remote).BackendOptions, transport)
 	}
 	transport = b.authorized(remote, transport)
 	base := &http.Client{Transport: transport}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/config"
@@ -89,8 +90,18 @@ func (b *builder) backendRoute(remote *config.Backend) *telemetry.Route {
 
 var luraParam = regexp.MustCompile(`\{\{\.([^{}]*)\}\}`)
 
-// backendTemplate is Lura's /users/{{.Id}} as /users/{Id}.
-func backendTemplate(pattern string) string { return luraParam.ReplaceAllString(pattern, "{$1}") }
+// backendTemplate returns a backend's path as the file has it. Lura turns /users/{id}
+// into /users/{{.Id}}; the endpoint still has the parameter's own spelling.
+func backendTemplate(remote *config.Backend) string {
+	endpoint := template(remote.ParentEndpoint)
+	return luraParam.ReplaceAllStringFunc(remote.URLPattern, func(param string) string {
+		name := luraParam.FindStringSubmatch(param)[1]
+		if name == "" || strings.HasPrefix(name, "JWT.") || strings.Contains(endpoint, "{"+name+"}") {
+			return "{" + name + "}"
+		}
+		return "{" + strings.ToLower(name[:1]) + name[1:] + "}"
+	})
+}
 
 // closing closes the answers that handle refuses. Lura leaves them open, so
 // that each costs a connection.

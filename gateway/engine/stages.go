@@ -70,7 +70,7 @@ func (b *builder) backendStages(next proxy.BackendFactory) proxy.BackendFactory 
 		if o == nil {
 			return p
 		}
-		return staged(b.scope.NewStage("backend", "backend "+backendTemplate(remote.URLPattern), b.backendRoute(remote), *o), p)
+		return staged(b.scope.NewStage("backend", "backend "+backendTemplate(remote), b.backendRoute(remote), *o), p)
 	}
 }
 

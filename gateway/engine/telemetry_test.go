@@ -231,6 +231,18 @@ func TestTelemetryContent(t *testing.T) {
 	res := attrs(s.metrics[0].ResourceMetrics().At(0).Resource().Attributes())
 	want(t, "resource", res, map[string]string{"service.name": "binnacle-gateway", "service.version": binnacle.Version, "service.instance.id": "process-1", "host.name": "testhost"})
 
+	var sent int64
+	for _, scope := range s.metrics[len(s.metrics)-1].ResourceMetrics().At(0).ScopeMetrics().All() {
+		for _, m := range scope.Metrics().All() {
+			if m.Name() == "binnacle.gateway.response.size" {
+				sent = m.Sum().DataPoints().At(0).IntValue() // only /users/{id} has a body
+			}
+		}
+	}
+	if want := int64(2 * len(`{"id":1}`)); sent != want {
+		t.Errorf("%d bytes of responses are counted; want %d", sent, want)
+	}
+
 	// Spans.
 	var server, call ptrace.Span
 	kinds := map[ptrace.SpanKind]int{}
@@ -262,7 +274,7 @@ func TestTelemetryContent(t *testing.T) {
 	want(t, "server span", attrs(server.Attributes()), map[string]string{
 		"http.route": "/users/{id}", "url.path": "/users/7", "http.response.status_code": "200", "binnacle.revision": "1",
 		"client.address": "127.0.0.1", "server.address": "127.0.0.1", "server.port": "*", "network.protocol.version": "1.1", "user_agent.original": "*"})
-	if call.ParentSpanID() != server.SpanID() || call.Name() != "GET /u/{Id}" {
+	if call.ParentSpanID() != server.SpanID() || call.Name() != "GET /u/{id}" {
 		t.Errorf("client span: name %q, parent %v; want under %v", call.Name(), call.ParentSpanID(), server.SpanID())
 	}
 	want(t, "client span", attrs(call.Attributes()), map[string]string{

@@ -22,11 +22,13 @@ const (
 	keyErrorType       = attribute.Key("error.type")
 	keyScheme          = attribute.Key("url.scheme")
 	keyPath            = attribute.Key("url.path")
+	keyQuery           = attribute.Key("url.query")
 	keyFull            = attribute.Key("url.full")
 	keyTemplate        = attribute.Key("url.template")
 	keyServerAddress   = attribute.Key("server.address")
 	keyServerPort      = attribute.Key("server.port")
 	keyClientAddress   = attribute.Key("client.address")
+	keyPeerAddress     = attribute.Key("network.peer.address")
 	keyUserAgent       = attribute.Key("user_agent.original")
 	keyProtocolVersion = attribute.Key("network.protocol.version")
 )
@@ -34,7 +36,7 @@ const (
 // conventionKeys are the attributes of spans that a configuration cannot set.
 var conventionKeys = []attribute.Key{
 	keyMethod, keyRoute, keyStatus, keyErrorType, keyScheme, keyPath, keyFull, keyTemplate, keyServerAddress, keyServerPort,
-	keyClientAddress, keyUserAgent, keyProtocolVersion, binnacle.AttrRevision,
+	keyQuery, keyClientAddress, keyPeerAddress, keyUserAgent, keyProtocolVersion, binnacle.AttrRevision,
 }
 
 // metricClientCanceled counts backend requests that the gateway gave up. They

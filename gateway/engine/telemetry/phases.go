@@ -22,9 +22,8 @@ const (
 	spanWait    = "HTTP wait_for_response"
 	spanBody    = "HTTP read_body"
 
-	keyQuestion    = attribute.Key("dns.question.name")
-	keyPeerAddress = attribute.Key("network.peer.address")
-	keyPeerPort    = attribute.Key("network.peer.port")
+	keyQuestion = attribute.Key("dns.question.name")
+	keyPeerPort = attribute.Key("network.peer.port")
 )
 
 // maxPhases bounds the spans of one exchange: a host can have many addresses.

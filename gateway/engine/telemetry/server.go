@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -41,6 +42,8 @@ type ScopeOptions struct {
 	Server StaticAttributes
 	// Headers of requests and answers stand on server spans.
 	Headers HeaderOptions
+	// Proxies decide the client.address and url.scheme of server spans.
+	Proxies Proxies
 }
 
 // StaticAttributes are the same for all requests. None of them outweighs an
@@ -66,14 +69,15 @@ type Route struct {
 
 	method string
 	table  table
-	span   []byte // attributes of all its server spans
+	bytes  *atomic.Int64 // of its responses; nil for requests without a route
+	span   []byte        // attributes of all its server spans
 }
 
 // NewRoute returns the instruments of one endpoint. template is http.route; the
 // endpoint's own attributes outweigh those of the scope.
 func (s *Scope) NewRoute(method, template string, own StaticAttributes) *Route {
 	rt := s.newRoute(own)
-	rt.Template, rt.method = template, method
+	rt.Template, rt.method, rt.bytes = template, method, s.t.sizes.of(method, template)
 	rt.table.fixed = append(rt.table.fixed, keyRoute.String(template))
 	return rt
 }
@@ -181,6 +185,9 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 		o.scheme = "https"
 	}
 	rec.route.table.row(o).series.record(took.Seconds(), rec.sc)
+	if rec.route.bytes != nil {
+		rec.route.bytes.Add(rec.written)
+	}
 	if rec.sc.IsSampled() {
 		s.writeSpan(rec, r, o, start, start.Add(took))
 	}
@@ -197,8 +204,13 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 		w.text(keyRoute, template)
 	}
 	w.text(keyMethod, o.method)
-	w.text(keyScheme, o.scheme)
+	peer, _ := splitHostPort(r.RemoteAddr)
+	client, scheme := s.o.Proxies.client(r.Header, peer, o.scheme)
+	w.text(keyScheme, scheme)
 	w.text(keyPath, r.URL.Path)
+	if r.URL.RawQuery != "" {
+		w.text(keyQuery, maskQuery(r.URL.RawQuery))
+	}
 	w.number(keyStatus, o.status)
 	w.text(keyProtocolVersion, protocolVersion(r.ProtoMajor, r.ProtoMinor))
 	host, port := splitHostPort(r.Host)
@@ -208,8 +220,11 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	if port != 0 {
 		w.number(keyServerPort, port)
 	}
-	if peer, _ := splitHostPort(r.RemoteAddr); peer != "" {
-		w.text(keyClientAddress, peer)
+	if client != "" {
+		w.text(keyClientAddress, client)
+	}
+	if peer != client {
+		w.text(keyPeerAddress, peer)
 	}
 	if ua := r.UserAgent(); ua != "" {
 		w.text(keyUserAgent, ua)
@@ -230,6 +245,7 @@ type recorder struct {
 	http.ResponseWriter
 	route     *Route
 	status    int
+	written   int64  // bytes of the body
 	errorType string // what the gateway itself says, see SetErrorType
 	timedOut  bool   // see SetTimedOut
 	identity
@@ -264,7 +280,9 @@ func (w *recorder) Write(b []byte) (int, error) {
 	if w.status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
-	return w.ResponseWriter.Write(b)
+	n, err := w.ResponseWriter.Write(b)
+	w.written += int64(n)
+	return n, err
 }
 
 // finishHeader covers a handler that wrote nothing: net/http sends 200.

@@ -100,6 +100,7 @@ type Telemetry struct {
 	revision atomic.Uint64
 
 	server, client *instrument
+	sizes          responseSizes
 	canceled       metric.Int64Counter
 	own            *ownCounters
 
@@ -232,7 +233,7 @@ func newResource(o Options) *resource.Resource {
 }
 
 func (t *Telemetry) newInstruments(m metric.Meter) error {
-	var errs [2]error
+	var errs [3]error
 	t.canceled, errs[0] = m.Int64Counter(metricClientCanceled,
 		metric.WithUnit("{request}"), metric.WithDescription("Backend requests that the gateway itself gave up, because its client left or another answer came first."))
 	_, errs[1] = m.Int64ObservableGauge(metricAttributeSets, metric.WithUnit("{set}"),
@@ -243,6 +244,7 @@ func (t *Telemetry) newInstruments(m metric.Meter) error {
 			}
 			return nil
 		}))
+	errs[2] = t.sizes.register(m)
 	return errors.Join(errs[:]...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"go.opentelemetry.io/otel/trace"
 )
@@ -46,8 +47,8 @@ func parseTraceparent(h http.Header) trace.SpanContext {
 	}
 	cfg.TraceFlags = trace.TraceFlags(flags[0]) & trace.FlagsSampled
 	cfg.Remote = true
-	if ts := h["Tracestate"]; len(ts) == 1 {
-		if state, err := trace.ParseTraceState(ts[0]); err == nil {
+	if ts := h["Tracestate"]; len(ts) > 0 {
+		if state, err := trace.ParseTraceState(strings.Join(ts, ",")); err == nil {
 			cfg.TraceState = state
 		}
 	}
