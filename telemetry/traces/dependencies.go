@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
@@ -19,8 +21,9 @@ import (
 const maxDependencySpans = 500_000
 
 // Dependencies returns which services called which between start and end. A span
-// whose parent belongs to another service counts as one call. It reads at most the
-// newest half million spans.
+// whose parent belongs to another service counts as one call. So does a client span
+// without a child: most backends of a gateway send no spans, and appear under their
+// address. It reads at most the newest half million spans.
 func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Dependency, error) {
 	if err := s.beginQuery(); err != nil {
 		return nil, err
@@ -92,6 +95,7 @@ type graph struct {
 	names   []string
 	service map[spanRef]uint32 // of each span
 	calls   map[spanRef]call   // of each span with a parent
+	peers   map[spanRef]uint32 // whom each client span called
 }
 
 type spanRef struct {
@@ -105,7 +109,7 @@ type call struct {
 }
 
 func newGraph(m *block.Matcher) *graph {
-	return &graph{m: m, numbers: map[string]uint32{}, service: map[spanRef]uint32{}, calls: map[spanRef]call{}}
+	return &graph{m: m, numbers: map[string]uint32{}, service: map[spanRef]uint32{}, calls: map[spanRef]call{}, peers: map[spanRef]uint32{}}
 }
 
 func (g *graph) add(b *block.Block) {
@@ -117,10 +121,31 @@ func (g *graph) add(b *block.Block) {
 		n := g.number(s.Service())
 		ref := spanRef{s.TraceID(), s.ID()}
 		g.service[ref] = n
+		if peer := peerOf(s); peer != "" {
+			g.peers[ref] = g.number(peer)
+		}
 		if !s.Parent().IsEmpty() {
 			g.calls[ref] = call{spanRef{ref.trace, s.Parent()}, n}
 		}
 	}
+}
+
+// peerOf returns whom a client span called, or "".
+func peerOf(s block.Span) string {
+	if s.Kind() != ptrace.SpanKindClient {
+		return ""
+	}
+	if name, ok := s.Attr("peer.service"); ok {
+		return name
+	}
+	address, _ := s.Attr("server.address")
+	if _, _, err := net.SplitHostPort(address); err == nil || address == "" {
+		return address // KrakenD puts the port into the address
+	}
+	if port, ok := s.Attr("server.port"); ok {
+		return net.JoinHostPort(address, port)
+	}
+	return address
 }
 
 func (g *graph) number(service string) uint32 {
@@ -136,9 +161,25 @@ func (g *graph) number(service string) uint32 {
 func (g *graph) dependencies() []Dependency {
 	type pair struct{ parent, child uint32 }
 	counts := map[pair]uint64{}
-	for _, c := range g.calls {
+	counted := map[spanRef]bool{} // client spans whose call a child stands for
+	behind := map[uint32]uint32{} // the service that answers at an address
+	for ref, c := range g.calls {
 		if p, ok := g.service[c.parent]; ok && p != c.child {
 			counts[pair{p, c.child}]++
+			counted[c.parent] = true
+			if peer, ok := g.peers[c.parent]; ok {
+				behind[peer] = max(behind[peer], c.child) // the same choice in any order
+			}
+		} else if _, nested := g.peers[ref]; nested {
+			counted[c.parent] = true
+		}
+	}
+	for ref, peer := range g.peers {
+		if service, ok := behind[peer]; ok {
+			peer = service
+		}
+		if caller := g.service[ref]; !counted[ref] && caller != peer {
+			counts[pair{caller, peer}]++
 		}
 	}
 	var out []Dependency

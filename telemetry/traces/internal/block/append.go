@@ -22,7 +22,7 @@ func (b *Block) Append(t *wire.Traces) (invalid int) {
 				if sp := &ss.Spans[k]; sp.TraceID == [16]byte{} || sp.ID == [8]byte{} {
 					invalid++
 				} else {
-					b.addSpan(sp, res, sc)
+					b.addSpan(sp, operation(ss, sp), res, sc)
 				}
 			}
 		}
@@ -109,12 +109,12 @@ func (b *Block) internTrace(id pcommon.TraceID) uint32 {
 	return t
 }
 
-func (b *Block) addSpan(in *wire.Span, res, sc uint32) {
+func (b *Block) addSpan(in *wire.Span, name string, res, sc uint32) {
 	s := span{
 		id: in.ID, parent: in.Parent,
 		start: in.Start, end: in.End,
 		trace: b.internTrace(in.TraceID), resource: res, scope: sc,
-		name:    b.strs.add(in.Name),
+		name:    b.strs.add(name),
 		state:   b.strs.add(in.State),
 		message: b.strs.add(in.Message),
 		flags:   in.Flags,

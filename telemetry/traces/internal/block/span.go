@@ -43,6 +43,9 @@ func (s Span) Start() uint64 { return s.s.start }
 // Duration returns how long the span took, or 0 if its clock ran backwards.
 func (s Span) Duration() time.Duration { return time.Duration(min(s.s.duration(), math.MaxInt64)) }
 
+// Kind returns the span's kind.
+func (s Span) Kind() ptrace.SpanKind { return ptrace.SpanKind(s.s.kind) }
+
 // Status returns the span's status code.
 func (s Span) Status() ptrace.StatusCode { return ptrace.StatusCode(s.s.status) }
 
