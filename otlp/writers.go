@@ -108,7 +108,7 @@ func (w *writer) startWentBack(res *wire.Resource, seed maphash.Seed) (back bool
 			}
 			var h maphash.Hash
 			h.SetSeed(seed)
-			_, _ = h.WriteString(m.Scope + "\x00" + m.Name + "\x00")
+			_, _ = h.WriteString(m.Scope + "\x00" + m.ScopeVersion + "\x00" + m.Name + "\x00")
 			_, _ = h.Write(p.Key)
 			latest, known := w.starts[h.Sum64()]
 			switch {

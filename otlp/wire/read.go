@@ -211,7 +211,7 @@ func (r *reader) scopeMetrics(b []byte) error {
 		return err
 	}
 	from := len(r.m.metrics)
-	scope, described := "", false
+	scope, version, described := "", "", false
 	w := walk{b: b}
 	for w.next() {
 		var err error
@@ -221,7 +221,7 @@ func (r *reader) scopeMetrics(b []byte) error {
 				return ErrOdd
 			}
 			described = true
-			scope, err = r.scope(w.v)
+			scope, version, err = r.scope(w.v)
 		case 2<<3 | bytesType:
 			err = r.metric(w.v)
 		case 3<<3 | bytesType: // schema URL
@@ -233,33 +233,34 @@ func (r *reader) scopeMetrics(b []byte) error {
 		}
 	}
 	for i := range r.m.metrics[from:] {
-		r.m.metrics[from+i].Scope = scope
+		r.m.metrics[from+i].Scope, r.m.metrics[from+i].ScopeVersion = scope, version
 	}
 	return w.err()
 }
 
-// scope returns the name of a scope.
-func (r *reader) scope(b []byte) (name string, err error) {
+// scope returns the name and version of a scope.
+func (r *reader) scope(b []byte) (name, version string, err error) {
 	attributes := 0
 	w := walk{b: b}
 	for w.next() {
 		switch w.tag {
 		case 1<<3 | bytesType:
 			name = view(w.v)
-		case 2<<3 | bytesType: // version
+		case 2<<3 | bytesType:
+			version = view(w.v)
 		case 3<<3 | bytesType:
 			if attributes++; attributes > r.lim.Attributes {
-				return "", tooManyAttributes("scope", r.lim.Attributes)
+				return "", "", tooManyAttributes("scope", r.lim.Attributes)
 			}
 			if _, err := r.attribute(w.v); err != nil {
-				return "", err
+				return "", "", err
 			}
 		case 4<<3 | varintType: // attributes that were dropped
 		default:
-			return "", ErrOdd
+			return "", "", ErrOdd
 		}
 	}
-	return name, w.err()
+	return name, version, w.err()
 }
 
 // typeOf says which field of a Metric holds points of which type.

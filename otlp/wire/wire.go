@@ -63,14 +63,15 @@ type Resource struct {
 
 // Metric is one metric of one scope.
 type Metric struct {
-	Scope       string // the scope's name
-	Name        string
-	Description string
-	Unit        string
-	Type        Type
-	Temporality Temporality
-	Monotonic   bool
-	Points      []Point
+	Scope        string // the scope's name
+	ScopeVersion string
+	Name         string
+	Description  string
+	Unit         string
+	Type         Type
+	Temporality  Temporality
+	Monotonic    bool
+	Points       []Point
 }
 
 // Point is one data point of any type. Only the fields of its metric's type are

@@ -28,8 +28,8 @@ import (
 // after it the last time, and a comparison of bytes shows that it is the one
 // again. Keys are compared whole: two identities never meet by a hash. The key of
 // a point is its attributes as they were encoded; another order or encoding is
-// another key to the same Series (see table), and so is another scope, because it
-// is in no label.
+// another key to the same Series (see table), and so is another scope of a gateway,
+// which is in no label.
 //
 // The top level is sharded; below it a resource is its own shard. Its lock is
 // held while one batch of it is appended, which also keeps the points of one
@@ -73,8 +73,8 @@ type resource struct {
 // familyKey is what makes a metric another family of series. Its strings are
 // the payload's, copied when the family is made.
 type familyKey struct {
-	scope, name, unit string
-	kind              kind
+	scope, version, name, unit string
+	kind                       kind
 }
 
 // kind is a metric's type with what changes its meaning.
@@ -154,7 +154,8 @@ func (t *names) get(key familyKey) (*named, error) {
 	if n != nil {
 		return n, nil
 	}
-	key.scope, key.name, key.unit = strings.Clone(key.scope), strings.Clone(key.name), strings.Clone(key.unit)
+	key.scope, key.version = strings.Clone(key.scope), strings.Clone(key.version)
+	key.name, key.unit = strings.Clone(key.name), strings.Clone(key.unit)
 	name, err := metricName(key)
 	if err != nil {
 		return nil, err

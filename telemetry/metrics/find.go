@@ -75,7 +75,7 @@ func (w *writer) family(res *resource, key familyKey, help string) (*family, err
 	if err != nil {
 		return nil, err
 	}
-	f := &family{named: n, base: w.withScope(res, key.scope)}
+	f := &family{named: n, base: w.withScope(res, n.key)}
 	if len(res.families.list) < maxFamilies {
 		res.families.add(f)
 		w.follows(res, f)
@@ -87,18 +87,19 @@ func (w *writer) family(res *resource, key familyKey, help string) (*family, err
 }
 
 // withScope returns the labels that all series of a scope have. Two libraries of one
-// process may report metrics of one name, so the scope is a label, as the
+// process may report metrics of one name, so its name and version are labels, as the
 // compatibility specification of OpenTelemetry and Prometheus wants it. Gateways
 // report each metric from one scope: their series stay as they always were.
-func (w *writer) withScope(res *resource, scope string) []label {
-	if scope == "" || res.owner.managed || res.owner.own || strings.HasPrefix(scope, krakendScope) {
+func (w *writer) withScope(res *resource, key familyKey) []label {
+	if key.scope == "" && key.version == "" || res.owner.managed || res.owner.own || strings.HasPrefix(key.scope, krakendScope) {
 		return res.base
 	}
-	return append(slices.Clip(res.base), label{scopeLabel, w.labels.clean(strings.Clone(scope))})
+	return append(slices.Clip(res.base), label{scopeLabel, w.labels.clean(key.scope)}, label{scopeVersionLabel, w.labels.clean(key.version)})
 }
 
 const (
-	scopeLabel = "otel_scope_name"
+	scopeLabel        = "otel_scope_name"
+	scopeVersionLabel = "otel_scope_version"
 	// krakendScope begins the scopes of krakend-otel, KrakenD's own telemetry.
 	krakendScope = "io.krakend."
 )

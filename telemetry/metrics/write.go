@@ -161,7 +161,7 @@ func (w *writer) metric(res *resource, m *wire.Metric) int64 {
 		w.rejected.add(n, m.Name, errors.New("metric has no aggregation temporality: want cumulative or delta"))
 		return math.MinInt64
 	}
-	fam, err := w.family(res, familyKey{m.Scope, m.Name, m.Unit, k}, m.Description)
+	fam, err := w.family(res, familyKey{m.Scope, m.ScopeVersion, m.Name, m.Unit, k}, m.Description)
 	if err != nil {
 		w.rejected.add(n, m.Name, err)
 		return math.MinInt64

@@ -563,11 +563,18 @@ func TestTwoLibraries(t *testing.T) {
 	counter(files.Metrics(), "calls", now.Add(-time.Minute), now, 20)
 	gauge(files.Metrics(), "depth", now, 1, "порт", "north")
 	gauge(files.Metrics(), "depth", now, 2, "порт", "south")
+	for _, version := range []string{"1.0", "2.0"} {
+		twice := md.ResourceMetrics().At(0).ScopeMetrics().AppendEmpty()
+		twice.Scope().SetName("harbor.pool")
+		twice.Scope().SetVersion(version)
+		gauge(twice.Metrics(), "idle", now, 4)
+	}
 	krakend := md.ResourceMetrics().At(0).ScopeMetrics().AppendEmpty()
 	krakend.Scope().SetName("io.krakend.krakend-otel")
 	gauge(krakend.Metrics(), "stage", now, 3)
 	write(t, s, stranger, md)
 	wantQuery(t, s, `sum by (otel_scope_name) (calls_total)`, now, `{otel_scope_name="harbor.files"} 20`, `{otel_scope_name="harbor.http"} 10`)
+	wantQuery(t, s, `sum by (otel_scope_version) (idle)`, now, `{otel_scope_version="1.0"} 4`, `{otel_scope_version="2.0"} 4`)
 	wantQuery(t, s, `sum(depth)`, now, `{} 3`)
 	wantQuery(t, s, `stage`, now, `{__name__="stage", job="quay"} 3`)
 	wantQuery(t, s, `sum(depth{"порт"="south"})`, now, `{} 2`)
