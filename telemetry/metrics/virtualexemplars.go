@@ -74,7 +74,7 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 			}
 		}
 	}
-	return out, errors.Join(errs...)
+	return thinExemplars(out), errors.Join(errs...)
 }
 
 // split returns the exemplars of a native series by the bucket in which they
