@@ -28,8 +28,10 @@ type Aggregator struct {
 	senders   map[binnacle.NodeID]*sender
 	keys      index
 	rollups   map[rollupID]*rollup
-	flows     []*rollup // those that are written evenly
-	written   int64     // up to when they are, Unix ns; 0 is nothing in this life
+	flows     []*rollup   // those that are written evenly
+	written   int64       // up to when they are, Unix ns; 0 is nothing in this life
+	holding   watermarker // set while charts are held, see holdCharts
+	evenPairs int         // pairs that count against maxEvenPairs
 	layouts   layouts
 	places    map[place]*place
 	streams   int

@@ -59,24 +59,11 @@ func (a *Aggregator) restore() error {
 		return err
 	}
 	path := filepath.Join(a.o.Dir, checkpointFile)
-	info, err := os.Stat(path)
+	c, err := readCheckpoint(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("restore the activity: %w", err)
-	}
-	var c *checkpoint
-	if info.Size() > maxCheckpoint {
-		err = fmt.Errorf("%w: it has %d bytes, more than any checkpoint", errCheckpoint, info.Size())
-	} else {
-		var b []byte
-		if b, err = os.ReadFile(path); err != nil {
-			return fmt.Errorf("restore the activity: %w", err)
-		}
-		c, err = decodeCheckpoint(b)
-	}
-	if errors.Is(err, format.ErrNewer) {
+	if err != nil && !errors.Is(err, errCheckpoint) {
 		return fmt.Errorf("restore the activity from %s: %w", path, err)
 	}
 	if err != nil {
@@ -90,8 +77,23 @@ func (a *Aggregator) restore() error {
 		return nil
 	}
 	a.adopt(c)
+	a.restorePairs()
+	a.countPairsLocked(time.Unix(0, c.at))
+	a.holdCharts()
 	a.log.Info("activity restored", "time", time.Unix(0, c.at).UTC(), "senders", len(a.senders), "streams", a.streams)
 	return nil
+}
+
+// readCheckpoint reads a file. If it is damaged, the error wraps errCheckpoint.
+func readCheckpoint(path string) (*checkpoint, error) {
+	if info, err := os.Stat(path); err == nil && info.Size() > maxCheckpoint {
+		return nil, fmt.Errorf("%w: it has %d bytes, more than any checkpoint", errCheckpoint, info.Size())
+	}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return decodeCheckpoint(b)
 }
 
 func (a *Aggregator) adopt(c *checkpoint) {
@@ -117,9 +119,9 @@ func (a *Aggregator) adopt(c *checkpoint) {
 	}
 }
 
-// save replaces the checkpoint by b, durably.
-func (a *Aggregator) save(b []byte) error {
-	if err := atomicfile.Write(filepath.Join(a.o.Dir, checkpointFile), b, 0o600); err != nil {
+// save replaces a checkpoint by b, durably.
+func (a *Aggregator) save(name string, b []byte) error {
+	if err := atomicfile.Write(filepath.Join(a.o.Dir, name), b, 0o600); err != nil {
 		return fmt.Errorf("keep the activity checkpoint: %w", err)
 	}
 	return nil

@@ -161,7 +161,8 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	}
 	// It is written in today's form.
 	c, err = decodeCheckpoint(a.encodeLocked(at.UnixNano(), nil))
-	if err != nil || len(c.senders) != len(forms) || len(c.rollups) != len(a.rollups) || len(c.keys) != len(a.keys.byID) {
+	pairs, pairsErr := decodeCheckpoint(a.encodePairsLocked(at.UnixNano()))
+	if err != nil || pairsErr != nil || len(c.senders) != len(forms) || len(c.rollups)+len(pairs.rollups) != len(a.rollups) || len(c.keys) != len(a.keys.byID) {
 		t.Fatalf("written again: got %+v, %v", c, err)
 	}
 }

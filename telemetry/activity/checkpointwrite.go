@@ -3,6 +3,7 @@ package activity
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"maps"
 	"math"
 	"slices"
 )
@@ -85,8 +86,14 @@ func (a *Aggregator) encodeLocked(at int64, b []byte) []byte {
 		w.uint(k.total)
 		w.int(k.lastFed)
 	}
-	w.uint(uint64(len(a.rollups)))
-	for id, r := range a.rollups {
+	w.rollups(slices.DeleteFunc(slices.Collect(maps.Values(a.rollups)), isEvenPair))
+	return binary.LittleEndian.AppendUint32(w.b, crc32.Checksum(w.b, castagnoli))
+}
+
+func (w *writer) rollups(list []*rollup) {
+	w.uint(uint64(len(list)))
+	for _, r := range list {
+		id := r.id
 		w.b = append(w.b, byte(id.kind), byte(id.outcome))
 		w.bool(id.managed)
 		w.str(string(id.group))
@@ -109,7 +116,6 @@ func (a *Aggregator) encodeLocked(at int64, b []byte) []byte {
 			}
 		}
 	}
-	return binary.LittleEndian.AppendUint32(w.b, crc32.Checksum(w.b, castagnoli))
 }
 
 func (w *writer) value(c *cumulative) {

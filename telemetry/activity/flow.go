@@ -77,14 +77,14 @@ const (
 
 // flows reports whether roll-ups of a kind are written evenly.
 func (kd rollupKind) flows() bool {
-	return kd == rollupGroup || kd == rollupBackend || kd == rollupNodeEven || kd == rollupEndpointEven
+	return kd == rollupGroup || kd == rollupBackend || kd == rollupNodeEven || kd == rollupEndpointEven || kd == rollupNodeBackendEven
 }
 
 // every is how many slots lie between two samples. A node's series goes on when it takes
 // another revision, so that nothing begins or ends that rate() would have to guess at,
 // and a fifth of the samples will do: nodes are many.
 func (kd rollupKind) every() int32 {
-	if kd == rollupNodeEven {
+	if kd == rollupNodeEven || kd == rollupNodeBackendEven {
 		return int32(rollupStep / (fineStep * time.Second))
 	}
 	return 1
@@ -93,7 +93,7 @@ func (kd rollupKind) every() int32 {
 // pad is for how many slots a series has its old value before it begins to rise. Charts
 // read what was before an even one from the series beside it, and should soon.
 func (kd rollupKind) pad() int32 {
-	if kd == rollupNodeEven || kd == rollupEndpointEven {
+	if kd == rollupNodeEven || kd == rollupEndpointEven || kd == rollupNodeBackendEven {
 		return rollupNodeEven.every()
 	}
 	return flowPad

@@ -6,12 +6,16 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
@@ -178,8 +182,7 @@ func drawnByPage(t *testing.T) (out []drawn) {
 	return out
 }
 
-// drawnByDashboards are those of Grafana, of panels 400 and 800 pixels wide. Pairs of node
-// and backend are not among them: they are too many to be written evenly.
+// drawnByDashboards are those of Grafana, of panels 400 and 800 pixels wide.
 func drawnByDashboards(t *testing.T) (out []drawn) {
 	for _, d := range grafana.Dashboards() {
 		for _, p := range d.Panels {
@@ -187,7 +190,7 @@ func drawnByDashboards(t *testing.T) (out []drawn) {
 				continue
 			}
 			for _, q := range p.Targets {
-				if !strings.Contains(q.Expr, ":http_") || strings.Contains(q.Expr, binnacle.RollupNodeBackend) || strings.Contains(q.Expr, "client_error") {
+				if !strings.Contains(q.Expr, ":http_") || strings.Contains(q.Expr, "client_error") {
 					continue
 				}
 				for step, rate := range map[time.Duration]string{10 * time.Second: "40s", 15 * time.Second: "1m"} {
@@ -214,7 +217,7 @@ func TestChartsGoOnOverAnUpgrade(t *testing.T) {
 	begin := f.now
 	f.nodes = []*steadyNode{{id: "n0", managed: true, revision: 1, rate: 40, every: 10 * time.Second, start: begin, next: begin.Add(3 * time.Second)}}
 	f.pass(5 * time.Second) // told, and not written yet
-	even := func(r *rollup) bool { return r.id.kind == rollupNodeEven || r.id.kind == rollupEndpointEven }
+	even := func(r *rollup) bool { return r.id.kind >= rollupNodeEven }
 	f.a.flows = slices.DeleteFunc(f.a.flows, even)
 	f.pass(4 * time.Minute)
 	maps.DeleteFunc(f.a.rollups, func(_ rollupID, r *rollup) bool { return even(r) })
@@ -317,5 +320,81 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 		if err := store.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// draw asks for the last minute of q over HTTP, as a browser does.
+func (f *steadyFleet) draw(api http.Handler, q drawn) []model.SamplePair {
+	end := f.now.Truncate(q.step).Unix()
+	form := url.Values{"query": {"sum(" + q.expr + ")"}, "start": {fmt.Sprint(end - 60)}, "end": {fmt.Sprint(end)}, "step": {q.step.String()}}
+	w := httptest.NewRecorder()
+	api.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/query_range?"+form.Encode(), nil))
+	var answer struct{ Data struct{ Result model.Matrix } }
+	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || len(answer.Data.Result) != 1 {
+		f.t.Fatalf("%s: got %s, %v", q.expr, w.Body, err)
+	}
+	return answer.Data.Result[0].Values
+}
+
+// TestNewestPointsAfterARestart looks at the charts while the manager comes back, not
+// afterwards.
+func TestNewestPointsAfterARestart(t *testing.T) {
+	queries := append(drawnByPage(t), drawnByDashboards(t)...)
+	for _, c := range []struct {
+		killed   bool
+		at, away time.Duration
+	}{
+		{false, time.Second, 2 * time.Second}, {false, 7 * time.Second, 15 * time.Second},
+		{true, time.Second, 2 * time.Second}, {true, 9 * time.Second, 5 * time.Second},
+	} {
+		store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		api := store.Handler("/api")
+		f := &steadyFleet{t: t, store: store, dir: t.TempDir(), now: time.Now().Add(-30 * time.Minute).Truncate(time.Minute)}
+		f.start()
+		f.nodes = []*steadyNode{{id: "n0", managed: true, revision: 1, rate: 40, every: 10 * time.Second, start: f.now, next: f.now.Add(3 * time.Second)}}
+		f.pass(4*time.Minute + c.at)
+		if c.killed {
+			f.a, f.away = nil, f.now.Add(c.away)
+		} else {
+			f.stop(c.away)
+		}
+		f.pass(c.away)
+	looking:
+		for back := f.now; f.now.Sub(back) < 45*time.Second; f.pass(3 * time.Second) {
+			for _, q := range queries {
+				points := f.draw(api, q)
+				late := f.now.Sub(back) > 20*time.Second && f.now.Sub(points[len(points)-1].Timestamp.Time()) > q.step
+				if late || slices.ContainsFunc(points, func(p model.SamplePair) bool { return p.Value < 38 || p.Value > 42 }) {
+					t.Errorf("%+v, %v after the start: %s draws 40 a second as %v", c, f.now.Sub(back), q.expr, points)
+					break looking
+				}
+			}
+		}
+	}
+}
+
+func TestPairIsEvenForAllOutcomesOrNone(t *testing.T) {
+	a, err := Open(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &sender{}
+	admit := func(s *sender, port int, o binnacle.Outcome) bool {
+		id := rollupID{kind: rollupNodeBackendEven, port: port, outcome: o}
+		return a.admitPair(s, id) && a.rollupOf(id) != nil
+	}
+	for port := range maxEvenPairs {
+		admit(s, port, 0)
+	}
+	if admit(s, maxEvenPairs, 0) || !admit(s, 0, 1) {
+		t.Error("at the bound, want no new pair but every outcome of a known one")
+	}
+	a.countPairsLocked(time.Now()) // none was fed
+	if admit(s, maxEvenPairs, 1) || !admit(&sender{}, maxEvenPairs+1, 0) {
+		t.Error("with room again, want the refused pair to stay out and a new sender to get in")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"time"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -36,6 +37,7 @@ var rollupHelp = [numRollups]string{
 	"Duration of the calls that gateways made, rolled up by node and backend.",
 	"Duration of the requests that gateways served, by node, for charts.",
 	"Duration of the requests that gateways served, by endpoint, for charts.",
+	"Duration of the calls that gateways made, by node and backend, for charts.",
 }
 
 type onStore struct {
@@ -71,6 +73,8 @@ func (o *onStore) Append(samples []RollupSample) error {
 	}
 	return nil
 }
+
+func (o *onStore) SetWatermark(at time.Time, metrics ...string) { o.s.SetWatermark(at, metrics...) }
 
 // staleMarker ends a series: queries give nothing from there on.
 //

@@ -195,7 +195,7 @@ func TestSeriesGetsCoarser(t *testing.T) {
 		}
 		b := a.tick(now, writes{all: true, news: true, checkpoint: true}, nil)
 		if round == 12 {
-			if err := a.save(b); err != nil {
+			if err := a.save(checkpointFile, b); err != nil {
 				t.Fatal(err)
 			}
 			a = start()

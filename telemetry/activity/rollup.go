@@ -21,6 +21,7 @@ const (
 	rollupNodeBackend
 	rollupNodeEven
 	rollupEndpointEven
+	rollupNodeBackendEven
 	numRollups
 )
 
@@ -32,6 +33,7 @@ var rollupNames = [numRollups]string{
 	binnacle.RollupNodeBackend,
 	binnacle.RollupNodeEven,
 	binnacle.RollupEndpointEven,
+	binnacle.RollupNodeBackendEven,
 }
 
 // Labels of roll-ups beside those of package binnacle.
@@ -47,7 +49,7 @@ type rollupID struct {
 	kind    rollupKind
 	outcome binnacle.Outcome
 	// managed series have a revision; the others have neither that nor a group, but for
-	// rollupNodeEven, which has a group alone.
+	// rollupNodeEven and rollupNodeBackendEven, which have a group alone.
 	managed  bool
 	group    binnacle.Group
 	revision binnacle.Revision

@@ -2,6 +2,8 @@ package activity
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -18,6 +20,46 @@ type Rollups interface {
 	// Stale markers are left out. f may keep lbls but not h.
 	Select(ctx context.Context, metric string, from, to int64, f func(lbls labels.Labels, t int64, h *histogram.Histogram) bool) error
 }
+
+// watermarker is a Rollups that can end charts where some metrics are complete. See
+// metrics.Store.SetWatermark.
+type watermarker interface {
+	SetWatermark(at time.Time, metrics ...string)
+}
+
+// holdCharts ends charts at the checkpoint. After a restart the even roll-ups wait until
+// every node has reported again, and a rate over the missing samples would be too low.
+func (a *Aggregator) holdCharts() {
+	store, ok := a.o.Rollups.(watermarker)
+	if !ok {
+		return
+	}
+	var even []string
+	for kd := range numRollups {
+		if kd.flows() {
+			even = append(even, rollupNames[kd])
+		}
+	}
+	store.SetWatermark(time.Unix(0, a.restored), even...)
+	a.holding = store
+}
+
+// releaseChartsLocked ends holdCharts once the even roll-ups have caught up with at.
+func (a *Aggregator) releaseChartsLocked(at time.Time) {
+	if a.holding == nil || a.written == 0 {
+		return
+	}
+	behind := func(r *rollup) bool {
+		return r.floor != nil || r.wrote != 0 && !r.ended && at.Sub(time.UnixMilli(r.wrote)) > rollupStep
+	}
+	if at.Sub(a.started) > maxHold || !slices.ContainsFunc(a.flows, behind) {
+		a.holding.SetWatermark(time.Time{})
+		a.holding = nil
+	}
+}
+
+// maxHold ends holdCharts in any case, for instance when the store refuses samples.
+const maxHold = time.Minute
 
 // RollupSample is one sample of a roll-up series.
 type RollupSample struct {

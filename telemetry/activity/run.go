@@ -83,8 +83,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 		a.setDelayLocked(at)
 	}
 	samples, of := a.collectLocked(at, what)
+	var pairs []byte
 	if what.checkpoint {
-		buf = a.encodeLocked(at.UnixNano(), buf)
+		buf, pairs = a.encodeLocked(at.UnixNano(), buf), a.encodePairsLocked(at.UnixNano())
 	}
 	a.mu.Unlock()
 
@@ -100,6 +101,7 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 			r.stored(samples[i].T, samples[i].Histogram == nil)
 		}
 	}
+	a.releaseChartsLocked(at)
 	a.mu.Unlock()
 	if err != nil {
 		a.self.refused.Inc()
@@ -108,7 +110,7 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 		a.self.written.Add(len(samples))
 	}
 	if what.checkpoint {
-		if err := a.save(buf); err != nil {
+		if err := errors.Join(a.save(checkpointFile, buf), a.save(pairsFile, pairs)); err != nil {
 			a.self.failed.Inc()
 			a.log.Error("a crash now would cost live windows", "err", err)
 		} else {
@@ -237,6 +239,7 @@ func (a *Aggregator) sweep(now time.Time) {
 	}
 	a.flows = slices.DeleteFunc(a.flows, func(r *rollup) bool { return a.rollups[r.id] != r })
 	a.forgetPlaces()
+	a.countPairsLocked(now)
 	if gone { // targets hold pointers to what was dropped
 		for _, s := range a.senders {
 			s.forgetTargets()

@@ -24,6 +24,8 @@ type sender struct {
 	streams   map[uint64]*stream
 	targets   map[targetID]*target
 	shared    map[sharedID]*target
+
+	pairsRefused bool // see admitPair
 }
 
 // forgetTargets makes each stream resolve anew where its increases go.

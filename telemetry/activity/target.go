@@ -27,6 +27,10 @@ func (a *Aggregator) target(p *place) *target {
 		b.key(keyID{kind: kindNodeBackend, node: s.id, backend: backend})
 		b.rollup(rollupBackend, func(id *rollupID) { id.address, id.port = p.address, p.port })
 		b.rollup(rollupNodeBackend, func(id *rollupID) { id.address, id.port, id.node = p.address, p.port, s.id })
+		even := rollupID{kind: rollupNodeBackendEven, outcome: p.outcome, group: b.base.group, node: s.id, address: p.address, port: p.port}
+		if a.admitPair(s, even) {
+			b.rollup(even.kind, func(id *rollupID) { *id = even })
+		}
 	}
 	s.targets[id] = b.t
 	return b.t

@@ -21,6 +21,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -62,6 +63,8 @@ type Store struct {
 	self       *selfMetrics
 	space      *space
 	started    time.Time
+
+	watermark atomic.Pointer[watermark]
 
 	closeOnce sync.Once
 	closeErr  error
