@@ -12,21 +12,22 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// stockMore is what else krakend-otel sends: calls to backends, one of them
-// failed, and the size of answers. The placeholders are start, now and counts.
-const stockMore = `{"resourceMetrics":[{"resource":{"attributes":[
-{"key":"service.name","value":{"stringValue":"stock-krakend"}},
-{"key":"service.instance.id","value":{"stringValue":"old-gateway"}}]},
-"scopeMetrics":[{"metrics":[
-{"name":"http.client.duration","histogram":{"aggregationTemporality":2,"dataPoints":[{
-"attributes":[{"key":"http.request.method","value":{"stringValue":"GET"}},{"key":"server.address","value":{"stringValue":"orders.internal"}},{"key":"server.port","value":{"intValue":"80"}},{"key":"http.response.status_code","value":{"intValue":"200"}}],
-"startTimeUnixNano":"%[1]d","timeUnixNano":"%[2]d","count":"%[3]d","sum":1.5,"bucketCounts":["%[3]d","0","0"],"explicitBounds":[0.01,0.1]}]}},
-{"name":"krakend.backend.duration","histogram":{"aggregationTemporality":2,"dataPoints":[{
-"attributes":[{"key":"krakend.endpoint.route","value":{"stringValue":"/one/:id"}},{"key":"error","value":{"boolValue":true}}],
-"startTimeUnixNano":"%[1]d","timeUnixNano":"%[2]d","count":"%[3]d","sum":1.5,"bucketCounts":["%[3]d","0","0"],"explicitBounds":[0.01,0.1]}]}},
-{"name":"http.server.response.size","histogram":{"aggregationTemporality":2,"dataPoints":[{
-"attributes":[{"key":"http.route","value":{"stringValue":"/one/:id"}}],
-"startTimeUnixNano":"%[1]d","timeUnixNano":"%[2]d","count":"%[3]d","sum":150,"bucketCounts":["%[3]d","0","0"],"explicitBounds":[128,1024]}]}}]}]}]}`
+// stockMore returns what else krakend-otel sends, with n observations in each metric.
+func stockMore(start, now time.Time, n int) string {
+	point := fmt.Sprintf(`"startTimeUnixNano":"%d","timeUnixNano":"%d","attributes":[
+{"key":"http.route","value":{"stringValue":"/one/:id"}},{"key":"krakend.endpoint.route","value":{"stringValue":"/one/:id"}},
+{"key":"server.address","value":{"stringValue":"orders.internal"}},{"key":"http.response.status_code","value":{"intValue":"200"}}]`, start.UnixNano(), now.UnixNano())
+	metrics := fmt.Sprintf(`{"name":"http.client.request.started.count","sum":{"aggregationTemporality":2,"isMonotonic":true,"dataPoints":[{%s,"asInt":"%d"}]}}`, point, n)
+	for _, name := range []string{
+		"http.server.response.size", "krakend.proxy.duration", "krakend.backend.duration", "http.client.duration", "http.client.response.size",
+		"http.client.request.get-conn.duration", "http.client.request.dns.duration", "http.client.request.tls.duration",
+	} {
+		metrics += fmt.Sprintf(`,{"name":%q,"histogram":{"aggregationTemporality":2,"dataPoints":[{%s,
+"count":"%[3]d","sum":1.5,"bucketCounts":["%[3]d","0","0"],"explicitBounds":[0.01,0.1]}]}}`, name, point, n)
+	}
+	return `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"stock-krakend"}},
+{"key":"service.instance.id","value":{"stringValue":"old-gateway"}}]},"scopeMetrics":[{"metrics":[` + metrics + `]}]}]}`
+}
 
 // checkDashboards runs every query of every panel that ships, its variables
 // filled in, against the traffic of the test: an error or an empty answer is a
@@ -37,7 +38,7 @@ func checkDashboards(t *testing.T, c *cluster) {
 	for i, n := range []int{10, 30, 60} {
 		for _, body := range []string{
 			fmt.Sprintf(stockExport, began.UnixNano(), began.Add(time.Duration(20+10*i)*time.Second).UnixNano(), n, n),
-			fmt.Sprintf(stockMore, began.UnixNano(), began.Add(time.Duration(20+10*i)*time.Second).UnixNano(), n),
+			stockMore(began, began.Add(time.Duration(20+10*i)*time.Second), n),
 		} {
 			resp, err := http.Post(c.otlp+"/v1/metrics", "application/json", strings.NewReader(body))
 			if err != nil {
@@ -53,6 +54,9 @@ func checkDashboards(t *testing.T, c *cluster) {
 	for file, d := range grafana.Dashboards() {
 		for _, p := range d.Panels {
 			for _, q := range p.Targets {
+				if q.Datasource.UID != grafana.MetricsUID {
+					continue
+				}
 				queries++
 				var out struct {
 					Data struct {

@@ -7,18 +7,18 @@ func backend() Dashboard {
 	var g grid
 	of := `{group=~"$group",server_address=~"$backend"}`
 	failed := `{group=~"$group",server_address=~"$backend",outcome="error"}`
-	const by, legend = "server_address, server_port", "{{server_address}}:{{server_port}}"
+	const by, legend = "server_address, server_port", backendLegend
 	g.add(series("Calls", "Calls per second that the nodes make, by backend.", "reqps", false,
-		query(perSecond(binnacle.RollupBackend, of, by), legend)), 8, 9)
+		query(perSecond(binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Error ratio", "Share of calls that failed, seen from all nodes.", "percentunit", false,
-		query(shareOf(binnacle.RollupBackend, failed, of, by), legend)).warn(errorLevels()...), 8, 9)
+		query(shareOf(binnacle.RollupBackend, failed, of, by), legend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
 	g.add(series("Latency p99", "99 of 100 calls are answered faster.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupBackend, of, by), legend)), 8, 9)
+		query(quantileOf("0.99", binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(heatmap("Latency as a whole", "How many calls to the chosen backends took how long.", "s",
 		rates(binnacle.RollupBackend, of, ""), 0.0001, 10), 24, 8)
 	g.row("Node x backend: who fails from where")
 	const pair = "instance, server_address, server_port"
-	const pairLegend = "{{node}} → {{server_address}}:{{server_port}}"
+	const pairLegend = "{{node}} → " + backendLegend
 	g.add(table("Node x backend now", "One row for each pair. A backend that is red from every node is broken; red from one node only, that node is cut off from it.",
 		[]column{{"node", "Node", ""}, {"server_address", "Backend", ""}, {"server_port", "Port", ""}, {"Value #A", "Calls/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p99", "s"}},
 		query(named(perSecond(binnacle.RollupNodeBackend, of, pair)), ""),

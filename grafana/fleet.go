@@ -6,20 +6,20 @@ import "github.com/binnacle-project/binnacle"
 // then backends.
 func fleet() Dashboard {
 	var g grid
-	base := Threshold{Color: "text"}
+	base := Threshold{Color: colorOK}
 
 	g.add(stat("Requests", "Requests per second that the gateways answer.", "reqps", perSecond(binnacle.RollupGroup, inGroup, "")), 6, 4)
 	g.add(stat("Errors", "Share of requests that ended in a 5xx answer, a time-out or a transport failure. 4xx are not errors.", "percentunit",
-		share(binnacle.RollupGroup, "")+" or vector(0)", base, above(0.01, "orange"), above(0.05, "red")), 6, 4)
+		share(binnacle.RollupGroup, "")+" >= 0 or vector(0)", base, above(0.01, colorWarning), above(0.05, colorError)), 6, 4)
 	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", quantile("0.99", binnacle.RollupGroup, "")), 6, 4)
 	g.add(stat("Nodes that serve", "Nodes whose telemetry shows traffic in the last minutes.", "none",
-		"count(count by (instance) (rate("+binnacle.RollupNode+inGroup+window+")))"), 6, 4)
+		"count("+perSecond(binnacle.RollupNode, inGroup, "instance")+" > 0) or vector(0)"), 6, 4)
 
 	g.row("Traffic")
 	g.add(series("Requests by outcome", "ok, client errors (4xx), errors (5xx, time-outs, transport failures) and requests over the fallback rate.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, inGroup, "outcome"), "{{outcome}}")).byOutcome(), 8, 9)
 	g.add(series("Error ratio", "Share of requests that failed.", "percentunit", false,
-		query(share(binnacle.RollupGroup, "group"), "{{group}}")).warn(errorLevels()...), 8, 9)
+		query(share(binnacle.RollupGroup, "group"), "{{group_name}}")).warn(errorLevels()...), 8, 9)
 	g.add(series("Latency", "Quantiles of the time from request to answer, over all nodes.", "s", false,
 		query(quantile("0.5", binnacle.RollupGroup, ""), "p50"),
 		query(quantile("0.95", binnacle.RollupGroup, ""), "p95"),
@@ -27,18 +27,26 @@ func fleet() Dashboard {
 	g.add(heatmap("Latency as a whole", "How many requests took how long: two bands are two kinds of requests, or one slow backend.", "s",
 		rates(binnacle.RollupGroup, inGroup, ""), 0.0001, 10), 24, 9)
 
-	g.add(series("Answers by status code", "Answers per second; no code is a time-out or a broken connection.", "reqps", true,
-		query("histogram_count(sum by (http_response_status_code) (rate("+serverDuration+`{job="binnacle-gateway",group=~"$group"}`+window+")))", "{{http_response_status_code}}")).byStatus(), 24, 8)
+	g.add(series("Answers by status code", "Answers per second of the managed nodes. 499 is a client that left before its answer.", "reqps", true,
+		query(answers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
+	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
+		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).opens("revision", "revision"), 8, 9)
+	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
+		query("sum by (group) (rate("+responseBytes+inGroup+window+"))", "{{group_name}}")), 8, 9)
 
 	g.row("Endpoints")
 	const route = "http_request_method, http_route"
 	top := func(title, description, name, unit, expr string) Panel {
-		return table(title, description, []column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}, {"Value", name, unit}}, query("topk(10, "+expr+")", "")).
-			opens("endpoint", "Endpoint")
+		return table(title, description, []column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}, {"Value", name, unit}}, query("topk(10, "+expr+" >= 0)", "")).
+			sortedBy(name).opens("endpoint", "Endpoint")
 	}
 	g.add(top("Busiest", "The ten endpoints with the most requests.", "Requests/s", "reqps", perSecond(binnacle.RollupEndpoint, inGroup, route)), 8, 9)
 	g.add(top("Failing", "The ten endpoints with the highest share of failed requests; 0 % is well.", "Errors", "percentunit", share(binnacle.RollupEndpoint, route)), 8, 9)
 	g.add(top("Slowest", "The ten endpoints with the highest p99.", "p99", "s", quantile("0.99", binnacle.RollupEndpoint, route)), 8, 9)
+	g.add(table("Answers by endpoint and status code", "The fifty most frequent answers of the managed nodes.",
+		[]column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}, {"http_response_status_code", "Status", ""}, {"Value", "Answers/s", "reqps"}},
+		query("topk(50, "+answers("{"+ofWorkers+"}", route+", http_response_status_code")+" > 0)", "")).sortedBy("Answers/s").opens("endpoint", "Endpoint"), 16, 9)
+	g.add(top("Largest", "The ten endpoints with the largest answers.", "Mean size", "bytes", meanSize("{"+ofWorkers+"}", route)), 8, 9)
 
 	g.row("Nodes")
 	g.add(series("Requests by node", "Even load shows as lines that lie on each other.", "reqps", false,
@@ -51,11 +59,11 @@ func fleet() Dashboard {
 	g.row("Backends")
 	const backend = "server_address, server_port"
 	g.add(series("Calls by backend", "Calls per second that the nodes make.", "reqps", false,
-		query(perSecond(binnacle.RollupBackend, inGroup, backend), "{{server_address}}:{{server_port}}")).opens("backend", "server_address"), 8, 9)
+		query(perSecond(binnacle.RollupBackend, inGroup, backend), backendLegend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Error ratio by backend", "Share of calls that failed, seen from all nodes.", "percentunit", false,
-		query(share(binnacle.RollupBackend, backend), "{{server_address}}:{{server_port}}")).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
+		query(share(binnacle.RollupBackend, backend), backendLegend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
 	g.add(series("Latency p99 by backend", "99 of 100 calls are answered faster.", "s", false,
-		query(quantile("0.99", binnacle.RollupBackend, backend), "{{server_address}}:{{server_port}}")).opens("backend", "server_address"), 8, 9)
+		query(quantile("0.99", binnacle.RollupBackend, backend), backendLegend)).opens("backend", "server_address"), 8, 9)
 
 	d := dashboard("fleet", "Fleet", "All gateways of the cluster, from the roll-ups that the manager writes.", g)
 	d.Templating.List = []Variable{groupVariable}

@@ -36,6 +36,7 @@ func Dashboards() map[string]Dashboard {
 		"membership.json": membership(),
 		"runtime.json":    runtime(),
 		"stock.json":      stock(),
+		"trace.json":      trace(),
 	}
 }
 

@@ -58,7 +58,7 @@ func TestPanels(t *testing.T) {
 					taken[[2]int{x, y}] = p.Title
 				}
 			}
-			if p.Type == "row" {
+			if p.Type == "row" || p.Type == "traces" {
 				continue
 			}
 			switch p.Type {
@@ -75,6 +75,12 @@ func TestPanels(t *testing.T) {
 			}
 			if p.Description == "" || p.FieldConfig.Defaults.Unit == "" || len(p.Targets) == 0 {
 				t.Errorf("%s: panel %q lacks a description, a unit or a query", name, p.Title)
+			}
+			if (p.Type == "timeseries" || p.Type == "stat") && p.FieldConfig.Defaults.Color == nil {
+				t.Errorf("%s: panel %q leaves its colors to Grafana, which paints healthy values red", name, p.Title)
+			}
+			for _, l := range p.FieldConfig.Defaults.Links {
+				checkLink(t, l.URL)
 			}
 			refs := map[string]bool{}
 			for _, q := range p.Targets {
@@ -106,6 +112,19 @@ func TestPanels(t *testing.T) {
 	}
 }
 
+// checkLink wants a link to name a dashboard and one of its variables.
+func checkLink(t *testing.T, link string) {
+	t.Helper()
+	for _, d := range Dashboards() {
+		for _, v := range d.Templating.List {
+			if strings.HasPrefix(link, "/d/"+d.UID+"?var-"+v.Name+"=") {
+				return
+			}
+		}
+	}
+	t.Errorf("the link %s leads nowhere", link)
+}
+
 // TestProvisioning checks that the data sources have the ids that panels name.
 func TestProvisioning(t *testing.T) {
 	b, err := os.ReadFile("provisioning/datasources/binnacle.yaml")
@@ -117,6 +136,10 @@ func TestProvisioning(t *testing.T) {
 	}
 	if err := yaml.Unmarshal(b, &f); err != nil {
 		t.Fatal(err)
+	}
+	checkLink(t, traceLink)
+	if !strings.Contains(string(b), strings.ReplaceAll(traceLink, "$", "$$")) {
+		t.Errorf("exemplars do not link to %s", traceLink)
 	}
 	got := map[string]string{}
 	for _, d := range f.Datasources {

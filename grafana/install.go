@@ -98,7 +98,10 @@ func (in Installer) sources() []dataSource {
 	list := []dataSource{
 		{UID: MetricsUID, Name: "Binnacle", Type: "prometheus", Access: "proxy", URL: base + "/prometheus", JSONData: map[string]any{
 			"httpMethod": "POST", "timeInterval": "10s", "prometheusType": "Prometheus", "prometheusVersion": "3.0.0",
-			"exemplarTraceIdDestinations": []any{map[string]any{"name": "trace_id", "url": cmp.Or(strings.TrimSuffix(in.PageURL, "/"), base) + "/traces/${__value.raw}", "urlDisplayLabel": "Open the trace"}},
+			"exemplarTraceIdDestinations": []any{
+				map[string]any{"name": "trace_id", "url": traceLink, "urlDisplayLabel": "Open the trace"},
+				map[string]any{"name": "trace_id", "url": cmp.Or(strings.TrimSuffix(in.PageURL, "/"), base) + "/traces/${__value.raw}", "urlDisplayLabel": "Open it in Binnacle"},
+			},
 		}},
 		{UID: TracesUID, Name: "Binnacle traces", Type: "jaeger", Access: "proxy", URL: base + "/jaeger", JSONData: map[string]any{}},
 	}

@@ -45,7 +45,7 @@ type Variable struct {
 	Name       string `json:"name"`
 	Label      string `json:"label"`
 	Type       string `json:"type"`
-	Datasource Source `json:"datasource"`
+	Datasource Source `json:"datasource,omitzero"`
 	Query      string `json:"query"`
 	Regex      string `json:"regex,omitempty"` // its groups "text" and "value" name a choice and say it
 	Refresh    int    `json:"refresh"`         // 2 asks again when the time range changes
@@ -111,7 +111,9 @@ type GridPos struct {
 type Target struct {
 	RefID        string `json:"refId"`
 	Datasource   Source `json:"datasource"`
-	Expr         string `json:"expr"`
+	Expr         string `json:"expr,omitempty"`
+	Query        string `json:"query,omitempty"`    // a trace ID, for the Jaeger source
+	Interval     string `json:"interval,omitempty"` // the least step, where samples are rare
 	LegendFormat string `json:"legendFormat,omitempty"`
 	Instant      bool   `json:"instant,omitempty"`
 	Range        bool   `json:"range,omitempty"`
@@ -189,16 +191,18 @@ func (g *grid) row(title string) {
 	g.add(Panel{Type: "row", Title: title, Collapsed: &open}, 24, 1)
 }
 
-// series draws lines over time.
+// series draws lines over time, in shades of blue: Grafana's own palette would paint
+// every fifth healthy line red.
 func series(title, description, unit string, stacked bool, targets ...Target) Panel {
 	custom := map[string]any{"lineWidth": 1, "fillOpacity": 0, "showPoints": "never", "spanNulls": false}
 	if stacked {
-		custom["fillOpacity"] = 25
+		// No lines: that of zero errors would lie red on top of the stack.
+		custom["lineWidth"], custom["fillOpacity"] = 0, 70
 		custom["stacking"] = map[string]any{"mode": "normal", "group": "A"}
 	}
 	return Panel{
 		Type: "timeseries", Title: title, Description: description, Datasource: &metricsSource, Targets: number(targets),
-		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: unit, Min: &zero, Custom: custom}},
+		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: unit, Min: &zero, Custom: custom, Color: map[string]any{"mode": "shades", "fixedColor": colorOK}}},
 		Options: map[string]any{
 			"legend":  map[string]any{"displayMode": "table", "placement": "bottom", "calcs": []string{"lastNotNull", "max"}, "showLegend": true},
 			"tooltip": map[string]any{"mode": "multi", "sort": "desc"},
@@ -208,7 +212,8 @@ func series(title, description, unit string, stacked bool, targets ...Target) Pa
 
 // stat draws the newest value of a line, and the line below it.
 func stat(title, description, unit, expr string, steps ...Threshold) Panel {
-	d := FieldDefaults{Unit: unit, NoValue: "–"}
+	// Without a color of its own, Grafana paints a value red from 80 on.
+	d := FieldDefaults{Unit: unit, NoValue: "–", Color: map[string]any{"mode": "fixed", "fixedColor": colorOK}}
 	if len(steps) > 0 {
 		d.Thresholds = &Thresholds{Mode: "absolute", Steps: steps}
 		d.Color = map[string]any{"mode": "thresholds"}
@@ -224,11 +229,14 @@ func stat(title, description, unit, expr string, steps ...Threshold) Panel {
 	}
 }
 
-// warn draws a line from where on values are bad. The area above it stays as it is:
-// where all is well the line would be at the bottom, and the panel red.
+// warn paints a line only where it is above a threshold. Drawn as an area or a line of
+// its own, the threshold would make a healthy panel red.
 func (p Panel) warn(steps ...Threshold) Panel {
-	p.FieldConfig.Defaults.Thresholds = &Thresholds{Mode: "absolute", Steps: append([]Threshold{{Color: "transparent"}}, steps...)}
-	p.FieldConfig.Defaults.Custom["thresholdsStyle"] = map[string]any{"mode": "line"}
+	d := &p.FieldConfig.Defaults
+	d.Thresholds = &Thresholds{Mode: "absolute", Steps: append([]Threshold{{Color: colorOK}}, steps...)}
+	d.Color = map[string]any{"mode": "thresholds", "seriesBy": "last"}
+	d.Custom["gradientMode"] = "scheme"
+	d.Custom["axisSoftMax"] = *steps[0].Value // all zeros would get an axis up to 100
 	return p
 }
 
@@ -260,7 +268,7 @@ func heatmap(title, description, unit, expr string, low, high float64) Panel {
 		Options: map[string]any{
 			"calculate":    false,
 			"cellGap":      1,
-			"color":        map[string]any{"mode": "scheme", "scheme": "Oranges", "steps": 64, "exponent": 0.5, "scale": "exponential", "fill": "dark-orange", "reverse": false},
+			"color":        map[string]any{"mode": "scheme", "scheme": "Blues", "steps": 64, "exponent": 0.5, "scale": "exponential", "fill": colorOK, "reverse": false},
 			"exemplars":    map[string]any{"color": "rgba(255,0,255,0.7)"},
 			"filterValues": map[string]any{"le": 1e-9},
 			"legend":       map[string]any{"show": true},
@@ -277,6 +285,7 @@ const (
 	colorOK          = "#0072b2"
 	colorClientError = "#e0b400"
 	colorError       = "#d33a2c"
+	colorWarning     = "orange"
 	colorLimited     = "#7a8087"
 )
 
@@ -294,18 +303,29 @@ func (p Panel) byOutcome() Panel {
 	return p.paint("^ok$", colorOK).paint("^client_error$", colorClientError).paint("^error$", colorError).paint("^limited$", colorLimited)
 }
 
-// byStatus paints series that are named by their status code; none is no answer.
-func (p Panel) byStatus() Panel {
-	return p.paint("^[123]", colorOK).paint("^4", colorClientError).paint("^(5|0|$)", colorError)
+// byState paints series that are named by the state of a member.
+func (p Panel) byState() Panel {
+	return p.paint("^alive$", colorOK).paint("^suspect$", colorWarning).paint("^(unreachable|down|dead)$", colorError).paint("^left$", colorLimited)
 }
 
-// opens has a click on a value lead to the dashboard of what its label names.
-func (p Panel) opens(dashboard, label string) Panel {
-	value := "${__field.labels." + label + "}"
-	if p.Type == "table" {
-		value = "${__data.fields." + label + "}"
+// byStatus paints series that are named by their status code.
+func (p Panel) byStatus() Panel {
+	return p.paint("^[123]", colorOK).paint("^4", colorClientError).paint("^(5|no answer)", colorError)
+}
+
+// opens has a click on a value lead to the dashboard of a node, endpoint, backend or
+// revision. label names it; in a table that is the title of a column.
+func (p Panel) opens(what, label string) Panel {
+	dashboard := what
+	if what == "revision" {
+		dashboard = "rollout"
 	}
-	p.FieldConfig.Defaults.Links = []DataLink{{Title: "Open the " + dashboard, URL: "/d/binnacle-" + dashboard + "?var-" + dashboard + "=" + value + "&${__url_time_range}"}}
+	value := "${__field.labels." + label + ":percentencode}"
+	if p.Type == "table" {
+		value = "${__data.fields." + label + ":percentencode}"
+	}
+	p.FieldConfig.Defaults.Links = append(p.FieldConfig.Defaults.Links,
+		DataLink{Title: "Open the " + what, URL: "/d/binnacle-" + dashboard + "?var-" + what + "=" + value + "&${__url_time_range}"})
 	return p
 }
 
@@ -339,7 +359,7 @@ func table(title, description string, columns []column, targets ...Target) Panel
 			if c.unit == "percentunit" {
 				props = append(props,
 					map[string]any{"id": "custom.cellOptions", "value": map[string]any{"type": "color-background", "mode": "basic"}},
-					map[string]any{"id": "thresholds", "value": Thresholds{Mode: "absolute", Steps: []Threshold{{Color: "transparent"}, above(0.01, "orange"), above(0.05, "red")}}})
+					map[string]any{"id": "thresholds", "value": Thresholds{Mode: "absolute", Steps: []Threshold{{Color: "transparent"}, above(0.01, colorWarning), above(0.05, colorError)}}})
 			}
 			overrides = append(overrides, map[string]any{"matcher": map[string]any{"id": "byName", "options": c.title}, "properties": props})
 		}
@@ -358,8 +378,11 @@ func table(title, description string, columns []column, targets ...Target) Panel
 	}
 }
 
-// query is a target over time.
-func query(expr, legend string) Target { return Target{Expr: expr, LegendFormat: legend, Range: true} }
+// sortedBy opens a table with the highest values of a column on top.
+func (p Panel) sortedBy(column string) Panel {
+	p.Options.(map[string]any)["sortBy"] = []any{map[string]any{"displayName": column, "desc": true}}
+	return p
+}
 
 func number(targets []Target) []Target {
 	for i := range targets {

@@ -17,12 +17,12 @@ func node() Dashboard {
 		query(quantileOf("0.95", binnacle.RollupNode, ofNode, ""), "p95"),
 		query(quantileOf("0.99", binnacle.RollupNode, ofNode, ""), "p99")).logScale(), 8, 9)
 	g.add(series("Slow requests and their traces", "p99 by node from what the nodes send; each dot is one request with its trace: click it.", "s", false,
-		query(named(quantileOf("0.99", serverDuration, `{job="binnacle-gateway",group=~"$group",instance=~"$node"}`, "instance")), "{{node}}")).logScale().exemplars(), 12, 9)
+		query(named(quantileOf("0.99", serverDuration, `{`+ofWorkers+`,instance=~"$node"}`, "instance")), "{{node}}")).logScale().exemplars(), 12, 9)
 	g.add(heatmap("Latency as a whole", "How many requests of the chosen nodes took how long.", "s",
 		rates(binnacle.RollupNode, ofNode, ""), 0.0001, 10), 12, 9)
 	g.row("Backends that these nodes call")
 	const pair = "instance, server_address, server_port"
-	const legend = "{{node}} → {{server_address}}:{{server_port}}"
+	const legend = "{{node}} → " + backendLegend
 	g.add(series("Calls", "Calls per second by node and backend.", "reqps", false,
 		query(named(perSecond(binnacle.RollupNodeBackend, ofNode, pair)), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Error ratio of calls", "A line that is high for one node alone is a cut network; high for all, a broken backend.", "percentunit", false,

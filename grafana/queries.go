@@ -9,32 +9,56 @@ const (
 	errorsI = `{group=~"$group",outcome="error"}`
 	window  = `[$__rate_interval]`
 
+	// ofWorkers matches what the gateways of managed nodes send. Their job is whatever
+	// service_name the configuration gives them.
+	ofWorkers = `group=~"$group",group!="",job!="binnacle-agent"`
+
+	// responseBytes counts the bodies of their answers by endpoint.
+	responseBytes = "binnacle_gateway_response_size_bytes_total"
 	// serverDuration is what managed nodes send: many series, and exemplars.
 	serverDuration = "http_server_request_duration_seconds"
 )
 
 // even has the roll-ups to draw in place of those that are written at once, for gates.
 var even = map[string]string{
-	binnacle.RollupNode:     binnacle.RollupNodeEven,
-	binnacle.RollupEndpoint: binnacle.RollupEndpointEven,
+	binnacle.RollupNode:        binnacle.RollupNodeEven,
+	binnacle.RollupEndpoint:    binnacle.RollupEndpointEven,
+	binnacle.RollupNodeBackend: binnacle.RollupNodeBackendEven,
 }
 
-// rates adds the rates of a roll-up up. A range that begins before the even one does is
-// read from the other.
-func rates(metric, matchers, by string) string {
+// rates adds the rates of a roll-up up.
+func rates(metric, matchers, by string) string { return ofRates("(", metric, matchers, by) }
+
+// ofRates applies a function, given up to its last argument, to the summed rates of a
+// roll-up. It reads the even roll-up where that covers the whole range, and the other one
+// elsewhere. The function stands right around each sum, the form that the manager has a
+// fast path for.
+func ofRates(function, metric, matchers, by string) string {
 	if by != "" {
 		by = " by (" + by + ") "
 	}
-	sum := func(metric string) string { return "sum" + by + "(rate(" + metric + matchers + window + "))" }
-	if even := even[metric]; even != "" {
-		return sum(even) + " and count" + by + "(" + even + matchers + " offset $__rate_interval) or " + sum(metric)
+	of := func(metric string) string {
+		return function + "sum" + by + "(rate(" + metric + matchers + window + ")))"
 	}
-	return sum(metric)
+	if even := even[metric]; even != "" {
+		return "(" + of(even) + " and count" + by + "(" + even + matchers + " offset $__rate_interval) or " + of(metric) + ")"
+	}
+	return of(metric)
 }
 
 // perSecond counts the observations of a roll-up per second.
 func perSecond(metric, matchers, by string) string {
-	return "histogram_count(" + rates(metric, matchers, by) + ")"
+	return ofRates("histogram_count(", metric, matchers, by)
+}
+
+// answers counts the answers per second from what nodes send, which knows status codes.
+func answers(matchers, by string) string {
+	return perSecond(serverDuration, matchers, by)
+}
+
+// meanSize is the mean size of the bodies of answers.
+func meanSize(matchers, by string) string {
+	return "sum by (" + by + ") (rate(" + responseBytes + matchers + window + ")) / " + answers(matchers, by)
 }
 
 // share is the part of the requests that failed.
@@ -56,13 +80,15 @@ func quantile(q, metric, by string) string { return quantileOf(q, metric, inGrou
 
 // quantileOf is quantile over chosen series.
 func quantileOf(q, metric, matchers, by string) string {
-	return "histogram_quantile(" + q + ", " + rates(metric, matchers, by) + ")"
+	return ofRates("histogram_quantile("+q+", ", metric, matchers, by)
 }
 
 func above(v float64, color string) Threshold { return Threshold{Color: color, Value: &v} }
 
 // errorLevels mark an error ratio that needs a look, and one that needs it now.
-func errorLevels() []Threshold { return []Threshold{above(0.01, "orange"), above(0.05, "red")} }
+func errorLevels() []Threshold {
+	return []Threshold{above(0.01, colorWarning), above(0.05, colorError)}
+}
 
 // groupVariable chooses groups; every dashboard over roll-ups has it.
 var groupVariable = choice("group", "Group", "label_values("+binnacle.RollupGroup+", group)")
@@ -105,7 +131,7 @@ func dashboard(name, title, description string, g grid) Dashboard {
 		Annotations: Annotations{List: []Annotation{
 			changes("Rollouts", "rollout.*|revision.*", "purple"),
 			changes("Membership", "node.*", "blue"),
-			changes("License", "license.*", "orange"),
+			changes("License", "license.*", colorWarning),
 			changes("Manager", "manager.*|state.*", "green"),
 		}},
 		Panels: g.panels,

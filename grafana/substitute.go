@@ -7,6 +7,6 @@ import "strings"
 func Substitute(expr string) string {
 	return strings.NewReplacer(
 		"$__rate_interval", "2m", "$__interval", "2m", "$__range", "1h",
-		"$group", ".*", "$node", ".*", "$backend", ".*", "$endpoint", ".*", "$instance", ".*",
+		"$group", ".*", "$node", ".*", "$backend", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
 	).Replace(expr)
 }

@@ -88,6 +88,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 		grpcServer = m.receiver.GRPCServer(m.identifyUnmanaged)
 		run("OTLP over gRPC", func(context.Context) error { return grpcServer.Serve(m.receiver.LimitConnections(m.grpcLn, "grpc")) })
 	}
+	m.copyOwnMetricsAt(ctx, time.Now()) // annotations see an event only if its counter was stored at 0
 	m.record(ctx, api.Event{Kind: events.ManagerStarted, Actor: "manager", Message: m.title() + " started"})
 	m.ready.Store(true)
 	m.log.Info("ready", "http", m.HTTPAddr(), "nodes", m.NodeAddr(), "otlp_grpc", m.OTLPGRPCAddr(), "otlp_http", m.OTLPHTTPAddr(), "cluster", m.authority.Cluster())

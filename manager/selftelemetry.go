@@ -154,7 +154,6 @@ func (m *Manager) writeNames(w io.Writer) {
 // copyOwnMetrics copies the same counters into the own store, so that the past
 // of the manager can be queried like that of a node.
 func (m *Manager) copyOwnMetrics(ctx context.Context) error {
-	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
 	tick := time.NewTicker(ownInterval)
 	defer tick.Stop()
 	for {
@@ -162,13 +161,18 @@ func (m *Manager) copyOwnMetrics(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case at := <-tick.C:
-			if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeMetrics, lbls, at); err != nil {
-				m.log.Warn("copy the own metrics into the store", "err", err)
-			}
-			// All managers write the same series; samples of the same time count once.
-			if err := m.replication.ScrapeFrom(m.tapOnce(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
-				m.log.Warn("write the names of nodes into the store", "err", err)
-			}
+			m.copyOwnMetricsAt(ctx, at)
 		}
+	}
+}
+
+func (m *Manager) copyOwnMetricsAt(ctx context.Context, at time.Time) {
+	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
+	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeMetrics, lbls, at); err != nil {
+		m.log.Warn("copy the own metrics into the store", "err", err)
+	}
+	// All managers write the same series; samples of the same time count once.
+	if err := m.replication.ScrapeFrom(m.tapOnce(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
+		m.log.Warn("write the names of nodes into the store", "err", err)
 	}
 }

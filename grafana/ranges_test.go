@@ -1,0 +1,193 @@
+package grafana
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/promql"
+)
+
+// known is what each query of each panel has to show of the week, added up over its
+// series. Panels of one title follow each other.
+var known = map[string]map[string][]float64{
+	"fleet.json": {
+		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Nodes that serve": {2},
+		"Requests by outcome": {40}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Latency as a whole": {40},
+		"Answers by status code": {40}, "Requests by revision": {40}, "Data sent": {7200},
+		"Busiest": {40}, "Failing": {0 + 0.5}, "Slowest": {2 * 0.125}, "Answers by endpoint and status code": {40}, "Largest": {100 + 900},
+		"Requests by node": {40}, "Error ratio by node": {2 * 0.05}, "Latency p99 by node": {2 * 0.125},
+		"Calls by backend": {40}, "Error ratio by backend": {0 + 0.5}, "Latency p99 by backend": {2 * 0.0625},
+	},
+	"node.json": { // of gw-1
+		"Requests": {20}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Slow requests and their traces": {0.125},
+		"Latency as a whole": {20}, "Calls": {20}, "Error ratio of calls": {0 + 0.5}, "Latency p99 of calls": {2 * 0.0625},
+	},
+	"backend.json": { // of billing
+		"Calls": {4}, "Error ratio": {0.5}, "Latency p99": {0.0625}, "Latency as a whole": {4},
+		"Node x backend now": {4, 2 * 0.5, 2 * 0.0625}, "Error ratio by node": {2 * 0.5}, "Latency p99 by node": {2 * 0.0625},
+	},
+	"endpoint.json": { // of /a, which never fails
+		"Requests": {36}, "Error ratio": {0}, "Client errors": {0}, "Latency p99": {0.125}, "Slow requests and their traces": {0.125},
+		"Latency as a whole": {36}, "Answers by status code": {36}, "Mean size of answers": {100},
+	},
+	"rollout.json": { // the endpoint is /a
+		"Requests by revision": {40}, "Error ratio by revision": {2 * 0.05}, "Latency p99 by revision": {2 * 0.125},
+		"Side by side now": {36, 0, 2 * 0.125, 2 * 0.125}, "Error ratio by endpoint and revision": {0},
+		"Latency p99 by endpoint and revision": {2 * 0.125}, "Nodes by revision": {2}, "Rollouts under way": {1},
+	},
+	"manager.json": {
+		"OTLP items": {100}, "OTLP requests by result": {4}, "Points refused": {0}, "Time to take an OTLP request": {0.01},
+		"Requests in flight": {2}, "Queries": {6, 0}, "Series": {900}, "Series cache": {98, 2}, "Traces on disk": {70},
+		"Control state": {11, 800}, "Writing stopped": {0, 0, 0}, "Age of the last sync": {2 * 1}, "Damage found": {0, 0},
+		"Polls held": {2}, "Plans built": {0.2}, "Gossip members": {4}, "Gossip health": {0}, "Gossip refused": {0}, "State writes": {8, 0},
+		"Alerts that fire": {1}, "Alerts not yet delivered": {0}, "CPU": {0.4}, "Memory": {600}, "Goroutines": {180},
+	},
+	"membership.json": { // the events depend on the range
+		"Ready nodes": {2}, "Down": {0}, "Seats used": {2}, "Seats": {5}, "Nodes by state": {2},
+		"License state": {1}, "Leases given": {0.02}, "License ends in": {1000}, "Seats held": {3, 2},
+	},
+	"runtime.json": { // of gw-1
+		"CPU": {0.5, 0.01}, "CPU per request": {0.025}, "Memory": {100, 20}, "Goroutines": {30}, "Heap and its goal": {60, 80}, "Allocated": {7},
+		"Workers started": {1}, "Worker crashes": {0}, "Waiting in memory": {3}, "Waiting on disk": {4}, "Lost": {0}, "Lease left": {500}, "Polls": {0.05},
+	},
+	"stock.json": {
+		"Requests": {10}, "Mean latency": {2}, "Latency p99": {2}, "Data sent": {2560}, "Requests by route": {10}, "Answers by status": {10},
+		"Requests by gateway": {10}, "Latency": {2, 2, 2}, "Latency p99 by route": {2}, "Size of answers p95": {256}, "Routes now": {10, 2, 2, 256},
+		"Latency as a whole": {10}, "Sizes as a whole": {10}, "Stages p95": {1, 0.5}, "Failed and incomplete answers": {0, 0}, "Failed backend steps": {0},
+		"Calls by backend": {10}, "Answers of backends by status": {10}, "Latency p99 by backend": {0.25}, "Backends now": {10, 0.25, 0.25, 512},
+		"Calls without an answer": {0, 0, 0}, "Connecting p95": {0.125, 0.03125, 0.0625}, "Data received": {5120},
+	},
+}
+
+// view is a range of time, and the interval to which Grafana rounds an 800th of it.
+type view struct{ span, interval time.Duration }
+
+var views = []view{{15 * time.Minute, time.Second}, {time.Hour, 5 * time.Second}, {6 * time.Hour, 30 * time.Second}, {7 * 24 * time.Hour, 15 * time.Minute}}
+
+// ask runs a query as Grafana sends it, and returns its series and the number of steps.
+func (w *week) ask(t *testing.T, v view, q Target) (promql.Matrix, int) {
+	t.Helper()
+	scrape, err := time.ParseDuration(cmp.Or(q.Interval, "10s")) // the data source's timeInterval
+	if err != nil {
+		t.Fatal(err)
+	}
+	step, start := max(v.interval, scrape), w.end.Add(-v.span)
+	if q.Instant {
+		start = w.end
+	}
+	expr := Substitute(strings.NewReplacer(
+		"$__rate_interval", model.Duration(max(step+scrape, 4*scrape)).String(), "$__interval", model.Duration(step).String(), "$__range", model.Duration(v.span).String(),
+		"$node", "n-1", "$backend", "billing", "$endpoint", "/a",
+	).Replace(q.Expr))
+	m, err := w.store.QueryRange(t.Context(), expr, start, w.end, step)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m, int(w.end.Sub(start)/step) + 1
+}
+
+// TestEveryPanelAtEveryRange wants each step of each query to show what happened.
+func TestEveryPanelAtEveryRange(t *testing.T) {
+	w := newWeek(t)
+	for _, v := range views {
+		t.Run(model.Duration(v.span).String(), func(t *testing.T) {
+			known["membership.json"]["Events"] = []float64{float64(w.checkAnnotations(t, v))}
+			for file, d := range Dashboards() {
+				asked := map[string]int{}
+				for _, p := range d.Panels {
+					for _, q := range p.Targets {
+						if q.Datasource.UID != MetricsUID {
+							continue
+						}
+						want := known[file][p.Title][asked[p.Title]:]
+						if len(want) == 0 {
+							t.Fatalf("%s, %q: say in known what it shows", file, p.Title)
+						}
+						asked[p.Title]++
+						m, steps := w.ask(t, v, q)
+						if err := cmp.Or(checkValues(m, steps, want[0]), checkLegends(m, q.LegendFormat)); err != nil {
+							t.Errorf("%s, %q, query %s: %v\n%s", file, p.Title, q.RefID, err, q.Expr)
+						}
+					}
+				}
+				for _, variable := range d.Templating.List {
+					if expr, ok := strings.CutPrefix(variable.Query, "query_result"); ok {
+						m, _ := w.ask(t, v, Target{Expr: expr, Instant: true})
+						if len(m) != 2 || !regexp.MustCompile(strings.Trim(variable.Regex, "/")).MatchString(m[0].Metric.String()) {
+							t.Errorf("%s, $%s: got %v; want two gateways with their names", file, variable.Name, m)
+						}
+					}
+				}
+			}
+		})
+	}
+}
+
+func checkValues(m promql.Matrix, steps int, want float64) error {
+	sums := map[int64]float64{}
+	for _, s := range m {
+		for _, p := range s.Floats {
+			sums[p.T] += p.F
+		}
+		for _, p := range s.Histograms {
+			sums[p.T] += p.H.Count
+		}
+	}
+	if len(sums) != steps {
+		return fmt.Errorf("%d of %d steps have data", len(sums), steps)
+	}
+	for at, got := range sums {
+		if math.IsNaN(got) || math.Abs(got-want) > 0.02*want { // the width of a bucket
+			return fmt.Errorf("got %v at %v; want %v", got, time.UnixMilli(at), want)
+		}
+	}
+	return nil
+}
+
+var legendLabel = regexp.MustCompile(`\{\{\w+\}\}`)
+
+// checkLegends wants each line to have a whole name of its own, without a node's id.
+func checkLegends(m promql.Matrix, format string) error {
+	seen := map[string]bool{}
+	for _, s := range m {
+		name := legendLabel.ReplaceAllStringFunc(format, func(l string) string { return cmp.Or(s.Metric.Get(strings.Trim(l, "{}")), l) })
+		if format != "" && (seen[name] || strings.Contains(name, "{{") || strings.Contains(name, "n-")) {
+			return fmt.Errorf("%v has the legend %q", s.Metric, name)
+		}
+		seen[name] = true
+	}
+	return nil
+}
+
+// checkAnnotations wants a mark for each event of the range, near its time, and no other.
+// It returns the number of those events.
+func (w *week) checkAnnotations(t *testing.T, v view) (events int) {
+	marked := map[string]bool{}
+	for _, a := range fleet().Annotations.List {
+		m, _ := w.ask(t, v, Target{Expr: a.Expr, Interval: a.Step})
+		for _, s := range m {
+			kind := s.Metric.Get("kind")
+			marked[kind] = true
+			for _, p := range s.Floats {
+				if late := time.UnixMilli(p.T).Sub(w.end.Add(-weekEvents[kind])); late < 0 || late > v.interval+time.Minute {
+					t.Errorf("%s is marked %v after it happened", kind, late)
+				}
+			}
+		}
+	}
+	for kind, ago := range weekEvents {
+		if marked[kind] != (ago < v.span) {
+			t.Errorf("%s, %v ago: marked is %v", kind, ago, marked[kind])
+		}
+		if ago < v.span {
+			events++
+		}
+	}
+	return events
+}
