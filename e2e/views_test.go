@@ -206,6 +206,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{at("rollouts", rollout), shows("rollout-state", "completed")},
 		{"/traces?service=binnacle-gateway", `document.querySelectorAll('[data-testid^="trace-row-"]').length > 3`},
 		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x")},
+		{"/alerts", `document.body.textContent.includes('Nobody is told')`},
 		{"/license", shows("seats", "3 of 9")},
 		{"/tokens", `document.querySelectorAll('[data-testid^="token-row-"]').length >= 5`},
 		{"/events", `document.querySelectorAll('[data-testid^="event-"]').length > 5`},

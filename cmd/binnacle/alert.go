@@ -43,7 +43,11 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 	}
 	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM")
 	for _, r := range alerts.Receivers {
-		printf(w, "%s\t%s\t%d\t%s\t%s\n", r.Name, r.Host, r.Waiting, clock(r.LastDelivery), firstOf(r.Error, dash))
+		last := dash
+		if !r.LastDelivery.IsZero() {
+			last = clock(r.LastDelivery)
+		}
+		printf(w, "%s\t%s\t%d\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, firstOf(r.Error, dash))
 	}
 }
 
