@@ -4,6 +4,7 @@
 import type { NewRollout, Rollout } from "./api";
 import type { Role } from "./access";
 import { type Call, CallError, send } from "./client";
+import { endpointPath } from "./resources";
 import type { Doing, Store } from "./store";
 
 export interface Action extends Call {
@@ -34,6 +35,8 @@ export const pushRevision = (group: string, text: string, message: string, dryRu
   if (dryRun) q.set("dry_run", "true");
   return change(group, `${dryRun ? "check" : "push"}/${group}`, `/v1/groups/${esc(group)}/revisions?${q}`, text);
 };
+export const removeEndpoint = (group: string, method: string, path: string, etag: string): Action =>
+  ({ ...change(group, `remove/${group}/${method}${path}`, endpointPath(group, method, path)), method: "DELETE", headers: { "if-match": etag } });
 export const installLicense = (license: string): Action => ({ key: "license", role: "admin", method: "PUT", path: "/v1/license", body: { license } });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });

@@ -280,6 +280,10 @@ export interface Group {
   format: string;
   /** What its nodes should run; 0 is their own file. */
   desired: number;
+  /** The revision that the next edit changes. */
+  current?: number;
+  /** The web address of a group that is managed in git. */
+  git?: string;
   /** What a rollback leads to. */
   rollback_to?: number;
   revisions: number;
@@ -297,6 +301,44 @@ export interface Revision {
   created: string;
   bytes: number;
   warnings?: Fault[];
+  /** yaml, toml or template; absent when nodes get the text that was written. */
+  source?: string;
+  commit?: string;
+  commit_url?: string;
+}
+
+/** The answer to an edit. */
+export interface Edited extends Revision {
+  unchanged: boolean;
+  diff?: Diff;
+  rollout?: Rollout;
+}
+
+/** What a flexible configuration is rendered from. */
+export interface Sources {
+  main: string;
+  files: Record<string, string> | null;
+  env?: Record<string, string>;
+}
+
+export interface EndpointBackend {
+  hosts: string[] | null;
+  url_pattern: string;
+}
+
+export interface Endpoint {
+  method: string;
+  path: string;
+  backends: EndpointBackend[] | null;
+  timeout?: string;
+  rate_limit?: string;
+  access: string;
+  activity: Activity | null;
+}
+
+export interface EndpointList {
+  revision: number;
+  items: Endpoint[] | null;
 }
 
 export interface CreatedRevision extends Revision {
@@ -306,6 +348,8 @@ export interface CreatedRevision extends Revision {
 /** One reason why a configuration is refused. */
 export interface Fault {
   stage: string;
+  /** One of the sources; absent for the configuration itself. */
+  file?: string;
   /** 1-based, absent when unknown. */
   line?: number;
   column?: number;

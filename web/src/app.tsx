@@ -10,6 +10,8 @@ import { AuditPage } from "./pages/audit";
 import { ConfigPage } from "./pages/config";
 import { BackendPage, NodePage } from "./pages/details";
 import { DiffPage } from "./pages/diff";
+import { EditPage } from "./pages/edit";
+import { EndpointsPage } from "./pages/endpoints";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { LicensePage } from "./pages/license";
@@ -28,7 +30,7 @@ const NAV: readonly { href: string; label: string; pages: readonly [Page, ...Pag
   { href: "/", label: "Overview", pages: ["overview"] },
   { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
   { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },
-  { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "diff", "rollout"] },
+  { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "endpoints", "endpoint", "diff", "rollout"] },
   { href: "/traces?service=binnacle-gateway", label: "Traces", pages: ["traces", "trace"] },
   { href: "/alerts", label: "Alerts", pages: ["alerts"] },
   { href: "/events", label: "Events", pages: ["events"] },
@@ -101,6 +103,11 @@ function view(store: Store, route: Route) {
       return <GroupPage store={store} id={route.id} key={route.id} />;
     case "upload":
       return <UploadPage store={store} id={route.id} key={route.id} />;
+    case "endpoints":
+      return <EndpointsPage store={store} id={route.id} key={route.id} />;
+    case "edit":
+    case "endpoint":
+      return <EditPage store={store} id={route.id} key={route.id} />;
     case "diff":
       return <DiffPage store={store} id={route.id} />;
     case "rollout":

@@ -29,13 +29,14 @@ export interface Call {
   method: "GET" | "POST" | "PUT" | "DELETE";
   path: string;
   body?: unknown;
+  headers?: Record<string, string>;
   /** The answer is text and not JSON. */
   text?: boolean;
 }
 
-async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; date: string | null }> {
+async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers: Headers }> {
   const bound = c.method === "GET" ? TIMEOUT_MS : CHANGE_TIMEOUT_MS;
-  const headers: Record<string, string> = { accept: "application/json" };
+  const headers: Record<string, string> = { accept: "application/json", ...c.headers };
   const init: RequestInit = { method: c.method, headers, signal: AbortSignal.any([signal, AbortSignal.timeout(bound)]) };
   if (c.body !== undefined) {
     headers["content-type"] = "application/json";
@@ -50,7 +51,7 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; date: s
     throw new CallError(0, late ? `the manager did not answer within ${bound / 1000} s` : "the manager cannot be reached");
   }
   const text = await answer.text();
-  if (answer.ok && c.text) return { body: text as T, date: null };
+  if (answer.ok && c.text) return { body: text as T, headers: answer.headers };
   let body: unknown;
   try {
     body = text === "" ? undefined : JSON.parse(text);
@@ -58,7 +59,7 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; date: s
     if (answer.ok) throw new CallError(answer.status, "the manager answered with something that is not JSON");
   }
   if (!answer.ok) throw new CallError(answer.status, problemText(answer.status, body), faultsOf(body));
-  return { body: body as T, date: answer.headers.get("date") };
+  return { body: body as T, headers: answer.headers };
 }
 
 /** The sentence of a problem document, of a Prometheus or Jaeger error, or of the status alone. */
@@ -85,6 +86,12 @@ export async function send<T>(c: Call, signal: AbortSignal): Promise<T> {
   return (await call<T>(c, signal)).body;
 }
 
+/** Makes a call and returns its answer as text, with its ETag. */
+export async function sendForTag(c: Call, signal: AbortSignal): Promise<{ body: string; etag: string }> {
+  const { body, headers } = await call<string>({ ...c, text: true }, signal);
+  return { body, etag: headers.get("etag") ?? "" };
+}
+
 /** Runs one range query. */
 export async function queryRange(query: string, r: Range, signal: AbortSignal): Promise<Matrix[]> {
   const params = new URLSearchParams({ query, start: String(r.start), end: String(r.end), step: String(r.step) });
@@ -108,6 +115,6 @@ export async function listEvents(after: number, limit: number, signal: AbortSign
 
 /** Who the manager takes this browser for, and its clock (Unix milliseconds, to the second) where it tells it. */
 export async function whoAmI(signal: AbortSignal): Promise<{ me: Me; clock: number | undefined }> {
-  const { body, date } = await call<Me>({ method: "GET", path: "/v1/me" }, signal);
-  return { me: body, clock: parseTime(date) };
+  const { body, headers } = await call<Me>({ method: "GET", path: "/v1/me" }, signal);
+  return { me: body, clock: parseTime(headers.get("date")) };
 }

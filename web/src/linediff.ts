@@ -16,14 +16,20 @@ export interface Pair {
 /** Edits are looked for up to this many; texts further apart are shown as wholly changed. */
 const MOST_EDITS = 2000;
 
-/** Pairs the lines of two texts. */
-export function pairLines(before: string, after: string): Pair[] {
-  const a = before.split("\n");
-  const b = after.split("\n");
+/** How many lines or characters two texts have in common at their beginning, and after that at their end. */
+export function commonEnds(a: ArrayLike<string>, b: ArrayLike<string>): { head: number; tail: number } {
   let head = 0;
   while (head < a.length && head < b.length && a[head] === b[head]) head++;
   let tail = 0;
   while (tail < a.length - head && tail < b.length - head && a[a.length - 1 - tail] === b[b.length - 1 - tail]) tail++;
+  return { head, tail };
+}
+
+/** Pairs the lines of two texts. */
+export function pairLines(before: string, after: string): Pair[] {
+  const a = before.split("\n");
+  const b = after.split("\n");
+  const { head, tail } = commonEnds(a, b);
   const kept = matchLines(a.slice(head, a.length - tail), b.slice(head, b.length - tail)).map(([i, j]): [number, number] => [i + head, j + head]);
   const matched: [number, number][] = [
     ...Array.from({ length: head }, (_, i): [number, number] => [i, i]),
@@ -50,7 +56,7 @@ export function pairLines(before: string, after: string): Pair[] {
 }
 
 /** The longest common subsequence as pairs of indexes; none when the texts are too far apart. */
-function matchLines(a: readonly string[], b: readonly string[]): [number, number][] {
+export function matchLines(a: readonly string[], b: readonly string[]): [number, number][] {
   const most = Math.min(a.length + b.length, MOST_EDITS);
   const size = 2 * most + 3;
   const v = new Int32Array(size);

@@ -4,7 +4,7 @@
 
 import type { Session } from "./access";
 import { lacks } from "./access";
-import type { ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Diff, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
+import type { ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Diff, EndpointList, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
 import { parseTime } from "./format";
 import { parseWindow, type Route } from "./routes";
 import { type Matrix, promString, type Range, SPARK_QUERY, stepFor } from "./series";
@@ -48,6 +48,10 @@ export const alertsPath: Path<Alerts> = "/v1/alerts";
 export const auditPath: Path<List<AuditRecord>> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
 export const sessionsPath: Path<List<Session>> = "/v1/sessions";
+export const groupPath = (group: string): string => `/v1/groups/${esc(group)}`;
+export const endpointsPath = (group: string): Path<EndpointList> => `${groupPath(group)}/endpoints`;
+/** A path with ".." in it is escaped as a whole, so that it cannot lead to another route. */
+export const endpointPath = (group: string, method: string, path: string): string => `${endpointsPath(group)}/${esc(method.replaceAll(".", ""))}/${path.split("/").includes("..") ? esc(path) : path.replace(/^\//, "").split("/").map(esc).join("/")}`;
 export const revisionsPath = (group: string): Path<List<Revision>> => `/v1/groups/${esc(group)}/revisions`;
 export const rolloutPath = (id: string): Path<Rollout> => `/v1/rollouts/${esc(id)}`;
 /** from and to of 0 are what the group should run and its newest revision. */
@@ -212,6 +216,11 @@ export function needs(s: NeedsOf): Need[] {
       return [each(groupsPath, 5000), each(rolloutsPath, 5000)];
     case "group":
       return [each(groupsPath, 5000), each(revisionsPath(id), 5000), each(rolloutsPath, FAST), ...rolloutFormNeeds(id, query, data)];
+    case "endpoints":
+      return [each(groupsPath, 5000), each(endpointsPath(id), 5000)];
+    case "edit":
+    case "endpoint":
+      return [each(groupsPath, FAST)]; // the editor reads the revision that is named here
     case "upload":
       return [each(revisionsPath(id)), each(groupsPath)];
     case "diff": {

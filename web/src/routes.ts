@@ -3,7 +3,7 @@
 
 export type Page =
   | "overview" | "nodes" | "node" | "backends" | "backend" | "matrix"
-  | "config" | "group" | "upload" | "diff" | "rollout"
+  | "config" | "group" | "upload" | "edit" | "endpoints" | "endpoint" | "diff" | "rollout"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
 /**
@@ -20,6 +20,9 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/config", page: "config" },
   { pattern: "/config/{id}", page: "group" },
   { pattern: "/config/{id}/upload", page: "upload" },
+  { pattern: "/config/{id}/edit", page: "edit" },
+  { pattern: "/config/{id}/endpoints", page: "endpoints" },
+  { pattern: "/config/{id}/endpoint", page: "endpoint" },
   { pattern: "/config/{id}/diff", page: "diff" },
   { pattern: "/rollouts/{id}", page: "rollout" },
   { pattern: "/traces", page: "traces" },
@@ -68,6 +71,10 @@ export const nodeHref = (id: string): string => `/nodes/${encodeURIComponent(id)
 export const backendHref = (id: string): string => `/backends/${encodeURIComponent(id)}`;
 export const groupHref = (name: string): string => `/config/${encodeURIComponent(name)}`;
 export const uploadHref = (name: string): string => `${groupHref(name)}/upload`;
+export const editHref = (name: string): string => `${groupHref(name)}/edit`;
+export const endpointsHref = (name: string): string => `${groupHref(name)}/endpoints`;
+/** The form of an endpoint, or of a new one. */
+export const endpointHref = (name: string, e?: { method: string; path: string }): string => `${groupHref(name)}/endpoint${e ? `?${new URLSearchParams({ method: e.method, path: e.path })}` : ""}`;
 export const diffHref = (name: string, from: number, to: number): string => `${groupHref(name)}/diff?from=${from}&to=${to}`;
 export const rolloutHref = (id: string): string => `/rollouts/${encodeURIComponent(id)}`;
 export const traceHref = (id: string): string => `/traces/${encodeURIComponent(id)}`;

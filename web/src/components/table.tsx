@@ -66,11 +66,14 @@ export function parseSort(sort: string): { key: string; down: boolean } {
   return sort.startsWith("-") ? { key: sort.slice(1), down: true } : { key: sort, down: false };
 }
 
+/** Made once: localeCompare with options makes one for each comparison. */
+const collator = new Intl.Collator("en", { numeric: true });
+
 /** Compares for sorting; null and undefined come last in both directions. */
 export function compare(a: number | string | null | undefined, b: number | string | null | undefined, down: boolean): number {
   const none = (v: unknown): boolean => v === null || v === undefined;
   if (none(a) || none(b)) return none(a) ? (none(b) ? 0 : 1) : -1;
-  const order = typeof a === "number" && typeof b === "number" ? a - b : String(a).localeCompare(String(b), "en", { numeric: true });
+  const order = typeof a === "number" && typeof b === "number" ? a - b : collator.compare(String(a), String(b));
   return down ? -order : order;
 }
 

@@ -41,7 +41,7 @@ export function ConfigPage({ store }: { store: Store }) {
       <section aria-labelledby="title">
         <header class="bar">
           <h1 id="title">Configuration</h1>
-          {(groups.body?.items ?? []).slice(0, MOST_BUTTONS).map((g) => <a key={g.name} class="button button-plain" href={uploadHref(g.name)} data-testid={`upload-${g.name}`}>Upload for {g.name}</a>)}
+          {(groups.body?.items ?? []).filter((g) => !g.git).slice(0, MOST_BUTTONS).map((g) => <a key={g.name} class="button button-plain" href={uploadHref(g.name)} data-testid={`upload-${g.name}`}>Upload for {g.name}</a>)}
         </header>
         <Pending what="The groups" state={groups.state} problem={groups.problem} has={groups.body !== undefined}>
           <Table caption="Groups" columns={columns} rows={groups.body?.items ?? []} id={(g) => g.name} testid={(g) => `group-row-${g.name}`} href={(g) => groupHref(g.name)} filter="" onFilter={() => undefined} sort={sort} onSort={setSort} empty="No node has joined and nothing was uploaded yet." />

@@ -12,7 +12,9 @@ import { diffHref, groupHref } from "../routes";
 import { type Store, useData, useStore } from "../store";
 
 /** Longer texts than this are not compared in the browser. */
-const MOST_CHARS = 2_000_000;
+const MOST_CHARS = 8_000_000;
+/** More lines than this are not drawn. */
+const MOST_LINES = 5000;
 
 export function DiffPage({ store, id }: { store: Store; id: string }) {
   const query = useStore(store, (s) => s.route.query);
@@ -42,7 +44,7 @@ export function DiffPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="lines-title">
         <header class="bar"><h2 id="lines-title">Side by side</h2></header>
         {[left, right].map((x, i) => x.state === "failed" && <p key={i} class="problem">Revision {i === 0 ? from : to} cannot be read: {x.problem}.</p>)}
-        {left.body !== undefined && right.body !== undefined ? <SideBySide before={left.body} after={right.body} from={from} to={to} /> : left.state !== "failed" && right.state !== "failed" && !missing && <p class="waiting">Reading both revisions…</p>}
+        {left.body !== undefined && right.body !== undefined ? <SideBySide before={left.body} after={right.body} left={`Revision ${from}`} right={`Revision ${to}`} label="Side by side" /> : left.state !== "failed" && right.state !== "failed" && !missing && <p class="waiting">Reading both revisions…</p>}
       </section>
     </>
   );
@@ -54,7 +56,7 @@ function useBytes(store: Store, sha: string | undefined) {
 
 const SIGNS: Record<string, string> = { added: "+", removed: "−", changed: "~" };
 
-function Structure({ d }: { d: Diff }) {
+export function Structure({ d }: { d: Diff }) {
   const endpoints = [...(d.endpoints ?? [])].sort((a, b) => (b.traffic?.requests ?? 0) - (a.traffic?.requests ?? 0));
   const service = d.service ?? [];
   return (
@@ -114,21 +116,24 @@ function Fields({ fields }: { fields: readonly FieldDiff[] }) {
   );
 }
 
-function SideBySide({ before, after, from, to }: { before: string; after: string; from: number; to: number }) {
+/** left and right name the two texts, and label the comparison, for a screen reader. */
+export function SideBySide({ before, after, left, right, label }: { before: string; after: string; left: string; right: string; label: string }) {
   const result = useMemo(() => {
     if (before.length + after.length > MOST_CHARS) return undefined;
     const [a, b] = [layOut(before), layOut(after)];
     return { ...hunks(pairLines(a.text, b.text)), laidOut: a.laidOut || b.laidOut };
   }, [before, after]);
   if (!result) return <p class="note">Together they have {exact(before.length + after.length)} characters, too many to compare here: use <code>binnacle config diff</code>.</p>;
+  const lines = result.hunks.reduce((n, h) => n + h.pairs.length, 0);
+  if (lines > MOST_LINES) return <p class="note">The differences span {exact(lines)} lines, too many to show here.</p>;
   if (result.hunks.length === 0) return <p class="none">Not a byte differs.</p>;
   return (
     <>
       {result.laidOut && <p class="aside">One of them was a single line; it is laid out to be compared.</p>}
-      <div class="tablebox scroll" tabIndex={0} role="region" aria-label="Side by side, scrolling">
+      <div class="tablebox scroll" tabIndex={0} role="region" aria-label={`${label}, scrolling`}>
         <table class="sides" data-testid="sides">
           <colgroup><col class="number" /><col /><col class="number" /><col /></colgroup>
-          <thead class="sr"><tr><th scope="col">Line</th><th scope="col">Revision {from}</th><th scope="col">Line</th><th scope="col">Revision {to}</th></tr></thead>
+          <thead class="sr"><tr><th scope="col">Line</th><th scope="col">{left}</th><th scope="col">Line</th><th scope="col">{right}</th></tr></thead>
           {result.hunks.map((h, i) => (
             <tbody key={i}>
               {h.skipped > 0 && <Skipped n={h.skipped} />}

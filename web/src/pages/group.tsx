@@ -7,12 +7,13 @@ import { Act, Pending, Progress } from "../components/act";
 import { Charts } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
+import { Commit, GitNote } from "../components/revision";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
 import { bytes, exact, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
 import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
-import { diffHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
+import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
 import { DEFAULT_STEPS, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
@@ -40,6 +41,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         <header class="bar">
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / </span>{id}</h1>
         </header>
+        <GitNote group={g} />
         <Facts>
           <Fact name="Should run" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
           <Fact name="Runs">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : x.revision}{" "}</span>)}</Fact>
@@ -48,7 +50,9 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         </Facts>
         <div class="actions">
           <div class="row">
-            <a class="button button-primary" href={uploadHref(id)} data-testid="upload">Upload a revision</a>
+            {g.current !== undefined && g.format !== "opaque" && <a class="button button-primary" href={endpointsHref(id)} data-testid="endpoints">Endpoints</a>}
+            <a class="button" href={editHref(id)} data-testid="edit">{g.git ? "Read the text" : "Edit the text"}</a>
+            {!g.git && <a class="button" href={uploadHref(id)} data-testid="upload">Upload a revision</a>}
             {back !== undefined && (
               <Act
                 store={store} action={rollBack(id)} label={`Roll back to ${back}`} danger testid="rollback"
@@ -97,16 +101,18 @@ function RevisionTable({ store, group, revisions, desired, nodes }: { store: Sto
   const columns: Column<Revision>[] = [
     { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
+    ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
     { key: "nodes", label: "Nodes", title: "nodes that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
     { key: "author", label: "By", sort: (r) => r.author, cell: (r) => r.author || NONE },
     { key: "created", label: "Created", sort: (r) => parseTime(r.created), cell: (r) => <Time at={parseTime(r.created)} now={now} /> },
     { key: "bytes", label: "Size", num: true, minor: true, sort: (r) => r.bytes, cell: (r) => bytes(r.bytes) },
-    { key: "sha256", label: "SHA-256", minor: true, sort: (r) => r.sha256, cell: (r) => <code title={r.sha256}>{r.sha256.slice(0, 12)}</code> },
+    { key: "sha256", label: "SHA-256", minor: true, least: true, sort: (r) => r.sha256, cell: (r) => <code title={r.sha256}>{r.sha256.slice(0, 12)}</code> },
     { key: "warnings", label: "Warnings", minor: true, num: true, sort: (r) => r.warnings?.length ?? 0, cell: (r) => (r.warnings?.length ? <span title={r.warnings.map((w) => w.message).join("\n")}>{exact(r.warnings.length)}</span> : NONE) },
     {
       key: "do", label: "", sort: () => undefined,
       cell: (r) => (
         <span class="links">
+          <a href={`${editHref(group)}?revision=${r.number}`}>{r.source === "template" ? "Sources" : "Text"}</a>
           {r.number !== desired ? <a href={diffHref(group, desired || r.parent, r.number)}>{desired > 0 ? `Compare with ${desired}` : r.parent > 0 ? `Compare with ${r.parent}` : ""}</a> : r.parent > 0 && <a href={diffHref(group, r.parent, r.number)}>Compare with {r.parent}</a>}
           {r.number !== desired && <a href={groupHref(group) + withKey(query, "rollout", String(r.number))} data-testid={`roll-out-${r.number}`}>Roll out…</a>}
         </span>

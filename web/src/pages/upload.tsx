@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { pushRevision } from "../actions";
 import type { CreatedRevision, Fault } from "../api";
 import { Act, Progress } from "../components/act";
+import { GitNote } from "../components/revision";
 import { bytes, exact, plural } from "../format";
 import { groupsPath, revisionsPath } from "../resources";
 import { diffHref, groupHref } from "../routes";
@@ -55,6 +56,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
         <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Upload</h1>
         <span class="aside">{newest !== undefined && `the newest revision is ${newest === 0 ? "none" : newest}`}{group ? `, format ${group.format}` : ""}</span>
       </header>
+      <GitNote group={group} />
       <div class="panel form" onDragOver={(e) => e.preventDefault()} onDrop={(e) => { e.preventDefault(); void take(e.dataTransfer?.files[0]); }}>
         <div class="row">
           <label class="button button-plain filebutton">
@@ -80,7 +82,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
         <div class="actions">
           <div class="row">
             <Act store={store} action={check} label="Check" disabled={text.trim() === ""} testid="check" />
-            <Act store={store} action={push} label="Push" primary disabled={text.trim() === ""} testid="push" />
+            <Act store={store} action={push} label="Push" primary disabled={text.trim() === "" || Boolean(group?.git)} testid="push" />
             <span class="aside">Push keeps it as a revision. Neither changes a node: a revision is rolled out in a step of its own.</span>
           </div>
           {last?.state === "running" && <Progress store={store} of={last === pushed ? push.key : check.key} />}

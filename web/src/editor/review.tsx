@@ -1,0 +1,69 @@
+// The two comparisons of the editor: a draft before it is kept, and somebody
+// else's revision before it is merged.
+
+import { useEffect, useRef } from "preact/hooks";
+import { navigate } from "../navigate";
+import { SideBySide, Structure } from "../pages/diff";
+import { revisionName } from "../rollouts";
+import { endpointsHref, groupHref } from "../routes";
+import type { Store } from "../store";
+import { changedFiles, type Session } from "./session";
+import type { Files, Snapshot } from "./subject";
+
+function FileChanges({ base, files, name }: { base: Snapshot; files: Files; name: string }) {
+  const all = Object.keys({ ...base.files, ...files });
+  return (
+    <>
+      {all.filter((file) => base.files[file] !== files[file]).map((file) => (
+        <div key={file}>
+          {all.length > 1 && <h3>{file}</h3>}
+          <SideBySide before={base.etag ? (base.files[file] ?? "") : ""} after={files[file] ?? ""} left={`Revision ${base.revision}`} right={name} label={file} />
+        </div>
+      ))}
+    </>
+  );
+}
+
+export function Review({ store, group, session, base }: { store: Store; group: string; session: Session; base: Snapshot }) {
+  const { review, files, message, saving } = session.state;
+  const title = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    title.current?.focus({ preventScroll: true });
+    title.current?.scrollIntoView();
+  }, []);
+  const save = async (rollOut: boolean): Promise<void> => {
+    const made = await session.save();
+    if (made) navigate(store, rollOut ? `${groupHref(group)}?rollout=${made.number}` : store.state.route.page === "endpoint" ? endpointsHref(group) : groupHref(group));
+    store.readAgain();
+  };
+  return (
+    <section class="panel form review" aria-labelledby="review-title" data-testid="review-panel">
+      <h2 id="review-title" ref={title} tabIndex={-1}>What changes against {revisionName(review?.diff?.from ?? 0)}, which the group should run now</h2>
+      {review?.diff && <Structure d={review.diff} />}
+      <FileChanges base={base} files={files} name="Your draft" />
+      <label class="field">What it changes, and why
+        <input type="text" value={message} maxLength={200} placeholder={review?.message} disabled={saving} onInput={(e) => session.describe(e.currentTarget.value)} data-testid="edit-message" />
+      </label>
+      <div class="row">
+        <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Keep and roll out…</button>
+        <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Keep as a revision</button>
+        <span class="aside">Nodes get it with its own rollout, or with that of a later edit.</span>
+      </div>
+    </section>
+  );
+}
+
+export function Newer({ session, base, newer }: { session: Session; base: Snapshot; newer: Snapshot }) {
+  const gone = changedFiles(session.state).filter((file) => !(file in newer.files));
+  return (
+    <section class="panel form" aria-label="Another revision" data-testid="newer">
+      <p class="note" role="alert">
+        <strong>Revision {newer.revision} by {newer.about?.author || "somebody else"} is the current one now</strong>{newer.about?.message && ` (${newer.about.message})`}. Your draft builds on {revisionName(base.revision)}. This is what changed:
+      </p>
+      <FileChanges base={base} files={newer.files} name={`Revision ${newer.revision}`} />
+      {gone.length > 0
+        ? <p>It has no {gone.join(", ")}, so it cannot be merged. Copy what you need from your draft, and discard it.</p>
+        : <p><button type="button" class="button button-primary" onClick={() => session.merge()} data-testid="merge">Merge it into my draft</button></p>}
+    </section>
+  );
+}

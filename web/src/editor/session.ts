@@ -1,0 +1,211 @@
+// One visit of the editor: the draft, the revision that it builds on, and every
+// call to the manager. Components draw its state and call its methods.
+
+import type { Edited, Fault } from "../api";
+import { CallError, send } from "../client";
+import { draftOf, restore, storeDraft, storedDraft, typedLines } from "./drafts";
+import { type Finding, ownFindings, withFaults } from "./findings";
+import { merge } from "./merge";
+import type { Schema } from "./schema";
+import { type Files, mapFiles, type Snapshot, type Subject } from "./subject";
+
+/** After so long a pause in typing the draft is stored and checked here, and after the longer one by the manager. */
+const PAUSE_MS = 400;
+const LONG_PAUSE_MS = 1200;
+const RETRY_MS = 5000;
+
+export interface SessionState {
+  /** Undefined until it is read. */
+  base: Snapshot | undefined;
+  files: Files;
+  message: string;
+  /** The current revision, if it changed what the draft builds on. */
+  newer: Snapshot | undefined;
+  schema: Schema | undefined;
+  findings: readonly Finding[];
+  /** What is known of the draft as it is now. */
+  verdict: "unknown" | "checking" | "valid" | "refused";
+  /** The answer to review(), until the draft changes. */
+  review: Edited | undefined;
+  saving: boolean;
+  /** What went wrong with the last call, other than faults of the draft. */
+  problem: string;
+  /** The browser did not store the draft. */
+  unstored: boolean;
+  /** The lines of a stored draft whose revision is gone. */
+  orphan: string;
+}
+
+const same = (a: Files, b: Files): boolean => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);
+
+export const changedFiles = ({ base, files }: SessionState): string[] => Object.keys(files).filter((name) => files[name] !== base?.files[name]);
+
+const words = (err: unknown): string => (err instanceof Error ? err.message : String(err));
+
+export class Session {
+  state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, saving: false, problem: "", unstored: false, orphan: "" };
+  readonly #subject: Subject;
+  /** Undefined for a visit that only reads. */
+  readonly #draftKey: string | undefined;
+  readonly #onChange: () => void;
+  readonly #closed = new AbortController();
+  #loading = new AbortController();
+  #checking = new AbortController();
+  #timer: number | undefined;
+  #toStore = false;
+  #own: readonly Finding[] = [];
+
+  /** author is undefined for a visit that only reads. */
+  constructor(subject: Subject, author: string | undefined, onChange: () => void) {
+    this.#subject = subject;
+    this.#draftKey = author === undefined ? undefined : `${author} ${subject.key}`;
+    this.#onChange = onChange;
+  }
+
+  /** Begins the visit. The returned function ends it. */
+  open(): () => void {
+    const { signal } = this.#closed;
+    // Without the schema there is no completion, and the manager still checks.
+    send<Schema>({ method: "GET", path: "/v1/schema/config" }, signal).then((schema) => this.#set({ schema }), () => undefined);
+    addEventListener("pagehide", () => this.#store(), { signal });
+    addEventListener("beforeunload", (e) => {
+      this.#store();
+      if (this.state.unstored) e.preventDefault();
+    }, { signal });
+    return () => {
+      this.#store();
+      this.#stopChecking();
+      this.#loading.abort();
+      this.#closed.abort();
+    };
+  }
+
+  /** Tells which revision is the current one. A draft follows it only where that changes none of its files. */
+  async follow(revision: number): Promise<void> {
+    this.#loading.abort();
+    const { signal } = (this.#loading = new AbortController());
+    try {
+      const current = await this.#subject.load(revision, signal);
+      if (!this.state.base) await this.#restore(current, signal);
+      if (signal.aborted || this.state.saving) return;
+      const { base, files, review } = this.state;
+      if (!base || same(base.files, files)) this.#change({ base: current, files: current.files, newer: undefined }, false);
+      else if (!same(base.files, current.files)) this.#change({ newer: current }, false);
+      else if (review) this.#set({ base: current });
+      else this.#change({ base: current, newer: undefined });
+    } catch (err) {
+      if (signal.aborted) return;
+      this.#set({ problem: words(err) });
+      setTimeout(() => signal.aborted || void this.follow(revision), RETRY_MS);
+    }
+  }
+
+  async #restore(current: Snapshot, signal: AbortSignal): Promise<void> {
+    const draft = this.#draftKey === undefined ? undefined : storedDraft(this.#draftKey);
+    if (!draft) return;
+    let [base, files] = [current, restore(draft, current)];
+    if (!files) {
+      base = await this.#subject.load(draft.revision, signal).catch((err: unknown) => {
+        if (err instanceof CallError && err.status === 404) return current;
+        throw err;
+      });
+      files = restore(draft, base);
+    }
+    this.#set(files ? { base, files, message: draft.message } : { orphan: typedLines(draft) });
+  }
+
+  edit(file: string, text: string): void {
+    this.#change({ files: { ...this.state.files, [file]: text } });
+  }
+
+  describe(message: string): void {
+    this.#toStore = true;
+    this.#set({ message });
+  }
+
+  /** Puts the draft on top of the newer revision. */
+  merge(): void {
+    const { base, files, newer } = this.state;
+    if (!base || !newer) return;
+    this.#change({ base: newer, newer: undefined, files: mapFiles(newer.files, (theirs, name) => merge(base.files[name] ?? "", files[name] ?? "", theirs, `revision ${newer.revision}`)) });
+  }
+
+  discard(): void {
+    const base = this.state.newer ?? this.state.base;
+    this.#change({ base, files: base?.files ?? {}, newer: undefined, message: "", orphan: "" });
+  }
+
+  /** Has the manager check the draft and compare it with what the group runs. */
+  async review(): Promise<void> {
+    this.#stopChecking();
+    if (this.#checkHere()) this.#set({ review: await this.#send({ dry_run: "true", diff: "true" }, this.#checking.signal) });
+  }
+
+  /** Makes the draft a revision. If that fails, the draft stays. */
+  async save(): Promise<Edited | undefined> {
+    this.#stopChecking();
+    this.#store();
+    this.#set({ saving: true });
+    const made = await this.#send({ message: this.state.message }, new AbortController().signal);
+    if (made && this.#draftKey !== undefined) storeDraft(this.#draftKey, undefined);
+    else this.#set({ saving: false, review: undefined });
+    return made;
+  }
+
+  #set(patch: Partial<SessionState>): void {
+    this.state = { ...this.state, ...patch };
+    this.#onChange();
+  }
+
+  /** Changes the draft or its base. Everything that takes time waits for a pause. */
+  #change(patch: Partial<SessionState>, store = true): void {
+    this.#stopChecking();
+    this.#toStore ||= store;
+    this.#set({ ...patch, verdict: "unknown", review: undefined, problem: "" });
+    this.#timer = window.setTimeout(() => {
+      if (!this.#checkHere() || changedFiles(this.state).length === 0 || this.state.newer) return;
+      this.#timer = window.setTimeout(() => void this.#send({ dry_run: "true" }, this.#checking.signal), LONG_PAUSE_MS - PAUSE_MS);
+    }, PAUSE_MS);
+  }
+
+  #stopChecking(): void {
+    clearTimeout(this.#timer);
+    this.#checking.abort();
+    this.#checking = new AbortController();
+  }
+
+  #store(): void {
+    const { base, files, message } = this.state;
+    if (!this.#toStore || !base || this.#draftKey === undefined) return;
+    this.#toStore = false;
+    this.#set({ unstored: !storeDraft(this.#draftKey, same(base.files, files) ? undefined : draftOf(base, files, message)) });
+  }
+
+  /** Stores the draft, and reports whether it is worth sending. */
+  #checkHere(): boolean {
+    this.#store();
+    const { base, files, schema } = this.state;
+    this.#own = base ? ownFindings(base, files, schema) : [];
+    const sound = !this.#own.some((f) => f.severity === "error");
+    this.#set({ findings: this.#own, verdict: sound ? "unknown" : "refused" });
+    return sound;
+  }
+
+  async #send(query: Record<string, string>, signal: AbortSignal): Promise<Edited | undefined> {
+    const { base, files } = this.state;
+    if (!base) return undefined;
+    const findings = (faults: readonly Fault[]): Finding[] => withFaults(this.#own, base, files, faults.flatMap((f) => this.#subject.place(f) ?? []));
+    const call = base.write(files);
+    this.#set({ verdict: "checking", problem: "" });
+    try {
+      const answer = await send<Edited>({ ...call, path: `${call.path}?${new URLSearchParams(query)}` }, signal);
+      if (signal.aborted) return undefined;
+      this.#set({ verdict: "valid", findings: findings((answer.warnings ?? []).map((w) => ({ ...w, stage: "warning" }))) });
+      return answer;
+    } catch (err) {
+      if (signal.aborted) return undefined;
+      this.#set(err instanceof CallError && err.faults.length > 0 ? { verdict: "refused", findings: findings(err.faults) } : { verdict: "unknown", problem: words(err) });
+      return undefined;
+    }
+  }
+}

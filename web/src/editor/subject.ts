@@ -1,0 +1,94 @@
+// What the editor works on, as calls of the API: a whole configuration, its
+// sources, or one endpoint.
+
+import type { Fault, Revision, Sources } from "../api";
+import { type Call, CallError, send, sendForTag } from "../client";
+import { endpointPath, groupPath } from "../resources";
+import { endpointName, NEW_ENDPOINT } from "./endpoint";
+import { formatted } from "./jsontext";
+
+/** Texts by the names of their files, with "\n" between lines. */
+export type Files = Readonly<Record<string, string>>;
+
+/** A subject as one revision has it. */
+export interface Snapshot {
+  revision: number;
+  /** Undefined in a group without revisions. */
+  about: Revision | undefined;
+  files: Files;
+  /** Empty if the revision does not have the subject. */
+  etag: string;
+  /** The call that stores changed files on top of this snapshot. */
+  write: (files: Files) => Call;
+}
+
+export interface Subject {
+  /** Names its draft. */
+  key: string;
+  load: (revision: number, signal: AbortSignal) => Promise<Snapshot>;
+  /** Moves a fault of the manager to its place in the files. Undefined leaves it out. */
+  place: (f: Fault) => Fault | undefined;
+}
+
+export const CONFIG_FILE = "krakend.json";
+export const ENDPOINT_FILE = "endpoint.json";
+
+const FIRST_CONFIG = '{\n  "version": 3,\n  "endpoints": []\n}\n';
+
+// A file with CRLF throughout is edited with LF and gets its CRLF back. In one
+// with mixed line ends, each CR stays where it is.
+const hasCRLF = (text: string): boolean => text.includes("\r\n") && !/(^|[^\r])\n/.test(text);
+const forEditing = (text: string): string => (hasCRLF(text) ? text.replaceAll("\r\n", "\n") : text);
+const asBefore = (text: string, before: string): string => (hasCRLF(before) ? text.replaceAll("\n", "\r\n") : text);
+
+export const mapFiles = (files: Files, f: (text: string, name: string) => string): Files => Object.fromEntries(Object.entries(files).map(([name, text]) => [name, f(text, name)]));
+
+const readRevision = (group: string, n: number, signal: AbortSignal): Promise<Revision> => send({ method: "GET", path: `${groupPath(group)}/revisions/${n}` }, signal);
+
+export function configSubject(group: string, format: string): Subject {
+  const at = groupPath(group);
+  return {
+    key: group,
+    place: (f) => f,
+    async load(revision, signal) {
+      if (revision === 0) return { revision, about: undefined, etag: "", files: { [CONFIG_FILE]: FIRST_CONFIG }, write: (files) => ({ method: "POST", path: `${at}/revisions`, body: files[CONFIG_FILE] }) };
+      const [about, { body: text, etag }] = await Promise.all([readRevision(group, revision, signal), sendForTag({ method: "GET", path: `${at}/config?revision=${revision}` }, signal)]);
+      const put = (path: string, body: unknown): Call => ({ method: "PUT", path: at + path, headers: { "if-match": etag }, body });
+      if (about.source === "template") {
+        const sources = await send<Sources>({ method: "GET", path: `${at}/sources?revision=${revision}` }, signal);
+        return { revision, about, etag, files: mapFiles(sources.files ?? {}, forEditing), write: (files) => put("/sources", { ...sources, files: mapFiles(files, (t, name) => asBefore(t, sources.files?.[name] ?? "")) }) };
+      }
+      const name = format === "opaque" ? "configuration" : `krakend.${about.source ?? "json"}`;
+      return { revision, about, etag, files: { [name]: forEditing(text) }, write: (files) => put("/config", asBefore(files[name] ?? "", text)) };
+    },
+  };
+}
+
+/** One endpoint, or a new one if path is empty. The manager fits the change into the document. */
+export function endpointSubject(group: string, method: string, path: string): Subject {
+  const at = endpointPath(group, method, path);
+  const read = async (revision: number, signal: AbortSignal): Promise<{ body: string; etag: string }> => {
+    if (path === "") return { body: NEW_ENDPOINT, etag: "" };
+    return sendForTag({ method: "GET", path: `${at}?revision=${revision}` }, signal).catch((err: unknown) => {
+      if (err instanceof CallError && err.status === 404) return { body: "", etag: "" };
+      throw err;
+    });
+  };
+  return {
+    key: `${group} ${method} ${path}`,
+    // The current revision is valid, so faults are about this endpoint. Warnings may be about any.
+    place: ({ line: _line, column: _column, ...f }) => (f.stage === "warning" ? undefined : { ...f, path: (f.path ?? "").replace(/^\/endpoints\/\d+/i, "") }),
+    async load(revision, signal) {
+      const [about, { body, etag }] = await Promise.all([readRevision(group, revision, signal), read(revision, signal)]);
+      const text = body.trimEnd().includes("\n") ? body.replaceAll("\r\n", "\n") : formatted(body);
+      return {
+        revision, about, etag, files: { [ENDPOINT_FILE]: text },
+        write({ [ENDPOINT_FILE]: body = "" }) {
+          if (etag) return { method: "PUT", path: at, headers: { "if-match": etag }, body };
+          const name = endpointName(body);
+          return { method: "PUT", path: endpointPath(group, name.method, name.path), headers: { "if-none-match": "*" }, body };
+        },
+      };
+    },
+  };
+}
