@@ -181,6 +181,7 @@ func TestSchema(t *testing.T) {
 	schema := coreSchema()
 	defs := schema["$defs"].(jsonObject)
 	defs["service_extra"], defs["endpoint_extra"], defs["backend_extra"] = extraSchema(atService), extraSchema(atEndpoint), extraSchema(atBackend)
+	describeKeys(t, defs)
 	want, err := json.MarshalIndent(schema, "", " ")
 	if err != nil {
 		t.Fatal(err)
