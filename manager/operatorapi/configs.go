@@ -67,6 +67,7 @@ func (a *API) handleCreateRevision(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	before := a.Rollout.Current(g)
+	callOf(r.Context()).unchanged = rev.DryRun // also if it finds faults
 	created, err := a.Rollout.CreateRevision(r.Context(), g, rev)
 	if err != nil {
 		return err
