@@ -17,10 +17,7 @@ func writeNodeConfig(o Options, l layout, i int) (path string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	conf := Config(map[string]string{
-		"orders": l.backend("orders"), "search": l.backend("search"),
-		"billing": l.backend("billing"), "stock": l.backend("stock"),
-	})
+	conf := l.config()
 	conf["port"] = nodePort + i + l.offset
 	conf["listen_ip"] = "127.0.0.1"
 	conf["extra_config"].(map[string]any)[binnacle.ConfigBlock] = map[string]any{
@@ -71,4 +68,12 @@ func Config(backends map[string]string) map[string]any {
 			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway, "trace_sample_rate": 1},
 		},
 	}
+}
+
+// config is Config for the backends of this demo.
+func (l layout) config() map[string]any {
+	return Config(map[string]string{
+		"orders": l.backend("orders"), "search": l.backend("search"),
+		"billing": l.backend("billing"), "stock": l.backend("stock"),
+	})
 }

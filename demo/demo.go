@@ -140,6 +140,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := waitAlive(ctx, client, o.Nodes, procs, say); err != nil {
 		return err
 	}
+	if err := rollOutConfig(ctx, client, l); err != nil {
+		say("revision    none was made, and the nodes serve what they have: %v", err)
+	}
 
 	trafficCtx, stopTraffic := context.WithCancel(ctx)
 	done := make(chan struct{})
