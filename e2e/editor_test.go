@@ -159,9 +159,9 @@ func editSettings(p *tab, c *cluster, b *backends) {
 	p.open(c.base + "/config/flex/edit")
 	p.wait("the commit is shown", shows("commit", "4f2a9c1d"))
 	p.overtype("/b", "/c")
+	p.inspect("sources")
 	p.click("review")
 	p.wait("the settings are rendered", shows("structure", "GET /c"))
-	p.inspect("sources")
 	p.click("keep")
 	p.wait("the draft is a revision", shows("revision-row-2", "Sources"))
 

@@ -15,6 +15,10 @@ import { type Store, useData, useStore } from "../store";
 const MOST_CHARS = 8_000_000;
 /** More lines than this are not drawn. */
 const MOST_LINES = 5000;
+/** Nor are more endpoints than this, but for those that go with traffic. */
+const MOST_ENDPOINTS = 200;
+
+const losesTraffic = (e: EndpointDiff): boolean => e.change === "removed" && (e.traffic?.requests ?? 0) > 0;
 
 export function DiffPage({ store, id }: { store: Store; id: string }) {
   const query = useStore(store, (s) => s.route.query);
@@ -58,6 +62,7 @@ const SIGNS: Record<string, string> = { added: "+", removed: "−", changed: "~"
 
 export function Structure({ d }: { d: Diff }) {
   const endpoints = [...(d.endpoints ?? [])].sort((a, b) => (b.traffic?.requests ?? 0) - (a.traffic?.requests ?? 0));
+  const shown = endpoints.filter((e, i) => i < MOST_ENDPOINTS || losesTraffic(e));
   const service = d.service ?? [];
   return (
     <div class="structure" data-testid="structure">
@@ -69,10 +74,11 @@ export function Structure({ d }: { d: Diff }) {
           <table class="rows difftable">
             <caption class="sr">Endpoints that differ</caption>
             <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num">Error ratio</th></tr></thead>
-            <tbody>{endpoints.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
+            <tbody>{shown.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
           </table>
         </div>
       )}
+      {shown.length < endpoints.length && <p class="aside">This leaves out {plural(endpoints.length - shown.length, "endpoint")} with the least traffic. <code>binnacle config diff</code> lists all.</p>}
       {service.length > 0 && (
         <div class="tablebox">
           <h2>Service settings</h2>
@@ -84,7 +90,7 @@ export function Structure({ d }: { d: Diff }) {
 }
 
 function EndpointRow({ e }: { e: EndpointDiff }) {
-  const lost = e.change === "removed" && (e.traffic?.requests ?? 0) > 0;
+  const lost = losesTraffic(e);
   // What is new has had no traffic yet.
   const traffic = e.change === "added" && e.traffic?.requests === 0 ? null : e.traffic;
   return (

@@ -79,7 +79,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="revisions-title">
         <header class="bar"><h2 id="revisions-title">Revisions</h2></header>
         <Pending what="The revisions" state={revisions.state} problem={revisions.problem} has={revisions.body !== undefined}>
-          <RevisionTable store={store} group={id} revisions={revisions.body?.items ?? []} desired={g.desired} nodes={runs} />
+          <RevisionTable store={store} group={id} revisions={revisions.body?.items ?? []} desired={g.desired} current={g.current} nodes={runs} />
         </Pending>
       </section>
       <Charts store={store} />
@@ -93,13 +93,13 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
   );
 }
 
-function RevisionTable({ store, group, revisions, desired, nodes }: { store: Store; group: string; revisions: readonly Revision[]; desired: number; nodes: { revision: number; nodes: Node[] }[] }) {
+function RevisionTable({ store, group, revisions, desired, current, nodes }: { store: Store; group: string; revisions: readonly Revision[]; desired: number; current: number | undefined; nodes: { revision: number; nodes: Node[] }[] }) {
   const query = useStore(store, (s) => s.route.query);
   const now = managerNow(store.state, Date.now());
   const [sort, setSort] = useState("");
   const on = (n: number): number => nodes.find((x) => x.revision === n)?.nodes.length ?? 0;
   const columns: Column<Revision>[] = [
-    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}</> },
+    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}{r.number === current && current !== desired && <span class="tag" title="the next edit builds on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
     ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
     { key: "nodes", label: "Nodes", title: "nodes that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
