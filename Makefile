@@ -96,6 +96,10 @@ load-swap: ## 100 revisions and 500 more swaps on a node under 200 strict client
 load-restart: ## 10 restart orders to a node under 200 strict clients.
 	@scripts/load ./gateway/agent TestLoadRestart
 
+.PHONY: load-editor
+load-editor: build ## Change a running cluster on the page, and measure the editor with 5,000 endpoints.
+	@scripts/load ./e2e 'TestEditor.*'
+
 .PHONY: load-supervise
 load-supervise: ## Five supervised gateways behind HAProxy under 200 strict clients, through every change, restart, drain and death: 100,000 requests.
 	@scripts/load ./e2e TestLoadSupervised
