@@ -26,6 +26,9 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
+// coverageFile records since when the store and the remote engine have been written.
+const coverageFile = "metrics/remote.json"
+
 // remotes are the manager's ties to remote engines. Each is nil when it is off.
 type remotes struct {
 	forward *forward.Forwarder
@@ -38,7 +41,7 @@ type remotes struct {
 // answer queries together with those that are read back.
 func (m *Manager) openRemotes() (err error) {
 	o, r := m.opts, &m.remotes
-	coverage := filepath.Join(o.DataDir, "metrics", "remote.json")
+	coverage := filepath.Join(o.DataDir, coverageFile)
 	if o.RemoteMetrics.Read == "" {
 		// An engine that is added again will lack what comes in until then.
 		if err := os.Remove(coverage); err != nil && !errors.Is(err, fs.ErrNotExist) {

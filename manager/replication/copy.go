@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/state/damage"
 )
 
 // A copy is a tar archive of the stores' folders and the progress file. While its
@@ -98,6 +99,11 @@ func (r *Replicator) snapshot(ctx context.Context, dir string) error {
 	}
 	if err := r.stores.Metrics.Snapshot(ctx, filepath.Join(dir, metricsDir)); err != nil {
 		return err
+	}
+	for _, name := range r.stores.Files {
+		if err := damage.Copy(filepath.Join(r.o.DataDir, name), filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
 	}
 	return writeProgress(dir, p)
 }

@@ -70,6 +70,9 @@ type Stores struct {
 	Metrics  *tsmetrics.Store
 	Traces   *traces.Store
 	Activity *activity.Aggregator
+	// Files are what others keep in the folders of the stores, relative to the data
+	// directory. Those that exist are part of a copy.
+	Files []string
 }
 
 const (

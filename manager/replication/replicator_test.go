@@ -99,7 +99,11 @@ func TestGroupGrowsFromASingleManager(t *testing.T) {
 		if exists(a.dir) {
 			t.Errorf("a single manager has made %s", a.dir)
 		}
+		c.must(os.WriteFile(filepath.Join(a.dataDir, "metrics/note"), nil, 0o600))
 		b, d := c.join("b"), c.join("d")
+		if !exists(filepath.Join(d.dataDir, "metrics/note")) {
+			t.Error("the copy lacks Stores.Files")
+		}
 		c.must(b.ScrapeFrom(t.Context(), func(w io.Writer) { fmt.Fprintln(w, "own_total 77") }, labels.FromStrings("instance", "b"), time.Now()))
 		settle(2 * time.Minute)
 		b.wantSameAs(a)
