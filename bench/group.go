@@ -89,6 +89,7 @@ func sendToGroup(ctx context.Context, o options, f *fleet, servers []*server, in
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var sending sync.WaitGroup
+	underWay := make(chan struct{}, 64) // on a busy machine the pace falls, for all alike
 	began := time.Now()
 	for i := 0; i < intervals*o.nodes && ctx.Err() == nil; i++ {
 		time.Sleep(time.Until(began.Add(o.pace * time.Duration(i) / time.Duration(o.nodes))))
@@ -99,7 +100,9 @@ func sendToGroup(ctx context.Context, o options, f *fleet, servers []*server, in
 		}
 		bytes += len(body)
 		for _, s := range []*server{servers[0], servers[1+n%(len(servers)-1)]} {
+			underWay <- struct{}{}
 			sending.Go(func() {
+				defer func() { <-underWay }()
 				if err := s.sendOne(n, body); err != nil {
 					fail(fmt.Errorf("%s: %w", s.name, err))
 				}

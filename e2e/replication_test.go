@@ -79,9 +79,13 @@ func TestTelemetryOfAGroup(t *testing.T) {
 	}
 
 	for name, m := range g.by {
-		if answer, _, err := m.ask("/prometheus/api/v1/query?query=count(binnacle_replication_lag_seconds)"); err != nil || !strings.Contains(answer, `"3"`) {
-			t.Errorf("own metrics of all managers at %s: got %s, %v; want 3", name, answer, err)
-		}
+		testkit.Eventually(t, groupWithin, name+" has the own metrics of all three", func() error {
+			answer, _, err := m.ask("/prometheus/api/v1/query?query=count(binnacle_replication_lag_seconds)")
+			if err == nil && !strings.Contains(answer, `"3"`) {
+				err = errors.New(answer)
+			}
+			return err
+		})
 	}
 	stop = p.send(t, g, "a", "c")
 	_ = b.manager.cmd.Process.Signal(syscall.SIGSTOP)
