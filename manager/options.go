@@ -125,6 +125,7 @@ type Options struct {
 	ForwardTokenFile string
 	// ForwardHeadersFile holds more headers for it, one "Name: value" a line.
 	ForwardHeadersFile string
+	ForwardHeaders     []string // such lines, given directly
 	ForwardBytes       int64
 	// RemoteMetrics and RemoteTraces are engines of one signal each, which may be read
 	// back. RemoteTimeout bounds a query to them; the page waits for 15 s.
@@ -321,7 +322,7 @@ func (o Options) forward() forward.Options {
 	return forward.Options{
 		URL: o.ForwardOTLP, Signals: o.ForwardSignals, TokenFile: o.ForwardTokenFile, HeadersFile: o.ForwardHeadersFile, MaxBytes: o.ForwardBytes,
 		MetricsTo: o.RemoteMetrics.writeTarget(), TracesTo: o.RemoteTraces.writeTarget(),
-		Dir: filepath.Join(o.DataDir, "forward"), Log: o.Log,
+		Headers: o.ForwardHeaders, Dir: filepath.Join(o.DataDir, "forward"), Log: o.Log,
 	}
 }
 

@@ -135,6 +135,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&o.ForwardOTLP, "forward-otlp", o.ForwardOTLP, "`URL` of a remote engine that gets a copy over OTLP/HTTP (/v1/metrics and /v1/traces are added); empty means none")
 	f.StringVar(&o.ForwardSignals, "forward-otlp-signals", o.ForwardSignals, "what it gets: `SIGNALS` is metrics, traces or metrics,traces")
 	f.StringVar(&o.ForwardTokenFile, "forward-otlp-token-file", o.ForwardTokenFile, "`FILE` with a bearer token for it")
+	f.StringArrayVar(&o.ForwardHeaders, "forward-otlp-header", o.ForwardHeaders, "a `HEADER` for it, as \"Name: value\"; repeat it, or put one on each line of the environment variable")
 	f.StringVar(&o.ForwardHeadersFile, "forward-otlp-headers-file", o.ForwardHeadersFile, "`FILE` with more headers for it, one \"Name: value\" a line, such as X-Scope-OrgID for Mimir")
 	f.Int64Var(&o.ForwardBytes, "forward-otlp-bytes", o.ForwardBytes, "disk for what waits while it is away, shared between the signals; beyond it the oldest are dropped (`BYTES`)")
 	remoteFlags(f, &o)

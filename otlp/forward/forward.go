@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/url"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -34,6 +35,8 @@ type Options struct {
 	// HeadersFile holds more headers, one "Name: value" a line, such as the tenant of
 	// Mimir or an API key. It is read anew for each request; empty sends none.
 	HeadersFile string
+	// Headers are such lines, given directly.
+	Headers []string
 	// MetricsTo and TracesTo give one signal a target of its own, in place of the above.
 	MetricsTo, TracesTo Target
 	// Dir holds the queues, a folder for each signal. Required.
@@ -88,7 +91,7 @@ func (o Options) Targets() (metrics, traces Target) {
 		if own.URL != "" || !on[s] {
 			return own
 		}
-		return Target{o.URL, o.TokenFile, cmp.Or(own.HeadersFile, o.HeadersFile)}
+		return Target{o.URL, o.TokenFile, cmp.Or(own.HeadersFile, o.HeadersFile), strings.Join(o.Headers, "\n")}
 	}
 	return of(metricsSignal, o.MetricsTo), of(tracesSignal, o.TracesTo)
 }
@@ -130,6 +133,9 @@ func Open(o Options) (*Forwarder, error) {
 		out := remote{targets[s], newClient()}
 		if out.URL == "" {
 			continue
+		}
+		if _, err := parseHeaders("--forward-otlp-header", out.Headers); err != nil {
+			return nil, errors.Join(err, f.Close())
 		}
 		if out.HeadersFile != "" {
 			if _, err := readHeaders(out.HeadersFile); err != nil {

@@ -452,3 +452,16 @@ func TestHeaders(t *testing.T) {
 		t.Errorf("answer %+v; want the request taken, with its tenant", a)
 	}
 }
+
+func TestHeadersWithoutAFile(t *testing.T) {
+	o := Options{URL: "http://engine.invalid", Signals: "metrics", Dir: t.TempDir(), Headers: []string{"X-Scope-OrgID: demo\nA: 1", "B: 2"}}
+	target, _ := o.Targets()
+	h := http.Header{}
+	if err := target.Authorize(h); err != nil || len(h) != 3 || h.Get("X-Scope-OrgID") != "demo" {
+		t.Errorf("got %v, %v; want three headers", h, err)
+	}
+	o.Headers = []string{"key=s3cret"}
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "want NAME: VALUE") || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("a header without a colon: got %v", err)
+	}
+}

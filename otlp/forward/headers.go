@@ -18,6 +18,8 @@ type Target struct {
 	// TokenFile holds a bearer token, HeadersFile one "Name: value" a line. Either
 	// may be empty.
 	TokenFile, HeadersFile string
+	// Headers has the form of HeadersFile. A header of the file replaces one of these.
+	Headers string
 }
 
 // Authorize adds the credentials to the headers of a request. It reads the files
@@ -30,6 +32,11 @@ func (t Target) Authorize(h http.Header) error {
 		}
 		h.Set("Authorization", "Bearer "+strings.TrimSpace(token))
 	}
+	given, err := parseHeaders("headers", t.Headers)
+	if err != nil {
+		return err
+	}
+	maps.Copy(h, given)
 	if t.HeadersFile != "" {
 		headers, err := readHeaders(t.HeadersFile)
 		if err != nil {
@@ -60,9 +67,13 @@ func readHeaders(path string) (http.Header, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the headers for the remote: %w", err)
 	}
+	return parseHeaders(path, b)
+}
+
+func parseHeaders(source, text string) (http.Header, error) {
 	headers := http.Header{}
 	n := 0
-	for line := range strings.Lines(b) {
+	for line := range strings.Lines(text) {
 		n++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -72,9 +83,9 @@ func readHeaders(path string) (http.Header, error) {
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		switch {
 		case !ok || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
-			return nil, fmt.Errorf("%s, line %d: want NAME: VALUE", path, n)
+			return nil, fmt.Errorf("%s, line %d: want NAME: VALUE", source, n)
 		case reserved[http.CanonicalHeaderKey(name)]:
-			return nil, fmt.Errorf("%s, line %d: %s is set by the manager", path, n, http.CanonicalHeaderKey(name))
+			return nil, fmt.Errorf("%s, line %d: %s is set by the manager", source, n, http.CanonicalHeaderKey(name))
 		}
 		headers.Add(name, value)
 	}
