@@ -349,3 +349,16 @@ func TestShortage(t *testing.T) {
 		}
 	}
 }
+
+// decode reads one frame without descriptors from r.
+func decode(r io.Reader) (*message, error) {
+	var hb [headerBytes]byte
+	if _, err := io.ReadFull(r, hb[:]); err != nil {
+		return nil, err
+	}
+	h, err := parseHeader(hb[:])
+	if err != nil {
+		return nil, err
+	}
+	return decodeBody(r, h)
+}

@@ -85,19 +85,6 @@ func encode(m *message) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// decode reads one frame without descriptors from r.
-func decode(r io.Reader) (*message, error) {
-	var hb [headerBytes]byte
-	if _, err := io.ReadFull(r, hb[:]); err != nil {
-		return nil, err
-	}
-	h, err := parseHeader(hb[:])
-	if err != nil {
-		return nil, err
-	}
-	return decodeBody(r, h)
-}
-
 func decodeBody(r io.Reader, h header) (*message, error) {
 	// Read in steps, so that a header alone costs no memory.
 	body, err := io.ReadAll(io.LimitReader(r, int64(h.length)))

@@ -528,7 +528,7 @@ func TestMatrixMovesOnInStepsOfItsOwn(t *testing.T) {
 						t.Fatalf("%v: got %d rows", w, len(list.Rows))
 					}
 					var want uint64
-					parts, _ := cut(end, int64(w/time.Second))
+					parts, _ := windowSlots(end, int64(w/time.Second))
 					for _, x := range all {
 						for tier := range topTier(int64(w/time.Second)) + 1 {
 							if s := slotOf(x.at*1e9, tiers[tier].step); s > parts[tier].from && s <= parts[tier].to {

@@ -35,8 +35,8 @@ type chartStep struct {
 // to steps.
 const unit = int64(time.Second) / 4
 
-// book spreads b over (from, to], both Unix ns.
-func (c *chart) book(b *booking, from, to, now int64) {
+// record spreads b over (from, to], both Unix ns.
+func (c *chart) record(b *outcomeSums, from, to, now int64) {
 	const perStep = fineStep * int64(time.Second) / unit
 	u0 := from / unit
 	u1 := max((to+unit-1)/unit, u0+1)
@@ -44,7 +44,7 @@ func (c *chart) book(b *booking, from, to, now int64) {
 		return
 	}
 	c.turn += 7
-	by := deal{n: uint64(u1 - u0), first: c.turn % uint64(u1-u0)}
+	by := roundRobin{n: uint64(u1 - u0), first: c.turn % uint64(u1-u0)}
 	for u := u0; u < u1; {
 		step := u/perStep + 1 // its end is step*fineStep
 		next := min(step*perStep, u1)

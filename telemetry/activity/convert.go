@@ -118,8 +118,8 @@ func spreadOver(lo, hi float64) spread {
 	return s
 }
 
-// tell distributes n observations of the source bucket and adds them to inc.
-func (s *spread) tell(n uint64, inc *increase) {
+// distribute distributes n observations of the source bucket and adds them to inc.
+func (s *spread) distribute(n uint64, inc *increase) {
 	if n == 0 {
 		return
 	}
@@ -138,7 +138,7 @@ func (s *spread) tell(n uint64, inc *increase) {
 		}
 		return
 	}
-	s.tellMany(n, inc)
+	s.distributeMany(n, inc)
 }
 
 // prepare fills few.
@@ -148,7 +148,7 @@ func (s *spread) prepare() {
 	}
 	for n := range s.few {
 		var inc increase
-		s.tellMany(uint64(n+1), &inc)
+		s.distributeMany(uint64(n+1), &inc)
 		for _, b := range inc.buckets {
 			for range b.n {
 				s.few[n] = append(s.few[n], int32(b.index))
@@ -157,7 +157,7 @@ func (s *spread) prepare() {
 	}
 }
 
-func (s *spread) tellMany(n uint64, inc *increase) {
+func (s *spread) distributeMany(n uint64, inc *increase) {
 	var given uint64
 	for j, c := range s.cum {
 		upTo := n
@@ -171,9 +171,9 @@ func (s *spread) tellMany(n uint64, inc *increase) {
 	}
 }
 
-// tellExponential distributes n observations of exponential bucket i evenly over
+// distributeExponential distributes n observations of exponential bucket i evenly over
 // ours and adds them to inc. The source scale from must not exceed ours.
-func tellExponential(i, from int, n uint64, inc *increase) {
+func distributeExponential(i, from int, n uint64, inc *increase) {
 	inc.count += n
 	shift := scale - from
 	first, last := clampIndex(shiftLeft(i, shift)), clampIndex(shiftLeft(i+1, shift)-1)

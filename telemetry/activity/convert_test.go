@@ -43,7 +43,7 @@ func TestExplicitCountsAreExact(t *testing.T) {
 		bucketNo := rapid.IntRange(0, len(upper)).Draw(t, "bucket")
 		n := rapid.Uint64Range(0, 1<<50).Draw(t, "n")
 		var inc increase
-		b.spread[bucketNo].tell(n, &inc)
+		b.spread[bucketNo].distribute(n, &inc)
 		var got uint64
 		for _, x := range inc.buckets {
 			got += x.n
@@ -64,7 +64,7 @@ func TestExplicitQuantilesAgree(t *testing.T) {
 	counts := []uint64{1000, 4000, 3000, 0, 500, 0, 0, 0, 0, 1200, 0, 0, 800, 0, 0, 0, 300, 0, 0, 0, 0}
 	inc := increase{}
 	for i, n := range counts {
-		b.spread[i].tell(n, &inc)
+		b.spread[i].distribute(n, &inc)
 	}
 	d := newDense()
 	d.addIncrease(&inc)
@@ -105,7 +105,7 @@ func TestExponentialCountsAreExact(t *testing.T) {
 		from := rapid.IntRange(minScale, scale).Draw(t, "scale")
 		n := rapid.Uint64().Draw(t, "n")
 		var inc increase
-		tellExponential(i, from, n, &inc)
+		distributeExponential(i, from, n, &inc)
 		var got uint64
 		for _, b := range inc.buckets {
 			got += b.n

@@ -82,8 +82,8 @@ func (c *cumulative) add(inc *increase) {
 	c.counts.add(inc)
 }
 
-// alike returns c and o at the coarser of their scales.
-func (c *cumulative) alike(o *cumulative) (*cumulative, *cumulative) {
+// atCommonScale returns c and o at the coarser of their scales.
+func (c *cumulative) atCommonScale(o *cumulative) (*cumulative, *cumulative) {
 	switch {
 	case c.coarser < o.coarser:
 		c = c.clone()
@@ -97,7 +97,7 @@ func (c *cumulative) alike(o *cumulative) (*cumulative, *cumulative) {
 
 // covers reports whether c is at least o in each bucket.
 func (c *cumulative) covers(o *cumulative) bool {
-	c, o = c.alike(o)
+	c, o = c.atCommonScale(o)
 	if c.count < o.count || c.zero < o.zero {
 		return false
 	}
@@ -116,7 +116,7 @@ func (c *cumulative) covers(o *cumulative) bool {
 // addCumulative adds o to c.
 func (c *cumulative) addCumulative(o *cumulative) {
 	c.coarsen(o.coarser)
-	_, o = c.alike(o)
+	_, o = c.atCommonScale(o)
 	c.count += o.count
 	c.sum += o.sum
 	c.zero += o.zero
@@ -129,7 +129,7 @@ func (c *cumulative) addCumulative(o *cumulative) {
 
 // since returns the increase from o to c. A bucket that fell counts as zero.
 func (c *cumulative) since(o *cumulative) increase {
-	c, o = c.alike(o)
+	c, o = c.atCommonScale(o)
 	inc := increase{zero: c.zero - min(c.zero, o.zero), sum: max(0, c.sum-o.sum), coarser: c.coarser}
 	inc.count = inc.zero
 	for j, n := range c.n {
@@ -137,7 +137,7 @@ func (c *cumulative) since(o *cumulative) increase {
 			n -= min(n, o.n[i])
 		}
 		if n > 0 {
-			tellExponential(c.base+j, scale-int(c.coarser), n, &inc)
+			distributeExponential(c.base+j, scale-int(c.coarser), n, &inc)
 		}
 	}
 	return inc
@@ -171,7 +171,7 @@ type sample struct {
 // gives the layout; it is c or c's next value, which may be coarser.
 func (c *cumulative) native(like *cumulative) *histogram.Histogram {
 	if c.coarser != like.coarser {
-		c, like = c.alike(like)
+		c, like = c.atCommonScale(like)
 	}
 	mem := &sample{}
 	h := &mem.Histogram

@@ -69,7 +69,7 @@ func (a *Aggregator) readExponential(how metric, dp *wire.Point) bool {
 		}
 		p.zero += c
 	}
-	kept, first, shift := kept(exp, offset, how.factor)
+	kept, first, shift := storedLayout(exp, offset, how.factor)
 	var ok bool
 	if in.counts, ok = merged(in.counts[:0], dp.Positive.Counts, offset, shift); !ok {
 		return false
@@ -84,9 +84,9 @@ func (a *Aggregator) readExponential(how metric, dp *wire.Point) bool {
 	return true
 }
 
-// kept returns the scale and offset at which we keep a point of scale exp. 2^shift
+// storedLayout returns the scale and offset at which we keep a point of scale exp. 2^shift
 // of its buckets become one of ours.
-func kept(exp, offset int, factor float64) (scaleKept, first, shift int) {
+func storedLayout(exp, offset int, factor float64) (scaleKept, first, shift int) {
 	shift = max(0, exp-scale)
 	first = offset >> shift
 	if factor != 1 && exp >= scale {

@@ -12,8 +12,6 @@ type dense struct {
 	n      [numIndexes]uint64
 }
 
-func newDense() *dense { return &dense{lo: numIndexes, hi: -1} }
-
 // reset empties d, clearing only its filled range.
 func (d *dense) reset() {
 	if d.lo <= d.hi {
@@ -176,24 +174,24 @@ func (d *dense) addPacked(b []byte) bool {
 	return true
 }
 
-// deal distributes items round-robin over n units of time, starting at unit first.
+// roundRobin distributes items round-robin over n units of time, starting at unit first.
 // The shares are whole numbers and add up exactly.
-type deal struct{ n, first uint64 }
+type roundRobin struct{ n, first uint64 }
 
 // upTo returns how many of total items go to the units before u.
-func (d deal) upTo(total, u uint64) uint64 {
+func (d roundRobin) upTo(total, u uint64) uint64 {
 	dealt := func(total uint64) uint64 { return total/d.n*u + min(total%d.n, u) }
 	return dealt(total+d.first) - dealt(d.first)
 }
 
 // to returns how many of total items go to the units in [from, to).
-func (d deal) to(total, from, to uint64) uint64 {
+func (d roundRobin) to(total, from, to uint64) uint64 {
 	return d.upTo(total, to) - d.upTo(total, from)
 }
 
 // part adds to out the share of d for the units in [from, to). The shares of all
 // units add up to d in every bucket.
-func (d *dense) part(out *dense, by deal, from, to uint64) {
+func (d *dense) part(out *dense, by roundRobin, from, to uint64) {
 	var before uint64 // observations dealt so far
 	share := func(c uint64) uint64 {
 		had := by.to(before, from, to)

@@ -40,7 +40,7 @@ func (r *reader) int() int64 {
 	return v
 }
 
-func (r *reader) take(n uint64) []byte {
+func (r *reader) next(n uint64) []byte {
 	if uint64(len(r.b)) < n {
 		r.fail("it ends within a field")
 		return nil
@@ -51,7 +51,7 @@ func (r *reader) take(n uint64) []byte {
 }
 
 func (r *reader) fixed() uint64 {
-	b := r.take(8)
+	b := r.next(8)
 	if b == nil {
 		return 0
 	}
@@ -68,7 +68,7 @@ func (r *reader) float() float64 {
 }
 
 func (r *reader) byte() byte {
-	b := r.take(1)
+	b := r.next(1)
 	if b == nil {
 		return 0
 	}
@@ -83,7 +83,7 @@ func (r *reader) str() string {
 		r.fail("a text is too long")
 		return ""
 	}
-	return string(r.take(n))
+	return string(r.next(n))
 }
 
 // len reads a count of elements of at least size bytes each. It fails if they cannot

@@ -426,8 +426,8 @@ func (k *key) activity(w, now int64, ws *work) (act *api.Activity, until int64) 
 	if !some {
 		return nil, math.MaxInt64
 	}
-	_, seconds := cut(now, w)
-	var show shown
-	s.show(&show, ws)
-	return new(row).show(&show, w, seconds, k.total, k.lastFed), s.until(w)
+	_, seconds := windowSlots(now, w)
+	var show windowResult
+	s.result(&show, ws)
+	return new(row).fill(&show, w, seconds, k.total, k.lastFed), s.until(w)
 }

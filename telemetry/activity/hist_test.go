@@ -124,7 +124,7 @@ func FuzzPacked(f *testing.F) {
 func TestPartsAddUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := drawDense(t)
-		by := deal{n: rapid.Uint64Range(1, 64).Draw(t, "units"), first: rapid.Uint64Range(0, 100).Draw(t, "first")}
+		by := roundRobin{n: rapid.Uint64Range(1, 64).Draw(t, "units"), first: rapid.Uint64Range(0, 100).Draw(t, "first")}
 		all := newDense()
 		for from := uint64(0); from < by.n; {
 			to := from + rapid.Uint64Range(1, by.n-from).Draw(t, "width")
@@ -185,3 +185,5 @@ func TestNativeBucketsAreWherePrometheusExpectsThem(t *testing.T) {
 		t.Errorf("%d buckets are filled; want one", filled)
 	}
 }
+
+func newDense() *dense { return &dense{lo: numIndexes, hi: -1} }

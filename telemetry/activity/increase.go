@@ -40,7 +40,7 @@ func (a *Aggregator) advance(how metric, st *stream, dp *wire.Point) bool {
 	for j, before := range st.n {
 		if c := dp.Counts.Uint64(j); c > before {
 			st.n[j] = c
-			st.bounds.spread[j].tell(c-before, &inc)
+			st.bounds.spread[j].distribute(c-before, &inc)
 		}
 	}
 	in.scratch.buckets = inc.buckets[:0]
@@ -55,7 +55,7 @@ func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) 
 	if st.bounds != nil || len(st.n) == 0 || st.target == nil || st.revision != in.origin.Revision || len(dp.Negative.Counts) > 0 {
 		return false
 	}
-	exp, first, shift := kept(int(dp.Scale), int(dp.Positive.Offset), how.factor)
+	exp, first, shift := storedLayout(int(dp.Scale), int(dp.Positive.Offset), how.factor)
 	if exp != int(st.exp) || first != int(st.offset) || dp.Scale > 20 || dp.Zero < st.zero || dp.Zero > maxCount || len(dp.Positive.Counts) > maxBuckets {
 		return false
 	}
@@ -87,7 +87,7 @@ func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) 
 			inc.count += d
 			inc.buckets = append(inc.buckets, bucket{clampIndex(first + j), d})
 		default:
-			tellExponential(first+j, exp, d, &inc)
+			distributeExponential(first+j, exp, d, &inc)
 		}
 		st.n[j] = c
 	}
@@ -103,7 +103,7 @@ func (a *Aggregator) advanced(st *stream, sum float64, zero uint64, inc *increas
 	from := st.t
 	st.t, st.sum, st.zero = in.cur.t, sum, zero
 	in.newest = max(in.newest, in.cur.t)
-	a.fed(st.target)
+	a.markFed(st.target)
 	if inc.count > 0 {
 		a.increase(st.target, inc, from)
 	}
@@ -140,12 +140,12 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 		}
 	}
 	if st.place == nil {
-		st.place = a.placed(placeOf(how, dp.Key))
+		st.place = a.internPlace(placeOf(how, dp.Key))
 	}
 	if st.target == nil || st.revision != in.origin.Revision {
 		st.target, st.revision = a.target(st.place), in.origin.Revision
 	}
-	a.fed(st.target)
+	a.markFed(st.target)
 	var inc increase
 	var from int64
 	if delta {

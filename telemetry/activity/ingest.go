@@ -26,10 +26,10 @@ type ingest struct {
 	newest  int64 // newest point time of the resource
 	began   int64 // the process's newest point before this batch
 
-	pending []*target  // shared targets with something pending
-	as      manner     // the timing of the pending increases
-	spare   []*pending // to use again
-	cluster booking    // work space of flush, as is buckets
+	pending []*target   // shared targets with something pending
+	timing  timing      // the timing of the pending increases
+	spare   []*pending  // to use again
+	cluster outcomeSums // work space of flush, as is buckets
 	buckets []bucket
 }
 

@@ -63,15 +63,15 @@ type key struct {
 	firstFed int64  // time of the oldest point, Unix ns; 0 means before the manager's start
 	lastFed  int64  // time of the newest point, with or without an increase, Unix ns
 	touched  uint32 // counts the points
-	windows  [numWindows]shown
+	windows  [numWindows]windowResult
 	open     openSlot
 	rings    [numTiers]ring
 	carried  [numTiers - 1]int32 // the last slot of each tier that was carried to the next
 }
 
-// shown is the cached result of a window. Without new points, it is valid for
+// windowResult is the cached result of a window. Without new points, it is valid for
 // aligned times in [at, until), in Unix seconds. The zero value is never valid.
-type shown struct {
+type windowResult struct {
 	at, until int64
 	touched   uint32 // key.touched when it was computed
 	n         [binnacle.NumOutcomes]uint64
@@ -95,29 +95,29 @@ func (k *key) touch(t int64) {
 // refresh returns Windows[i], which is w seconds long, as of now in aligned Unix
 // seconds. If final is true, a result for exactly that time is kept despite later
 // points.
-func (k *key) refresh(i int, w, now int64, final bool, ws *work) *shown {
+func (k *key) refresh(i int, w, now int64, final bool, ws *work) *windowResult {
 	h := &k.windows[i]
-	if !k.good(i, now, final) {
+	if !k.cacheValid(i, now, final) {
 		s, some := k.sum(w, now, ws)
-		k.show(i, w, now, &s, some, ws)
+		k.cacheResult(i, w, now, &s, some, ws)
 	}
 	return h
 }
 
-// good reports whether the cached result of Windows[i] is valid at now.
-func (k *key) good(i int, now int64, final bool) bool {
+// cacheValid reports whether the cached result of Windows[i] is valid at now.
+func (k *key) cacheValid(i int, now int64, final bool) bool {
 	h := &k.windows[i]
 	return final && h.at == now || h.touched == k.touched && now >= h.at && now < h.until
 }
 
-// show caches the result of Windows[i], given its sum.
-func (k *key) show(i int, w, now int64, s *sum, some bool, ws *work) {
+// cacheResult caches the result of Windows[i], given its sum.
+func (k *key) cacheResult(i int, w, now int64, s *sum, some bool, ws *work) {
 	h := &k.windows[i]
 	if some {
-		s.show(h, ws)
+		s.result(h, ws)
 		h.until = min(s.until(w), k.lastFed/int64(time.Second)+w+fineStep)
 	} else {
-		*h = shown{until: math.MaxInt64}
+		*h = windowResult{until: math.MaxInt64}
 		if k.firstFed > now*int64(time.Second) {
 			h.until = k.firstFed / int64(time.Second)
 		}
@@ -129,11 +129,11 @@ func (k *key) show(i int, w, now int64, s *sum, some bool, ws *work) {
 // the second.
 func (k *key) refreshShort(now int64, ws *work) {
 	const short, long = 30, 60
-	if k.good(0, now, false) && k.good(1, now, false) {
+	if k.cacheValid(0, now, false) && k.cacheValid(1, now, false) {
 		return
 	}
 	s, some := k.sum(short, now, ws)
-	k.show(0, short, now, &s, some, ws)
+	k.cacheResult(0, short, now, &s, some, ws)
 	if !some {
 		k.refresh(1, long, now, false, ws)
 		return
@@ -143,7 +143,7 @@ func (k *key) refreshShort(now int64, ws *work) {
 	s.add(k.rings[0], 0, before)
 	s.addOpen(&k.open, 0, before)
 	s.ahead = ahead // the older half saw the first window's slots as ahead
-	k.show(1, long, now, &s, true, ws)
+	k.cacheResult(1, long, now, &s, true, ws)
 }
 
 // idle reports whether all of k's slots have expired.
@@ -171,7 +171,7 @@ func (k *key) sum(w, now int64, ws *work) (s sum, some bool) {
 	}
 	ws.sum.reset()
 	s = sum{h: &ws.sum, oldest: math.MaxInt64, ahead: math.MaxInt64}
-	parts, _ := cut(now, w)
+	parts, _ := windowSlots(now, w)
 	top := topTier(w)
 	begin := int64(parts[top].from) * tiers[top].step
 	for tier := range top + 1 {
@@ -185,8 +185,8 @@ func (k *key) sum(w, now int64, ws *work) (s sum, some bool) {
 	return s, true
 }
 
-func (s *sum) show(out *shown, ws *work) {
-	*out = shown{n: s.n, some: true}
+func (s *sum) result(out *windowResult, ws *work) {
+	*out = windowResult{n: s.n, some: true}
 	if s.h.lo <= s.h.hi || s.h.zero > 0 {
 		s.h.quantiles(quantilesShown, ws.q[:])
 		out.latency, out.timed = api.Latency{P50: ws.q[0], P95: ws.q[1], P99: ws.q[2]}, true

@@ -36,14 +36,14 @@ func (a *Aggregator) matrixAt(i int, now int64) *matrix {
 	if a.warming.Load() && now == end {
 		oldest -= matrixSteps[i]
 	}
-	if m := a.matrix[i].Load(); m.good(oldest, end) {
+	if m := a.matrix[i].Load(); m.endsWithin(oldest, end) {
 		return m
 	}
 	return a.makeMatrix(i, end)
 }
 
-// good reports whether m exists and ends in [oldest, now].
-func (m *matrix) good(oldest, now int64) bool {
+// endsWithin reports whether m exists and ends in [oldest, now].
+func (m *matrix) endsWithin(oldest, now int64) bool {
 	return m != nil && m.at >= oldest && m.at <= now
 }
 
@@ -54,7 +54,7 @@ const matrixPart = 1000
 func (a *Aggregator) makeMatrix(i int, end int64) *matrix {
 	a.making.Lock() // others who need it wait for this one
 	defer a.making.Unlock()
-	if m := a.matrix[i].Load(); m.good(end, end) {
+	if m := a.matrix[i].Load(); m.endsWithin(end, end) {
 		return m
 	}
 	a.mu.Lock()

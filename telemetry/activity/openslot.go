@@ -31,9 +31,9 @@ type space struct {
 	merged []byte // used by ring.put
 }
 
-// book adds an increase to the slot that holds t (Unix ns), seen at now (Unix
+// record adds an increase to the slot that holds t (Unix ns), seen at now (Unix
 // s).
-func (k *key) book(o binnacle.Outcome, inc *increase, t, now int64, ws *space) {
+func (k *key) record(o binnacle.Outcome, inc *increase, t, now int64, ws *space) {
 	at := slotOf(t, fineStep)
 	if at < k.open.at { // late, or another node's clock is behind
 		ws.late.reset()

@@ -40,12 +40,12 @@ func TestWindowsHoldWhatWasBooked(t *testing.T) {
 			all = append(all, b)
 			i := indexOf(rapid.Float64Range(0.001, 10).Draw(t, "seconds"))
 			k.touch(b.at)
-			k.book(b.o, &increase{count: b.n, buckets: []bucket{{i, b.n}}}, b.at, now, &ws)
+			k.record(b.o, &increase{count: b.n, buckets: []bucket{{i, b.n}}}, b.at, now, &ws)
 
 			read := (now + rapid.Int64Range(0, 40).Draw(t, "wait")) / fineStep * fineStep
 			for i, w := range Windows {
 				w := int64(w / time.Second)
-				parts, _ := cut(read, w)
+				parts, _ := windowSlots(read, w)
 				var requests, errors, timed uint64
 				for _, b := range all {
 					for tier := range topTier(w) + 1 {
@@ -63,11 +63,11 @@ func TestWindowsHoldWhatWasBooked(t *testing.T) {
 				// What is kept from read to read, with nothing booked between, is
 				// what adding up anew gives.
 				for later := read; later <= read+4000; later += max(fineStep, (later-read)/4/fineStep*fineStep) {
-					_, seconds := cut(later, w)
+					_, seconds := windowSlots(later, w)
 					want, _ := k.activity(w, later, &wk)
 					var got *api.Activity
 					if s := k.refresh(i, w, later, false, &wk); s.some {
-						got = new(row).show(s, w, seconds, k.total, k.lastFed)
+						got = new(row).fill(s, w, seconds, k.total, k.lastFed)
 					}
 					if i == 1 {
 						k.refreshShort(later, &wk)

@@ -91,7 +91,7 @@ func subtract(prev, p *point, scratch *scratch) (increase, bool) {
 	}
 	switch {
 	case prev == nil:
-		p.tell(p.zero, p.n, int(p.exp), int(p.offset), &inc)
+		p.distribute(p.zero, p.n, int(p.exp), int(p.offset), &inc)
 	case p.bounds != prev.bounds:
 		return subtractTotals(prev, p, &inc)
 	case p.bounds != nil:
@@ -99,7 +99,7 @@ func subtract(prev, p *point, scratch *scratch) (increase, bool) {
 		if !ok {
 			return inc, false
 		}
-		p.tell(0, diff, 0, 0, &inc)
+		p.distribute(0, diff, 0, 0, &inc)
 		if len(p.bounds.upper) == 0 && inc.count > 0 && inc.sum > 0 {
 			// A histogram without buckets: the mean is all that is known.
 			inc.buckets = append(inc.buckets[:0], bucket{indexOf(inc.sum / float64(inc.count)), inc.count})
@@ -115,7 +115,7 @@ func subtract(prev, p *point, scratch *scratch) (increase, bool) {
 		if !ok {
 			return inc, false
 		}
-		p.tell(p.zero-prev.zero, diff, int(exp), co, &inc)
+		p.distribute(p.zero-prev.zero, diff, int(exp), co, &inc)
 	}
 	return inc, true
 }
@@ -126,21 +126,21 @@ type scratch struct {
 	a, b, d []uint64
 }
 
-// tell converts counts in p's layout to our buckets and adds them to inc. exp and
+// distribute converts counts in p's layout to our buckets and adds them to inc. exp and
 // offset apply to an exponential layout.
-func (p *point) tell(zero uint64, n []uint64, exp, offset int, inc *increase) {
+func (p *point) distribute(zero uint64, n []uint64, exp, offset int, inc *increase) {
 	inc.zero += zero
 	inc.count += zero
 	for j, c := range n {
 		switch {
 		case c == 0:
 		case p.bounds != nil:
-			p.bounds.spread[j].tell(c, inc)
+			p.bounds.spread[j].distribute(c, inc)
 		case exp == scale:
 			inc.count += c
 			inc.buckets = append(inc.buckets, bucket{clampIndex(offset + j), c})
 		default:
-			tellExponential(offset+j, exp, c, inc)
+			distributeExponential(offset+j, exp, c, inc)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func subtractTotals(prev, p *point, inc *increase) (increase, bool) {
 		return *inc, false
 	}
 	all := increase{}
-	p.tell(p.zero, p.n, int(p.exp), int(p.offset), &all)
+	p.distribute(p.zero, p.n, int(p.exp), int(p.offset), &all)
 	n := now - before
 	inc.count = n
 	var seen, given uint64

@@ -152,9 +152,9 @@ func (a *Aggregator) Step() (*api.Activity, time.Time) {
 		s.n = step.n
 		s.h.addDense(&step.h)
 	}
-	var show shown
-	s.show(&show, ws)
-	return new(row).show(&show, fineStep, fineStep, k.total, at.UnixNano()), at
+	var show windowResult
+	s.result(&show, ws)
+	return new(row).fill(&show, fineStep, fineStep, k.total, at.UnixNano()), at
 }
 
 // callers remembers which routes call a backend.

@@ -51,7 +51,7 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 				}
 				k.touch(at)
 				k.total += inc.count
-				k.book(binnacle.OK, &inc, at, now, &a.in.space)
+				k.record(binnacle.OK, &inc, at, now, &a.in.space)
 			}
 		}
 		return now

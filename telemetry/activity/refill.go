@@ -9,11 +9,11 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// refiller turns the stored samples of one roll-up metric back into bookings.
+// refiller turns the stored samples of one roll-up metric back into increases.
 type refiller struct {
 	a     *Aggregator
 	kind  rollupKind
-	until int64 // Unix ns: what is younger comes from the streams
+	until int64 // Unix ns; later increases come from the streams
 
 	labels labels.Labels
 	id     rollupID
@@ -28,7 +28,7 @@ type booked struct {
 	inc increase
 }
 
-// sample takes one stored sample. It is the callback of Rollups.Select.
+// sample processes one stored sample. It is the callback of Rollups.Select.
 func (f *refiller) sample(l labels.Labels, t int64, h *histogram.Histogram) bool {
 	if !labels.Equal(l, f.labels) {
 		f.finish()
@@ -49,7 +49,7 @@ func (f *refiller) sample(l labels.Labels, t int64, h *histogram.Histogram) bool
 	if f.last != nil && at <= f.until {
 		from := f.last
 		if !c.covers(from) {
-			from = &cumulative{} // the counter began anew
+			from = &cumulative{} // a counter reset
 		}
 		if inc := c.since(from); inc.count > 0 {
 			f.booked = append(f.booked, booked{at, inc})
@@ -69,7 +69,7 @@ func (f *refiller) finish() {
 	defer a.mu.Unlock()
 	a.in.wall = max(a.in.wall, a.started.UnixNano())
 	r := a.rollupOf(f.id)
-	if r != nil && r.flow != nil { // what was told by then and not shown yet
+	if r != nil && r.flow != nil { // increases that were reported but not yet written
 		for i := range r.flow.told {
 			if p := &r.flow.told[i]; p.at > stampSlot(f.lastT) {
 				f.booked = append(f.booked, booked{int64(p.at)*fineStep*int64(time.Second) - usualLag, p.c.since(&cumulative{})})
@@ -85,7 +85,7 @@ func (f *refiller) finish() {
 			continue
 		}
 		for i := range f.booked {
-			k.book(f.id.outcome, &f.booked[i].inc, f.booked[i].t, a.started.Unix(), &a.in.space)
+			k.record(f.id.outcome, &f.booked[i].inc, f.booked[i].t, a.started.Unix(), &a.in.space)
 		}
 		k.touch(f.booked[len(f.booked)-1].t)
 	}
@@ -100,7 +100,7 @@ func (f *refiller) finish() {
 	}
 	r.cum.coarsen(f.last.coarser) // what is in the store cannot get finer: PromQL would see a reset
 	switch {
-	case !r.told().covers(f.last):
+	case !r.beforeRestart().covers(f.last):
 		r.floor = f.last
 	case r.flow != nil:
 		r.flow.resume(&r.cum, f.last, stampSlot(f.lastT))

@@ -77,7 +77,7 @@ func TestRollupsAreAsGoodAsTheirSenders(t *testing.T) {
 				slices.Sort(values)
 				inc := increase{coarser: b.coarser}
 				for i, c := range counts {
-					b.spread[i].tell(c, &inc)
+					b.spread[i].distribute(c, &inc)
 				}
 				fine := newDense()
 				fine.addIncrease(&inc)

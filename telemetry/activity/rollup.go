@@ -127,36 +127,36 @@ func rollupIDOf(kd rollupKind, l labels.Labels) (id rollupID, ok bool) {
 
 // rollup is one roll-up series. The aggregator's mutex guards it.
 //
-// A sample is written at each tick while senders feed the series; of what one
-// sender feeds, not more often than that sends, see rest; of pairs only after an
-// increase and once a minute. An increase after a pause is preceded by the old
-// value at the tick before, so that it is read in full by any range that covers
-// it: for a new series that is the zero sample.
+// A series is written at each tick while it has senders. With a single sender it is
+// written no more often than that exports; see rest. A pair is written only after an
+// increase, and once a minute. After a pause, the old value is repeated just before
+// an increase, so that any covering range sees all of it. For a new series that
+// value is zero.
 type rollup struct {
 	id     rollupID
 	series *RollupSeries
 	cum    cumulative
-	// last is the newest value in the store, and sending that of the tick that is
-	// being written; nil is zero or none. The store holds the same objects.
+	// last is the newest stored value, and sending the one being written; nil means
+	// zero or none. The store holds the same objects.
 	last, sending *histogram.Histogram
 	news          bool  // what is being written has an increase
 	dirty         bool  // there has been an increase since
 	fed           int64 // Unix ns, when a stream last fed the series, changed or not
-	life          int64 // ns; without food for so long the series ends
+	life          int64 // ns; the series ends after this long without points
 	// wrote is the time of the newest sample in the store, Unix ms; 0 is none.
 	wrote int64
 	ended bool  // the newest sample is a stale marker
 	flow  *flow // of kinds that are written evenly; what follows from here on is for all
-	// floor is the newest value in the store if the checkpoint is older, and
-	// after what has happened since the restart for certain, see settle.
+	// floor is the newest stored value, if the checkpoint is older. after is the
+	// increase that certainly came after the restart. See settle.
 	floor, after *cumulative
 }
 
-// add adds an increase. fresh says that all of it happened since the restart;
-// settling that what the store holds is not known yet.
+// add adds an increase. fresh means that all of it happened since the restart.
+// settling means that the stored value is not known yet.
 func (r *rollup) add(inc *increase, fresh, settling bool) {
 	if !r.dirty {
-		if r.last == nil && r.sending == nil && r.cum.count > 0 { // of an earlier life of the manager
+		if r.last == nil && r.sending == nil && r.cum.count > 0 { // from before the manager's restart
 			r.last = r.cum.native(&r.cum)
 		}
 		r.dirty = true
@@ -170,9 +170,8 @@ func (r *rollup) add(inc *increase, fresh, settling bool) {
 	}
 }
 
-// told returns what streams have told up to the restart: the value without
-// what happened afterwards.
-func (r *rollup) told() *cumulative {
+// beforeRestart returns the value without the increases since the restart.
+func (r *rollup) beforeRestart() *cumulative {
 	if r.after == nil {
 		return &r.cum
 	}
@@ -186,8 +185,8 @@ func (r *rollup) told() *cumulative {
 // back five minutes.
 const keepAlive = 60_000
 
-// rest is for how long (ms) nothing need be written after a sample, where ticks are
-// step apart: what one sender feeds has nothing new to tell until that sends again.
+// rest returns how many milliseconds a series may pause after a sample, with ticks
+// step apart. A series with one sender cannot change until its next export.
 func (r *rollup) rest(step int64) int64 {
 	if r.id.kind != rollupNode && r.id.kind != rollupNodeBackend || step < rollupStep.Milliseconds() {
 		return step
@@ -197,9 +196,9 @@ func (r *rollup) rest(step int64) int64 {
 	return min(max(steps, 1)*step, keepAlive)
 }
 
-// next returns the samples to write at the tick at (Unix ms); prev is the tick
-// before. A series that is not due gives none. news says that every increase is
-// to be written, however new the sample before is.
+// next returns the samples to write at the tick at, in Unix ms, or none if the
+// series is not due. prev is the previous tick. news forces any increase to be
+// written.
 func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSample {
 	if r.floor != nil {
 		return out // the store is ahead, see settle
@@ -232,7 +231,7 @@ func (r *rollup) sample(at int64) RollupSample {
 	return RollupSample{Series: r.series, T: at, Histogram: r.sending}
 }
 
-// before returns the newest value in the store once more, laid out as what follows.
+// before repeats the newest stored value, in the layout of the next sample.
 func (r *rollup) before() *histogram.Histogram {
 	c := &cumulative{}
 	if r.last != nil {
@@ -241,11 +240,12 @@ func (r *rollup) before() *histogram.Histogram {
 	return c.native(&r.cum)
 }
 
-// sent notes that next's samples are on their way; stored or refused follows.
+// sent records that the samples from next are being written. Call stored or refused
+// afterwards.
 func (r *rollup) sent() { r.news, r.dirty = r.dirty, false }
 
-// stored notes that they are in the store; stale says that the last was a
-// stale marker.
+// stored records a successful write. stale means that its last sample was a stale
+// marker.
 func (r *rollup) stored(at int64, stale bool) {
 	if r.wrote, r.ended = at, stale; !stale {
 		r.last = r.sending
@@ -256,7 +256,7 @@ func (r *rollup) stored(at int64, stale bool) {
 	}
 }
 
-// refused notes that they are not: the next tick tries again.
+// refused records a failed write, which the next tick retries.
 func (r *rollup) refused() {
 	r.dirty, r.sending = r.dirty || r.news, nil
 	if r.flow != nil {
@@ -264,17 +264,15 @@ func (r *rollup) refused() {
 	}
 }
 
-// settle brings the series and the store together after a crash, when the
-// store has samples that are newer than the checkpoint. Streams go on from the
-// checkpoint and tell the increases in between again; until they have, nothing
-// is written, so that no counter goes back and nothing counts twice. over says
-// that nothing more will be told: what is missing then came from streams that
-// have ended, and is taken from the store.
+// settle reconciles a series with the store after a crash, when the store is ahead
+// of the checkpoint. The streams report the missing increases again. Until then
+// nothing is written, so no counter falls or counts twice. over means that no more
+// will come, and the rest is taken from the store.
 func (r *rollup) settle(over bool) {
 	if r.floor == nil {
 		return
 	}
-	told := r.told()
+	told := r.beforeRestart()
 	covered := told.covers(r.floor)
 	if !covered && !over {
 		return

@@ -14,9 +14,9 @@ type row struct {
 	latency api.Latency
 }
 
-// show fills r and returns the activity. The rate is over seconds, which is about
+// fill fills r and returns the activity. The rate is over seconds, which is about
 // w; seen is in Unix ns.
-func (r *row) show(s *shown, w, seconds int64, total uint64, seen int64) *api.Activity {
+func (r *row) fill(s *windowResult, w, seconds int64, total uint64, seen int64) *api.Activity {
 	a := &r.act
 	for _, n := range s.n {
 		a.Requests += n

@@ -11,15 +11,14 @@ const (
 	// rollupStep is how often roll-ups are written; groups in a bake take
 	// fineStep.
 	rollupStep = 10 * time.Second
-	// checkpointRate bounds what checkpoints write, in bytes per second: a large
-	// fleet writes them less often. What a crash then loses are windows, never
-	// totals.
+	// checkpointRate limits checkpoint writes, in bytes per second, so a large fleet
+	// writes them less often. A crash may then lose windows, but never totals.
 	checkpointRate = 512 << 10
 	// forgetAfter is when silent unmanaged senders, processes, backends and
 	// endpoints are forgotten. It is far beyond what a spool holds, because a
 	// stream that is forgotten and comes back counts anew.
 	forgetAfter = 7 * 24 * time.Hour
-	// sweepEvery is how often that is looked at.
+	// sweepEvery is how often silent entries are looked for.
 	sweepEvery = 10 * time.Minute
 )
 
@@ -70,13 +69,12 @@ func (a *Aggregator) sleepToStep(ctx context.Context) (at time.Time, ok bool) {
 // writes says what a tick writes.
 type writes struct {
 	all        bool // roll-ups of all groups, not only of those in a bake
-	news       bool // and every increase, however new the sample before is
-	checkpoint bool // needs news: what is not in the store by then is missing in windows after a restart
+	news       bool // and every increase, even right after a sample
+	checkpoint bool // requires news, or windows would miss increases after a restart
 }
 
-// tick writes the roll-ups of the moment at and the checkpoint, into buf's memory.
-// Both are of one moment, so that after a crash streams and roll-ups continue
-// together.
+// tick writes the roll-ups and the checkpoint for time at, reusing buf. Both reflect
+// the same moment, so they stay consistent after a crash.
 func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	a.mu.Lock()
 	if what.all {
@@ -121,8 +119,7 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	return buf
 }
 
-// collectLocked returns the samples due at the moment at, and beside each
-// the roll-up it is of.
+// collectLocked returns the samples that are due at time at, each with its roll-up.
 func (a *Aggregator) collectLocked(at time.Time, what writes) (samples []RollupSample, of []*rollup) {
 	if a.o.Rollups == nil {
 		return nil, nil
@@ -157,13 +154,13 @@ func (a *Aggregator) collectLocked(at time.Time, what writes) (samples []RollupS
 	return samples, of
 }
 
-// heardAfter is when each node has told again after a restart of the manager.
+// heardAfter is the time after a restart by which every node has exported again.
 const heardAfter = 12 * time.Second
 
-// collectFlowsLocked is collectLocked for those that are written evenly.
+// collectFlowsLocked is collectLocked for the smoothed roll-ups.
 func (a *Aggregator) collectFlowsLocked(at time.Time, over bool) (samples []RollupSample, of []*rollup) {
 	if a.settling || a.restored != 0 && at.Sub(a.started) < heardAfter {
-		return nil, nil // what was while the manager was away is being told now
+		return nil, nil // the backlog from the outage is still arriving
 	}
 	upTo := int32(at.Unix() / fineStep)
 	for _, r := range a.flows {
@@ -252,8 +249,8 @@ func (a *Aggregator) sweep(now time.Time) {
 	}
 }
 
-// refill reads the roll-ups of the last hour into the windows, up to the
-// checkpoint: from there on streams tell it themselves.
+// refill loads the last hour of roll-ups into the windows, up to the checkpoint. The
+// streams supply the rest.
 func (a *Aggregator) refill(ctx context.Context) error {
 	defer a.settled()
 	if a.o.Rollups == nil {
@@ -277,7 +274,7 @@ func (a *Aggregator) refill(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// settled notes that what the store holds is known.
+// settled records that the stored values have been read.
 func (a *Aggregator) settled() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -78,12 +78,12 @@ func (a *Aggregator) snapshotLocked(i int, now int64) *snapshot {
 // rowsLocked appends the rows of some aggregates that have data, in order.
 func (a *Aggregator) rowsLocked(some ordered, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
 	w := int64(Windows[i] / time.Second)
-	_, seconds := cut(now, w)
+	_, seconds := windowSlots(now, w)
 	mem := newSlab(len(some.keys))
 	for j, k := range some.keys {
 		if s := k.refresh(i, w, now, final, &a.reading); s.some {
 			row := some.names[j]
-			row.Activity = mem.next().show(s, w, seconds, k.total, k.lastFed)
+			row.Activity = mem.next().fill(s, w, seconds, k.total, k.lastFed)
 			rows = append(rows, row)
 		}
 	}

@@ -18,7 +18,7 @@ type sender struct {
 	managed bool
 	group   binnacle.Group
 	info    Sender // LastSeen of all; the rest for the list of unmanaged ones
-	lag     int64  // how much later what it tells is shown, ns; see flow
+	lag     int64  // delay of its increases in smoothed series, ns; see flow
 
 	processes map[string]*process
 	streams   map[uint64]*stream
@@ -28,7 +28,7 @@ type sender struct {
 	pairsRefused bool // see admitPair
 }
 
-// forgetTargets makes each stream resolve anew where its increases go.
+// forgetTargets makes each stream look up its target again.
 func (s *sender) forgetTargets() {
 	s.targets, s.shared = map[targetID]*target{}, map[sharedID]*target{}
 	for _, st := range s.streams {
@@ -36,28 +36,27 @@ func (s *sender) forgetTargets() {
 	}
 }
 
-// process is one life of a sender's program. A worker that drains and its
-// successor export side by side, so that intervals are kept apart.
+// process is one run of a sender's program. A draining worker and its successor
+// export concurrently, so each has its own interval.
 type process struct {
 	last int64    // time of the newest point, Unix ns
 	gaps [3]int64 // the latest export intervals, ns; 0 is unknown
 }
 
-// minLimit is what an increase may span at least and still count as live: three
-// of the usual intervals of 10 s. Nodes in a bake export every 2 s and go back to
-// 10 without notice.
+// minLimit is the lowest result of process.limit: three intervals of 10 s. Nodes
+// export every 2 s during a bake, and return to 10 s without notice.
 const minLimit = int64(30 * time.Second)
 
-// unmanagedLimit is the same for a sender whose interval is not known yet:
-// three of the SDKs' default of 60 s.
+// unmanagedLimit applies while a sender's interval is unknown. It is three times the
+// SDKs' default of 60 s.
 const unmanagedLimit = int64(180 * time.Second)
 
-// maxLimit bounds it: what covers more is no news.
+// maxLimit is the highest result of process.limit.
 const maxLimit = int64(15 * time.Minute)
 
-// limit returns how much time an increase may span to be live, in ns: three
-// export intervals. A longer one is the first after an outage; nobody knows
-// when it happened, so that it counts in requests_total only.
+// limit returns the longest time, in ns, that a live increase may span: three export
+// intervals. A longer one follows an outage and cannot be placed in time, so it
+// counts only in requests_total.
 func (p *process) limit(managed bool) int64 {
 	if p.gaps[0] == 0 {
 		if managed {
@@ -106,8 +105,7 @@ type stream struct {
 	// target is where increases go while the sender runs revision.
 	target   *target
 	revision binnacle.Revision
-	// seen holds the newest times of a delta stream, by which a point that
-	// comes twice is known.
+	// seen holds the latest times of a delta stream, to detect duplicates.
 	seen [4]int64
 }
 
@@ -117,7 +115,7 @@ type targetID struct {
 	revision binnacle.Revision
 }
 
-// sharedID names what all requests of a sender have in common.
+// sharedID identifies a shared target within a sender.
 type sharedID struct {
 	outcome  binnacle.Outcome
 	revision binnacle.Revision
@@ -129,14 +127,14 @@ type target struct {
 	keys    []*key
 	rollups []*rollup
 	fed     int64 // time of the newest point that touched keys and rollups
-	// shared is what other targets add to as well; nil is none. A shared one
-	// has pending what the batch in work adds.
+	// shared is a target that other targets also add to, or nil. It collects a
+	// batch's increases in pending.
 	shared  *target
 	pending *pending
 	cluster bool // the cluster's key is among keys
 }
 
-// count counts n requests for ever.
+// count adds n requests to the running totals.
 func (t *target) count(n uint64) {
 	for _, k := range t.keys {
 		k.total += n

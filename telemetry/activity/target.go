@@ -2,7 +2,7 @@ package activity
 
 import "github.com/binnacle-project/binnacle"
 
-// target resolves where the increases of a place go, now.
+// target returns the aggregates and roll-ups that a stream currently adds to.
 func (a *Aggregator) target(p *place) *target {
 	s := a.in.sender
 	id := targetID{p, a.in.origin.Revision}
@@ -36,7 +36,7 @@ func (a *Aggregator) target(p *place) *target {
 	return b.t
 }
 
-// shared resolves what all requests of the sender with one outcome add to.
+// shared returns the target that all the sender's requests with one outcome share.
 func (a *Aggregator) shared(o binnacle.Outcome) *target {
 	s := a.in.sender
 	id := sharedID{o, a.in.origin.Revision}
@@ -60,29 +60,29 @@ func (a *Aggregator) shared(o binnacle.Outcome) *target {
 	return b.t
 }
 
-// building makes one target of the sender of the batch in work.
-type building struct {
+// targetBuilder builds one target for the current batch's sender.
+type targetBuilder struct {
 	a    *Aggregator
 	t    *target
 	base rollupID
 }
 
-func (a *Aggregator) building(o binnacle.Outcome) building {
+func (a *Aggregator) building(o binnacle.Outcome) targetBuilder {
 	s := a.in.sender
-	b := building{a: a, t: &target{outcome: o}, base: rollupID{outcome: o}}
+	b := targetBuilder{a: a, t: &target{outcome: o}, base: rollupID{outcome: o}}
 	if s.managed {
 		b.base.managed, b.base.group, b.base.revision = true, s.group, a.in.origin.Revision
 	}
 	return b
 }
 
-func (b building) key(id keyID) {
+func (b targetBuilder) key(id keyID) {
 	if k := b.a.keyOf(id); k != nil {
 		b.t.keys = append(b.t.keys, k)
 	}
 }
 
-func (b building) rollup(kd rollupKind, set func(*rollupID)) {
+func (b targetBuilder) rollup(kd rollupKind, set func(*rollupID)) {
 	id := b.base
 	id.kind = kd
 	set(&id)
@@ -126,8 +126,8 @@ func (a *Aggregator) rollupOf(id rollupID) *rollup {
 	return r
 }
 
-// placed returns the one copy of p: a fleet's streams have few places.
-func (a *Aggregator) placed(p place) *place {
+// internPlace interns p, because a fleet's streams have few distinct places.
+func (a *Aggregator) internPlace(p place) *place {
 	if known := a.places[p]; known != nil {
 		return known
 	}

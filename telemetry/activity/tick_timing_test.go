@@ -69,7 +69,7 @@ func benchTick(b *testing.B, coarser uint8, checkpoint bool) {
 				if r.Float64() < 30*p-float64(n) {
 					n++
 				}
-				layout.spread[j].tell(n, &inc)
+				layout.spread[j].distribute(n, &inc)
 			}
 			x.add(&inc, false, false)
 			x.fed, x.life = at.UnixNano(), minLimit

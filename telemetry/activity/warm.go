@@ -23,7 +23,7 @@ func (a *Aggregator) warmAt(now int64) {
 		switch asked := now-a.asked[i].Load() <= 60; {
 		case asked:
 			a.snapshotAt(i, now)
-			if end := matrixEnd(i, now); !a.matrix[i].Load().good(end, end) {
+			if end := matrixEnd(i, now); !a.matrix[i].Load().endsWithin(end, end) {
 				a.makeMatrix(i, end)
 			}
 			a.warmed[i] = matrixEnd(i, now)

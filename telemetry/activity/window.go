@@ -47,9 +47,9 @@ func topTier(w int64) int {
 // span is a part of a window: the slots from < at <= to of a tier.
 type span struct{ from, to int32 }
 
-// cut returns the slots of the w-second window that ends at now, and their total
+// windowSlots returns the slots of the w-second window that ends at now, and their total
 // length. now must be a multiple of fineStep.
-func cut(now, w int64) (parts [numTiers]span, seconds int64) {
+func windowSlots(now, w int64) (parts [numTiers]span, seconds int64) {
 	top := topTier(w)
 	end := now
 	for tier := range top {

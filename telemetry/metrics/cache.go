@@ -16,28 +16,26 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// cache takes a data point from its OTLP identity to its Series without
-// building a label. It has three levels, as a payload has:
+// cache maps a data point's OTLP identity to its Series without building labels.
+// Like a payload, it has three levels:
 //
 //	resource  by who sent it and the bytes of its attributes
 //	family    by metric name, unit and kind, within the resource
 //	point     by the bytes of its attributes, within the family
 //
-// so a known resource costs one lookup. A known family or point costs none:
-// senders repeat themselves in order, so that each entry knows the one that came
-// after it the last time, and a comparison of bytes shows that it is the one
-// again. Keys are compared whole: two identities never meet by a hash. The key of
-// a point is its attributes as they were encoded; another order or encoding is
-// another key to the same Series (see table), and so is another scope of a gateway,
-// which is in no label.
+// A known resource costs one lookup, and a known family or point none. Senders
+// repeat their order, so each entry remembers its successor, and one comparison
+// confirms it. Keys are compared in full, so hashes cannot collide. A point's key is
+// its encoded attributes. Another order, encoding or gateway scope is another key
+// for the same Series (see table).
 //
 // The top level is sharded; below it a resource is its own shard. Its lock is
 // held while one batch of it is appended, which also keeps the points of one
 // sender in order.
 //
-// It is bounded: a point exists for a series that some owner pays for, at most
-// pointsPerSeries of them, and goes when the series has left memory (sweep).
-// What finds no room is worked out anew each time.
+// An owner may cache pointsPerSeries points for each series of its budget. A sweep
+// drops points whose series has left memory. Points beyond the limit are resolved on
+// every request.
 type cache struct {
 	seed      maphash.Seed
 	shards    [64]cacheShard
@@ -70,14 +68,14 @@ type resource struct {
 	gone     bool // swept out of the cache; look again
 }
 
-// familyKey is what makes a metric another family of series. Its strings are
-// the payload's, copied when the family is made.
+// familyKey identifies a metric within a resource. Its strings point into the
+// payload until a family copies them.
 type familyKey struct {
 	scope, version, name, unit string
 	kind                       kind
 }
 
-// kind is a metric's type with what changes its meaning.
+// kind is a metric's type, with its temporality and monotonicity.
 type kind uint8
 
 const (
@@ -129,15 +127,15 @@ func kindOf(m *wire.Metric) (kind, bool) {
 	return kindUnknown, false
 }
 
-// named is what a metric is called, shared by all resources that have it: a
-// fleet has few metrics and many nodes.
+// named holds a metric's translated name. All resources share it, because a fleet
+// has few metrics and many nodes.
 type named struct {
 	key  familyKey
 	name string // Prometheus name, with unit and type suffixes
 	unit string // in Prometheus's words
 }
 
-// names holds what is named, by its key. Safe for concurrent use.
+// names interns translated metric names. It is safe for concurrent use.
 type names struct {
 	mu sync.RWMutex
 	m  map[familyKey]*named
@@ -146,7 +144,7 @@ type names struct {
 // maxNamed bounds names; those beyond it are made for each resource.
 const maxNamed = 20_000
 
-// get returns what key names. It keeps nothing of key's memory.
+// get returns the translated name for key. It copies what it keeps.
 func (t *names) get(key familyKey) (*named, error) {
 	t.mu.RLock()
 	n := t.m[key]
@@ -190,17 +188,15 @@ type family struct {
 	// mostly share them.
 	bounds *bounds
 
-	// passing families found no room in their resource: their points are not
-	// cached.
+	// passing marks a family beyond the resource's limit. Its points are not cached.
 	passing bool
 
-	// at is the time of the newest point, before the newest of an older time
-	// (Unix ms). A series that first shows at `at` was zero at `before`.
+	// at and before are the times of the last two exports, in Unix ms. A series that
+	// first appears at `at` was zero at `before`.
 	at, before int64
 }
 
-// A point is one attribute set of a family. What it holds beside the series
-// spares work on the next sample of the same shape.
+// A point is one attribute set of a family, with its series and cached layout.
 type point struct {
 	next *point // of the family's pointSet, as are hash, key and in
 	hash uint64
@@ -213,17 +209,17 @@ type point struct {
 	shape    *shape // of histograms and summaries; nil for numbers
 	exemplar uint64 // time of the newest, Unix ns
 
-	// own is the room for the series, if this point is the first to need it:
-	// nearly every series has one point, and both live equally long.
+	// own is the storage for the series, if this point creates it. Nearly every
+	// series has exactly one point.
 	own Series
 }
 
-// A shape is what a point of several values looked like the last time.
+// A shape is the cached layout of a histogram or summary point.
 type shape struct {
 	layout    *layout         // of native histograms whose buckets vary
 	held      *smallHistogram // the newest sample, see native
 	newest    int64           // its time, Unix ms
-	cell      wire.Cell       // of whoever reads the same points
+	cell      wire.Cell       // lent to live activity
 	bounds    *bounds         // of explicit histograms
 	quantiles []float64       // of summaries
 	classic   []*Series       // classic series: see classicSeries, summarySeries
@@ -267,7 +263,7 @@ func (c *cache) get(key []byte) *resource {
 	return sh.m[string(key)]
 }
 
-// put adds r unless another writer was faster, and returns the one that holds.
+// put adds r unless another writer was faster, and returns the cached resource.
 func (c *cache) put(key []byte, r *resource) *resource {
 	sh := c.shard(key)
 	sh.mu.Lock()
@@ -311,7 +307,7 @@ func (c *cache) sweep(idleSince time.Time) {
 	}
 }
 
-// sweepResource reports whether r is to go, and marks it so.
+// sweepResource reports whether r should be dropped, and if so marks it as gone.
 func (c *cache) sweepResource(r *resource, idleSince time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -331,8 +327,7 @@ func (c *cache) sweepResource(r *resource, idleSince time.Time) bool {
 	return r.gone
 }
 
-// forgetOrder drops what is known of the order in which things come, which may
-// lead to what was dropped.
+// forgetOrder clears the successor links, which may point to dropped entries.
 func (r *resource) forgetOrder() {
 	r.first = nil
 	for _, f := range r.families.list {
@@ -362,10 +357,9 @@ func (s *Store) sweep(now time.Time) {
 	s.sweepMeta()
 }
 
-// appendResourceKey appends the identity of a sender: what the connection
-// proved, then what the payload says, so that no payload alone can hit another
-// sender's entry. Each attribute is length-prefixed or of fixed length after its
-// type, so that no two lists give the same bytes.
+// appendResourceKey appends a sender's cache key. The authenticated origin comes
+// before the attributes, so a payload cannot reach another sender's entry. The
+// encoding is unambiguous: each value has a fixed size or a length prefix.
 func appendResourceKey(b []byte, o binnacle.Origin, attrs wire.Attrs) []byte {
 	if o.Managed {
 		b = append(b, 1)

@@ -8,10 +8,10 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// This file takes the writer from what a request says to the entries of the cache:
-// resource, family and point, each made at need.
+// This file finds or creates the cache entries for a request: resource, family and
+// point.
 
-// lockResource returns the resource of attrs, locked, making it at need.
+// lockResource finds or creates the resource for attrs, and locks it.
 func (w *writer) lockResource(attrs wire.Attrs) *resource {
 	w.resKey = appendResourceKey(w.resKey[:0], w.origin, attrs)
 	for {
@@ -57,18 +57,18 @@ func (w *writer) newResource(attrs wire.Attrs) *resource {
 	}
 }
 
-// family returns the family of key, making it at need.
+// family finds or creates the family for key.
 func (w *writer) family(res *resource, key familyKey, help string) (*family, error) {
 	likely := res.first
-	if w.family0 != nil {
-		likely = w.family0.after
+	if w.prevFamily != nil {
+		likely = w.prevFamily.after
 	}
 	if likely != nil && likely.key == key {
-		w.family0 = likely
+		w.prevFamily = likely
 		return likely, nil
 	}
 	if f := res.families.get(key); f != nil {
-		w.follows(res, f)
+		w.linkFamily(res, f)
 		return f, nil
 	}
 	n, err := w.s.names.get(key)
@@ -78,7 +78,7 @@ func (w *writer) family(res *resource, key familyKey, help string) (*family, err
 	f := &family{named: n, base: w.withScope(res, n.key)}
 	if len(res.families.list) < maxFamilies {
 		res.families.add(f)
-		w.follows(res, f)
+		w.linkFamily(res, f)
 	} else {
 		f.passing = true
 	}
@@ -104,26 +104,26 @@ const (
 	krakendScope = "io.krakend."
 )
 
-// follows notes that f came after the family before.
-func (w *writer) follows(res *resource, f *family) {
-	if w.family0 == nil {
+// linkFamily records f as the successor of the previous family.
+func (w *writer) linkFamily(res *resource, f *family) {
+	if w.prevFamily == nil {
 		res.first = f
 	} else {
-		w.family0.after = f
+		w.prevFamily.after = f
 	}
-	w.family0 = f
+	w.prevFamily = f
 }
 
 // maxFamilies bounds the metrics of one resource that are cached.
 const maxFamilies = 10_000
 
-// point returns the cached point of dp, making it at need by resolve, which
-// fills in its series. shaped ones have a shape. It is valid until the next call at
-// least.
+// point returns the cached point for dp. For a new one it calls resolve to fill in
+// the series, and adds a shape if shaped is true. The result is valid at least until
+// the next call.
 func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, resolve func(*point) error) (*point, error) {
 	p := fam.first
-	if w.point0 != nil {
-		p = w.point0.after
+	if w.prevPoint != nil {
+		p = w.prevPoint.after
 	}
 	var h uint64
 	if p == nil || p.key != string(dp.Key) {
@@ -131,7 +131,7 @@ func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, 
 		p = fam.points.get(h, dp.Key)
 	}
 	if p != nil {
-		w.comes(fam, p)
+		w.linkPoint(fam, p)
 		if p.alive() {
 			w.hits++
 			if p.shape != nil {
@@ -155,7 +155,7 @@ func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, 
 	case res.owner.points.Load() < pointsPerSeries*res.owner.max:
 		fresh.hash, fresh.key = h, w.room.key(dp.Key)
 		fam.points.add(fresh)
-		w.comes(fam, fresh)
+		w.linkPoint(fam, fresh)
 		res.points++
 		w.added++
 		res.owner.points.Add(1)
@@ -168,14 +168,14 @@ func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, 
 	return fresh, nil
 }
 
-// comes notes that p came after the point before.
-func (w *writer) comes(fam *family, p *point) {
-	if w.point0 == nil {
+// linkPoint records p as the successor of the previous point.
+func (w *writer) linkPoint(fam *family, p *point) {
+	if w.prevPoint == nil {
 		fam.first = p
 	} else {
-		w.point0.after = p
+		w.prevPoint.after = p
 	}
-	w.point0 = p
+	w.prevPoint = p
 }
 
 // one resolves a point that has a single series.
@@ -186,8 +186,7 @@ func (w *writer) one(res *resource, fam *family, dp *wire.Point, shaped bool) (*
 	})
 }
 
-// series interns the series of a point under the given name. It lies in room if
-// it is new.
+// series interns a point's series under the given name. A new one is stored in room.
 func (w *writer) series(room *Series, res *resource, fam *family, name string, attrs wire.PointAttrs, extra ...label) (*Series, error) {
 	lbls, err := w.labels.series(name, fam.base, attrs, fam.key.kind, extra...)
 	if err != nil {

@@ -46,7 +46,7 @@ func (s *Store) Handler(prefix string) http.Handler {
 		Engine: watermarkEngine{v.Engine, s}, Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
 		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Rules: s.opts.Rules, Log: s.log,
 	})
-	h := &handler{s: s, prefix: prefix + "/", api: api, places: newPlaces(s.opts.Query.Concurrency, s.opts.Query.Timeout)}
+	h := &handler{s: s, prefix: prefix + "/", api: api, places: newQuerySlots(s.opts.Query.Concurrency, s.opts.Query.Timeout)}
 	set := s.self.set
 	set.GetOrCreateGauge("binnacle_metrics_query_requests_running", func() float64 { running, _ := h.places.counts(); return float64(running) })
 	set.GetOrCreateGauge("binnacle_metrics_query_requests_waiting", func() float64 { _, waiting := h.places.counts(); return float64(waiting) })
@@ -59,7 +59,7 @@ type handler struct {
 	s      *Store
 	prefix string
 	api    http.Handler
-	places *places
+	places *querySlots
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -87,7 +87,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
 	defer cancel()
-	leave, err := h.places.enter(ctx, callerOf(r))
+	leave, err := h.places.acquire(ctx, callerOf(r))
 	if err != nil {
 		h.s.self.queriesFull.Inc()
 		w.Header().Set("Retry-After", "1")

@@ -172,7 +172,7 @@ func TestAPILimits(t *testing.T) {
 	}
 
 	h := s.Handler("/x").(*handler)
-	leave, err := h.places.enter(t.Context(), "somebody")
+	leave, err := h.places.acquire(t.Context(), "somebody")
 	if err != nil {
 		t.Fatal(err)
 	}

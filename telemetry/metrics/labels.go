@@ -196,7 +196,7 @@ func (b *labelBuilder) build(name string, base []label, k kind, extra ...label) 
 	attrs := len(b.list)
 	b.list = append(append(append(b.list, base...), extra...), label{nameLabel, name})
 	o := &b.orders[len(extra)]
-	if !o.is(b.list, attrs, k.nameRule()) {
+	if !o.matches(b.list, attrs, k.nameRule()) {
 		if err := o.learn(b, attrs, k.nameRule()); err != nil {
 			return labels.EmptyLabels(), err
 		}
@@ -248,8 +248,8 @@ type labelOrder struct {
 	at    []int // of the list, in order; without those that cannot be labels
 }
 
-// is reports whether o was computed for a list with these names.
-func (o *labelOrder) is(list []label, attrs int, rule nameRule) bool {
+// matches reports whether o was computed for a list with these names.
+func (o *labelOrder) matches(list []label, attrs int, rule nameRule) bool {
 	if o.rule != rule || o.attrs != attrs || len(o.ends) != len(list) {
 		return false
 	}

@@ -22,12 +22,12 @@ type Events interface {
 }
 
 const (
-	// tellEvery is the shortest time between two events about one sender's limit.
+	// limitEventInterval is the shortest time between two events about one sender's limit.
 	// Partial successes and counters show it continuously.
-	tellEvery = time.Hour
-	// toldAtOnce limits the events per round. A few are enough to reveal a
+	limitEventInterval = time.Hour
+	// maxLimitEvents limits the events per round. A few are enough to reveal a
 	// fleet-wide mistake.
-	toldAtOnce = 5
+	maxLimitEvents = 5
 )
 
 // limitEvent is the data of a series limit event.
@@ -43,11 +43,11 @@ type limitEvent struct {
 	Examples  []string `json:"examples,omitempty"`
 }
 
-// tellLimits records an event for each sender that has hit its series limit since
+// recordLimitEvents records an event for each sender that has hit its series limit since
 // the last call, unless it had one recently.
-func (s *Store) tellLimits(ctx context.Context, now time.Time) {
-	for _, o := range s.table.takeLimited(now, toldAtOnce) {
-		d, message := s.blame(o)
+func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
+	for _, o := range s.table.drainLimited(now, maxLimitEvents) {
+		d, message := s.explainLimit(o)
 		s.log.Warn("a sender has reached its series limit", "sender", d.Sender, "series", d.Series, "limit", d.Limit, "metric", d.Metric, "attribute", d.Attribute, "values", d.Values)
 		if s.opts.Events == nil {
 			continue
@@ -66,9 +66,9 @@ func (s *Store) tellLimits(ctx context.Context, now time.Time) {
 	}
 }
 
-// blame explains why o reached its limit, by naming its largest metric and that
+// explainLimit explains why o reached its limit, by naming its largest metric and that
 // metric's most varied label. For a shared limit it examines the largest sender.
-func (s *Store) blame(o *owner) (limitEvent, string) {
+func (s *Store) explainLimit(o *owner) (limitEvent, string) {
 	d := limitEvent{Sender: o.name, Series: o.series.Load(), Limit: o.max}
 	if o == s.table.all {
 		d.Series = int64(s.db.Head().NumSeries())
@@ -141,9 +141,9 @@ func (c *census) worst() (metric, attribute string, values int, examples []strin
 	return metric, attribute, values, examples[:min(3, len(examples))]
 }
 
-// takeLimited returns up to n owners that hit their limit since the last call and
+// drainLimited returns up to n owners that hit their limit since the last call and
 // had no recent event.
-func (t *table) takeLimited(now time.Time, n int) []*owner {
+func (t *table) drainLimited(now time.Time, n int) []*owner {
 	if !t.limited.Swap(false) {
 		return nil
 	}
@@ -153,10 +153,10 @@ func (t *table) takeLimited(now time.Time, n int) []*owner {
 	for _, k := range slices.Sorted(maps.Keys(t.owners)) {
 		hit = append(hit, t.owners[k])
 	}
-	hit = slices.DeleteFunc(hit, func(o *owner) bool { return !o.limited.Swap(false) || now.Sub(o.told) < tellEvery })
+	hit = slices.DeleteFunc(hit, func(o *owner) bool { return !o.limited.Swap(false) || now.Sub(o.reported) < limitEventInterval })
 	hit = hit[:min(n, len(hit))]
 	for _, o := range hit {
-		o.told = now
+		o.reported = now
 	}
 	return hit
 }

@@ -56,7 +56,7 @@ func TestSeriesLimitEvents(t *testing.T) {
 			}
 			for i := range 3 {
 				burst()
-				s.tellLimits(t.Context(), now.Add(time.Duration(i)*time.Minute))
+				s.recordLimitEvents(t.Context(), now.Add(time.Duration(i)*time.Minute))
 			}
 			if len(log.all) != 1 {
 				t.Fatalf("%d events in three minutes; want 1: %+v", len(log.all), log.all)
@@ -75,7 +75,7 @@ func TestSeriesLimitEvents(t *testing.T) {
 				t.Errorf("data %s: %v", e.Data, err)
 			}
 			burst()
-			s.tellLimits(t.Context(), now.Add(2*time.Hour))
+			s.recordLimitEvents(t.Context(), now.Add(2*time.Hour))
 			if len(log.all) != 2 {
 				t.Errorf("%d events after an hour; want 2", len(log.all))
 			}

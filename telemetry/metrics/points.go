@@ -9,7 +9,7 @@ import (
 )
 
 func (w *writer) number(res *resource, fam *family, dp *wire.Point) error {
-	t, err := w.when(dp.Time)
+	t, err := w.timestamp(dp.Time)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (w *writer) float(fam *family, s *Series, t int64, v float64, o storage.App
 }
 
 func (w *writer) exponential(res *resource, fam *family, dp *wire.Point) error {
-	t, err := w.when(dp.Time)
+	t, err := w.timestamp(dp.Time)
 	if err != nil {
 		return err
 	}

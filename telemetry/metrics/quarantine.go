@@ -33,10 +33,10 @@ const corruptDir = "corrupt"
 // blockName is the name of a block's folder, a ULID.
 var blockName = regexp.MustCompile(`^[0-7][0-9A-HJKMNP-TV-Z]{25}$`)
 
-// mendFolders repairs blocks before the TSDB starts, because one unreadable block
+// repairFolders repairs blocks before the TSDB starts, because one unreadable block
 // keeps it from opening. It rebuilds what it can from a block's index, and
 // quarantines a block without one.
-func (s *Store) mendFolders() error {
+func (s *Store) repairFolders() error {
 	entries, err := os.ReadDir(s.opts.Dir)
 	if err != nil {
 		return fmt.Errorf("look for unreadable blocks: %w", err)
@@ -61,7 +61,7 @@ func (s *Store) mendFolders() error {
 			return err
 		}
 		lost := "nothing is missing, for what it said could be made anew"
-		if err := errors.Join(mendFiles(dir), checkBlock(dir)); err != nil {
+		if err := errors.Join(repairFiles(dir), checkBlock(dir)); err != nil {
 			if damage.Environmental(err) {
 				return fmt.Errorf("mend the block %s: %w", dir, err)
 			}
@@ -96,11 +96,11 @@ func metaVersion(dir string) int {
 	return meta.Version
 }
 
-// mendFiles rebuilds a block's meta.json from its index, and restores the headers of
+// repairFiles rebuilds a block's meta.json from its index, and restores the headers of
 // its chunk files. It removes damaged tombstones, because the store never deletes
 // series.
-func mendFiles(dir string) error {
-	if err := mendChunkFiles(filepath.Join(dir, "chunks")); err != nil {
+func repairFiles(dir string) error {
+	if err := repairChunkFiles(filepath.Join(dir, "chunks")); err != nil {
 		return err
 	}
 	if _, _, err := tombstones.ReadTombstones(dir); err != nil {
@@ -151,9 +151,9 @@ func timesOf(path string) (from, to int64, err error) {
 	return from, to, nil
 }
 
-// mendChunkFiles restores the header of each chunk file. It creates an empty file
+// repairChunkFiles restores the header of each chunk file. It creates an empty file
 // for each missing one, because chunks are addressed by file number.
-func mendChunkFiles(dir string) error {
+func repairChunkFiles(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -171,15 +171,15 @@ func mendChunkFiles(dir string) error {
 	binary.BigEndian.PutUint32(head, chunks.MagicChunks)
 	head[chunks.MagicChunksSize] = 1 // version
 	for n := 1; n <= last; n++ {
-		if err := mendHead(filepath.Join(dir, fmt.Sprintf("%06d", n)), head); err != nil {
+		if err := repairHeader(filepath.Join(dir, fmt.Sprintf("%06d", n)), head); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mendHead replaces the file at path by one that begins with head, unless it does.
-func mendHead(path string, head []byte) (err error) {
+// repairHeader replaces the file at path by one that begins with head, unless it does.
+func repairHeader(path string, head []byte) (err error) {
 	old, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return atomicfile.Write(path, head, 0o600)
@@ -209,9 +209,9 @@ func mendHead(path string, head []byte) (err error) {
 // after repairs. The head's chunks go first, because the log has their samples too.
 var suspects = [][]string{nil, {"chunks_head"}, {"wal", "wbl"}}
 
-// putAside moves parts of the store to corruptDir and returns how many there
+// quarantine moves parts of the store to corruptDir and returns how many there
 // were.
-func (s *Store) putAside(parts []string, cause error) (moved int, _ error) {
+func (s *Store) quarantine(parts []string, cause error) (moved int, _ error) {
 	for _, part := range parts {
 		from := filepath.Join(s.opts.Dir, part)
 		if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {

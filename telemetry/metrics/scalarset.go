@@ -55,13 +55,13 @@ type scalarIterator struct {
 	v     float64
 }
 
-func (it *scalarIterator) Next() chunkenc.ValueType { return it.take(it.inner.Next()) }
+func (it *scalarIterator) Next() chunkenc.ValueType { return it.read(it.inner.Next()) }
 
-func (it *scalarIterator) Seek(t unixMillis) chunkenc.ValueType { return it.take(it.inner.Seek(t)) }
+func (it *scalarIterator) Seek(t unixMillis) chunkenc.ValueType { return it.read(it.inner.Seek(t)) }
 
-// take reads the current sample, skipping ahead to the next histogram if it is a
+// read reads the current sample, skipping ahead to the next histogram if it is a
 // float.
-func (it *scalarIterator) take(vt chunkenc.ValueType) chunkenc.ValueType {
+func (it *scalarIterator) read(vt chunkenc.ValueType) chunkenc.ValueType {
 	for ; vt != chunkenc.ValNone; vt = it.inner.Next() {
 		if vt == chunkenc.ValFloat {
 			continue

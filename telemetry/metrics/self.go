@@ -75,8 +75,8 @@ func (m *selfMetrics) queryFailed(status int) {
 	}
 }
 
-// watch registers the gauges that read the store's state.
-func (m *selfMetrics) watch(s *Store) {
+// registerGauges registers the gauges that read the store's state.
+func (m *selfMetrics) registerGauges(s *Store) {
 	m.set.GetOrCreateGauge("binnacle_metrics_series", func() float64 { return float64(s.db.Head().NumSeries()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_resources", func() float64 { return float64(s.cache.resources.Load()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_points", func() float64 { return float64(s.cache.points.Load()) })

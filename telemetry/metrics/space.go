@@ -40,7 +40,7 @@ const spaceInterval = 100 * time.Millisecond
 // check returns an *Unavailable while nothing may be written.
 func (sp *space) check(now time.Time) error {
 	if next, ms := sp.next.Load(), now.UnixMilli(); ms >= next && sp.next.CompareAndSwap(next, ms+spaceInterval.Milliseconds()) {
-		sp.look()
+		sp.refresh()
 	}
 	var err error
 	switch torn := sp.torn.Load(); {
@@ -55,8 +55,8 @@ func (sp *space) check(now time.Time) error {
 	return &Unavailable{After: retryAfter, Err: err}
 }
 
-// look reads the free space, and logs when writes stop or resume.
-func (sp *space) look() {
+// refresh reads the free space, and logs when writes stop or resume.
+func (sp *space) refresh() {
 	if sp.minFree < 0 {
 		return
 	}

@@ -40,22 +40,22 @@ import (
 
 // Store is the metrics store. It is safe for concurrent use.
 type Store struct {
-	opts   Options
-	log    *slog.Logger
-	lock   fileutil.Releaser
-	db     *tsdb.DB
-	reg    *prometheus.Registry // the TSDB's and the engine's own metrics
-	parser parser.Parser
-	engine *promql.Engine
-	ranges *histsum.Engine    // in front of it
-	asked  promql.QueryEngine // in front of both: what queries go to
-	wider  *View              // see SetView
-	mender *mender
-	cache  *cache
-	table  *table
-	meta   *metaStore
-	bounds boundsTable
-	names  names
+	opts     Options
+	log      *slog.Logger
+	lock     fileutil.Releaser
+	db       *tsdb.DB
+	reg      *prometheus.Registry // the TSDB's and the engine's own metrics
+	parser   parser.Parser
+	engine   *promql.Engine
+	ranges   *histsum.Engine    // in front of it
+	asked    promql.QueryEngine // in front of both: what queries go to
+	wider    *View              // see SetView
+	repairer *repairer
+	cache    *cache
+	table    *table
+	meta     *metaStore
+	bounds   boundsTable
+	names    names
 	// knownSince is the time (Unix ms) beyond which the log that was replayed holds
 	// no sample: all younger ones came by this process.
 	knownSince int64
@@ -83,11 +83,11 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		opts:    o,
-		log:     o.Log.With("component", "metrics"),
-		parser:  parser.NewParser(parser.Options{}),
-		started: time.Now(),
-		mender:  newMender(),
+		opts:     o,
+		log:      o.Log.With("component", "metrics"),
+		parser:   parser.NewParser(parser.Options{}),
+		started:  time.Now(),
+		repairer: newRepairer(),
 	}
 	s.self = newSelfMetrics(o.Metrics)
 	s.meta = newMetaStore(s.self.namesLost)
@@ -115,8 +115,8 @@ func Open(o Options) (*Store, error) {
 	}
 	s.engine = newEngine(o, s.parser, s.reg, s.log)
 	s.ranges = histsum.New(s.engine, s.parser, o.Query.Timeout, o.Query.MaxSamples, keptResults(o))
-	s.asked = mendingEngine{s.ranges, s}
-	s.self.watch(s)
+	s.asked = repairingEngine{s.ranges, s}
+	s.self.registerGauges(s)
 	return s, nil
 }
 
@@ -138,14 +138,14 @@ func (s *Store) openDB() (err error) {
 	if err := format.Check("metrics", s.opts.Dir, formatVersion); err != nil {
 		return err
 	}
-	if err := s.mendFolders(); err != nil {
+	if err := s.repairFolders(); err != nil {
 		return err
 	}
-	if _, err := s.mendLogs(); err != nil {
+	if _, err := s.repairLogs(); err != nil {
 		return err
 	}
 	for _, suspects := range suspects {
-		if n, putErr := s.putAside(suspects, err); putErr != nil {
+		if n, putErr := s.quarantine(suspects, err); putErr != nil {
 			return putErr
 		} else if n == 0 && len(suspects) > 0 {
 			continue
@@ -172,10 +172,10 @@ func (s *Store) dbOptions() *tsdb.Options {
 	d.MaxExemplars = int64(o.MaxExemplars)
 	d.SeriesLifecycleCallback = s.table
 	d.BlockQuerierFunc = func(b tsdb.BlockReader, mint, maxt int64) (storage.Querier, error) {
-		return tsdb.NewBlockQuerier(s.mender.watch(b), mint, maxt)
+		return tsdb.NewBlockQuerier(s.repairer.watch(b), mint, maxt)
 	}
 	d.BlockChunkQuerierFunc = func(b tsdb.BlockReader, mint, maxt int64) (storage.ChunkQuerier, error) {
-		return tsdb.NewBlockChunkQuerier(s.mender.watch(b), mint, maxt)
+		return tsdb.NewBlockChunkQuerier(s.repairer.watch(b), mint, maxt)
 	}
 
 	// Blocks grow to a tenth of the retention, at most 31 days, as Prometheus
@@ -208,7 +208,7 @@ func (s *Store) Run(ctx context.Context) error {
 			return nil
 		case now := <-syncTick.C:
 			s.syncLogs(syncer)
-			s.tellLimits(ctx, now)
+			s.recordLimitEvents(ctx, now)
 		case now := <-sweepTick.C:
 			s.sweep(now)
 		}
@@ -219,7 +219,7 @@ func (s *Store) Run(ctx context.Context) error {
 // is safe to call twice.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
-		s.mender.close()
+		s.repairer.close()
 		s.saveMeta()
 		s.closeErr = errors.Join(s.engine.Close(), s.db.Close(), s.lock.Release())
 		if s.closeErr != nil {

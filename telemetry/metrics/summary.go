@@ -7,7 +7,7 @@ import (
 )
 
 func (w *writer) summary(res *resource, fam *family, dp *wire.Point) error {
-	t, err := w.when(dp.Time)
+	t, err := w.timestamp(dp.Time)
 	if err != nil {
 		return err
 	}

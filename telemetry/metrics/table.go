@@ -33,13 +33,13 @@ type owner struct {
 	series   atomic.Int64 // series of the owner that are in memory
 	points   atomic.Int64 // cache entries of the owner, see cache.go
 
-	limited atomic.Bool // its limit was hit since the last check
-	told    time.Time   // time of its last limit event; guarded by table.ownersMu
+	limited  atomic.Bool // its limit was hit since the last check
+	reported time.Time   // time of its last limit event; guarded by table.ownersMu
 }
 
-// room returns an error if o may not add a series, and marks the owner whose limit
+// checkLimit returns an error if o may not add a series, and marks the owner whose limit
 // was hit.
-func (t *table) room(o *owner) error {
+func (t *table) checkLimit(o *owner) error {
 	n, most := o.series.Load(), o.max
 	if n < most && o.parent != nil {
 		// A dynamic threshold, as in the shared buffers of switches: a sender may
@@ -194,7 +194,7 @@ func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, err
 		t.limited.Store(true)
 		return nil, fmt.Errorf("%w: %d series are in memory, at most %d are allowed", errSeriesLimit, n, t.all.max)
 	}
-	if err := t.room(o); err != nil {
+	if err := t.checkLimit(o); err != nil {
 		return nil, err
 	}
 	room.lbls, room.owner, room.hash = lbls, o, hash

@@ -74,19 +74,19 @@ type writer struct {
 	exemplarCount int
 	exemplarsLost int
 
-	resKey   []byte // of the resource being written
-	locked   *resource
-	family0  *family // the family before, in the resource
-	point0   *point  // the point before, in the family
-	labels   labelBuilder
-	buckets  bucketEncoder
-	expo     expo
-	explicit explicit
-	exs      []exemplar.Exemplar
-	room     *pointRoom
+	resKey     []byte // of the resource being written
+	locked     *resource
+	prevFamily *family // the family before, in the resource
+	prevPoint  *point  // the point before, in the family
+	labels     labelBuilder
+	buckets    bucketEncoder
+	expo       expo
+	explicit   explicit
+	exs        []exemplar.Exemplar
+	room       *pointArena
 }
 
-var writers = sync.Pool{New: func() any { return &writer{room: new(pointRoom)} }}
+var writers = sync.Pool{New: func() any { return &writer{room: new(pointArena)} }}
 
 func (w *writer) begin(s *Store, o binnacle.Origin, now time.Time) {
 	w.s, w.origin = s, o
@@ -110,7 +110,7 @@ func (w *writer) release() {
 	writers.Put(w)
 }
 
-// commit stores the batch and counts what came of it.
+// commit stores the batch and updates the counters.
 func (w *writer) commit() error {
 	start := time.Now()
 	err := w.app.Commit()
@@ -140,7 +140,7 @@ func (w *writer) resource(rm *wire.Resource) {
 	res.used = w.now
 
 	newest := int64(math.MinInt64)
-	w.family0 = nil
+	w.prevFamily = nil
 	for i := range rm.Metrics {
 		newest = max(newest, w.metric(res, &rm.Metrics[i]))
 	}
@@ -167,7 +167,7 @@ func (w *writer) metric(res *resource, m *wire.Metric) int64 {
 		return math.MinInt64
 	}
 	before := fam.at
-	w.point0 = nil
+	w.prevPoint = nil
 	store := (*writer).number
 	switch m.Type {
 	case wire.Histogram:
@@ -188,8 +188,8 @@ func (w *writer) metric(res *resource, m *wire.Metric) int64 {
 	return fam.at
 }
 
-// when returns a point's time in Unix milliseconds, or why it cannot be.
-func (w *writer) when(ts uint64) (int64, error) {
+// timestamp validates a point's time and returns it in Unix milliseconds.
+func (w *writer) timestamp(ts uint64) (int64, error) {
 	t := millis(ts)
 	switch {
 	case ts == 0:
@@ -200,8 +200,7 @@ func (w *writer) when(ts uint64) (int64, error) {
 	return t, nil
 }
 
-// stored handles the outcome of an append: exemplars that were not taken are
-// no loss of the sample.
+// stored filters an append's error. Rejected exemplars do not fail the sample.
 func (w *writer) stored(err error) error {
 	if err == nil {
 		return nil // before errors.As, which allocates

@@ -27,8 +27,8 @@ import (
 // inspectEvery is how often all blocks are scrubbed, beginning at the start.
 const inspectEvery = 24 * time.Hour
 
-// mender tracks the blocks that queries could not read.
-type mender struct {
+// repairer tracks the blocks that queries could not read.
+type repairer struct {
 	mu   sync.Mutex      // held while blocks are mended
 	ctx  context.Context // for repairs, which outlive the query that started them
 	stop context.CancelFunc
@@ -38,31 +38,31 @@ type mender struct {
 	suspects map[string]error
 }
 
-func newMender() *mender {
-	m := &mender{suspects: map[string]error{}}
+func newRepairer() *repairer {
+	m := &repairer{suspects: map[string]error{}}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }
 
-func (m *mender) close() {
+func (m *repairer) close() {
 	m.stop()
 	m.wg.Wait()
 }
 
-func (m *mender) suspect(block string, err error) {
+func (m *repairer) suspect(block string, err error) {
 	m.known.Lock()
 	defer m.known.Unlock()
 	m.suspects[block] = err
 }
 
-func (m *mender) suspicious() bool {
+func (m *repairer) suspicious() bool {
 	m.known.Lock()
 	defer m.known.Unlock()
 	return len(m.suspects) > 0
 }
 
-// take returns the suspects and forgets them.
-func (m *mender) take() map[string]error {
+// drain returns the suspects and forgets them.
+func (m *repairer) drain() map[string]error {
 	m.known.Lock()
 	defer m.known.Unlock()
 	taken := m.suspects
@@ -71,7 +71,7 @@ func (m *mender) take() map[string]error {
 }
 
 // watch wraps a block on disk, so that read errors mark it as suspect.
-func (m *mender) watch(b tsdb.BlockReader) tsdb.BlockReader {
+func (m *repairer) watch(b tsdb.BlockReader) tsdb.BlockReader {
 	if block, ok := b.(*tsdb.Block); ok {
 		return watched{block, m}
 	}
@@ -80,7 +80,7 @@ func (m *mender) watch(b tsdb.BlockReader) tsdb.BlockReader {
 
 type watched struct {
 	*tsdb.Block
-	m *mender
+	m *repairer
 }
 
 // found marks the block as suspect, and adds its ID to the error.
@@ -141,16 +141,16 @@ func (r watchedChunks) ChunkOrIterable(m chunks.Meta) (chunkenc.Chunk, chunkenc.
 	return c, it, r.of.found(err)
 }
 
-// mendSuspects repairs the blocks that queries could not read. It reports whether a
+// repairSuspects repairs the blocks that queries could not read. It reports whether a
 // retry may succeed.
-func (s *Store) mendSuspects(ctx context.Context) bool {
-	s.mender.mu.Lock()
-	defer s.mender.mu.Unlock()
-	suspects := s.mender.take()
+func (s *Store) repairSuspects(ctx context.Context) bool {
+	s.repairer.mu.Lock()
+	defer s.repairer.mu.Unlock()
+	suspects := s.repairer.drain()
 	mended := false
 	for _, b := range s.db.Blocks() {
 		if err := suspects[b.Meta().ULID.String()]; err != nil {
-			mended = s.mendBlock(ctx, b, err) || mended
+			mended = s.repairBlock(ctx, b, err) || mended
 		}
 	}
 	s.reloadBlocks(ctx, mended)
@@ -181,15 +181,15 @@ func (s *Store) inspectBlocks(ctx context.Context) {
 		if err != nil || found == nil {
 			continue
 		}
-		s.mender.mu.Lock()
-		s.reloadBlocks(ctx, s.mendBlock(ctx, b, found))
-		s.mender.mu.Unlock()
+		s.repairer.mu.Lock()
+		s.reloadBlocks(ctx, s.repairBlock(ctx, b, found))
+		s.repairer.mu.Unlock()
 	}
 }
 
-// mendBlock quarantines a damaged block and rewrites it without the unreadable
+// repairBlock quarantines a damaged block and rewrites it without the unreadable
 // parts. The TSDB switches to the new block when it reloads.
-func (s *Store) mendBlock(ctx context.Context, b *tsdb.Block, found error) bool {
+func (s *Store) repairBlock(ctx context.Context, b *tsdb.Block, found error) bool {
 	meta := b.Meta()
 	aside := filepath.Join(s.opts.Dir, corruptDir, meta.ULID.String())
 	if _, err := os.Stat(b.Dir()); err != nil {
@@ -239,48 +239,48 @@ func (s *Store) reloadBlocks(ctx context.Context, changed bool) {
 	}
 }
 
-// mendingEngine repairs a damaged block that failed a query, and retries the query.
-type mendingEngine struct {
+// repairingEngine repairs a damaged block that failed a query, and retries the query.
+type repairingEngine struct {
 	promql.QueryEngine
 	s *Store
 }
 
 // NewInstantQuery implements promql.QueryEngine.
-func (e mendingEngine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, ts time.Time) (promql.Query, error) {
+func (e repairingEngine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, ts time.Time) (promql.Query, error) {
 	return e.newQuery(func() (promql.Query, error) { return e.QueryEngine.NewInstantQuery(ctx, q, opts, qs, ts) })
 }
 
 // NewRangeQuery implements promql.QueryEngine.
-func (e mendingEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, start, end time.Time, interval time.Duration) (promql.Query, error) {
+func (e repairingEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, start, end time.Time, interval time.Duration) (promql.Query, error) {
 	return e.newQuery(func() (promql.Query, error) {
 		return e.QueryEngine.NewRangeQuery(ctx, q, opts, qs, start, end, interval)
 	})
 }
 
-func (e mendingEngine) newQuery(make func() (promql.Query, error)) (promql.Query, error) {
+func (e repairingEngine) newQuery(make func() (promql.Query, error)) (promql.Query, error) {
 	q, err := make()
 	if err != nil {
 		return nil, err
 	}
-	return &mendingQuery{Query: q, s: e.s, again: make}, nil
+	return &repairingQuery{Query: q, s: e.s, again: make}, nil
 }
 
-type mendingQuery struct {
+type repairingQuery struct {
 	promql.Query
 	s     *Store
 	again func() (promql.Query, error)
 }
 
 // Exec implements promql.Query.
-func (q *mendingQuery) Exec(ctx context.Context) *promql.Result {
+func (q *repairingQuery) Exec(ctx context.Context) *promql.Result {
 	res := q.Query.Exec(ctx)
-	if res.Err == nil || ctx.Err() != nil || !q.s.mender.suspicious() {
+	if res.Err == nil || ctx.Err() != nil || !q.s.repairer.suspicious() {
 		return res
 	}
 	// Finish the repair even if the client leaves, because the next query needs it
 	// too.
 	done := make(chan bool, 1)
-	q.s.mender.wg.Go(func() { done <- q.s.mendSuspects(q.s.mender.ctx) })
+	q.s.repairer.wg.Go(func() { done <- q.s.repairSuspects(q.s.repairer.ctx) })
 	select {
 	case <-ctx.Done():
 		return res

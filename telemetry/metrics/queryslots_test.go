@@ -11,13 +11,13 @@ import (
 // other caller to be served at once.
 func TestFairPlaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(8, time.Minute)
+		p := newQuerySlots(8, time.Minute)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		refused := make(chan bool, 16)
 		for range 16 {
 			go func() {
-				leave, err := p.enter(ctx, "heavy")
+				leave, err := p.acquire(ctx, "heavy")
 				refused <- err != nil
 				if err == nil {
 					time.Sleep(30 * time.Second)
@@ -31,7 +31,7 @@ func TestFairPlaces(t *testing.T) {
 		}
 		start := time.Now()
 		for _, caller := range []string{"a", "b", "a", "c"} {
-			leave, err := p.enter(ctx, caller)
+			leave, err := p.acquire(ctx, caller)
 			if err != nil || time.Since(start) != 0 {
 				t.Errorf("another caller: %v after %s; want a place at once", err, time.Since(start))
 				continue
@@ -56,19 +56,19 @@ func TestFairPlaces(t *testing.T) {
 // TestPlacesGivenUp has callers leave while they wait.
 func TestPlacesGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(1, time.Second)
-		leave, err := p.enter(t.Context(), "a")
+		p := newQuerySlots(1, time.Second)
+		leave, err := p.acquire(t.Context(), "a")
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := p.enter(ctx, "b"); err == nil {
+		if _, err := p.acquire(ctx, "b"); err == nil {
 			t.Error("a second request had the only place")
 		}
 		leave()
 		leave() // twice is once
-		if again, err := p.enter(t.Context(), "b"); err != nil {
+		if again, err := p.acquire(t.Context(), "b"); err != nil {
 			t.Error(err)
 		} else {
 			again()

@@ -6,8 +6,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// fed records that a target received a point, even one without an increase.
-func (a *Aggregator) fed(t *target) {
+// markFed records that a target received a point, even one without an increase.
+func (a *Aggregator) markFed(t *target) {
 	at := a.in.cur.t
 	life := int64(0)
 	for ; t != nil && t.fed != at; t = t.shared {
@@ -37,7 +37,7 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 		}
 		return
 	}
-	as := manner{
+	as := timing{
 		from: from,
 		at:   in.cur.t,
 		// Windows can file a late increase under its own time, but a roll-up counter
@@ -48,17 +48,17 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 	if as.late {
 		a.self.late.Add(int(inc.count))
 	}
-	a.book(t, inc, as)
+	a.record(t, inc, as)
 	if t.shared == nil {
 		return
 	}
-	if in.as.from != 0 && !in.as.same(as) {
+	if in.timing.from != 0 && !in.timing.same(as) {
 		a.flush()
 	}
-	if in.as.from == 0 {
-		in.as = as
+	if in.timing.from == 0 {
+		in.timing = as
 	}
-	in.as.at, in.as.from = max(in.as.at, as.at), min(in.as.from, from)
+	in.timing.at, in.timing.from = max(in.timing.at, as.at), min(in.timing.from, from)
 	if t.shared.pending == nil {
 		t.shared.pending = in.newPending()
 		in.pending = append(in.pending, t.shared)
@@ -66,8 +66,8 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 	t.shared.pending.add(inc)
 }
 
-// manner is the timing of an increase, which decides where it is recorded.
-type manner struct {
+// timing is the timing of an increase, which decides where it is recorded.
+type timing struct {
 	from  int64 // Unix ns; 0 means unset
 	at    int64
 	late  bool // too old for the roll-ups
@@ -75,18 +75,18 @@ type manner struct {
 }
 
 // same reports whether two increases can be recorded as one.
-func (m manner) same(o manner) bool {
+func (m timing) same(o timing) bool {
 	return m.late == o.late && m.fresh == o.fresh && slotOf(m.at, fineStep) == slotOf(o.at, fineStep)
 }
 
-// book adds an increase to t's own aggregates and roll-ups, but not to its shared
+// record adds an increase to t's own aggregates and roll-ups, but not to its shared
 // target.
-func (a *Aggregator) book(t *target, inc *increase, as manner) {
+func (a *Aggregator) record(t *target, inc *increase, as timing) {
 	in := &a.in
 	t.count(inc.count)
 	now := in.wall / int64(time.Second)
 	for _, k := range t.keys {
-		k.book(t.outcome, inc, as.at, now, &in.space)
+		k.record(t.outcome, inc, as.at, now, &in.space)
 	}
 	if as.late {
 		return
@@ -108,9 +108,9 @@ func (a *Aggregator) flush() {
 	in.cluster.reset()
 	cluster := false
 	for _, t := range in.pending {
-		inc := t.pending.take(in.buckets)
+		inc := t.pending.drain(in.buckets)
 		in.buckets = inc.buckets[:0]
-		a.book(t, &inc, in.as)
+		a.record(t, &inc, in.timing)
 		if t.cluster {
 			cluster = true
 			in.cluster.add(t.outcome, &inc)
@@ -118,25 +118,25 @@ func (a *Aggregator) flush() {
 		in.spare, t.pending = append(in.spare, t.pending), nil
 	}
 	if cluster {
-		a.chart.book(&in.cluster, in.as.from, in.as.at, now)
+		a.chart.record(&in.cluster, in.timing.from, in.timing.at, now)
 	}
-	in.pending, in.as = in.pending[:0], manner{}
+	in.pending, in.timing = in.pending[:0], timing{}
 }
 
-// booking sums increases of all outcomes.
-type booking struct {
+// outcomeSums sums increases of all outcomes.
+type outcomeSums struct {
 	n [binnacle.NumOutcomes]uint64
 	h dense
 }
 
-func (b *booking) reset() {
+func (b *outcomeSums) reset() {
 	b.n = [binnacle.NumOutcomes]uint64{}
 	b.h.reset()
 }
 
 // add adds an increase of one outcome. Rate-limited requests do not count toward
 // latency, because they never reach the service.
-func (b *booking) add(o binnacle.Outcome, inc *increase) {
+func (b *outcomeSums) add(o binnacle.Outcome, inc *increase) {
 	b.n[o] += inc.count
 	if o != binnacle.Limited {
 		b.h.addIncrease(inc)
@@ -167,8 +167,8 @@ func (p *pending) add(inc *increase) {
 	p.h.addIncrease(inc)
 }
 
-// take returns the sum and empties p. The result's buckets use mem.
-func (p *pending) take(mem []bucket) increase {
+// drain returns the sum and empties p. The result's buckets use mem.
+func (p *pending) drain(mem []bucket) increase {
 	inc := p.inc
 	inc.zero = p.h.zero
 	inc.buckets = p.h.list(mem[:0])

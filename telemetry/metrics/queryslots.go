@@ -10,52 +10,52 @@ import (
 	"time"
 )
 
-// places limits the concurrent requests to Handler. A quarter of the slots is
+// querySlots limits the concurrent requests to Handler. A quarter of the slots is
 // reserved for callers with no running request, so nobody waits behind another's
 // heavy queries. Each caller may queue as many requests as there are slots.
-type places struct {
-	size, kept int
-	timeout    time.Duration
+type querySlots struct {
+	size, reserved int
+	timeout        time.Duration
 
 	mu      sync.Mutex
 	taken   int
 	running map[string]int // by caller
-	queue   []*visitor     // in the order in which they came
+	queue   []*waiter      // in the order in which they came
 }
 
-// visitor is a queued request.
-type visitor struct {
-	caller string
-	let    chan struct{} // closed when it gets a slot
+// waiter is a queued request.
+type waiter struct {
+	caller  string
+	granted chan struct{} // closed when it gets a slot
 }
 
-// mostWaiting limits the queued requests of all callers, per slot.
-const mostWaiting = 16
+// maxWaiting limits the queued requests of all callers, per slot.
+const maxWaiting = 16
 
-func newPlaces(size int, timeout time.Duration) *places {
-	p := &places{size: size, timeout: timeout, running: map[string]int{}}
+func newQuerySlots(size int, timeout time.Duration) *querySlots {
+	p := &querySlots{size: size, timeout: timeout, running: map[string]int{}}
 	if size > 1 {
-		p.kept = max(1, size/4)
+		p.reserved = max(1, size/4)
 	}
 	return p
 }
 
 // free reports whether the caller may have a slot now.
-func (p *places) free(caller string) bool {
+func (p *querySlots) free(caller string) bool {
 	if p.running[caller] > 0 {
-		return p.taken < p.size-p.kept
+		return p.taken < p.size-p.reserved
 	}
 	return p.taken < p.size
 }
 
-func (p *places) take(caller string) {
+func (p *querySlots) grant(caller string) {
 	p.taken++
 	p.running[caller]++
 }
 
-// enter waits for a slot. The caller must call leave.
-func (p *places) enter(ctx context.Context, caller string) (leave func(), _ error) {
-	leave = sync.OnceFunc(func() { p.leave(caller) })
+// acquire waits for a slot. The caller must call leave.
+func (p *querySlots) acquire(ctx context.Context, caller string) (leave func(), _ error) {
+	leave = sync.OnceFunc(func() { p.release(caller) })
 	p.mu.Lock()
 	waiting := 0
 	for _, v := range p.queue {
@@ -64,19 +64,19 @@ func (p *places) enter(ctx context.Context, caller string) (leave func(), _ erro
 		}
 	}
 	if waiting == 0 && p.free(caller) {
-		p.take(caller)
+		p.grant(caller)
 		p.mu.Unlock()
 		return leave, nil
 	}
-	if waiting >= p.size || len(p.queue) >= mostWaiting*p.size {
+	if waiting >= p.size || len(p.queue) >= maxWaiting*p.size {
 		defer p.mu.Unlock()
 		return nil, fmt.Errorf("%d queries are running, %d of them yours, and %d of yours wait: try again later", p.taken, p.running[caller], waiting)
 	}
-	v := &visitor{caller, make(chan struct{})}
+	v := &waiter{caller, make(chan struct{})}
 	p.queue = append(p.queue, v)
 	p.mu.Unlock()
 	select {
-	case <-v.let:
+	case <-v.granted:
 		return leave, nil
 	case <-ctx.Done():
 	}
@@ -92,25 +92,25 @@ func (p *places) enter(ctx context.Context, caller string) (leave func(), _ erro
 	return nil, fmt.Errorf("other queries were running for %s: try again later", p.timeout)
 }
 
-func (p *places) leave(caller string) {
+func (p *querySlots) release(caller string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.taken--
 	if p.running[caller]--; p.running[caller] == 0 {
 		delete(p.running, caller)
 	}
-	p.queue = slices.DeleteFunc(p.queue, func(v *visitor) bool {
+	p.queue = slices.DeleteFunc(p.queue, func(v *waiter) bool {
 		if !p.free(v.caller) {
 			return false
 		}
-		p.take(v.caller)
-		close(v.let)
+		p.grant(v.caller)
+		close(v.granted)
 		return true
 	})
 }
 
 // counts returns how many requests are worked on and how many wait.
-func (p *places) counts() (running, waiting int) {
+func (p *querySlots) counts() (running, waiting int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.taken, len(p.queue)

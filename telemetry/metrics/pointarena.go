@@ -2,11 +2,11 @@ package metrics
 
 import "strings"
 
-// pointRoom allocates new points and their keys in bulk. After a gateway restarts,
+// pointArena allocates new points and their keys in bulk. After a gateway restarts,
 // all its series are new, and single allocations would be much of the cost. A piece
 // lives as long as any of its points, which usually expire together. The zero value
 // is ready. It is not safe for concurrent use.
-type pointRoom struct {
+type pointArena struct {
 	plain  []point
 	shaped []shapedPoint
 	keys   strings.Builder
@@ -26,7 +26,7 @@ const (
 )
 
 // next returns an empty point, the same one until taken is called.
-func (r *pointRoom) next(shaped bool) *point {
+func (r *pointArena) next(shaped bool) *point {
 	if !shaped {
 		if len(r.plain) == 0 {
 			r.plain = make([]point, pointPiece)
@@ -44,7 +44,7 @@ func (r *pointRoom) next(shaped bool) *point {
 }
 
 // taken marks the point from next as used.
-func (r *pointRoom) taken(p *point) {
+func (r *pointArena) taken(p *point) {
 	if p.shape == nil {
 		r.plain = r.plain[1:]
 	} else {
@@ -53,7 +53,7 @@ func (r *pointRoom) taken(p *point) {
 }
 
 // key returns a copy of key.
-func (r *pointRoom) key(key []byte) string {
+func (r *pointArena) key(key []byte) string {
 	if r.keys.Cap()-r.keys.Len() < len(key) {
 		r.keys.Reset()
 		r.keys.Grow(max(keyPiece, len(key)))

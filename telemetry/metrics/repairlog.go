@@ -21,27 +21,27 @@ import (
 	"github.com/binnacle-project/binnacle/state/recordlog"
 )
 
-// mendLogs repairs the TSDB's logs before it starts, and returns the number of
+// repairLogs repairs the TSDB's logs before it starts, and returns the number of
 // repaired segments. The TSDB would delete everything after the first damaged
 // record. Instead, a damaged segment is quarantined and rewritten with its intact
 // records.
 //
 // A torn last record is normal after a kill, and the TSDB truncates it.
-func (s *Store) mendLogs() (mended int, _ error) {
+func (s *Store) repairLogs() (mended int, _ error) {
 	wal := filepath.Join(s.opts.Dir, "wal")
 	first := 0 // segment after the checkpoint, or of all
 	if dir, n, err := wlog.LastCheckpoint(wal); err == nil {
 		first = n + 1
-		if mended, err = s.mendLog(dir, -1); err != nil {
+		if mended, err = s.repairLog(dir, -1); err != nil {
 			return mended, fmt.Errorf("read the log %s: %w", dir, err)
 		}
 	}
-	n, err := s.mendLog(wal, first)
+	n, err := s.repairLog(wal, first)
 	if mended += n; err != nil {
 		return mended, fmt.Errorf("read the log %s: %w", wal, err)
 	}
 	wbl := filepath.Join(s.opts.Dir, "wbl")
-	n, err = s.mendLog(wbl, -1)
+	n, err = s.repairLog(wbl, -1)
 	if mended += n; err != nil {
 		return mended, fmt.Errorf("read the log %s: %w", wbl, err)
 	}
@@ -51,9 +51,9 @@ func (s *Store) mendLogs() (mended int, _ error) {
 // maxMissing limits the empty files that are created in place of missing ones.
 const maxMissing = 1000
 
-// mendLog repairs one log. Unless first is negative, segments must exist from that
+// repairLog repairs one log. Unless first is negative, segments must exist from that
 // number on.
-func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
+func (s *Store) repairLog(dir string, first int) (mended int, _ error) {
 	segments, err := segmentsIn(dir)
 	if err != nil || len(segments) == 0 && first <= 0 {
 		return 0, err
@@ -86,7 +86,7 @@ func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
 		if found.Places == 0 && (!found.Torn || i == last) {
 			continue
 		}
-		if err := s.mendSegment(path); err != nil {
+		if err := s.repairSegment(path); err != nil {
 			return mended, err
 		}
 		mended++
@@ -94,8 +94,8 @@ func (s *Store) mendLog(dir string, first int) (mended int, _ error) {
 	return mended, nil
 }
 
-// mendSegment rewrites a segment with its intact records.
-func (s *Store) mendSegment(path string) error {
+// repairSegment rewrites a segment with its intact records.
+func (s *Store) repairSegment(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
