@@ -188,7 +188,7 @@ func (l *faultLab) run(f groupFault, run int, sum *faultResult) {
 	victim, survivor := l.by[name], l.by[l.except(name)[run%2]]
 	judged, want := faultBackend, api.RolloutCompleted
 	if run%2 == 1 {
-		judged, want = "http://127.0.0.1:1", api.RolloutFailed
+		judged, want = "http://127.0.0.1:8099", api.RolloutFailed
 	}
 	id := l.startRollout(survivor, judged, []api.NewStep{{Nodes: 3, Bake: 12}, {Percent: 100}})
 

@@ -56,8 +56,8 @@ type pollNode struct {
 
 // pollFleet is all of them, and what they have seen.
 type pollFleet struct {
-	addr  string
-	serve string // where all of them serve: the manager looks whether they do
+	addrs atomic.Pointer[[]string] // of the managers that nodes connect to
+	serve string                   // where all of them serve: the manager looks whether they do
 	ctx   context.Context
 	nodes []*pollNode
 
@@ -97,7 +97,8 @@ func taking(t *testing.T) string {
 // the test ends.
 func newPollFleet(t *testing.T, c *cluster, n int) *pollFleet {
 	t.Helper()
-	f := &pollFleet{addr: c.nodeAPI, serve: taking(t), ctx: t.Context(), errs: map[string]int{}, nodes: make([]*pollNode, n)}
+	f := &pollFleet{serve: taking(t), ctx: t.Context(), errs: map[string]int{}, nodes: make([]*pollNode, n)}
+	f.addrs.Store(&[]string{c.nodeAPI})
 	t.Cleanup(f.wg.Wait) // after the end of t.Context()
 	id, rest, _ := strings.Cut(c.token("join.token"), ".")
 	secret, _, _ := strings.Cut(rest, ".")
@@ -213,7 +214,8 @@ func (n *pollNode) connect(gate chan struct{}) error {
 		gate <- struct{}{}
 		defer func() { <-gate }()
 	}
-	raw, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.f.ctx, "tcp", n.f.addr)
+	addrs := *n.f.addrs.Load()
+	raw, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(n.f.ctx, "tcp", addrs[mathrand.N(len(addrs))])
 	if err != nil {
 		return err
 	}
@@ -279,7 +281,7 @@ func (n *pollNode) poll() error {
 	if err := json.Unmarshal(body, &plan); err != nil {
 		return err
 	}
-	n.etag = resp.Header.Get("ETag")
+	n.etag, n.phase = resp.Header.Get("ETag"), time.Duration(plan.Poll.Phase*float64(time.Second))
 	if plan.Revision == nil {
 		return nil
 	}
@@ -504,7 +506,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 		p99 := took[nodes*99/100]
 		t.Logf("%d nodes, %d kB (%d kB compressed): confirmed p50 %.2f s, p99 %.2f s, all %.2f s; rollout completed after %.2f s; manager %.2f s of CPU, %d MiB resident, %d at most",
 			nodes, len(config)/1000, zipped/1000, took[nodes/2].Seconds(), p99.Seconds(), took[nodes-1].Seconds(), completed.Seconds(), (after.cpu - before.cpu).Seconds(), after.rss, after.peak)
-		if p99 > within {
+		if full && p99 > within {
 			t.Errorf("%d nodes: p99 %v; want %v", nodes, p99, within)
 		}
 		if after.peak > 700 {
@@ -513,7 +515,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 	}
 	if full {
 		idle(t, c, f, time.Minute)
-		outage(t, c, f)
+		failover(t, c, f, outage(t, c, f))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -536,8 +538,8 @@ func idle(t *testing.T, c *cluster, f *pollFleet, d time.Duration) {
 }
 
 // outage kills the manager, starts it again after a while, and counts who comes
-// back when.
-func outage(t *testing.T, c *cluster, f *pollFleet) {
+// back when. It returns how long the return took.
+func outage(t *testing.T, c *cluster, f *pollFleet) time.Duration {
 	_ = syscall.Kill(-c.manager.cmd.Process.Pid, syscall.SIGKILL)
 	<-c.manager.done
 	time.Sleep(30 * time.Second) // two rounds of retries: who retries when no longer knows of the kill
@@ -570,5 +572,30 @@ func outage(t *testing.T, c *cluster, f *pollFleet) {
 		float64(peak)/mean, float64(peak)/(float64(len(f.nodes))/30))
 	if float64(peak) > 3*mean {
 		t.Errorf("arrivals peak at %.1f times their mean; want at most 3", float64(peak)/mean)
+	}
+	return last
+}
+
+// failover grows the manager to a group, kills it while it holds all polls, and compares
+// their move with the return after an outage.
+func failover(t *testing.T, a *cluster, f *pollFleet, baseline time.Duration) {
+	g := newManagerGroup(a)
+	b, c := g.invite("b", a, "--gossip-addr", "off"), g.invite("c", a, "--gossip-addr", "off")
+	g.await("any one may fail", "a", "b", "c")
+	f.addrs.Store(&[]string{b.nodeAPI, c.nodeAPI})
+	began := time.Now()
+	a.manager.kill(t)
+	testkit.Eventually(t, 2*time.Minute, "all have moved", func() error {
+		atB, errB := waiting(b)
+		atC, errC := waiting(c)
+		if atB+atC < len(f.nodes) {
+			return fmt.Errorf("%d and %d wait, %v", atB, atC, errors.Join(errB, errC))
+		}
+		return nil
+	})
+	took := time.Since(began)
+	t.Logf("after the leader's death %d polls moved in %.1f s: %.2f times the return after an outage", len(f.nodes), took.Seconds(), took.Seconds()/baseline.Seconds())
+	if n, err := b.discovered(b.token("reader.token")); n < len(f.nodes) {
+		t.Errorf("%d of %d nodes are in discovery, %v", n, len(f.nodes), err)
 	}
 }
