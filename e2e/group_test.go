@@ -234,6 +234,19 @@ func TestManagerGroupRefuses(t *testing.T) {
 	b.runManager()
 	g.add("c", prepareManager(t), "--join", a.nodeAPI, "--join-secret-file", textFile(t, secret))
 	g.await("3 managers: any one may fail", "a", "b", "c")
+
+	// The founder that lost its state founds no second cluster. It replaces its old entry.
+	a.manager.stop(t)
+	if err := os.RemoveAll(filepath.Join(a.dataDir(), "state")); err != nil {
+		t.Fatal(err)
+	}
+	start(t, "founder", "binnacle-manager", a.args...).endsWith(t, "belongs to a group and has no control state")
+	a.args = append(a.args, "--join", g.by["c"].nodeAPI)
+	for range 2 { // and two more join in the same moment
+		start(t, "manager", "binnacle-manager", prepareManager(t, "--join", g.by["c"].nodeAPI, "--join-secret-file", textFile(t, secret)).args...)
+	}
+	a.runManager()
+	g.await("5 managers: any 2 may fail", "a", "b", "c")
 }
 
 // TestManagerGroupOnExternalEtcd moves a cluster into an etcd with its default limits

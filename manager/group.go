@@ -41,7 +41,9 @@ func (m *Manager) openState(ctx context.Context) error {
 }
 
 func (m *Manager) runGroup(ctx context.Context) error {
-	local := peering.Local{HTTPAddr: m.HTTPAddr(), Ready: m.ready.Load, Changed: m.setSeeds, Record: m.record, AuditKey: m.auditKey}
+	local := peering.Local{
+		HTTPAddr: m.HTTPAddr(), Ready: m.ready.Load, Changed: m.setSeeds, Rejoined: m.registry.Rejoined, Record: m.record, AuditKey: m.auditKey,
+	}
 	if m.gossip != nil {
 		local.GossipAddr = m.gossip.Addr().String()
 	}

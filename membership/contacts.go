@@ -149,7 +149,7 @@ func (r *Registry) Contacts(after uint64) (page []Contact, more bool) {
 func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) {
 	r.sign(c.Node, func(n *node) {
 		have, s := &n.contact, &n.signs
-		lastPoll := s.LastPoll
+		was := *s
 		if newest = have.isOlder(from, c, asked); newest {
 			have.report, have.reported, have.reportedAt = c.Report, c.Reported.before(asked), from
 			n.peer = cmp.Or(c.Peer, n.peer)
@@ -169,7 +169,10 @@ func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) 
 				p.ask() // if the node is still here, its next poll says so
 			}
 		}
-		s.LastPoll = latest(s.LastPoll, lastPoll)
+		s.LastPoll = latest(s.LastPoll, was.LastPoll)
+		if !s.LastPoll.After(latest(was.LostBefore, was.DownBefore)) { // an old contact brings nobody back
+			s.LostBefore, s.DownBefore = was.LostBefore, was.DownBefore
+		}
 	})
 	return newest
 }

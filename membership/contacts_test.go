@@ -83,6 +83,18 @@ func TestContacts(t *testing.T) {
 			p.a.reg.SetGossip(gossip.Event{Kind: gossip.Dead, Member: gossip.Member{ID: p.id}, At: time.Now()})
 			p.after(4*time.Second, p.a, api.Unreachable)
 		},
+		"a contact that is repeated does not refute gossip": func(_ *testing.T, p *pair) {
+			p.a.reg.SetGossip(gossip.Event{Kind: gossip.Dead, Member: gossip.Member{ID: p.id}, At: time.Now()})
+			p.exchange()
+			p.after(4*time.Second, p.a, api.Unreachable)
+		},
+		"an old contact revives nobody after a restart": func(_ *testing.T, p *pair) {
+			p.after(time.Hour, p.a, api.Down)
+			p.a.stop()
+			p.a.start(nil)
+			p.exchange()
+			p.after(0, p.a, api.Down)
+		},
 		"the leader alone records a loss": func(t *testing.T, p *pair) {
 			p.endPoll(true)
 			p.exchange()

@@ -79,9 +79,9 @@ func chooseTraffic(all []candidate, now time.Time) []api.Node {
 // stops is never among them. ledger gives the ledger of a node, nil for none; it is called without
 // a lock. The caller owns the slice.
 func (r *Registry) InTraffic(now time.Time, ledger func(binnacle.NodeID) *api.Ledger) []api.Node {
+	follows := !r.o.Store.Leads() && (r.o.Leaderless == nil || !r.o.Leaderless())
 	r.mu.RLock()
 	all := make([]candidate, 0, len(r.nodes))
-	follows := !r.o.Store.Leads()
 	for _, n := range r.nodes {
 		if !n.rec.Revoked.IsZero() || !n.serving || !n.signs.DrainingSince.IsZero() || !n.signs.LeftAt.IsZero() {
 			continue

@@ -55,6 +55,9 @@ type RegistryOptions struct {
 	Reach func(ctx context.Context, address string, peer netip.Addr) error
 	// Removed is called for a node that another manager forgot or revoked. It may be nil.
 	Removed func(binnacle.NodeID)
+	// Leaderless reports whether all managers answer and none can lead, as with full
+	// disks. Discovery then goes by this manager's own signs. It may be nil.
+	Leaderless func() bool
 	// Log and Metrics (binnacle_nodes, binnacle_enrollments_total …) may be nil.
 	Log     *slog.Logger
 	Metrics *metrics.Set

@@ -150,7 +150,7 @@ func (n *node) proved(now time.Time, p Periods) {
 	}
 	// Gossip was wrong about a death if the polls did not agree with it then: a
 	// node that died and came back is no contradiction.
-	if s.Gossip == gossip.Dead && s.PollBroken.IsZero() && s.LeftAt.IsZero() && now.Sub(s.LastPoll) < p.PollWithin {
+	if s.Gossip == gossip.Dead && !now.Before(s.GossipAt) && s.PollBroken.IsZero() && s.LeftAt.IsZero() && now.Sub(s.LastPoll) < p.PollWithin {
 		if !hintsWrong(*s, now, p) {
 			s.GossipWrongSince = now
 		}

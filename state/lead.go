@@ -74,6 +74,9 @@ func (s *Store) Holds(l Lead) bool {
 // answers ErrConflict otherwise. Writes pass only once all Followers know what the
 // leader before wrote. TakeLead, RenewLead and Resign must not overlap.
 func (s *Store) TakeLead(ctx context.Context, id string, was Lead) error {
+	if err := s.Sync(ctx); err != nil { // a manager that cannot catch up must not block the others
+		return fmt.Errorf("take the lead: %w", err)
+	}
 	began := time.Now()
 	term, err := s.eng.Commit(ctx, []Cond{{leaderKey, was.term}, {renewalKey, was.renewal}}, []Op{OpPut(leaderKey, []byte(id))})
 	if err == nil {

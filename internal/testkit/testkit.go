@@ -6,8 +6,9 @@ package testkit
 import (
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -44,25 +45,28 @@ func poll(timeout, interval time.Duration, cond func() bool) bool {
 	return true
 }
 
-// usedPorts holds the ports that FreePort has returned. The kernel may offer
-// a port again before the test that got it has started to listen.
-var usedPorts sync.Map
+// Free ports lie below those that the kernel gives to outgoing connections, so none is
+// taken before its test listens. Each process counts on from a random one.
+const firstPort, portCount = 12000, 13000
+
+var (
+	portStart  = rand.Int64N(portCount)
+	portsTried atomic.Int64
+)
 
 // FreePort returns a loopback TCP port that was free a moment ago, and never
 // the same one twice. Prefer listening on port 0 where the code allows it.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	for {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatalf("find a free port: %v", err)
-		}
-		defer ln.Close() // stays open, so that the next attempt gets another port
-		port := ln.Addr().(*net.TCPAddr).Port
-		if _, used := usedPorts.LoadOrStore(port, true); !used {
+	for n := portsTried.Add(1); n <= portCount; n = portsTried.Add(1) {
+		port := firstPort + int((portStart+n)%portCount)
+		if ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			ln.Close()
 			return port
 		}
 	}
+	t.Fatal("no port is free")
+	return 0
 }
 
 // FreePorts returns n ports from FreePort.

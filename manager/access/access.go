@@ -58,6 +58,8 @@ type Access struct {
 	codes    map[string]code    // by hash of the code; lost with the process
 	// ended has the keys that this manager has deleted, until the follower sees that.
 	ended map[string]bool
+	// undeleted are the keys of ended sessions that the store still has.
+	undeleted []string
 }
 
 // token is an API token as stored: its secret only as a hash.

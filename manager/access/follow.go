@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -17,6 +19,9 @@ const prefixAll = "access/"
 // Run follows the tokens and sessions that other managers make and end, until ctx
 // ends.
 func (a *Access) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { a.retryDeletions(ctx) })
 	a.follower.Run(ctx, func(ctx context.Context, batch []state.Change) (err error) {
 		if batch[0].Resync {
 			if batch, err = a.missedChanges(ctx); err != nil {
@@ -108,5 +113,34 @@ func (a *Access) setTokenLocked(t token) {
 		a.tokens[t.ID] = t
 	} else if !a.ended[tokenPrefix+t.ID] {
 		a.tokens[t.ID] = t.live()
+	}
+}
+
+// deleteSession deletes the key of an ended session, now or later. Other managers
+// accept the session until then.
+func (a *Access) deleteSession(ctx context.Context, key string) error {
+	err := a.store.Delete(ctx, key)
+	if err != nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.undeleted = append(a.undeleted, key)
+	}
+	return err
+}
+
+func (a *Access) retryDeletions(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(5 * time.Second):
+		}
+		a.mu.Lock()
+		keys := a.undeleted
+		a.undeleted = nil
+		a.mu.Unlock()
+		for _, key := range keys {
+			_ = a.deleteSession(ctx, key) // the first failure was reported
+		}
 	}
 }

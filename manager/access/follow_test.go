@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
@@ -45,6 +46,19 @@ func TestTokensAndSessionsOfAnotherManager(t *testing.T) {
 			}
 			call, cancel := p.While(t.Context())
 			defer cancel()
+
+			other := httptest.NewRecorder()
+			apart(func() error { return a.OpenSession(other, httptest.NewRequest(http.MethodPost, "/login", nil), p) })
+			second, _ := b.Opened(other.Header())
+			stores[0].CutAfter(0, false)
+			if err := a.EndSession(t.Context(), second.Session); !errors.Is(err, state.ErrNoQuorum) {
+				t.Fatalf("a logout without quorum: got %v", err)
+			}
+			stores[0].Heal(compacted)
+			time.Sleep(time.Minute)
+			if _, ok := b.Opened(other.Header()); ok {
+				t.Error("a logout that failed at first never reached the other manager")
+			}
 
 			apart(func() error { return a.Revoke(t.Context(), p.Token) })
 			time.Sleep(time.Minute) // a sees its own writes late, and must not revive them

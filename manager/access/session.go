@@ -232,7 +232,7 @@ func (a *Access) endSessions(ctx context.Context, match func(session) bool) erro
 	var errs []error
 	for _, s := range ended {
 		s.end()
-		if err := a.store.Delete(ctx, sessionPrefix+s.Hash); err != nil {
+		if err := a.deleteSession(ctx, sessionPrefix+s.Hash); err != nil {
 			errs = append(errs, fmt.Errorf("end the session %s: %w", s.ID, err))
 		}
 		errs = append(errs, a.endSessions(ctx, func(o session) bool { return o.Opener == s.ID }))

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -62,6 +63,7 @@ type API struct {
 
 	leases   *leases
 	polls    *polls
+	reports  [256]sync.Mutex // see lockReports
 	maxConns int
 	conns    *nodeListener // nil before Server
 }

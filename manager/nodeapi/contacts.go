@@ -3,12 +3,14 @@ package nodeapi
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -101,9 +103,19 @@ func (a *API) readContacts(ctx context.Context, p peering.Peer, at *contactCurso
 		if c.Lease != nil && c.Polled > 0 {
 			a.leases.set(c.Node, *c.Lease)
 		}
+		unlock := a.lockReports(c.Node)
 		if a.registry.Merge(p.ID, c.Contact, asked) {
 			_ = a.rollout.Report(ctx, c.Node, rec.Group, c.Report.Status) // p has refused a bad one to the node
 		}
+		unlock()
 	}
 	return page.More, nil
+}
+
+// lockReports makes the reports of a node reach its ledger in the order in which the
+// registry accepted them.
+func (a *API) lockReports(id binnacle.NodeID) (unlock func()) {
+	mu := &a.reports[uint8(crc32.ChecksumIEEE([]byte(id)))]
+	mu.Lock()
+	return mu.Unlock
 }

@@ -194,6 +194,7 @@ func (a *API) handleStatus(w http.ResponseWriter, r *http.Request, n membership.
 	if err != nil {
 		return err
 	}
+	defer a.lockReports(n.ID)()
 	newest, err := a.registry.Accept(r.Context(), n.ID, membership.Report{Status: st, Order: r.Header.Get(api.HeaderReport)})
 	if err == nil && newest {
 		err = a.rollout.Report(r.Context(), n.ID, n.Group, st)

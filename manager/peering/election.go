@@ -36,6 +36,7 @@ type election struct {
 	begun bool       // there has been another manager in this run
 	seen  state.Lead
 	since time.Time // when seen was first read
+	read  time.Time // when the lead was last read with a quorum
 	best  time.Time // when this manager, as the leader, last had no better one
 }
 
@@ -67,6 +68,10 @@ func (g *Group) elect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if time.Since(e.read) > state.LeadFor {
+		g.local.Load().Rejoined()
+	}
+	e.read = time.Now()
 	if lead != e.seen || e.since.IsZero() {
 		e.seen, e.since = lead, time.Now()
 	}

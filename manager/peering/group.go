@@ -59,6 +59,8 @@ type Local struct {
 	Ready func() bool
 	// Changed is called when the members change.
 	Changed func()
+	// Rejoined is called when the quorum is back, before this manager may lead again.
+	Rejoined func()
 	// Record appends an event.
 	Record func(context.Context, api.Event)
 	// AuditKey notes a request for the cluster key; err is nil if it is granted.

@@ -137,6 +137,11 @@ func (g *Group) Behind() bool {
 	return grouped && (!g.store.HasQuorum() || !g.store.Leads() && time.Since(led) > leaderlessFor)
 }
 
+// Leaderless reports whether all managers answer and no voter has the disk to lead.
+func (g *Group) Leaderless() bool {
+	return !slices.ContainsFunc(g.view(), func(v view) bool { return !v.answers || v.voter && !v.beat.DiskFull })
+}
+
 // view returns all managers by name. Their clocks are compared with the median.
 func (g *Group) view() []view {
 	all := []view{{Peer: g.Self(), heard: heard{beat: g.ownHeartbeat(), answers: true}}}

@@ -25,6 +25,8 @@ const (
 	certFile     = "state/manager.pem"
 	// joinedFile holds the id with which this data directory first joined a group.
 	joinedFile = "joined"
+	// memberFile keeps a member whose state is gone from founding a second cluster.
+	memberFile = "member"
 )
 
 // identity is the content of identityFile.

@@ -29,7 +29,9 @@ const (
 	joinFor     = 2 * time.Minute
 	createAfter = 3 * time.Second
 	// joinTry bounds one request. It outlasts an election.
-	joinTry         = 20 * time.Second
+	joinTry = 20 * time.Second
+	// joinTries is how often a manager applies when others join in the same moment.
+	joinTries       = 6
 	minSecretLength = 32
 )
 

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/state/atomicfile"
 	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
@@ -41,7 +45,13 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.store, g.raft, err = etcd.OpenShared(ctx, o); errors.Is(err, etcd.ErrRemoved) {
+	g.store, g.raft, err = etcd.OpenShared(ctx, o)
+	for try := 1; errors.Is(err, etcd.ErrJoin) && try < joinTries && pause(ctx, rand.N(2*time.Second)); try++ {
+		if o.Peering.Join, err = g.join(ctx); err == nil {
+			g.store, g.raft, err = etcd.OpenShared(ctx, o)
+		}
+	}
+	if errors.Is(err, etcd.ErrRemoved) {
 		return nil, g.errNoMember("was removed from its group")
 	} else if err != nil {
 		return nil, err
@@ -89,15 +99,17 @@ func (g *Group) checkSurroundings(ctx context.Context) error {
 func (g *Group) join(ctx context.Context) ([]etcd.Member, error) {
 	j := g.o.Join
 	j.Addrs = slices.DeleteFunc(slices.Clone(j.Addrs), func(addr string) bool { return addr == g.o.Addr })
+	_, err := os.Stat(filepath.Join(g.o.DataDir, memberFile))
+	wasMember := err == nil || g.Joined()
 	if len(j.Addrs) == 0 {
-		if g.Joined() && !g.o.External.Enabled() {
+		if wasMember && !g.o.External.Enabled() {
 			return nil, errors.New("this manager belongs to a group and has no control state: start it with --join, or restore a backup")
 		}
 		return nil, nil
 	}
-	j.OrCreate = j.OrCreate && !g.Joined()
+	j.OrCreate = j.OrCreate && !wasMember
 	var admitted admission
-	err := j.ask(ctx, g.client, pathMembers, application{g.Self(), g.o.External.Enabled()}, &admitted, g.log)
+	err = j.ask(ctx, g.client, pathMembers, application{g.Self(), g.o.External.Enabled()}, &admitted, g.log)
 	if j.OrCreate && errors.Is(err, errNobody) {
 		return nil, nil
 	} else if err != nil {
@@ -152,7 +164,7 @@ func (g *Group) rememberMembership() error {
 	if have, err := readIdentity(g.o.DataDir); err == nil && have == id {
 		return nil
 	}
-	return id.write(g.o.DataDir)
+	return errors.Join(atomicfile.Write(filepath.Join(g.o.DataDir, memberFile), nil, 0o600), id.write(g.o.DataDir))
 }
 
 // checkMembership returns why this manager must not go on, or nil.

@@ -222,6 +222,11 @@ func (e *engine) start(ctx context.Context, o Options) error {
 	if err := format.Check("control state", o.Dir, formatVersion); err != nil {
 		return err
 	}
+	if len(o.Peering.Join) > 0 && !Exists(o.Dir) { // what an interrupted join left would count as damage
+		if err := os.RemoveAll(filepath.Join(o.Dir, "etcd")); err != nil {
+			return err
+		}
+	}
 	if err := inspect(o.Dir); errors.Is(err, format.ErrNewer) {
 		return err
 	} else if err != nil {
@@ -245,8 +250,7 @@ func (e *engine) start(ctx context.Context, o Options) error {
 
 	server, err := launch(cfg)
 	if err != nil && len(o.Peering.Join) > 0 {
-		// Nothing was copied yet, and what is left would count as damage.
-		return errors.Join(fmt.Errorf("copy the control state of the other managers: %w", err), os.RemoveAll(cfg.Dir))
+		return fmt.Errorf("%w: %w", ErrJoin, err)
 	} else if err != nil {
 		return damaged(o.Dir, err)
 	}

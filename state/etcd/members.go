@@ -22,6 +22,10 @@ const MaxMembers = 7
 // ErrRemoved says that the other members have removed this one.
 var ErrRemoved = errors.New("this manager was removed from its group")
 
+// ErrJoin says that a new member could not start, most often because the members
+// changed after it was added. It may try again.
+var ErrJoin = errors.New("the control state of the other managers was not copied")
+
 // Peering says how the embedded server reaches those of other managers. With the
 // zero value it reaches none.
 type Peering struct {
