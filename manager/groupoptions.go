@@ -116,5 +116,7 @@ func (o Options) sharedSettings() map[string]string {
 		"gossip-addr":        given[o.GossipAddr != GossipOff],
 		"license-keys":       given[o.LicenseKeys != ""],
 		"forward-otlp":       given[o.ForwardOTLP != ""],
+		"metrics-read":       given[o.RemoteMetrics.Read != ""],
+		"traces-read":        given[o.RemoteTraces.Read != ""],
 	}
 }

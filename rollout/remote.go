@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -45,7 +46,8 @@ func (s *Service) hold(r *rollout, seen rolloutRecord, cause error) {
 	if last := r.rec.Steps[r.rec.Step].Verdict; last != nil {
 		v = *last
 	}
-	reason := "the telemetry cannot be read: " + cause.Error()
+	// A look joins the errors of its queries, which all say the same.
+	reason, _, _ := strings.Cut("the telemetry cannot be read: "+cause.Error(), "\n")
 	if v.Result == api.VerdictFail || v.Reason == reason {
 		return
 	}

@@ -22,7 +22,7 @@ func remoteTroubles(s *Seen) (out []api.Trouble) {
 			})
 		}
 		if r.Read != nil && !r.Read.AwaySince.IsZero() {
-			add("read", api.Warning, r.Read.AwaySince, "answers no queries: "+r.Read.Problem)
+			add("read", api.Warning, r.Read.AwaySince, "has not answered queries: "+r.Read.Problem)
 		}
 		w := r.Write
 		if w == nil {

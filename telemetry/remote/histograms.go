@@ -128,7 +128,11 @@ func assemble(v parser.Value) parser.Value {
 	}
 	var m promql.Matrix
 	for _, s := range vector {
-		m = append(m, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
+		if s.H != nil {
+			m = append(m, promql.Series{Metric: s.Metric, Histograms: []promql.HPoint{{T: s.T, H: s.H}}})
+		} else {
+			m = append(m, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
+		}
 	}
 	return vectorOf(assembleMatrix(m))
 }
@@ -139,7 +143,12 @@ func assembleMatrix(parts promql.Matrix) promql.Matrix {
 		at     map[int64]classic
 	}
 	all := map[string]series{}
+	out := promql.Matrix{}
 	for _, part := range parts {
+		if len(part.Histograms) > 0 {
+			out = append(out, part)
+			continue
+		}
 		le, suffix := part.Metric.Get(model.BucketLabel), "_bucket"
 		upper, err := strconv.ParseFloat(le, 64)
 		if le == dialect.SumBound {
@@ -165,7 +174,6 @@ func assembleMatrix(parts promql.Matrix) promql.Matrix {
 			s.at[p.T] = c
 		}
 	}
-	out := promql.Matrix{}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		s := promql.Series{Metric: all[key].labels}
 		for _, t := range slices.Sorted(maps.Keys(all[key].at)) {

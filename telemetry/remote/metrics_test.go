@@ -209,7 +209,7 @@ func TestEngineAnswersAsTheEmbeddedStore(t *testing.T) {
 			}
 			for _, name := range []string{"e_seconds", "x_seconds"} {
 				for q, tolerance := range map[string]float64{
-					`H_count`: 0, `last_over_time({__name__="H_sum",group="g0"}[5m])`: 0, `H_bucket{le=~"0.1|0.25|.Inf"}`: 1e-9,
+					`H`: 1e-9, `sum(rate(H[5m]))`: 1e-9, `H_count`: 0, `last_over_time({__name__="H_sum",group="g0"}[5m])`: 0, `H_bucket{le=~"0.1|0.25|.Inf"}`: 1e-9,
 					`sum by (le) (rate(H_bucket[5m]))`:                          1e-9,
 					`1 / histogram_count(H offset 1m) ^ 2`:                      1e-9,
 					`histogram_avg(sum without (instance) (rate(H[5m])))`:       1e-9,

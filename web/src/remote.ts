@@ -10,7 +10,7 @@ export function remoteNotice(remotes: readonly Remote[] | undefined, now: number
   const works = "Live numbers, rollouts to all nodes and traffic go on";
   if (read.away_since) {
     const away = `The metrics engine has not answered since ${when(Date.parse(read.away_since), now)}`;
-    if (read.window > 0) return `${away}, so charts reach back ${windowName(read.window)} at most. ${works}.`;
+    if (read.window > 0) return `${away}, so charts show only the ${windowName(read.window)}. ${works}.`;
     return `${away}, so there is no history. ${works}; gates wait.`;
   }
   if (write?.behind_since && read.window === 0) {

@@ -40,21 +40,26 @@ const (
 const SumBound = "sum"
 
 // Rewrite returns the query to send for e. If inParts is set, e yields histograms
-// and the query yields their cumulative buckets and sums, told apart by le.
+// and the query yields the classic ones as cumulative buckets and sums, told apart by le.
 func (d Dialect) Rewrite(e parser.Expr) (query string, inParts bool, err error) {
 	if d.cost(e) > maxCost {
 		return "", false, errors.New("the query is too large to be rewritten for the remote engine: split it up")
 	}
-	if !d.Classic {
+	histograms := d.yieldsHistograms(e)
+	joinable := e.Type() == parser.ValueTypeVector // no operator joins range vectors
+	switch {
+	case !d.Classic && (!histograms || !joinable || All(e, isRollup)):
 		return d.forNative(e).String(), false, nil
-	}
-	if !d.yieldsHistograms(e) {
+	case !histograms:
 		return d.forClassic(e).String(), false, nil
-	}
-	if e.Type() == parser.ValueTypeMatrix { // no operator joins range vectors
+	case !joinable:
 		return d.part(e, bucket).String(), false, nil
 	}
-	return binary(d.part(e, bucket), parser.LOR, withLabel(d.part(e, sum), model.BucketLabel, SumBound)).String(), true, nil
+	parts := binary(d.part(e, bucket), parser.LOR, withLabel(d.part(e, sum), model.BucketLabel, SumBound))
+	if d.Classic {
+		return parts.String(), true, nil
+	}
+	return "(" + d.forNative(e).String() + ") or ignoring (le) " + parts.String(), true, nil
 }
 
 // maxCost admits every sensible query, and bounds the memory of the others.
