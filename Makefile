@@ -176,6 +176,12 @@ bench-group: binaries ## Processor time and traffic of three managers beside a s
 load-replication: ## Three managers: one killed for a minute, one paused; PromQL and Jaeger answers compared.
 	@scripts/load ./e2e TestTelemetryOfAGroup
 
+.PHONY: bench-scaling
+bench-scaling: binaries ## The unit costs of docs/scaling.md: CPU, memory, disk and network of a node's telemetry.
+	$(GO) run ./bench pace -nodes 500 -only '^binnacle( remote)?$$' $(BENCH_ARGS)
+	$(GO) run ./bench bytes -nodes 5 -interval 10s
+	@scripts/load ./e2e TestControlWrites
+
 .PHONY: bench-query
 bench-query: binaries bench-peers ## Range queries over an hour beside Prometheus and VictoriaMetrics.
 	$(GO) run ./bench query -nodes 20 $(BENCH_ARGS)

@@ -39,9 +39,9 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "group": group, "query": query, "rollups": rollups, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "group": group, "query": query, "rollups": rollups, "bytes": nodeBytes, "floor-server": floorServer}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of ingest, churn, pace, group, query or rollups")
+		return fmt.Errorf("want one of ingest, churn, pace, group, query, rollups or bytes")
 	}
 	o := options{rounds: 40, settle: 6 * time.Second}
 	if args[0] == "churn" {

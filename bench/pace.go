@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"sync"
 	"time"
 )
@@ -12,7 +14,9 @@ import (
 // interval. No two servers get a request at the same moment. -beside adds other
 // builds of the manager, because separate runs are too noisy to compare.
 func pace(ctx context.Context, o options) error {
-	servers, stop, err := startAll(ctx, o, binnacleNative, binnacleClassic, promNative, promClassic, victoria)
+	away := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
+	defer away.Close()
+	servers, stop, err := startAll(ctx, o, binnacleNative, forwardingManager(away.URL), binnacleClassic, promNative, promClassic, victoria)
 	if err != nil {
 		return err
 	}
@@ -89,5 +93,8 @@ func pace(ctx context.Context, o options) error {
 		t.row(s.name, fmt.Sprintf("%.1f", 100*used/wall.Seconds()), fmt.Sprintf("%.2f", used/points*1e6), mib(now), mib(peak), mib(s.disk()))
 	}
 	t.print()
+	for _, s := range servers {
+		printQueue(s, o.nodes, time.Since(started))
+	}
 	return nil
 }

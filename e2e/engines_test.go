@@ -67,15 +67,6 @@ func (e remoteEngine) run(t *testing.T, binary, ready string, args ...string) re
 	return e
 }
 
-func engineFile(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "config")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 func startLinkedPrometheus(t *testing.T) remoteEngine {
 	linked := remotetest.Start(t)
 	e := newRemoteEngine("metrics", linked.URL, linked.URL)
@@ -88,14 +79,14 @@ func startLinkedPrometheus(t *testing.T) remoteEngine {
 func startSecondManager(t *testing.T) remoteEngine {
 	c := startManager(t)
 	e := newRemoteEngine("traces", c.otlp, c.base+"/jaeger")
-	e.flags = append(e.flags, "--traces-headers-file", engineFile(t, "Authorization: Bearer "+c.token("admin.token")))
+	e.flags = append(e.flags, "--traces-headers-file", textFile(t, "Authorization: Bearer "+c.token("admin.token")))
 	return e
 }
 
 func startPrometheus(t *testing.T) remoteEngine {
 	addr := testkit.FreeAddr(t)
 	return newRemoteEngine("metrics", "http://"+addr+"/api/v1/otlp", "http://"+addr).run(t, "prometheus", "http://"+addr+"/-/ready",
-		"--config.file", engineFile(t, "storage: {tsdb: {out_of_order_time_window: 6h}}"), "--storage.tsdb.path", t.TempDir(),
+		"--config.file", textFile(t, "storage: {tsdb: {out_of_order_time_window: 6h}}"), "--storage.tsdb.path", t.TempDir(),
 		"--web.listen-address", addr, "--web.enable-otlp-receiver", "--enable-feature", "exemplar-storage")
 }
 
@@ -130,8 +121,8 @@ func startCortex(t *testing.T) remoteEngine {
 	ports := testkit.FreePorts(t, 2)
 	base := fmt.Sprintf("http://127.0.0.1:%d", ports[0])
 	e := newRemoteEngine("metrics", base+"/api/v1/otlp", base+"/prometheus")
-	e.flags = append(e.flags, "--metrics-headers-file", engineFile(t, tenantHeader+": "+tenant))
-	return e.run(t, "cortex", base+"/ready", "-config.file", engineFile(t, fmt.Sprintf(cortexConfig, ports[0], ports[1], t.TempDir())),
+	e.flags = append(e.flags, "--metrics-headers-file", textFile(t, tenantHeader+": "+tenant))
+	return e.run(t, "cortex", base+"/ready", "-config.file", textFile(t, fmt.Sprintf(cortexConfig, ports[0], ports[1], t.TempDir())),
 		"-querier.instance-addr=127.0.0.1", "-frontend.instance-addr=127.0.0.1")
 }
 
@@ -151,5 +142,5 @@ service:
 func startJaeger(t *testing.T) remoteEngine {
 	write, read := testkit.FreeAddr(t), testkit.FreeAddr(t)
 	return newRemoteEngine("traces", "http://"+write, "http://"+read).run(t, "jaeger", "http://"+read+"/api/services",
-		"--config", engineFile(t, fmt.Sprintf(jaegerConfig, write, read, testkit.FreeAddr(t), t.TempDir())))
+		"--config", textFile(t, fmt.Sprintf(jaegerConfig, write, read, testkit.FreeAddr(t), t.TempDir())))
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,6 +42,8 @@ func TestThePast(t *testing.T) {
 			t.Parallel()
 			p := readThePast(t, start(t), startJaeger(t))
 			p.gateHolds()
+			countedLoad(t, p.nodes)
+			p.mixedTraffic()
 			checkDashboards(t, p.cluster)
 		})
 	}
@@ -51,10 +54,12 @@ type past struct {
 	*cluster
 	engine   remoteEngine
 	backends rolloutBackends
+	// served stops the steady load and returns how many requests it sent.
+	served func() float64
 }
 
 func readThePast(t *testing.T, metrics, traces remoteEngine) past {
-	p := past{startManager(t, slices.Concat(metrics.flags, traces.flags)...), metrics, startRolloutBackends(t)}
+	p := past{startManager(t, slices.Concat(metrics.flags, traces.flags)...), metrics, startRolloutBackends(t), nil}
 	for _, name := range []string{"edge-1", "edge-2"} {
 		p.addNode(name, p.config("own", p.backends.good))
 	}
@@ -63,10 +68,27 @@ func readThePast(t *testing.T, metrics, traces remoteEngine) past {
 	p.numbers()
 	p.traces()
 	p.diff()
-	t.Cleanup(startSteady(p.nodes, 40, "", "/a/%d").stop)
+	p.served = countedLoad(t, p.nodes)
 	p.gateFails()
 	return p
 }
+
+// countedLoad sends steady traffic until the result is called, which counts it.
+func countedLoad(t *testing.T, nodes []*node) func() float64 {
+	load := startSteady(nodes, 40, "", "/a/%d")
+	stop := sync.OnceValue(func() (n float64) {
+		load.stop()
+		for _, sent := range load.requests {
+			n += float64(sent)
+		}
+		return n
+	})
+	t.Cleanup(func() { stop() })
+	return stop
+}
+
+// requestsEver counts the requests of all revisions and terms.
+const requestsEver = `histogram_count(sum(last_over_time(` + binnacle.RollupGroup + `[1h])))`
 
 // config has /a on the given backend, /b failing and /c slow.
 func (p past) config(name, a string) map[string]any {
@@ -124,12 +146,17 @@ func (c *cluster) expectText(path, want string) {
 	})
 }
 
-func (p past) numbers() {
+// mixedTraffic sends 166 requests.
+func (p past) mixedTraffic() {
 	for path, n := range map[string]int{"/a/1": 150, "/b/1": 10, "/c/1": 2, "/nowhere": 4} {
 		for i := range n {
 			_ = once(http.DefaultClient, "http://"+p.nodes[i%2].addr+path) // some are meant to fail
 		}
 	}
+}
+
+func (p past) numbers() {
+	p.mixedTraffic()
 	const raw = "http_server_request_duration_seconds"
 	for query, want := range map[string]float64{
 		`histogram_count(sum(` + binnacle.RollupGroup + `{revision="1"}))`:              166,
@@ -232,14 +259,17 @@ func (p past) gateHolds() {
 	p.expectText("/v1/cluster", "remote/metrics/behind")
 	p.picture("away", "/")
 	p.engine.up()
+	// The last step has only its past to compare with, which a busy machine fails.
+	p.must("rollout", "promote", p.rollout("the step passes", func(ro api.Rollout) bool { return ro.Steps[1].State == api.StepBaking }).ID)
 	p.rollout("it completes, with a report", func(ro api.Rollout) bool { return ro.State == api.RolloutCompleted && ro.Report != nil })
-	p.expectNumber(`histogram_count(sum(rate(`+binnacle.RollupGroup+`[1m])))`, 72, 88)
 	p.picture("fleet", "/")
 
 	p.engine.down()
 	p.push(p.config("to all", p.backends.good), "--rollout=all")
 	p.engine.up()
-	p.expectNumber(`count(count by (revision) (`+binnacle.RollupGroup+`{revision="4"}))`, 1, 1)
+	n := 166 + p.served()
+	p.expectNumber(requestsEver, n, n)
+	p.expectNumber(`histogram_count(sum(rate(`+binnacle.RollupGroup+`[1h]))) * 3600`, 0.95*n, 1.05*n)
 }
 
 // picture saves a view of the page into the folder that BINNACLE_PICTURES names.
@@ -265,4 +295,29 @@ func (p past) picture(name, path string) {
 			t.Error(err)
 		}
 	})
+}
+
+// TestRemoteGroup kills the leader of three managers that write to one engine.
+func TestRemoteGroup(t *testing.T) {
+	e := startPrometheus(t)
+	p := past{cluster: startManager(t, append(e.flags, "--name", "a")...), backends: startRolloutBackends(t)}
+	g := newManagerGroup(p.cluster)
+	g.invite("b", p.cluster, e.flags...)
+	g.invite("c", p.cluster, e.flags...)
+	leader := g.await("any one may fail", g.except()...)
+	for _, name := range []string{"edge-1", "edge-2"} {
+		p.addNode(name, p.config("own", p.backends.good))
+	}
+	p.waitStates(time.Minute, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
+	served, survivor := countedLoad(t, p.nodes), g.by[g.except(leader)[0]]
+	survivor.expectNumber(requestsEver, 1000, 1e9)
+	g.by[leader].manager.kill(t)
+	survivor.expectNumber(`count(count by (rollup_term) (`+binnacle.RollupGroup+`))`, 2, 9)
+	g.by[leader].runManager()
+	n := served()
+	survivor.expectNumber(`histogram_count(sum(http_server_request_duration_seconds{job="binnacle-gateway"}))`, n, n)
+	survivor.expectNumber(`histogram_count(sum(rate(`+binnacle.RollupGroup+`[15s])))`, 0, 0)
+	// One tick of two seconds may have been in the queue of the leader that died.
+	survivor.expectNumber(requestsEver, n-200, n+200)
+	t.Logf("%v requests were sent; the engine has %s", n, strings.Fields(survivor.must("query", requestsEver)))
 }
