@@ -67,6 +67,8 @@ var metricWords = map[string]string{
 	"binnacle_remote_requests_total":                   "queries sent to the remote engine",
 	"binnacle_remote_up":                               "1 while the remote engine answers queries",
 	"binnacle_forward_memory_bytes":                    "what waits in memory, for less than a second, to be written to the queue",
+	"binnacle_forward_probe":                           "only at the remote engine: sent to find out whether it takes anything after many answers 500",
+	"binnacle_rollups_sent_timestamp_seconds":          "only at the remote engine: time of the newest roll-ups there",
 	"binnacle_forward_queue_bytes":                     "what waits on disk for the remote engine",
 	"binnacle_forward_queue_items":                     "spans and points that wait on disk for the remote engine",
 	"binnacle_forward_retries_total":                   "requests to the remote engine that will be tried again",

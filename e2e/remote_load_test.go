@@ -185,12 +185,12 @@ func TestRemotePanels(t *testing.T) {
 					t.Fatal(err)
 				}
 				var direct, through []time.Duration
-				for range 41 {
+				for range 21 {
 					direct, through = append(direct, timed(e.read, rewritten)), append(through, timed(c.base+"/prometheus", query))
 				}
 				slices.Sort(direct)
 				slices.Sort(through)
-				t.Logf("%s, %s: median %v directly, %v through the manager: %.2f times", name, panel, direct[20], through[20], through[20].Seconds()/direct[20].Seconds())
+				t.Logf("%s, %s: median %v directly, %v through the manager: %.2f times", name, panel, direct[10], through[10], through[10].Seconds()/direct[10].Seconds())
 			}
 		})
 	}
