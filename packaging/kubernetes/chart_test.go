@@ -38,6 +38,7 @@ manager:
   podLabels: {team: a}
 gateway:
   kind: StatefulSet
+  bootstrapFromPeers: true
   maxUnavailable: 10%
   cluster: {group: edge, labels: {zone: a}}
   config: {port: 9000, endpoints: [{endpoint: "/u/{id}", backend: [{host: ["http://users"], url_pattern: "/{id}"}]}]}

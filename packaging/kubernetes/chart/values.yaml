@@ -82,6 +82,8 @@ gateway:
   # false lets it serve config at once, even without a manager. auto waits only if
   # config has no endpoints.
   waitForRevision: auto
+  # Lets a new pod get its revision from running pods while no manager answers.
+  bootstrapFromPeers: false
   # A deleted pod serves this long before it drains, so that proxies drop it first.
   preStopSeconds: 5
   # This must exceed preStopSeconds plus drain_delay (5 s) and max_shutdown_wait_time (10 s).

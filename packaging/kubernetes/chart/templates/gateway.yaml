@@ -11,6 +11,10 @@
 {{- end }}
 {{- $manager := printf "%s-manager.%s.svc.%s:9899" (include "binnacle.name" .) .Release.Namespace .Values.clusterDomain }}
 {{- $block := dict "manager" $manager "token_file" "/run/secrets/binnacle/token" "state_dir" "/data/gateway" }}
+{{- if $values.bootstrapFromPeers }}
+{{- $peers := printf "%s-peers.%s.svc.%s:9896" $name .Release.Namespace .Values.clusterDomain }}
+{{- $_ := set $block "bootstrap" (dict "listen" ":9896" "peers" (list $peers)) }}
+{{- end }}
 {{- $config := mergeOverwrite (deepCopy $values.config) (dict "extra_config" (dict "@cluster" (mergeOverwrite $block $values.cluster))) }}
 {{- if dig "extra_config" "router" "disable_health" false $config }}
 {{- fail "remove disable_health from gateway.config: the readiness probe needs the health endpoint" }}
@@ -68,6 +72,9 @@ spec:
             - {name: traffic, containerPort: {{ int $config.port }}}
             - {name: gossip-tcp, containerPort: 9898}
             - {name: gossip-udp, containerPort: 9898, protocol: UDP}
+            {{- if $values.bootstrapFromPeers }}
+            - {name: bootstrap, containerPort: 9896}
+            {{- end }}
           {{- if eq (toString $values.waitForRevision) "auto" | ternary (empty $config.endpoints) $values.waitForRevision }}
           # A new pod gets no traffic until it runs the revision of its group.
           startupProbe:
@@ -124,6 +131,20 @@ spec:
     {{- include "binnacle.selector" $component | nindent 4 }}
   ports:
     - {name: traffic, port: {{ $values.service.port }}, targetPort: traffic}
+{{- if $values.bootstrapFromPeers }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-peers
+  {{- include "binnacle.metadata" $component | nindent 2 }}
+spec:
+  clusterIP: None
+  selector:
+    {{- include "binnacle.selector" $component | nindent 4 }}
+  ports:
+    - {name: bootstrap, port: 9896, targetPort: bootstrap}
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

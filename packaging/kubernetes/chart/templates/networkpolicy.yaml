@@ -18,6 +18,8 @@ spec:
         - {port: 9898, protocol: UDP}
         {{- if eq . "manager" }}
         - {port: 9899}
+        {{- else if $.Values.gateway.bootstrapFromPeers }}
+        - {port: 9896}
         {{- end }}
       {{- with $policy.nodesFrom }}
       from:
