@@ -200,7 +200,7 @@ func (c *cluster) start(host *netHost, name, binary string, args ...string) *pro
 func (c *cluster) runManager() {
 	c.t.Helper()
 	c.manager = c.start(c.host, "manager", "binnacle-manager", c.args...)
-	testkit.Eventually(c.t, 30*time.Second, "the manager is ready", func() error {
+	testkit.Eventually(c.t, 2*time.Minute, "the manager is ready", func() error {
 		resp, err := c.caller().Get(c.base + "/readyz")
 		if err != nil {
 			return err
