@@ -27,7 +27,7 @@ const (
 	// joinFor is how long a new manager tries to reach its group, and createAfter how
 	// long one does that may found the cluster instead.
 	joinFor     = 2 * time.Minute
-	createAfter = 3 * time.Second
+	createAfter = 30 * time.Second
 	// joinTry bounds one request. It outlasts an election.
 	joinTry = 20 * time.Second
 	// joinTries is how often a manager applies when others join in the same moment.
