@@ -19,15 +19,19 @@ type body struct {
 	conn      *conn
 	ctx       context.Context
 	stop      func() bool // keeps the end of ctx from closing conn
-	content   io.Reader
-	keepAlive bool  // the backend accepts another request on conn
-	err       error // of the last Read; final, because conn may then serve others
+	keepAlive bool        // the backend accepts another request on conn
+
+	reading sync.Mutex // guards content and err
+	content io.Reader
+	err     error // of the last Read; final, because conn may then serve others
 
 	closed, released atomic.Bool
 }
 
 // Read releases the connection at the end of the body.
 func (b *body) Read(p []byte) (int, error) {
+	b.reading.Lock()
+	defer b.reading.Unlock()
 	if b.closed.Load() {
 		return 0, errBodyClosed
 	}
@@ -45,10 +49,20 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close closes the connection unless the body was read to its end.
+// Close keeps the connection if the whole body has arrived. A JSON decoder stops at
+// the end of its document, and often leaves the last, empty chunk unread.
 func (b *body) Close() error {
-	b.closed.Store(true)
-	b.release(false)
+	if b.closed.Swap(true) {
+		return nil
+	}
+	if !b.reading.TryLock() {
+		b.release(false) // ends the Read
+		return nil
+	}
+	defer b.reading.Unlock()
+	if b.err == nil {
+		b.release(b.keepAlive && b.conn.discardArrived(b.content))
+	}
 	return nil
 }
 
@@ -59,7 +73,7 @@ func (b *body) release(reuse bool) {
 		return
 	}
 	if c := b.conn; b.stop() && reuse && c.in.Buffered() == 0 {
-		c.pool.put(c)
+		c.recycle()
 	} else {
 		c.close()
 	}

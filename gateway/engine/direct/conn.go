@@ -2,6 +2,7 @@ package direct
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"sync"
 	"syscall"
 	"time"
 
@@ -20,6 +22,9 @@ import (
 // repeated (RFC 9112, section 9.3.1).
 var errStale = errors.New("the idle connection is no longer usable")
 
+// maxDiscardBytes bounds what is read of a closed body to save its connection.
+const maxDiscardBytes = 16 << 10
+
 // conn is a connection to a backend. It belongs to the pool or to one request;
 // others may only close it.
 type conn struct {
@@ -28,7 +33,7 @@ type conn struct {
 	socket net.Conn
 	raw    syscall.RawConn
 	limit  io.LimitedReader // reads socket, and bounds the header of an answer
-	in     *bufio.Reader    // reads limit
+	in     *bufio.Reader    // reads limit; nil between answers
 
 	idleSince time.Time // zero until it first comes into the pool
 }
@@ -38,9 +43,19 @@ func newConn(p *pool, addr string, socket net.Conn) (*conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())
 	}
-	c := &conn{pool: p, addr: addr, socket: socket, raw: raw, limit: io.LimitedReader{R: socket}}
-	c.in = bufio.NewReader(&c.limit)
-	return c, nil
+	return &conn{pool: p, addr: addr, socket: socket, raw: raw}, nil
+}
+
+// readers are lent to connections for one answer. Most connections are idle or wait
+// for a backend, and need no buffer.
+var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
+
+// recycle returns c to the pool. Nobody may read from it any more.
+func (c *conn) recycle() {
+	c.in.Reset(nil)
+	readers.Put(c.in)
+	c.in = nil
+	c.pool.put(c)
 }
 
 func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed already
@@ -49,7 +64,7 @@ func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed al
 // caller gives up c: it returns to the pool or is closed when the answer ends.
 func (c *conn) exchange(req *http.Request, wire []byte, maxHeaderBytes int64) (*http.Response, error) {
 	b := &body{conn: c, ctx: req.Context(), stop: afterFunc(req.Context(), c.close)}
-	c.limit.N = maxHeaderBytes
+	c.limit = io.LimitedReader{R: c.socket, N: maxHeaderBytes}
 	if err := c.send(wire); err != nil {
 		b.release(false)
 		return nil, err
@@ -78,33 +93,52 @@ func (c *conn) exchange(req *http.Request, wire []byte, maxHeaderBytes int64) (*
 
 // send writes a request and waits for the first byte of the answer.
 func (c *conn) send(wire []byte) error {
-	if c.idleSince.IsZero() {
-		if _, err := c.socket.Write(wire); err != nil {
-			return err
-		}
-		_, err := c.in.Peek(1)
-		return err
-	}
-	// Nobody watched the idle connection, and bytes that came meanwhile must not
+	// Nobody watched an idle connection, and bytes that came meanwhile must not
 	// be taken for this request's answer. The read that checks for them replaces
 	// the one that would find nothing right after the write: raw.Read calls the
 	// function again once the socket is readable.
-	sent := false
+	wasIdle, sent := !c.idleSince.IsZero(), false
+	var writeErr error
 	err := c.raw.Read(func(fd uintptr) (done bool) {
-		if sent || !isSilent(fd) {
+		if sent {
 			return true
 		}
-		_, err := c.socket.Write(wire)
-		sent = err == nil
-		return !sent
+		silent := isSilent(fd)
+		if silent || !wasIdle {
+			_, writeErr = c.socket.Write(wire)
+			sent = writeErr == nil
+		}
+		return !sent || !silent
 	})
-	if err != nil || !sent {
+	if err == nil && sent {
+		c.in = readers.Get().(*bufio.Reader)
+		c.in.Reset(&c.limit)
+		_, err = c.in.Peek(1)
+	}
+	if wasIdle && (err != nil || !sent) {
 		return errStale
 	}
-	if _, err := c.in.Peek(1); err != nil {
-		return errStale
+	return cmp.Or(writeErr, err)
+}
+
+// discardArrived reads the rest of a body as far as it has arrived, and reports
+// whether that was all of it. It never waits for the backend.
+func (c *conn) discardArrived(content io.Reader) bool {
+	c.limit = io.LimitedReader{R: impatient{c}, N: maxDiscardBytes}
+	_, err := io.Copy(io.Discard, content)
+	return err == nil
+}
+
+// impatient reads from a connection, and fails where it would have to wait.
+type impatient struct{ *conn }
+
+// Read implements io.Reader.
+func (r impatient) Read(p []byte) (n int, err error) {
+	closed := r.raw.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), p) })
+	if n <= 0 {
+		return 0, cmp.Or(closed, err, io.ErrUnexpectedEOF)
 	}
-	return nil
+	return n, nil
 }
 
 // readHeader reads up to the body of the final answer.
@@ -129,10 +163,10 @@ func (c *conn) isUsable() (usable bool) {
 }
 
 // isSilent reports whether the peer of a non-blocking socket has neither sent
-// anything nor closed it. If it has, a byte may be lost.
+// anything nor closed it.
 func isSilent(fd uintptr) bool {
 	var b [1]byte
-	_, err := syscall.Read(int(fd), b[:])
+	_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
 	return errors.Is(err, syscall.EAGAIN)
 }
 

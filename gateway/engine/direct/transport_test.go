@@ -354,3 +354,60 @@ func TestConcurrentRequestsGetTheirOwnAnswers(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+// A JSON decoder stops at the end of the document, before the end of the body.
+func TestCloseKeepsTheConnectionOfACompleteAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		rest  string
+		conns int
+	}{
+		"last chunk":        {"0\r\n\r\n", 1},
+		"data and trailer":  {"1\r\n\n\r\n0\r\nSum: 3\r\n\r\n", 1},
+		"nothing yet":       {"", 2},
+		"half a last chunk": {"0\r\n", 2},
+		"half a trailer":    {"0\r\nSum: 3\r\n", 2},
+		"bad chunk":         {"zz\r\n", 2},
+		"a second answer":   {"0\r\n\r\n" + statusOK + "Content-Length: 5\r\n\r\nwrong", 2},
+		"too much":          {"5000\r\n" + strings.Repeat("x", 0x5000) + "\r\n0\r\n\r\n", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, tr := newBackend(t, chunked+"2\r\n{}\r\n"), newTransport(t, new(http.Transport))
+			body := hold(t.Context(), t, tr, b)
+			io.ReadFull(body, make([]byte, 2))
+			conns, _ := b.seen()
+			io.WriteString(conns[0], c.rest) // on loopback it has arrived when this returns
+			body.Close()
+			wantHello(t, tr, b)
+			if conns, _ := b.seen(); len(conns) != c.conns {
+				t.Errorf("got %d connections; want %d", len(conns), c.conns)
+			}
+		})
+	}
+}
+
+func TestCloseEndsARead(t *testing.T) {
+	for range 50 {
+		b, tr := newBackend(t, chunked+"1\r\na\r\n"), newTransport(t, new(http.Transport))
+		body := hold(t.Context(), t, tr, b)
+		go body.Close()
+		if _, err := io.ReadAll(body); err == nil {
+			t.Error("an unfinished body ended without an error")
+		}
+		b.waitOpen(t, 0)
+	}
+}
+
+// An overloaded backend may refuse a new connection before it reads the request.
+func TestAnswerBeforeTheFirstRequest(t *testing.T) {
+	b := newBackend(t, "")
+	wantHello(t, newTransport(t, &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, addr)
+		for ; err == nil; time.Sleep(time.Millisecond) {
+			if conns, _ := b.seen(); len(conns) > 0 {
+				io.WriteString(conns[0], hello)
+				break
+			}
+		}
+		return c, err
+	}}), b)
+}
