@@ -63,6 +63,7 @@ type decoder struct {
 	names   []byte // unquoted names of members
 	members []member
 	scratch []byte
+	keys    []uint64 // of the object being sorted
 }
 
 // member locates one member of an unfinished object.

@@ -17,9 +17,9 @@ import (
 )
 
 var (
-	names   = []string{`a`, `b`, `c`, `a`, `b`, ``, `\u0061`, `a.b`, `a!`, `collection`, `<`, `\"`, "\xff", "\xfe", `\ufffd`, `\uffff`, `😀`}
+	names   = []string{`a`, `b`, `c`, `a`, `b`, ``, `\u0061`, `a.b`, `a!`, `a\u0000`, `col`, `color`, `collection`, `<`, `\"`, "\xff", "\xfe", `\ufffd`, `\uffff`, `😀`}
 	letters = []string{
-		`x`, `,`, `é`, `😀`, `<`, `>`, `&`, `\/`, `\\`, `\"`, `\b`, `\f`, `\n`, `\u0000`, `\u001F`, "\x7f", `\u00E9`, "\u2028", `\u2029`,
+		`x`, `,`, `é`, `😀`, `<`, `>`, `&`, `\/`, `\\`, `\"`, `\b`, `\f`, `\n`, `\r`, `\t`, `\u0000`, `\u001F`, "\x7f", `\u00E9`, "\u2028", `\u2029`,
 		`\ud83d`, `\ude00`, `\uD800`, "\ufffd", "\xff", "\xe2", "\x80", "\xf0\x9f", "\xed\xa0\x80", "\xc0\xaf",
 	}
 	scalars = []string{`null`, `true`, `false`, `0`, `-0`, `1.0`, `1E+2`, `-1.50e-07`, `1e999`, `123456789012345678901234567890`}
@@ -146,6 +146,19 @@ func TestResultsOutliveTheirBuffers(t *testing.T) {
 	}
 	if got, _ := marshal(first); string(got) != `{"a":[1]}` {
 		t.Errorf("the first of two documents: got %s", got)
+	}
+}
+
+func BenchmarkDecoder(b *testing.B) {
+	const item = `{"id":7,"name":"Ada","email":"ada@example.com","active":true,"created":"2024-03-01","tags":["a","b"],` +
+		`"address":{"street":"7 Harbour Road","city":"Malmö","zip":"211 20"},"note":"Ring twice.\nUse the \"blue door\"."},`
+	doc, decode := `{"items":[`+strings.Repeat(item, 20)+`null]}`, NewDecoder(&config.Backend{Decoder: encoding.JSONDecoder})
+	b.SetBytes(int64(len(doc)))
+	b.ReportAllocs()
+	for b.Loop() {
+		if err := decode(strings.NewReader(doc), new(map[string]any)); err != nil {
+			b.Fatal(err)
+		}
 	}
 }
 

@@ -34,6 +34,30 @@ func isVerbatim(quoted []byte) bool {
 	return true
 }
 
+// isFinal reports whether a valid quoted string is already as encoding/json would
+// write it. It may say no to one that is.
+func isFinal(quoted []byte) bool {
+	s := quoted[1 : len(quoted)-1]
+	for i := 0; i < len(s); {
+		switch c := s[i]; {
+		case safe[c]:
+			i++
+		case c == '\\':
+			if e := s[i+1]; e != '"' && e != '\\' && e != 'n' && e != 'r' && e != 't' {
+				return false
+			}
+			i += 2
+		default:
+			r, size := utf8.DecodeRune(s[i:])
+			if size == 1 || r == '\u2028' || r == '\u2029' {
+				return false
+			}
+			i += size
+		}
+	}
+	return true
+}
+
 // appendUnquoted appends the value of a string whose syntax is valid. Invalid
 // UTF-8 and lone surrogates become U+FFFD, as in encoding/json.
 func appendUnquoted(dst, quoted []byte) []byte {

@@ -2,6 +2,7 @@ package rawjson
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 )
 
@@ -40,7 +41,7 @@ func (d *decoder) rewriteScalar() error {
 	if err != nil {
 		return err
 	}
-	if value[0] != '"' || isVerbatim(value) {
+	if value[0] != '"' || isFinal(value) {
 		d.out = append(d.out, value...)
 		return nil
 	}
@@ -102,17 +103,48 @@ func (d *decoder) sort(members []member) {
 	start := members[0].text.from
 	d.scratch = append(d.scratch[:0], d.out[start:]...)
 	d.out = d.out[:start]
-	slices.SortFunc(members, func(a, b member) int {
-		if c := d.compare(a, b); c != 0 {
-			return c
-		}
-		return b.text.from - a.text.from
-	})
-	for i, m := range members {
-		if i == 0 || !bytes.Equal(d.name(members[i-1].name), d.name(m.name)) {
+	var last []byte
+	for n, key := range d.order(members) {
+		m := members[key&indexMask]
+		name := d.name(m.name)
+		if n == 0 || !bytes.Equal(last, name) {
 			d.out = append(d.out, d.scratch[m.text.from-start:m.text.to-start]...)
 		}
+		last = name
 	}
+}
+
+// A sort key has the first three bytes of a member's name above its index.
+const (
+	indexBits = 40
+	indexMask = 1<<indexBits - 1
+)
+
+// order returns the sort keys of members by name, and among equal names the last
+// member first. Integers sort much faster than names, and few names begin alike.
+func (d *decoder) order(members []member) []uint64 {
+	d.keys = d.keys[:0]
+	for i, m := range members {
+		name, key := d.name(m.name), uint64(i)
+		for j, c := range name[:min(len(name), 3)] {
+			key |= uint64(c) << (56 - 8*j)
+		}
+		d.keys = append(d.keys, key)
+	}
+	slices.Sort(d.keys)
+	for rest := d.keys; len(rest) > 1; {
+		alike := 1
+		for alike < len(rest) && rest[alike]>>indexBits == rest[0]>>indexBits {
+			alike++
+		}
+		if alike > 1 {
+			slices.SortFunc(rest[:alike], func(a, b uint64) int {
+				return cmp.Or(d.compare(members[a&indexMask], members[b&indexMask]), cmp.Compare(b, a))
+			})
+		}
+		rest = rest[alike:]
+	}
+	return d.keys
 }
 
 // appendClosing ends an array or object, in place of its last comma if it has one.
