@@ -81,7 +81,7 @@ func (b *body) release(reuse bool) {
 
 // decompress undoes the compression that the transport itself asked for.
 func decompress(resp *http.Response) {
-	if resp.ContentLength == 0 || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") {
+	if resp.ContentLength == 0 || !strings.EqualFold(first(resp.Header["Content-Encoding"]), "gzip") {
 		return
 	}
 	resp.Header.Del("Content-Encoding")

@@ -47,8 +47,8 @@ func newConn(p *pool, addr string, socket net.Conn) (*conn, error) {
 }
 
 // readers are lent to connections for one answer. Most connections are idle or wait
-// for a backend, and need no buffer.
-var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
+// for a backend, and need no buffer. The size lets one system call read most answers.
+var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 16<<10) }}
 
 // recycle returns c to the pool. Nobody may read from it any more.
 func (c *conn) recycle() {

@@ -17,11 +17,15 @@ import (
 // specially; w then holds nothing of use.
 func writeRequest(w *bytes.Buffer, req *http.Request) bool {
 	host, target := cmp.Or(req.Host, req.URL.Host), req.URL.RequestURI()
-	agent := req.Header.Get("User-Agent")
+	agent := first(req.Header["User-Agent"])
 	if agent == "" || !httpguts.ValidHostHeader(host) || strings.Contains(host, "%") || strings.ContainsFunc(target, isControl) {
 		return false
 	}
-	names := make([]string, 0, 16) // on the stack for most requests
+	type field struct {
+		name   string
+		values []string
+	}
+	fields := make([]field, 0, 8) // on the stack for most requests
 	for name, values := range req.Header {
 		if !httpguts.ValidHeaderFieldName(name) || slices.ContainsFunc(values, isInvalidValue) {
 			return false
@@ -31,19 +35,19 @@ func writeRequest(w *bytes.Buffer, req *http.Request) bool {
 			return false
 		case "Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer": // not copied by net/http
 		default:
-			names = append(names, name)
+			fields = append(fields, field{name, values})
 		}
 	}
-	slices.Sort(names)
+	slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 
 	w.WriteString("GET ")
 	w.WriteString(target)
 	w.WriteString(" HTTP/1.1\r\n")
 	writeField(w, "Host", host)
 	writeField(w, "User-Agent", agent)
-	for _, name := range names {
-		for _, value := range req.Header[name] {
-			writeField(w, name, value)
+	for _, f := range fields {
+		for _, value := range f.values {
+			writeField(w, f.name, value)
 		}
 	}
 	return true
@@ -54,6 +58,14 @@ func writeField(w *bytes.Buffer, name, value string) {
 	w.WriteString(": ")
 	w.WriteString(textproto.TrimString(value))
 	w.WriteString("\r\n")
+}
+
+// first stands in for http.Header.Get where the name is known to be canonical.
+func first(values []string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	return values[0]
 }
 
 func isControl(r rune) bool { return r < ' ' || r == 0x7f }

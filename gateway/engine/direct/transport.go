@@ -76,7 +76,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.standard.RoundTrip(req)
 	}
 	defer buffers.Put(wire)
-	askGzip := !t.standard.DisableCompression && req.Header.Get("Accept-Encoding") == "" && req.Header.Get("Range") == ""
+	askGzip := !t.standard.DisableCompression && first(req.Header["Accept-Encoding"]) == "" && first(req.Header["Range"]) == ""
 	if askGzip {
 		writeField(wire, "Accept-Encoding", "gzip")
 	}

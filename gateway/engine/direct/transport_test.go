@@ -368,7 +368,7 @@ func TestCloseKeepsTheConnectionOfACompleteAnswer(t *testing.T) {
 		"half a trailer":    {"0\r\nSum: 3\r\n", 2},
 		"bad chunk":         {"zz\r\n", 2},
 		"a second answer":   {"0\r\n\r\n" + statusOK + "Content-Length: 5\r\n\r\nwrong", 2},
-		"too much":          {"5000\r\n" + strings.Repeat("x", 0x5000) + "\r\n0\r\n\r\n", 2},
+		"too much":          {"4001\r\n" + strings.Repeat("x", 0x4001) + "\r\n0\r\n\r\n", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, tr := newBackend(t, chunked+"2\r\n{}\r\n"), newTransport(t, new(http.Transport))
