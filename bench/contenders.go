@@ -42,7 +42,8 @@ func ofExponential(c contender) contender {
 func manager(name, form string) contender {
 	return contender{name: name, binary: "binnacle-manager", ours: true, setup: func(s *server) ([]string, error) {
 		args := []string{"run", "--data-dir", filepath.Join(s.dir, "data"), "--gossip-addr", "off", "--otlp-grpc-addr", "",
-			"--metrics-histograms", form, "--metrics-max-series", "8000000"}
+			"--metrics-histograms", form, "--metrics-max-series", "8000000",
+			"--otlp-anonymous"} // else the manager looks for a proxy behind each local sender, which it does not for nodes
 		var addrs [3]string
 		for i, flag := range []string{"--http-addr", "--node-addr", "--otlp-http-addr"} {
 			var err error

@@ -16,6 +16,9 @@ import (
 // group compares the managers of a group of three with a single one, in the same run.
 // Each export goes to the single manager and to one of the three.
 func group(ctx context.Context, o options) error {
+	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+		return err
+	}
 	secret := filepath.Join(o.dir, "secret")
 	if err := os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		return err
@@ -29,9 +32,7 @@ func group(ctx context.Context, o options) error {
 	if len(servers) < 3 {
 		return fmt.Errorf("-only %s leaves no group", o.only)
 	}
-	for _, s := range servers {
-		s.ownConnections(o.nodes)
-	}
+	// Nodes share connections: a manager takes only 1,024 from one address.
 	f := newFleet(o.nodes, explicitHistograms, time.Now())
 	if _, err := sendToGroup(ctx, o, f, servers, 2); err != nil { // makes the series
 		return err
@@ -89,7 +90,7 @@ func sendToGroup(ctx context.Context, o options, f *fleet, servers []*server, in
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var sending sync.WaitGroup
-	underWay := make(chan struct{}, 64) // on a busy machine the pace falls, for all alike
+	underWay := make(chan struct{}, 16) // on a busy machine the pace falls, for all alike
 	began := time.Now()
 	for i := 0; i < intervals*o.nodes && ctx.Err() == nil; i++ {
 		time.Sleep(time.Until(began.Add(o.pace * time.Duration(i) / time.Duration(o.nodes))))
