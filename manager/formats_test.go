@@ -113,18 +113,30 @@ func TestStoredFormats(t *testing.T) {
 	}
 }
 
-// writeStored runs an earlier manager, has it store something of each kind, and packs
-// its data directory.
+// writeStored runs a manager with a copy beside it, has it store something of each kind,
+// and packs its data directory.
 func writeStored(t *testing.T, binary, archive string) {
 	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	defer remote.Close()
 	dir, api, otlp := t.TempDir(), testkit.FreeAddr(t), testkit.FreeAddr(t)
-	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", dir, "--http-addr", api, "--node-addr", testkit.FreeAddr(t),
+	nodes, secret := testkit.FreeAddr(t), filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte(strings.Repeat("s", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("BINNACLE_JOIN_SECRET_FILE", secret)
+	cmd := exec.CommandContext(t.Context(), binary, "run", "--name", "a", "--data-dir", dir, "--http-addr", api, "--node-addr", nodes,
 		"--otlp-http-addr", otlp, "--otlp-grpc-addr", "", "--gossip-addr", "off", "--backup-every", "0", "--forward-otlp", remote.URL)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	second := exec.CommandContext(t.Context(), binary, "run", "--name", "b", "--data-dir", t.TempDir(), "--join", nodes, "--http-addr", "127.0.0.1:0",
+		"--node-addr", "127.0.0.1:0", "--otlp-http-addr", "", "--otlp-grpc-addr", "", "--gossip-addr", "off")
+	if err := second.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = second.Wait() })
+	testkit.WaitFor(t, "a group", func() bool { _, err := os.Stat(filepath.Join(dir, "replication")); return err == nil })
 	call := func(url, token string, body any) error {
 		b, err := json.Marshal(body)
 		if err != nil {

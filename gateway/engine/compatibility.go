@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"fmt"
-	"strings"
-
 	revokerconfig "github.com/krakend/bloomfilter/v2/krakend"
 	botdetector "github.com/krakend/krakend-botdetector/v2"
 	botdetectorconfig "github.com/krakend/krakend-botdetector/v2/krakend"
@@ -285,20 +282,3 @@ type (
 		EnableTCP bool   `json:"enable_tcp"`
 	}
 )
-
-// compatibilityTable renders the table for docs/compatibility.md.
-func compatibilityTable(enterprise bool) string {
-	var out strings.Builder
-	out.WriteString("| namespace | where | here | notes |\n|---|---|---|---|\n")
-	for _, n := range namespaces {
-		if n.enterprise != enterprise {
-			continue
-		}
-		note := n.note
-		if n.support == refused {
-			note = "without it " + note
-		}
-		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", n.name, n.levels, n.support, note)
-	}
-	return out.String()
-}

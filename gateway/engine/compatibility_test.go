@@ -176,3 +176,20 @@ func TestBlockShapes(t *testing.T) {
 		})
 	}
 }
+
+// compatibilityTable renders the table for docs/compatibility.md.
+func compatibilityTable(enterprise bool) string {
+	var out strings.Builder
+	out.WriteString("| namespace | where | here | notes |\n|---|---|---|---|\n")
+	for _, n := range namespaces {
+		if n.enterprise != enterprise {
+			continue
+		}
+		note := n.note
+		if n.support == refused {
+			note = "without it " + note
+		}
+		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", n.name, n.levels, n.support, note)
+	}
+	return out.String()
+}
