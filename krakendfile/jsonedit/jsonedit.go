@@ -53,11 +53,6 @@ func Get(doc []byte, pointer string) ([]byte, error) {
 	return []byte(strings.ReplaceAll(v.text, "\n"+v.indent, "\n")), nil
 }
 
-// Equal reports whether two texts are the same JSON value.
-func Equal(a, b []byte) bool {
-	return json.Valid(a) && json.Valid(b) && canonical(string(a)) == canonical(string(b))
-}
-
 // root checks doc and returns its top value.
 func root(doc []byte) (value, error) {
 	if !json.Valid(doc) || !utf8.Valid(doc) {

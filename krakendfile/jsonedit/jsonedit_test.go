@@ -26,6 +26,11 @@ func patched(doc, patch string) (string, error) {
 	return string(out), err
 }
 
+// equal reports whether two texts are the same JSON value.
+func equal(a, b []byte) bool {
+	return json.Valid(a) && json.Valid(b) && canonical(string(a)) == canonical(string(b))
+}
+
 var layouts = []struct{ name, doc, patch, want string }{
 	{"spelling stays", ` {"z" : 1.50, "a":"\u00e9",  "n": 1} `, `{"n":2,"z":1.5,"a":"é"}`, ` {"z" : 1.50, "a":"\u00e9",  "n": 2} `},
 	{"long integers", `{"n":9007199254740992}`, `{"n":9007199254740993}`, `{"n":9007199254740993}`},
@@ -104,7 +109,7 @@ func TestAgainstAnotherImplementation(t *testing.T) {
 		var pointers []string
 		doc, other := randomJSON(r, "", 4, &pointers), randomJSON(r, "", 3, new([]string))
 		want, _ := jsonpatch.MergePatch([]byte(doc), []byte(other))
-		if got, err := patched(doc, other); err != nil || !Equal([]byte(got), want) {
+		if got, err := patched(doc, other); err != nil || !equal([]byte(got), want) {
 			t.Fatalf("merge %s into %s: got %s, %v; want %s", other, doc, got, err, want)
 		}
 		if len(pointers) == 1 {
@@ -118,7 +123,7 @@ func TestAgainstAnotherImplementation(t *testing.T) {
 		patch := fmt.Sprintf(`[{"op":%q,"from":%q,"path":%q,"value":%s}]`, op, from, path, other)
 		theirs, _ := jsonpatch.DecodePatch([]byte(patch))
 		want, wantErr := theirs.Apply([]byte(doc))
-		if got, err := patched(doc, patch); (err == nil) != (wantErr == nil) || err == nil && !Equal([]byte(got), want) {
+		if got, err := patched(doc, patch); (err == nil) != (wantErr == nil) || err == nil && !equal([]byte(got), want) {
 			t.Fatalf("apply %s to %s: got %s, %v; want %s, %v", patch, doc, got, err, want, wantErr)
 		}
 		if got, _ := patched(doc, `[{"op":"add","path":"/new","value":`+other+`},{"op":"remove","path":"/new"}]`); got != doc {
@@ -139,7 +144,7 @@ func FuzzPatch(f *testing.F) {
 		if !json.Valid([]byte(got)) {
 			t.Fatalf("the result is not JSON: %q", got)
 		}
-		if out, err := Apply([]byte(doc), Operation{Op: "replace", Value: []byte(patch)}); err != nil || !Equal(out, []byte(patch)) {
+		if out, err := Apply([]byte(doc), Operation{Op: "replace", Value: []byte(patch)}); err != nil || !equal(out, []byte(patch)) {
 			t.Fatalf("replaced by %q: got %q, %v", patch, out, err)
 		}
 		if same, err := Apply([]byte(doc), Operation{Op: "replace", Value: []byte(canonical(doc))}); err != nil || !bytes.Equal(same, []byte(doc)) {
