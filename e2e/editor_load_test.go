@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/chromedp"
 	"github.com/prometheus/procfs"
@@ -174,15 +175,22 @@ func (p *tab) measureView(url, drawn string) {
 	p.t.Logf("  %s is drawn after %.0f ms", url, eval[float64](p, `performance.now()`))
 }
 
-// measureKeys types text, and waits for the frame after each key.
+// measureKeys types text, and waits for the frame after each key. Processor time
+// includes the parsing between two keys, which gives way to input.
 func (p *tab) measureKeys(text string) {
-	var costs []float64
+	eval[bool](p, `addEventListener('keydown', e => {
+		window.drawn = new Promise(done => addEventListener('input', () => requestAnimationFrame(() => setTimeout(() => done(performance.now() - e.timeStamp))), { once: true }));
+	}, true), true`)
+	var waits, costs []float64
 	for _, key := range text {
 		before := p.metric("ThreadTime")
-		p.do(chromedp.KeyEvent(string(key)))
-		eval[bool](p, `new Promise(done => requestAnimationFrame(() => setTimeout(done, 0, true)))`)
+		must(chromedp.Call(p.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "keyDown", Key: string(key), Text: string(key)}))
+		waits = append(waits, eval[float64](p, `drawn`))
 		costs = append(costs, 1000*(p.metric("ThreadTime")-before))
 	}
-	slices.Sort(costs)
-	p.t.Logf("  processor time of a key: median %.0f ms, nine in ten %.0f ms, worst %.0f ms", costs[len(costs)/2], costs[len(costs)*9/10], costs[len(costs)-1])
+	spread := func(ms []float64) string {
+		slices.Sort(ms)
+		return fmt.Sprintf("median %.0f, nine in ten %.0f, worst %.0f ms", ms[len(ms)/2], ms[len(ms)*9/10], ms[len(ms)-1])
+	}
+	p.t.Logf("  from key to frame: %s; processor time: %s", spread(waits), spread(costs))
 }
