@@ -178,7 +178,7 @@ load-replication: ## Three managers: one killed for a minute, one paused; PromQL
 
 .PHONY: bench-scaling
 bench-scaling: binaries ## The unit costs of docs/scaling.md: CPU, memory, disk and network of a node's telemetry.
-	$(GO) run ./bench pace -nodes 500 -only '^binnacle( remote)?$$' $(BENCH_ARGS)
+	$(GO) run ./bench pace -nodes 250 -interval 10s -for 70s -only '^binnacle( remote)?$$' $(BENCH_ARGS)
 	$(GO) run ./bench bytes -nodes 5 -interval 10s
 	@scripts/load ./e2e TestControlWrites
 
