@@ -208,6 +208,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x")},
 		{"/alerts", `document.body.textContent.includes('Nobody is told')`},
 		{"/license", shows("seats", "3 of 9")},
+		{"/managers", shows("managers-summary", "1 manager")},
 		{"/tokens", `document.querySelectorAll('[data-testid^="token-row-"]').length >= 5`},
 		{"/events", `document.querySelectorAll('[data-testid^="event-"]').length > 5`},
 		{"/nodes/n-nobody", `document.querySelector('.gone h1').textContent.includes('There is no node')`},

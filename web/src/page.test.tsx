@@ -167,8 +167,8 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Nodes", "Backends", "Events", "Managers", "License"]);
-    expect(links(page("/", o, NOW, me("operator")))).toEqual(["Overview", "Nodes", "Backends", "Configuration", "Traces", "Events", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Nodes", "Backends", "Alerts", "Events", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("operator")))).toEqual(["Overview", "Nodes", "Backends", "Configuration", "Traces", "Alerts", "Events", "Managers", "License"]);
     expect(links(page("/", o, NOW, me("admin")))).toContain("Tokens");
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).toContain("Drain gw-1");
