@@ -2,7 +2,6 @@ package access
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -25,6 +24,12 @@ var proxies = []string{
 type neighbours struct {
 	mu   sync.Mutex // guards seen
 	seen map[netip.AddrPort]sighting
+
+	// scanning is held while the tables are read, and guards what follows. One scan
+	// answers all who waited for it, and known connections do not wait.
+	scanning sync.Mutex
+	scanned  time.Time // when the last scan began
+	proxied  map[netip.AddrPort]bool
 }
 
 type sighting struct {
@@ -40,60 +45,71 @@ const (
 
 // isProxy reports whether the connection from peer, on loopback, is that of a proxy.
 func (n *neighbours) isProxy(peer netip.AddrPort) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	now := time.Now()
-	if s, ok := n.seen[peer]; ok && now.Sub(s.at) < sightingLife {
+	n.mu.Lock()
+	s, ok := n.seen[peer]
+	n.mu.Unlock()
+	if ok && now.Sub(s.at) < sightingLife {
 		return s.proxy
 	}
+
+	n.scanning.Lock()
+	if !n.scanned.After(now) { // an earlier scan may have missed the connection
+		n.scanned = time.Now()
+		n.proxied = proxySockets()
+	}
+	s = sighting{n.proxied[peer], now}
+	n.scanning.Unlock()
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if n.seen == nil || len(n.seen) >= maxSightings {
 		n.seen = map[netip.AddrPort]sighting{}
 	}
-	s := sighting{ofProxy(peer), now}
 	n.seen[peer] = s
 	return s.proxy
 }
 
-// ofProxy asks the kernel.
-func ofProxy(peer netip.AddrPort) bool {
-	fs, err := procfs.NewDefaultFS()
+// proxySockets returns the local addresses of all connections that proxies hold.
+func proxySockets() map[netip.AddrPort]bool {
+	proc, err := procfs.NewDefaultFS()
 	if err != nil {
-		return false
+		return nil
+	}
+	files, users := heldByProxies(proc)
+	if len(files)+len(users) == 0 {
+		return nil // the tables of sockets are long on a busy manager
 	}
 	//lint:ignore SA1019 the file lists what is asked for here, and needs no socket of its own
-	four, _ := fs.NetTCP()
+	four, _ := proc.NetTCP()
 	//lint:ignore SA1019 the file lists what is asked for here, and needs no socket of its own
-	six, _ := fs.NetTCP6() // either may be missing
+	six, _ := proc.NetTCP6() // either may be missing
+	sockets := make(map[netip.AddrPort]bool)
 	for _, s := range slices.Concat(four, six) {
-		if s.LocalPort == uint64(peer.Port()) && s.LocalAddr.Equal(net.IP(peer.Addr().AsSlice())) && heldByProxy(fs, s.UID, s.Inode) {
-			return true
+		if ip, ok := netip.AddrFromSlice(s.LocalAddr); ok && (users[s.UID] || files[fmt.Sprintf("socket:[%d]", s.Inode)]) {
+			sockets[netip.AddrPortFrom(ip.Unmap(), uint16(s.LocalPort))] = true
 		}
 	}
-	return false
+	return sockets
 }
 
-// heldByProxy reports whether a proxy that runs as the user holds the socket. Of
-// other users a manager that is not root cannot see who holds what: a proxy among
-// their programs is enough then, but for root, who runs many.
-func heldByProxy(fs procfs.FS, user, inode uint64) bool {
-	procs, err := fs.AllProcs()
-	if err != nil {
-		return false
-	}
-	for _, p := range procs {
+// heldByProxies returns the open files of proxies. A manager that is not root cannot
+// see those of other users, so it also returns the users who run a proxy. Root is
+// never among them, since root runs many programs.
+func heldByProxies(proc procfs.FS) (files map[string]bool, users map[uint64]bool) {
+	files, users = make(map[string]bool), make(map[uint64]bool)
+	all, _ := proc.AllProcs() // without the list, no proxy is known
+	for _, p := range all {
 		if name, err := p.Comm(); err != nil || !slices.Contains(proxies, name) {
 			continue
 		}
-		held, err := p.FileDescriptorTargets()
-		if err == nil {
-			if slices.Contains(held, fmt.Sprintf("socket:[%d]", inode)) {
-				return true
+		if held, err := p.FileDescriptorTargets(); err == nil {
+			for _, file := range held {
+				files[file] = true
 			}
-			continue
-		}
-		if status, err := p.NewStatus(); err == nil && user != 0 && status.UIDs[1] == user {
-			return true
+		} else if status, err := p.NewStatus(); err == nil && status.UIDs[1] != 0 {
+			users[status.UIDs[1]] = true
 		}
 	}
-	return false
+	return files, users
 }
