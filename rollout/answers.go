@@ -20,9 +20,9 @@ const (
 	refused
 )
 
-// answerOf reads a ledger. stale is the time of the attempt that the ledger
-// showed when the rollout began, if that was a failure with the same revision:
-// it is no answer to this rollout.
+// answerOf derives a node's answer to a rollout from its ledger. stale is the time of
+// the attempt that the ledger showed when the rollout began, if that was a failure with
+// the same revision: it is no answer to this rollout.
 func answerOf(sha string, attempted, applied *api.LedgerEntry, stale time.Time) answer {
 	switch {
 	case applied != nil && applied.SHA256 == sha:
@@ -44,8 +44,8 @@ func (r *rollout) targets() map[binnacle.NodeID]struct{} {
 	return out
 }
 
-// observeLocked takes a new ledger into the running rollout of the node's group.
-// It returns the text of an event if the node refused just now.
+// observeLocked applies a node's new ledger to the running rollout of its group. It
+// returns the text of an event if the node refused just now.
 func (s *Service) observeLocked(id binnacle.NodeID, n *node) string {
 	if n.ledger.Attempted.GivenUp() {
 		s.wakeRun() // also when the rollout has ended
@@ -78,8 +78,8 @@ func (r *rollout) failure(id binnacle.NodeID) string {
 	return cmp.Or(r.rec.Lost[id], r.rec.Refused[id])
 }
 
-// observe files a node under what its ledger says, and reports whether that
-// changed. A node that need not confirm changes nothing.
+// observe classifies a node as pending, confirmed or refused by its ledger, and reports
+// whether that changed. A node that need not confirm changes nothing.
 func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 	i, isPending := slices.BinarySearch(r.rec.Pending, id)
 	j, isConfirmed := slices.BinarySearch(r.rec.Confirmed, id)
@@ -129,9 +129,8 @@ func (r *rollout) refusal(a *api.LedgerEntry) string {
 	return a.Summary()
 }
 
-// lost notes why a node that was told does not run the revision, or does not run
-// it well: its worker crashed, or it left the revision. It reports whether that is
-// news.
+// lost records why an assigned node fails to run the revision: its worker crashed, or
+// it left the revision. It reports whether that is news.
 func (r *rollout) lost(id binnacle.NodeID, n *node, is answer, isConfirmed bool) bool {
 	why := ""
 	switch before, counted := r.rec.Crashes[id]; {
@@ -163,7 +162,7 @@ func (r *rollout) lost(id binnacle.NodeID, n *node, is answer, isConfirmed bool)
 	return true
 }
 
-// observeAllLocked files all nodes of a rollout anew.
+// observeAllLocked classifies all nodes of a rollout again.
 func (s *Service) observeAllLocked(r *rollout) {
 	for id := range r.targets() {
 		if n := s.nodes[id]; n != nil {

@@ -160,7 +160,8 @@ func (b *blobs) remember(hash string, data []byte) {
 	}
 }
 
-// compress is done once per revision, so the best level is cheap.
+// compress gzips a configuration. It runs once per revision, so the best level is
+// cheap.
 func compress(config []byte) []byte {
 	var buf bytes.Buffer
 	w, err := gzip.NewWriterLevel(&buf, gzip.BestCompression)

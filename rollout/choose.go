@@ -15,11 +15,11 @@ type candidate struct {
 	Zone string
 }
 
-// zoneLabels name the labels that say where a node stands, the first that a node
-// has counts.
+// zoneLabels are the labels that give a node's zone. The first one that a node has
+// applies.
 var zoneLabels = []string{"zone", "topology.kubernetes.io/zone", "availability_zone", "region", "rack", "host"}
 
-// zoneOf returns where labels say that a node stands, empty for unknown.
+// zoneOf returns the zone named by labels, or "" if it is unknown.
 func zoneOf(labels map[string]string) string {
 	for _, name := range zoneLabels {
 		if v := labels[name]; v != "" {
@@ -44,11 +44,11 @@ func (s *Service) candidates(g binnacle.Group) []candidate {
 	return out
 }
 
-// choose returns the next n of free, in the order in which they are to be told.
-// It spreads over zones: each choice is of a zone that has the smallest share of
-// its nodes in have and among those chosen, and of the larger zone among equals,
-// so that the first canary stands where most nodes are. Within a zone the
-// smallest id is first: the choice is the same each time.
+// choose returns the next n nodes of free, in the order in which they get the revision.
+// It spreads over zones: each choice is of a zone that has the smallest share of its
+// nodes in have and among those chosen, and of the larger zone among equals, so that
+// the first canary stands where most nodes are. Within a zone the smallest id is first:
+// the choice is the same each time.
 func choose(have, free []candidate, n int) []binnacle.NodeID {
 	type zone struct {
 		name       string
@@ -113,7 +113,7 @@ func wanted(s api.NewStep, last bool, group int) int {
 	return min(max(1, int(math.Ceil(s.Percent*float64(group)/100-1e-9))), group)
 }
 
-// atOnce is how many nodes of a group may be without an answer together.
+// atOnce returns how many nodes of a group may be pending at the same time.
 func atOnce(maxUnavailable, group int) int {
 	if maxUnavailable > 0 {
 		return maxUnavailable
@@ -133,8 +133,8 @@ func defaultSteps() []api.NewStep {
 	}
 }
 
-// reaching leaves out the steps that give nobody new the revision in a group of so
-// many nodes. The last stays.
+// reaching drops the steps that would add no node in a group of the given size. The
+// last stays.
 func reaching(steps []api.NewStep, group int) []api.NewStep {
 	var out []api.NewStep
 	had := 0

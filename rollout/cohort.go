@@ -15,9 +15,9 @@ const (
 	// apart by revision alone, and their client errors by status on the first
 	// of their nodes.
 	maxNamedNodes = 64
-	// lookBehind is how far back a series may have rested before a window and
+	// lookback is how far back a series may have rested before a window and
 	// still be known at its begin.
-	lookBehind = time.Hour
+	lookback = time.Hour
 
 	labelMethod = "http_request_method"
 	labelRoute  = "http_route"
@@ -44,7 +44,7 @@ func (s cohort) all() string {
 	return fmt.Sprintf(`%s{group=%q,revision="%d"}`, binnacle.RollupGroup, s.group, s.revision)
 }
 
-// endpoints selects the roll-up by endpoint, which knows no nodes.
+// endpoints selects the roll-up by endpoint, which has no node label.
 func (s cohort) endpoints(more string) string {
 	return fmt.Sprintf(`%s{group=%q,revision="%d"%s}`, binnacle.RollupEndpoint, s.group, s.revision, more)
 }
@@ -68,13 +68,14 @@ func alternatives(ids []binnacle.NodeID) string {
 // increaseQuery is PromQL for what a cumulative series gained from a moment to
 // the time of the query, exactly, where increase() would extrapolate.
 func increaseQuery(by, selector string, from time.Time) string {
-	return fmt.Sprintf("sum by (%s) (%[2]s - (last_over_time(%[2]s[%[3]s] @ %[4]s) or %[2]s * 0))", by, selector, promDuration(lookBehind), promTime(from))
+	return fmt.Sprintf("sum by (%s) (%[2]s - (last_over_time(%[2]s[%[3]s] @ %[4]s) or %[2]s * 0))", by, selector, promDuration(lookback), promTime(from))
 }
 
 func promDuration(d time.Duration) string { return fmt.Sprintf("%ds", int64(d.Seconds())) }
 func promTime(t time.Time) string         { return fmt.Sprintf("%.3f", float64(t.UnixMilli())/1e3) }
 
-// query is PromQL for the cohort in a comparison; to, if set, fixes the end.
+// query returns the cohort's PromQL for a comparison. If to is set, the window ends
+// then.
 func (s cohort) query(c *api.Comparison, from, to time.Time) string {
 	selector := s.all()
 	switch {
@@ -87,7 +88,7 @@ func (s cohort) query(c *api.Comparison, from, to time.Time) string {
 	return fixed(increaseQuery(binnacle.LabelOutcome, selector, from), selector, to)
 }
 
-// fixed has the ends of a query read at a moment.
+// fixed pins the end of a query's window to the time to.
 func fixed(query, selector string, to time.Time) string {
 	if to.IsZero() {
 		return query

@@ -11,8 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// change collects what one transaction writes, and what follows from it in
-// memory. Its methods are for the function given to commit.
+// change collects the writes of one transaction and the resulting updates to memory.
+// Its methods are for the function given to commit.
 type change struct {
 	s      *Service
 	conds  []state.Cond
@@ -71,7 +71,7 @@ func (s *Service) commit(ctx context.Context, what string, prepare func(*change)
 	return nil
 }
 
-// record has an event about a rollout recorded once the change is durable.
+// record queues a rollout event, to be recorded once the change is durable.
 func (c *change) record(kind string, r api.Rollout, actor, message string) {
 	c.events = append(c.events, api.Event{Kind: kind, Group: r.Group, Actor: actor, Message: r.ID + ": " + c.s.namedLocked(message), Data: encode(struct {
 		ID   string            `json:"id"`
@@ -80,7 +80,7 @@ func (c *change) record(kind string, r api.Rollout, actor, message string) {
 	}{r.ID, r.From, r.To})})
 }
 
-// put writes a record if its version is still was, 0 for none.
+// put writes a record if its stored version still equals was (0 for a new record).
 func (c *change) put(key string, was int64, record any, done func(version int64)) {
 	c.conds = append(c.conds, state.IfVersion(key, was))
 	c.ops = append(c.ops, state.OpPut(key, encode(record)))
@@ -111,7 +111,7 @@ func (c *change) editRollout(r *rollout, edit func(*rolloutRecord)) api.Rollout 
 	return rec.clone().Rollout
 }
 
-// dropRollouts removes the rollouts that one more leaves no room for.
+// dropRollouts removes old rollouts to make room for a new one.
 func (c *change) dropRollouts() {
 	drop := c.s.oldRolloutsLocked()
 	for _, old := range drop {
@@ -122,9 +122,9 @@ func (c *change) dropRollouts() {
 	})
 }
 
-// setGroup has the nodes of group g run desired, except those of ahead, which run
-// its revision. An ahead without a rollout means that there are none. It wakes
-// the polls of the group.
+// setGroup sets the desired revision of group g. The nodes listed in ahead run its
+// revision instead. An ahead without a rollout means that there are none. It wakes the
+// polls of the group.
 func (c *change) setGroup(g binnacle.Group, desired desiredRecord, ahead stepsRecord) {
 	l := c.s.lineLocked(g)
 	c.desired = &desired
@@ -150,7 +150,7 @@ func (c *change) setAhead(g binnacle.Group, ahead stepsRecord) {
 	c.done = append(c.done, func(int64) { l.setSteps(stepsRecord{}, 0) })
 }
 
-// order changes what one node alone is told, and wakes its poll.
+// order changes the orders of a single node and wakes its poll.
 func (c *change) order(id binnacle.NodeID, edit func(*orderRecord)) {
 	o := c.orders[id]
 	if o == nil {

@@ -15,7 +15,7 @@ import (
 // rolled out. When the group goes back, the current revision goes back with it:
 // the next edit must not ship again what was taken back.
 
-// current is 0 for a group without revisions.
+// current returns the group's current revision, or 0 if it has none.
 func (l *line) current() binnacle.Revision {
 	return cmp.Or(l.group.Current, l.desired.Number, l.group.Last)
 }
@@ -30,8 +30,8 @@ func (s *Service) Current(g binnacle.Group) binnacle.Revision {
 	return 0
 }
 
-// moveCurrent has the current revision follow a rollout that changes its state
-// from was to that of rec.
+// moveCurrent updates the current revision when a rollout moves from the state was to
+// the state of rec.
 func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 	if was == rec.State || was == api.RolloutRollingBack || rec.Strategy == StrategyRestart {
 		return

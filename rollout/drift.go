@@ -20,23 +20,22 @@ const (
 	retryMost  = time.Hour
 )
 
-// drift is what the service remembers of a node that runs something else than it
-// should. It is not kept: a manager that starts anew sees it again.
+// drift tracks a node that does not run its desired revision. It is not kept: a manager
+// that starts anew sees it again.
 type drift struct {
-	sha     string // of what it should run
-	since   time.Time
-	told    bool
-	tries   int
-	retryAt time.Time
+	sha      string // of what it should run
+	since    time.Time
+	reported bool
+	tries    int
+	retryAt  time.Time
 }
 
 // retryPause is the time from try n, counted from 1, to the next.
 func retryPause(n int) time.Duration { return min(retryFirst<<min(n-1, 10), retryMost) }
 
-// repair finds nodes that run something else than they should, tells of them, and
-// asks them to try again, ever more rarely. It leaves alone who is told by a
-// rollout that is under way, for that decides itself what a refusal means, and
-// who is away.
+// repair finds drifted nodes, reports them, and asks them to retry with backoff. It
+// leaves alone who is told by a rollout that is under way, for that decides itself what
+// a refusal means, and who is away.
 func (s *Service) repair(ctx context.Context, at time.Time) {
 	type found struct {
 		id      binnacle.NodeID
@@ -72,7 +71,7 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 			_, isBusy := busy[id]
 			switch d := n.drift; {
 			case runs(n.ledger, want):
-				if d.told {
+				if d.reported {
 					all = append(all, found{id: id, group: g, settled: true, message: fmt.Sprintf("runs revision %d again, as it should", want.Number)})
 				}
 				n.drift = drift{}
@@ -85,8 +84,8 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 				n.drift.tries++
 				n.drift.retryAt = at.Add(retryPause(n.drift.tries))
 				f := found{id: id, group: g, retry: true}
-				if !d.told {
-					n.drift.told = true
+				if !d.reported {
+					n.drift.reported = true
 					f.message = driftMessage(n.ledger, want)
 				}
 				all = append(all, f)
@@ -110,9 +109,9 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 	}
 }
 
-// anyAdrift reports whether any node of the group, alive or not, runs something
-// else than it should or was told to have done so. It is no more than a look at
-// each, and spares the membership the question who is alive, once a second.
+// anyAdrift reports whether any node of the group, alive or not, has drifted or is
+// still marked as drifted. It is no more than a look at each, and spares the membership
+// the question who is alive, once a second.
 func (s *Service) anyAdrift(g binnacle.Group) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // baselineFor is how long before a rollout its baseline begins.
 const baselineFor = 10 * time.Minute
 
-// question is what a gate asks the telemetry.
+// question describes the cohorts and windows that a gate reads from telemetry.
 type question struct {
 	Canary, Control cohort
 	// From is the begin of the bake, At the time of the look.
@@ -30,8 +30,7 @@ type question struct {
 	ByNode bool
 }
 
-// baseline is what the group served before the step. It is read once and
-// stored.
+// baseline is the group's traffic before the step. It is read once and stored.
 type baseline struct {
 	All       gate.Tally            `json:"all"`
 	Endpoints map[string]gate.Tally `json:"endpoints,omitempty"`
@@ -44,7 +43,7 @@ type baseline struct {
 	Own     float64       `json:"own,omitempty"`
 }
 
-// readBaseline reads what served before the step, and the thresholds of latency
+// readBaseline reads the traffic before the step and derives the latency thresholds
 // from it.
 func readBaseline(ctx context.Context, r *reader, q question) (baseline, map[string][2]float64, error) {
 	var b baseline
@@ -58,7 +57,7 @@ func readBaseline(ctx context.Context, r *reader, q question) (baseline, map[str
 	}
 	b.Endpoints, err = once.endpoints(ctx, q.Baseline, q.BaselineFrom, q.BaselineTo, slow)
 	if q.Before && err == nil {
-		b.Spells, err = r.spells(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
+		b.Spells, err = r.peakErrors(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
 	}
 	if !q.Before && err == nil {
 		b.History, err = r.history(ctx, q.Baseline, q.BaselineTo)
@@ -79,8 +78,8 @@ func readBaseline(ctx context.Context, r *reader, q question) (baseline, map[str
 	return b, slow, err
 }
 
-// readLook reads both sides as of q.At.
-func readLook(ctx context.Context, r *reader, q question, b baseline, slow map[string][2]float64) (gate.Look, error) {
+// readCohorts reads both cohorts as of q.At.
+func readCohorts(ctx context.Context, r *reader, q question, b baseline, slow map[string][2]float64) (gate.Look, error) {
 	l := gate.Look{At: q.At, Endpoints: make(map[string]gate.Sides)}
 	var errs []error
 	read := func(s cohort, all func(*gate.Sides) *gate.Tally) {
@@ -118,8 +117,8 @@ func readLook(ctx context.Context, r *reader, q question, b baseline, slow map[s
 	return l, errors.Join(errs...)
 }
 
-// sign puts nodes, windows and queries beside what a verdict found.
-func (q question) sign(v *api.Verdict) {
+// annotate adds the nodes, windows and queries to a verdict.
+func (q question) annotate(v *api.Verdict) {
 	v.From = q.From
 	v.Canaries, v.Controls = first(q.Canary.nodes), first(q.Control.nodes)
 	control, from, at := q.Control, q.From, time.Time{}

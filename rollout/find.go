@@ -98,7 +98,7 @@ func (s *Service) queuedLocked(g binnacle.Group) []*rollout {
 	return queue
 }
 
-// oldRolloutsLocked returns the ended rollouts that one more leaves no room for.
+// oldRolloutsLocked returns the ended rollouts to remove to make room for a new one.
 func (s *Service) oldRolloutsLocked() []*rollout {
 	var old []*rollout
 	for _, r := range s.rollouts {

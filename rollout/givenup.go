@@ -17,21 +17,21 @@ import (
 // the rollout counts as failed from then on, and nobody gets the revision again until
 // somebody orders it.
 
-// onTrial is how long after the end of its rollout, or after another node gave it up,
-// a revision is taken from the whole group when a node gives it up. Later the other
-// nodes keep it: it has served them well, and one node may be ill.
+// onTrial is the period in which one node giving up a revision rolls the whole group
+// back. It starts when the rollout ends, or when another node gives the revision up.
+// Later the other nodes keep it: it has served them well, and one node may be ill.
 const onTrial = 10 * time.Minute
 
-// givenUp is the revision that one node gave up, and what the node runs instead for
-// as long as its group has the revision by the same order.
+// givenUp records a revision that a node gave up, and its replacement. It applies until
+// the group gets a new order.
 type givenUp struct {
 	Order   uint64        `json:"order"`
 	SHA256  string        `json:"sha256"`
 	Instead desiredRecord `json:"instead"`
 }
 
-// gaveUpLocked reports whether node n has given up what the group of l runs, and is
-// told to run it still.
+// gaveUpLocked reports whether node n has given up its group's revision while its plan
+// still asks for it.
 func (s *Service) gaveUpLocked(l *line, id binnacle.NodeID, n *node) bool {
 	want, ahead := l.wanted(id, n)
 	if ahead != 0 || want.Number == 0 || !n.ledger.Attempted.GivenUp() || runs(n.ledger, want) {
@@ -47,7 +47,7 @@ func (s *Service) gaveUpLocked(l *line, id binnacle.NodeID, n *node) bool {
 	return answerOf(want.SHA256, n.ledger.Attempted, n.ledger.Applied, stale) == refused
 }
 
-// rolloutByOrderLocked returns the rollout that brought the group to what it runs, or
+// rolloutByOrderLocked returns the rollout that set the group's desired revision, or
 // nil. Records of the first release do not name it.
 func (s *Service) rolloutByOrderLocked(g binnacle.Group, desired desiredRecord) *rollout {
 	for _, r := range slices.Backward(s.rollouts) {
@@ -59,8 +59,8 @@ func (s *Service) rolloutByOrderLocked(g binnacle.Group, desired desiredRecord) 
 	return nil
 }
 
-// beforeLocked is what the group of a rollout ran before it had the revision that the
-// rollout went to. A rollout may have gone to the revision that was there already.
+// beforeLocked returns the revision that the group ran before the rollout's target. A
+// rollout may have gone to the revision that was there already.
 func (s *Service) beforeLocked(r *rollout) (desiredRecord, error) {
 	for r.rec.From == r.rec.To {
 		older := s.rolloutLocked(rolloutID(r.rec.Before))
@@ -72,7 +72,7 @@ func (s *Service) beforeLocked(r *rollout) (desiredRecord, error) {
 	return s.cameFromLocked(r)
 }
 
-// followGivenUp looks for nodes that gave up what their group runs.
+// followGivenUp finds nodes that gave up their group's revision.
 func (s *Service) followGivenUp(ctx context.Context, at time.Time) {
 	s.mu.Lock()
 	groups := make(map[binnacle.Group]bool)
@@ -93,8 +93,8 @@ func (s *Service) followGivenUp(ctx context.Context, at time.Time) {
 	}
 }
 
-// dropGivenUp fails the rollout of a revision that nodes gave up after its end, and
-// takes the revision from the group, or from these nodes alone.
+// dropGivenUp fails an ended rollout whose revision nodes have given up. It rolls back
+// the group, or only those nodes.
 func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.Time) {
 	s := c.s
 	l := s.lineLocked(g)
@@ -124,7 +124,7 @@ func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.
 		reason += "; " + goesBack(instead.Number)
 	case len(gave) > 0:
 		for _, id := range gave {
-			c.keepFrom(id, l, instead)
+			c.pinToFallback(id, l, instead)
 		}
 		reason += "; the other nodes keep it"
 	default:
@@ -139,9 +139,9 @@ func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.
 	c.record(events.RolloutFailed, out, "manager", reason)
 }
 
-// keepFrom has a node stay with what it went back to. Where that is its own file, it
-// gets what the group ran before.
-func (c *change) keepFrom(id binnacle.NodeID, l *line, before desiredRecord) {
+// pinToFallback pins a node to the revision that it fell back to. Where that is its own
+// file, it gets what the group ran before.
+func (c *change) pinToFallback(id binnacle.NodeID, l *line, before desiredRecord) {
 	n := c.s.nodeLocked(id)
 	instead := desiredRecord{Since: l.desired.Since}
 	if before.Number != l.desired.Number {
@@ -157,13 +157,13 @@ func (c *change) keepFrom(id binnacle.NodeID, l *line, before desiredRecord) {
 		Message: fmt.Sprintf("gave revision %d up, for its worker crashed with it; it gets it again when somebody orders it", l.desired.Number)})
 }
 
-// crashed is the one description of a worker that a revision ended, whether the node
-// counted a crash, or gave the revision up.
+// crashed describes a worker crash caused by a revision, whether the node counted a
+// crash or gave the revision up.
 func crashed(rev binnacle.Revision) string {
 	return fmt.Sprintf("its worker crashed with revision %d", rev)
 }
 
-// crashes is crashed for some nodes.
+// crashes describes the worker crashes of any number of nodes.
 func crashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
 	switch len(ids) {
 	case 0:
@@ -174,7 +174,7 @@ func crashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
 	return fmt.Sprintf("nodes %s: their workers crashed with revision %d", listOf(ids), rev)
 }
 
-// goesBack says where a group goes after a failure.
+// goesBack describes the rollback target after a failure.
 func goesBack(to binnacle.Revision) string {
 	if to == 0 {
 		return "the nodes go back to their own files"

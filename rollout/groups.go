@@ -13,7 +13,7 @@ import (
 // by whoever lets nodes in (Names). A first revision makes a group only where
 // its pusher shows that a new one is meant: a mistyped name makes none.
 
-// Names is implemented by Options.Nodes where it knows what people call things.
+// Names is an optional interface of Options.Nodes that provides node and group names.
 type Names interface {
 	// NodeName returns the name of a node, or nothing.
 	NodeName(binnacle.NodeID) string
@@ -54,8 +54,9 @@ func (s *Service) CheckGroup(g binnacle.Group) error {
 	return notFound("there is no group %.64q: there %s %s", string(g), are(len(names)), listOf(names))
 }
 
-// checkNewGroup lets a first revision make group g if its format was given, which is
-// only settled then, or if the configuration itself names the group for its nodes.
+// checkNewGroup checks that group g exists or may be created. A first revision creates
+// it if it states the format, which is fixed from then on, or if the configuration
+// names the group.
 func (s *Service) checkNewGroup(g binnacle.Group, r api.NewRevision) error {
 	err := s.CheckGroup(g)
 	if err == nil || r.Format != "" || groupIn(r.Config) == g {

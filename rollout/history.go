@@ -18,9 +18,9 @@ func servedQuery(selector string, window time.Duration) string {
 		selector[:len(selector)-1], binnacle.LabelOutcome, binnacle.Limited.String(), promDuration(window))
 }
 
-// history reads the hours before a rollout, which began at the moment to: what the
-// whole group served with the revision of a cohort. Revisions that others had by then
-// are not in it, such as one that was rolled back.
+// history reads the whole group's traffic on a cohort's revision in the hours before a
+// rollout, which began at to. Revisions that others had by then are not in it, such as
+// one that was rolled back.
 func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.History, error) {
 	s.nodes = nil
 	h := &gate.History{From: to.Add(-gate.HistoryFor), To: to, Query: servedQuery(s.all(), gate.SpellFor)}
@@ -28,19 +28,19 @@ func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.His
 	if err != nil {
 		return nil, err
 	}
-	spells := make(map[int64]gate.Counts)
+	windows := make(map[int64]gate.Counts)
 	for _, series := range m {
 		bad := series.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String()
 		for _, p := range series.Floats {
-			c, n := spells[p.T], math.Round(p.F) // increase() makes up for the edges
+			c, n := windows[p.T], math.Round(p.F) // increase() makes up for the edges
 			if c.Requests += n; bad {
 				c.Bad += n
 			}
-			spells[p.T] = c
+			windows[p.T] = c
 		}
 	}
-	for _, at := range slices.Sorted(maps.Keys(spells)) {
-		if c := spells[at]; c.Requests >= 1 {
+	for _, at := range slices.Sorted(maps.Keys(windows)) {
+		if c := windows[at]; c.Requests >= 1 {
 			h.Spells = append(h.Spells, c)
 		}
 	}
@@ -70,8 +70,8 @@ func (r *reader) parts(ctx context.Context, s cohort, to time.Time) ([]gate.Coun
 	return parts, nil
 }
 
-// own reads the share of errors that a cohort's nodes alone had before, if they are named:
-// ownShare of them and of the whole group.
+// own returns the earlier error rate specific to a cohort's nodes, if it names any. See
+// gate.OwnShare, which compares them with the whole group.
 func (r *reader) own(ctx context.Context, s cohort, to time.Time) (float64, error) {
 	if !s.named() {
 		return 0, nil

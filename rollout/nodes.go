@@ -12,12 +12,12 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// maxErrorBytes bounds what one node can make the manager keep of an error.
+// maxErrorBytes limits the stored length of an error reported by a node.
 const maxErrorBytes = 2048
 
-// Report takes a node's account of itself. Its ledger is in memory at once and
-// in the state within a second or two; what it means to a running rollout is
-// durable before anything follows from it.
+// Report records a node's status. Its ledger is in memory at once and in the state
+// within a second or two; what it means to a running rollout is durable before anything
+// follows from it.
 func (s *Service) Report(ctx context.Context, id binnacle.NodeID, g binnacle.Group, st api.Status) error {
 	for _, e := range []*api.LedgerEntry{st.Attempted, st.Applied, st.LastGood} {
 		if e != nil && len(e.SHA256) > 64 {

@@ -8,8 +8,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// formatOpaque is for groups of supervised programs, whose configurations only
-// those can judge.
+// formatOpaque is the format of supervised programs, which alone can validate their
+// configurations.
 const formatOpaque = "opaque"
 
 // formatFor returns the format of a new revision of group g. The first revision
@@ -35,8 +35,8 @@ func (s *Service) formatFor(g binnacle.Group, asked string) (string, error) {
 	return l.group.Format, nil
 }
 
-// checkOpaque finds what no program can run. All else is for the check command
-// of each node.
+// checkOpaque refuses an empty configuration, which no program can run. All else is for
+// the check command of each node.
 func checkOpaque(raw []byte) (faults, warnings []api.Fault) {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return []api.Fault{{Stage: krakendfile.StageParse, Message: "the configuration is empty"}}, nil

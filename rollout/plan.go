@@ -85,7 +85,7 @@ func (l *line) wanted(id binnacle.NodeID, n *node) (desiredRecord, int64) {
 	return l.desired, 0
 }
 
-// keptFrom reports whether node n is kept from what the line runs, for it gave that
+// keptFrom reports whether node n is exempt from the line's revision because it gave it
 // up.
 func (l *line) keptFrom(n *node) bool {
 	g := n.order.GivenUp
@@ -104,7 +104,7 @@ func (l *line) setSteps(r stepsRecord, version int64) {
 	}
 }
 
-// Phase is a node's own share of phaseSpan. It depends on the id alone, so that
+// Phase returns a node's offset within phaseSpan. It depends on the id alone, so that
 // it never changes a plan.
 func Phase(id binnacle.NodeID) float64 {
 	sum := sha256.Sum256([]byte(id)) // ids may differ in a digit only
@@ -130,9 +130,9 @@ func (s *Service) TaggedPlan(id binnacle.NodeID, g binnacle.Group) (p api.Plan, 
 	return built.plan, built.etag
 }
 
-// arrive notes the group of a node. A node that changed its group could meet
-// lower versions there: its order record is written first, so that its serial
-// rises. If that fails it stays with its old group for now.
+// arrive records the group of a node. A node that changed its group could meet lower
+// versions there: its order record is written first, so that its serial rises. If that
+// fails it stays with its old group for now.
 func (s *Service) arrive(id binnacle.NodeID, g binnacle.Group) {
 	s.mu.Lock()
 	n := s.nodeLocked(id)
@@ -152,7 +152,7 @@ func (s *Service) arrive(id binnacle.NodeID, g binnacle.Group) {
 	}
 }
 
-// order changes what one node is told, durably, and wakes its poll.
+// order durably changes the orders of a node and wakes its poll.
 func (s *Service) order(ctx context.Context, id binnacle.NodeID, edit func(*orderRecord)) error {
 	s.changes.Lock()
 	defer s.changes.Unlock()
@@ -213,8 +213,9 @@ func (s *Service) renewCommon(ctx context.Context) error {
 	return nil
 }
 
-// hurry shortens the phases as far as keeps the nodes of a failed manager below some
-// 500 new connections a second. It has few steps, since each changes all plans.
+// hurry returns the factor by which phases are shortened. It keeps the nodes of a
+// failed manager below about 500 new connections a second. It has few steps, since each
+// changes all plans.
 func (s *Service) hurry() float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,16 +11,16 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
-// Telemetry answers PromQL at one moment, and for every step of a window, both
-// ends included. Gates, diffs and reports read the roll-ups through it.
+// Telemetry evaluates instant and range queries in PromQL. A range includes both ends.
+// Gates, diffs and reports read the roll-ups through it.
 type Telemetry interface {
 	Query(ctx context.Context, expr string, at time.Time) (promql.Vector, error)
 	QueryRange(ctx context.Context, expr string, start, end time.Time, step time.Duration) (promql.Matrix, error)
 }
 
-// reader reads what series gained since a moment. It keeps what they were then,
-// which no longer changes, and their newest value, for a series that ends still
-// counts. It is for one gate and one goroutine.
+// reader reads the increase of series since a given time. It keeps what they were then,
+// which no longer changes, and their newest value, for a series that ends still counts.
+// It is for one gate and one goroutine.
 type reader struct {
 	t       Telemetry
 	series  map[string]map[string]*gained // by selector and moment, then by labels
@@ -36,14 +36,14 @@ func newReader(t Telemetry) *reader {
 	return &reader{t: t, series: make(map[string]map[string]*gained), sources: make(map[int64]queryFunc)}
 }
 
-// since returns what each series of the selector had at from, and has at the
-// moment at. The first read looks back for series that have ended since from.
+// since returns the values of each selected series at the times from and at. The first
+// read looks back for series that have ended since from.
 func (r *reader) since(ctx context.Context, selector string, from, at time.Time) (map[string]*gained, error) {
 	key := promTime(from) + selector
 	all := r.series[key]
 	expr := selector
 	if all == nil {
-		begin, err := r.source(from)(ctx, "last_over_time("+selector+"["+promDuration(lookBehind)+"])", from)
+		begin, err := r.source(from)(ctx, "last_over_time("+selector+"["+promDuration(lookback)+"])", from)
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +130,7 @@ func (r *reader) all(ctx context.Context, s cohort, from, at time.Time, slow [2]
 	return t, nil
 }
 
-// endpoints reads the tallies of a side by endpoint.
+// endpoints reads the tallies of a cohort by endpoint.
 func (r *reader) endpoints(ctx context.Context, s cohort, from, at time.Time, slow map[string][2]float64) (map[string]gate.Tally, error) {
 	series, err := r.since(ctx, s.endpoints(""), from, at)
 	if err != nil {

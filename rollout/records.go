@@ -49,8 +49,8 @@ func revisionKey(g binnacle.Group, n binnacle.Revision) string {
 
 func rolloutKey(number uint64) string { return fmt.Sprintf("%s%010d", keyRollouts, number) }
 
-// commonRecord exists for its version: it is written when something changed
-// that every plan covers and that is kept elsewhere.
+// commonRecord is a version marker. It is written whenever data changes that all plans
+// include but that is stored elsewhere.
 type commonRecord struct {
 	// Hash is over all such things.
 	Hash string `json:"hash"`
@@ -86,8 +86,8 @@ type desiredRecord struct {
 	Fine bool `json:"fine,omitempty"`
 }
 
-// stepsRecord has the nodes of a group that are ahead of it: those whom a
-// rollout in steps has given its revision.
+// stepsRecord lists the nodes that a stepped rollout has moved to its revision ahead of
+// their group.
 type stepsRecord struct {
 	desiredRecord
 	Rollout string            `json:"rollout"`
@@ -102,7 +102,7 @@ type revisionRecord struct {
 	SourceBlob blobRef `json:"source_blob,omitzero"`
 }
 
-// orderRecord is what one node alone is told to do.
+// orderRecord holds the orders for a single node.
 type orderRecord struct {
 	// Group is set when the node changed its group: the record is then the
 	// reason for a higher serial.
@@ -130,7 +130,7 @@ type ledgerRecord struct {
 	Restarts    bool             `json:"restarts,omitempty"`
 }
 
-// encode is for records, which always marshal.
+// encode marshals a record, which cannot fail.
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {

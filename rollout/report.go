@@ -76,18 +76,18 @@ func reportWindow(r api.Rollout) (from, to time.Time, ok bool) {
 
 // writeReport makes a report and stores it with its rollout.
 func (s *Service) writeReport(ctx context.Context, r *rollout) error {
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
 	s.mu.Lock()
 	ro := r.rec.clone().Rollout
 	s.mu.Unlock()
 	from, to, _ := reportWindow(ro)
 	rep := api.RolloutReport{BeforeFrom: ro.Started.Add(-baselineFor), BeforeTo: ro.Started, AfterFrom: from, AfterTo: to}
-	before, err := s.reportSide(ctx, cohort{group: ro.Group, revision: ro.From}, rep.BeforeFrom, rep.BeforeTo)
+	before, err := s.readWindow(ctx, cohort{group: ro.Group, revision: ro.From}, rep.BeforeFrom, rep.BeforeTo)
 	if err != nil {
 		return err
 	}
-	after, err := s.reportSide(ctx, cohort{group: ro.Group, revision: ro.To}, rep.AfterFrom, rep.AfterTo)
+	after, err := s.readWindow(ctx, cohort{group: ro.Group, revision: ro.To}, rep.AfterFrom, rep.AfterTo)
 	if err != nil {
 		return err
 	}
@@ -112,12 +112,12 @@ func (s *Service) writeReport(ctx context.Context, r *rollout) error {
 	defer s.changes.Unlock()
 	return s.commit(ctx, r.name(), func(c *change) error {
 		out := c.editRollout(r, func(rec *rolloutRecord) { rec.Report = &rep })
-		c.record(events.RolloutReport, out, "manager", fmt.Sprintf("before %s; after %s", sideLine(rep.All.Before), sideLine(rep.All.After)))
+		c.record(events.RolloutReport, out, "manager", fmt.Sprintf("before %s; after %s", summaryLine(rep.All.Before), summaryLine(rep.All.After)))
 		return nil
 	})
 }
 
-func sideLine(r api.ReportSide) string {
+func summaryLine(r api.ReportSide) string {
 	line := fmt.Sprintf("%.0f requests", r.Requests)
 	if r.ErrorRatio != nil {
 		line += fmt.Sprintf(", %.3g %% errors", 100**r.ErrorRatio)
@@ -128,8 +128,8 @@ func sideLine(r api.ReportSide) string {
 	return line
 }
 
-// reportSide reads a window by endpoint, and "" for all traffic.
-func (s *Service) reportSide(ctx context.Context, of cohort, from, to time.Time) (map[string]api.ReportSide, error) {
+// readWindow reads a window by endpoint, and "" for all traffic.
+func (s *Service) readWindow(ctx context.Context, of cohort, from, to time.Time) (map[string]api.ReportSide, error) {
 	r := newReader(s.o.Telemetry)
 	all, err := r.all(ctx, of, from, to, [2]float64{})
 	if err != nil {
@@ -142,12 +142,12 @@ func (s *Service) reportSide(ctx context.Context, of cohort, from, to time.Time)
 	ends[""] = all
 	out := make(map[string]api.ReportSide, len(ends))
 	for name, t := range ends {
-		side := api.ReportSide{Requests: t.Requests, Errors: t.Errors, ClientErrors: t.Client}
+		summary := api.ReportSide{Requests: t.Requests, Errors: t.Errors, ClientErrors: t.Client}
 		if t.Requests > 0 {
 			ratio := t.Errors / t.Requests
-			side.ErrorRatio = &ratio
+			summary.ErrorRatio = &ratio
 		}
-		out[name] = side
+		out[name] = summary
 	}
 	window := promDuration(max(to.Sub(from), time.Second))
 	for _, q := range []struct {
@@ -174,13 +174,13 @@ func (s *Service) reportSide(ctx context.Context, of cohort, from, to time.Time)
 func setQuantiles(out map[string]api.ReportSide, v promql.Vector, set func(*api.ReportSide, *float64)) {
 	for _, x := range v {
 		name := endpointName(x.Metric)
-		side, ok := out[name]
-		if !ok || side.Requests == 0 || x.F != x.F || name == "" && !x.Metric.IsEmpty() {
+		summary, ok := out[name]
+		if !ok || summary.Requests == 0 || x.F != x.F || name == "" && !x.Metric.IsEmpty() {
 			continue
 		}
 		value := x.F
-		set(&side, &value)
-		out[name] = side
+		set(&summary, &value)
+		out[name] = summary
 	}
 }
 

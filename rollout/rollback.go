@@ -16,7 +16,7 @@ import (
 // ends without them. They go back when they can.
 const returnWithin = 10 * time.Minute
 
-// past is what a rollback has to know of an earlier rollout.
+// past summarizes an earlier rollout for choosing a rollback target.
 type past struct {
 	From, To  binnacle.Revision
 	Completed bool
@@ -116,7 +116,7 @@ func (s *Service) Abort(ctx context.Context, id, actor string) (out api.Rollout,
 	return out, err
 }
 
-// cameFromLocked is what the group of a rollout should run if it goes back.
+// cameFromLocked returns the group's desired state if the rollout is rolled back.
 func (s *Service) cameFromLocked(r *rollout) (desiredRecord, error) {
 	desired := desiredRecord{Since: now(), Order: r.rec.Before} // their own file
 	if r.rec.From > 0 {
@@ -166,7 +166,7 @@ func (s *Service) nextToReturnLocked(r *rollout) stepsRecord {
 	return ahead
 }
 
-// advanceReturn ends a failed rollout when its nodes have confirmed the way back.
+// advanceReturn ends a failed rollout once its nodes have confirmed the rollback.
 func (s *Service) advanceReturn(ctx context.Context, r *rollout, at time.Time) error {
 	return s.commit(ctx, r.name(), func(c *change) error {
 		var back, missing []binnacle.NodeID

@@ -52,7 +52,7 @@ func (s *Service) Run(ctx context.Context) error {
 			}
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
-			s.keepBakes()
+			s.markBakesUnstored()
 			s.advance(last)
 			if err := s.flushLedgers(last); s.o.Store.Leads() {
 				return err
@@ -74,14 +74,14 @@ func (s *Service) Run(ctx context.Context) error {
 				wait(ctx, flushEvery)
 			}
 		case <-tick.C:
-			s.tellBakes()
+			s.publishBakes()
 			if !s.o.Store.Leads() {
 				continue
 			}
 			if s.o.Managers != nil {
 				s.GossipChanged() // also for what changed while another manager led
 			}
-			s.noteGone(now())
+			s.trackGone(now())
 			s.advance(ctx)
 			s.followGivenUp(ctx, now())
 			s.repair(ctx, now())
@@ -112,8 +112,8 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// noteGone keeps for rollouts under way since when their nodes are gone.
-func (s *Service) noteGone(now time.Time) {
+// trackGone records, for active rollouts, when each missing node disappeared.
+func (s *Service) trackGone(now time.Time) {
 	s.mu.Lock()
 	groups := make(map[binnacle.Group]map[binnacle.NodeID]bool)
 	for _, r := range s.rollouts {

@@ -35,15 +35,15 @@ const (
 	whatMemory = "memory"
 )
 
-// strain is one measure of the nodes of both sides, in the mean of the nodes. Canary
-// is the least of the last saturatedFor, Control the most.
+// strain is one resource measure of both cohorts, averaged over their nodes. Canary is
+// the least of the last saturatedFor, Control the most.
 type strain struct {
 	What            string
 	Canary, Control float64
 }
 
-// limit is what fails the canary above it. CPU is held against the traffic: a
-// canary that serves more requests than a node of the control may cost more.
+// limit returns the value above which the canary fails. CPU is held against the
+// traffic: a canary that serves more requests than a node of the control may cost more.
 func (s strain) limit(traffic float64) float64 {
 	if s.What == whatCPU {
 		return saturatedFactor*s.Control*max(traffic, 1) + cpuPlus
@@ -51,8 +51,8 @@ func (s strain) limit(traffic float64) float64 {
 	return max(saturatedFactor*s.Control, s.Control+memoryPlus)
 }
 
-// judge compares both sides. traffic is the requests of one canary node for one of
-// a control node.
+// judge compares both cohorts. traffic is the requests of one canary node for one of a
+// control node.
 func (s strain) judge(traffic float64) api.Saturation {
 	out := api.Saturation{What: s.What, Canary: s.Canary, Control: s.Control, Limit: s.limit(traffic), Result: api.VerdictPass}
 	if out.Canary > out.Limit {
@@ -69,13 +69,13 @@ func describeStrain(s api.Saturation) string {
 	return fmt.Sprintf("a node of the canary takes %.0f MiB at least, all the last %v; one of the control %.0f at most", s.Canary/(1<<20), saturatedFor, s.Control/(1<<20))
 }
 
-// processes selects a series of the gateway processes of a cohort's nodes, of 64 of
-// them in a large fleet.
+// processes selects a series of a cohort's gateway processes. In a large fleet it
+// covers 64 nodes.
 func (s cohort) processes(name string) string {
 	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q}`, name, s.group, alternatives(first(s.nodes)), binnacle.ServiceAgent)
 }
 
-// strainQuery is PromQL for a measure of one node, in the mean: fold is min_over_time
+// strainQuery returns PromQL for the mean of a measure per node. fold is min_over_time
 // or max_over_time.
 func (s cohort) strainQuery(what, fold string, over time.Duration) string {
 	if what == whatCPU {
@@ -133,7 +133,7 @@ func (r *reader) number(ctx context.Context, query string, at time.Time) (float6
 	return v[0].F, v[0].F == v[0].F, nil
 }
 
-// saturate adds what was found to a verdict: a canary that is saturated fails.
+// saturate adds the saturation results to a verdict. A saturated canary fails.
 func saturate(v *api.Verdict, found []api.Saturation) {
 	v.Saturation = found
 	for _, s := range found {

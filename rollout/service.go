@@ -29,14 +29,14 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// Nodes is what a rollout asks of the membership.
+// Nodes is the part of the membership that rollouts need.
 type Nodes interface {
 	// InGroup returns the nodes of the group that are alive now. The caller
 	// owns the slice.
 	InGroup(binnacle.Group) []binnacle.NodeID
 }
 
-// Labels tells what operators say of a node, such as its zone.
+// Labels provides the labels that operators gave a node, such as its zone.
 type Labels interface {
 	Labels(binnacle.NodeID) map[string]string
 }
@@ -51,8 +51,8 @@ type GossipPlans interface {
 	GossipPlan() api.GossipPlan
 }
 
-// Options say what the service works with. All but GatewayBinary, Gossip, Log
-// and Metrics must be set.
+// Options configure a Service. All but GatewayBinary, Gossip, Log and Metrics must be
+// set.
 type Options struct {
 	Store   *state.Store
 	Events  *events.Log
@@ -81,12 +81,13 @@ type Options struct {
 	Metrics *metrics.Set
 }
 
-// ErrForgotten is the plan of a node that was forgotten while it was watched. It can
-// be given to the node as it is.
+// ErrForgotten is returned instead of a plan if the node was forgotten during the
+// watch. It can be given to the node as it is.
 var ErrForgotten error = problem(http.StatusUnauthorized, "Unknown node", "the node was forgotten while it waited: enroll it again with a valid token")
 
-// Service is safe for concurrent use. Revisions, rollouts and orders are kept in
-// the state and in memory: reads and polls never touch the state.
+// Service manages revisions, rollouts and the plans of nodes. It is safe for concurrent
+// use. Revisions, rollouts and orders are kept in the state and in memory: reads and
+// polls never touch the state.
 type Service struct {
 	o         Options
 	log       *slog.Logger

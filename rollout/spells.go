@@ -10,13 +10,13 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
-// spellLengths are the lengths for which spells are looked up. The shortest spans
-// three roll-ups of a group that is not in a bake.
-var spellLengths = [...]time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute}
+// peakWindows are the window lengths for which peak error rates are read. The shortest
+// spans three roll-ups of a group that is not in a bake.
+var peakWindows = [...]time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute}
 
-// spellQuery is PromQL for the highest share of errors in any window as long as
+// peakErrorQuery is PromQL for the highest share of errors in any window as long as
 // length, over the time before the query, by the labels in by, if any.
-func spellQuery(by, selector string, length, over time.Duration) string {
+func peakErrorQuery(by, selector string, length, over time.Duration) string {
 	served := func(more string) string {
 		return fmt.Sprintf(`sum %s(histogram_count(increase(%s,%s[%s])))`, by, selector[:len(selector)-1], more+"}", promDuration(length))
 	}
@@ -25,18 +25,18 @@ func spellQuery(by, selector string, length, over time.Duration) string {
 		served(fmt.Sprintf(`%s!=%q`, binnacle.LabelOutcome, binnacle.Limited.String())), promDuration(over))
 }
 
-// spells reads the worst spells of a cohort over a window that ends at the moment
-// at.
-func (r *reader) spells(ctx context.Context, s cohort, window time.Duration, at time.Time) ([]gate.Spell, error) {
+// peakErrors reads a cohort's peak error rates within the window that ends at the given
+// time.
+func (r *reader) peakErrors(ctx context.Context, s cohort, window time.Duration, at time.Time) ([]gate.Spell, error) {
 	var out []gate.Spell
-	for _, length := range spellLengths {
+	for _, length := range peakWindows {
 		if length > window {
 			break
 		}
 		w := gate.Spell{Seconds: length.Seconds(), Endpoints: map[string]float64{}}
 		for _, expr := range []string{
-			spellQuery("", s.all(), length, window),
-			spellQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window),
+			peakErrorQuery("", s.all(), length, window),
+			peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window),
 		} {
 			v, err := r.t.Query(ctx, expr, at)
 			if err != nil {

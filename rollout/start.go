@@ -64,8 +64,8 @@ func (s *Service) checkRollout(g binnacle.Group, r api.NewRollout, author string
 	return rec, nil
 }
 
-// submit takes in a new rollout: it begins at once, or, if it is to, waits for the
-// one under way. rec has what was asked for. The caller holds s.changes.
+// submit starts a new rollout or, if queue is set, queues it behind the active one. rec
+// has what was asked for. The caller holds s.changes.
 func (s *Service) submit(ctx context.Context, rec rolloutRecord, queue bool) (out api.Rollout, err error) {
 	g := rec.Group
 	alive := s.o.Nodes.InGroup(g)
@@ -109,8 +109,8 @@ func (s *Service) newRolloutLocked(rec rolloutRecord) *rollout {
 	return r
 }
 
-// begin makes a new or a queued rollout the group's own, and supersedes what is
-// under way. alive are the nodes of the group.
+// begin activates a new or queued rollout, superseding the group's active one. alive
+// are the nodes of the group.
 func (c *change) begin(r *rollout, alive []binnacle.NodeID) (api.Rollout, error) {
 	s, g := c.s, r.rec.Group
 	slices.Sort(alive)
@@ -176,8 +176,8 @@ func (c *change) begin(r *rollout, alive []binnacle.NodeID) (api.Rollout, error)
 	return out, nil
 }
 
-// restartsLocked reports whether one of the nodes stops what serves for each revision.
-// All at once would leave nobody to serve.
+// restartsLocked reports whether any of the nodes must restart its gateway to apply a
+// revision. All at once would leave nobody to serve.
 func (s *Service) restartsLocked(ids []binnacle.NodeID) bool {
 	return slices.ContainsFunc(ids, func(id binnacle.NodeID) bool {
 		n := s.nodes[id]
@@ -185,8 +185,8 @@ func (s *Service) restartsLocked(ids []binnacle.NodeID) bool {
 	})
 }
 
-// staleLocked returns the times of attempts that failed with a configuration
-// before: they are no answers to a new rollout.
+// staleLocked returns the times of earlier failed attempts at a configuration. They do
+// not count as answers to a new rollout.
 func (s *Service) staleLocked(ids []binnacle.NodeID, sha string) map[binnacle.NodeID]time.Time {
 	var stale map[binnacle.NodeID]time.Time
 	for _, id := range ids {

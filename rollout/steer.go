@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// Pause has a rollout go no further until Resume. What nodes were given stays,
-// and a gate that fails still rolls back.
+// Pause suspends a rollout until Resume. What nodes were given stays, and a gate that
+// fails still rolls back.
 func (s *Service) Pause(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.steer(ctx, id, "paused", events.RolloutPaused, actor, func(rec *rolloutRecord) error {
 		if rec.State != api.RolloutRunning || rec.Strategy == StrategyAll {
@@ -45,7 +45,7 @@ func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, e
 	})
 }
 
-// steer changes a rollout by an operator's word. edit refuses before it changes
+// steer applies an operator's command to a rollout. edit refuses before it changes
 // anything.
 func (s *Service) steer(ctx context.Context, id, what, kind, actor string, edit func(*rolloutRecord) error) (out api.Rollout, err error) {
 	s.changes.Lock()

@@ -10,7 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// allView is all that the next state of a rollout to all nodes at once depends on.
+// allView is the input for deciding the next state of an all-at-once rollout.
 type allView struct {
 	Confirmed int
 	Refused   map[binnacle.NodeID]string
@@ -35,9 +35,9 @@ type decision struct {
 	Back   bool
 }
 
-// next decides what follows from what the nodes said. Every node was told at
-// once, and the rollout ends when each has answered, and served for a while if it
-// took the revision.
+// next decides the rollout's next state from the nodes' answers. Every node was told at
+// once, and the rollout ends when each has answered, and served for a while if it took
+// the revision.
 func (v allView) next() decision {
 	if len(v.Lost) > 0 {
 		id := firstKey(v.Lost)
@@ -76,9 +76,8 @@ func (v allView) next() decision {
 // has no numbers: each change of it is written.
 const waitsForProof = "the nodes have the revision; the rollout completes when they have served with it for 10 seconds"
 
-// unprovenLocked returns the nodes that have a revision and have not served with it
-// for as long as makes it their last good one: ten seconds of good probes, with or
-// without traffic.
+// unprovenLocked returns the confirmed nodes on which the revision is not yet the last
+// good one. That takes ten seconds of good probes, with or without traffic.
 func (s *Service) unprovenLocked(r *rollout, at time.Time) []binnacle.NodeID {
 	var out []binnacle.NodeID
 	away := r.away(at)
@@ -95,12 +94,13 @@ func (s *Service) allViewLocked(r *rollout, at time.Time) allView {
 		Unproven: len(s.unprovenLocked(r, at)), Away: r.away(at)}
 }
 
-// enoughToFail is how many requests show that a revision fails most of them.
+// enoughToFail is the number of requests needed to conclude that a revision fails most
+// requests.
 const enoughToFail = 20
 
-// failing looks whether more than half of the requests fail since a rollout to all
-// began, and more than twice the share of the minute before. It is no gate, which
-// needs other nodes to compare with: it finds what answers nothing but errors.
+// failing checks whether the error rate since an all-at-once rollout began exceeds both
+// one half and twice the rate of the minute before. It is no gate, which needs other
+// nodes to compare with: it finds what answers nothing but errors.
 func (s *Service) failing(ctx context.Context, ro api.Rollout, at time.Time) string {
 	if s.o.Telemetry == nil {
 		return ""
@@ -121,7 +121,7 @@ func (s *Service) failing(ctx context.Context, ro api.Rollout, at time.Time) str
 	return fmt.Sprintf("%.0f of %.0f requests failed with revision %d", after.Errors, after.Requests, ro.To)
 }
 
-// advanceAll moves a rollout to all nodes at once on. The caller holds s.changes.
+// advanceAll advances an all-at-once rollout. The caller holds s.changes.
 func (s *Service) advanceAll(ctx context.Context, r *rollout, at time.Time) error {
 	s.mu.Lock()
 	ro, completes := r.rec.clone().Rollout, s.allViewLocked(r, at).next().State == api.RolloutCompleted

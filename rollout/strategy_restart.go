@@ -217,7 +217,7 @@ func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at ti
 	}
 }
 
-// orderStage tells a node what a stage asks of it, unless it was told already.
+// orderStage gives a node the order for a stage, unless it already has it.
 func (c *change) orderStage(t nodeRestart, next stage) {
 	o := c.s.nodeLocked(t.Node).order
 	switch {
@@ -259,7 +259,7 @@ func (c *change) endNodeRestart(t *nodeRestart) {
 	}
 }
 
-// countServed notes since when the node has served nothing. Without telemetry
+// countServed tracks how long the node has been without requests. Without telemetry
 // nobody knows, and a drain takes all of its time.
 func (s *Service) countServed(ctx context.Context, g binnacle.Group, t *nodeRestart, at time.Time) {
 	if t.Stage != stageIdle || s.o.Telemetry == nil {

@@ -77,7 +77,7 @@ func (v stepsView) next() move {
 	return v.baking(s)
 }
 
-// rolling assigns nodes until the step has what it wants and all have answered.
+// rolling assigns nodes until the step has enough of them and all have answered.
 func (v stepsView) rolling(s api.RolloutStep) move {
 	var have, free []candidate
 	for _, c := range v.Alive {

@@ -10,16 +10,16 @@ import (
 	"github.com/prometheus/prometheus/promql"
 )
 
-// slowFactor, slow50Plus and slow99Plus make a threshold of a quantile: a node
-// that is somewhat slower than its neighbors is no failure.
+// slowFactor, slow50Plus and slow99Plus turn a latency quantile into a threshold. A
+// node may be somewhat slower than its neighbors without failing.
 const (
 	slowFactor = 1.5
 	slow50Plus = 0.005
 	slow99Plus = 0.010
 )
 
-// thresholds returns what slow means: over the quantiles of a window that ends
-// at the moment at, by endpoint, and "" for all traffic.
+// thresholds derives latency thresholds from the quantiles of the window that ends at
+// the given time. They are keyed by endpoint, with "" for all traffic.
 func (r *reader) thresholds(ctx context.Context, s cohort, window time.Duration, at time.Time) (map[string][2]float64, error) {
 	out := make(map[string][2]float64)
 	fineness, err := r.fineness(ctx, s, window, at)
@@ -74,8 +74,8 @@ func countAbove(h *histogram.FloatHistogram, threshold float64) float64 {
 	return n
 }
 
-// fineness returns into how many buckets the roll-ups of a cohort cut each power of
-// two, by the coarsest of them: a bound of those is a bound of all.
+// fineness returns the buckets per power of two in a cohort's coarsest roll-up. All
+// finer roll-ups share its bounds.
 func (r *reader) fineness(ctx context.Context, s cohort, window time.Duration, at time.Time) (float64, error) {
 	schema := finest
 	for _, selector := range []string{s.all(), s.endpoints("")} {
@@ -96,8 +96,7 @@ func (r *reader) fineness(ctx context.Context, s cohort, window time.Duration, a
 // eight.
 const finest int32 = 3
 
-// snap returns the smallest bound of the roll-ups' buckets that is not under v,
-// where they cut each power of two into fineness.
+// snap rounds v up to a bucket bound, with fineness buckets per power of two.
 func snap(v, fineness float64) float64 {
 	return math.Exp2(math.Ceil(fineness*math.Log2(v)-1e-6) / fineness)
 }

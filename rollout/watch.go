@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// lookEvery is the time between two looks of a gate: that of exports and
+	// evaluationInterval is the time between two runs of a gate: that of exports and
 	// roll-ups in a bake.
-	lookEvery = fineInterval * time.Second
-	// lookWithin bounds one look.
-	lookWithin = 20 * time.Second
+	evaluationInterval = fineInterval * time.Second
+	// evaluationTimeout bounds one run of a gate.
+	evaluationTimeout = 20 * time.Second
 	// keepEvery is how often an inconclusive gate's memory is stored.
 	keepEvery = 10 * time.Second
 )
 
-// watcher looks at the evidence of bakes, beside everything else, for a look may
-// take seconds in a large fleet.
+// watcher evaluates gates in the background, since an evaluation may take seconds in a
+// large fleet.
 type watcher struct {
 	s       *Service
 	readers map[uint64]*watched // by number of the rollout
@@ -36,14 +36,14 @@ type watched struct {
 	warned bool
 }
 
-// watch looks at all bakes until ctx ends, and writes the reports of what ended.
+// watch evaluates all bakes until ctx ends, and writes the reports of ended rollouts.
 func (s *Service) watch(ctx context.Context) {
 	if s.o.Telemetry == nil {
 		<-ctx.Done()
 		return
 	}
 	w := &watcher{s: s, readers: make(map[uint64]*watched)}
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(evaluationInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -56,13 +56,13 @@ func (s *Service) watch(ctx context.Context) {
 			continue
 		}
 		for _, r := range s.bakesUnderWay() {
-			w.look(ctx, r)
+			w.evaluate(ctx, r)
 		}
 		w.report(ctx)
 	}
 }
 
-// bakesUnderWay returns the rollouts whose gates are to look.
+// bakesUnderWay returns the rollouts whose gates need evaluating.
 func (s *Service) bakesUnderWay() []*rollout {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,8 +75,9 @@ func (s *Service) bakesUnderWay() []*rollout {
 	return out
 }
 
-// keepBakes has what gates found be stored, however little.
-func (s *Service) keepBakes() {
+// markBakesUnstored marks all baking rollouts to be stored, however little their gates
+// have found.
+func (s *Service) markBakesUnstored() {
 	for _, r := range s.bakesUnderWay() {
 		s.mu.Lock()
 		r.unstored = true
@@ -84,9 +85,9 @@ func (s *Service) keepBakes() {
 	}
 }
 
-// look has the gate of one rollout look once. What it finds is dropped if the
-// rollout has moved meanwhile.
-func (w *watcher) look(ctx context.Context, r *rollout) {
+// evaluate runs the gate of one rollout once. What it finds is dropped if the rollout
+// has moved meanwhile.
+func (w *watcher) evaluate(ctx context.Context, r *rollout) {
 	s := w.s
 	at := now()
 	s.mu.Lock()
@@ -106,7 +107,7 @@ func (w *watcher) look(ctx context.Context, r *rollout) {
 		known = &watched{since: q.From, reader: newReader(s.o.Telemetry)}
 		w.readers[r.number] = known
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
 	g, base := rec.Gate.Clone(), rec.Baseline
 	v, err := known.judge(ctx, q, g, &base)
@@ -162,7 +163,7 @@ func (r *reader) judge(ctx context.Context, q question, g *gate.State, base **ba
 		}
 		*base, g.Slow = &b, slow
 	}
-	l, err := readLook(ctx, r, q, **base, g.Slow)
+	l, err := readCohorts(ctx, r, q, **base, g.Slow)
 	if err != nil {
 		return api.Verdict{}, err
 	}
@@ -178,7 +179,7 @@ func (r *reader) judge(ctx context.Context, q question, g *gate.State, base **ba
 		}
 	}
 	v := g.Judge(l)
-	q.sign(&v)
+	q.annotate(&v)
 	found, err := r.saturation(ctx, q, l)
 	if err != nil {
 		return api.Verdict{}, err
@@ -227,8 +228,8 @@ func questionOf(rec rolloutRecord, alive []binnacle.NodeID, ahead map[binnacle.N
 	return q, true
 }
 
-// tellBakes says which groups are in a bake, when that changed.
-func (s *Service) tellBakes() {
+// publishBakes publishes the set of baking groups when it changes.
+func (s *Service) publishBakes() {
 	if s.o.Bakes == nil {
 		return
 	}

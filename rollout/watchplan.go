@@ -28,7 +28,7 @@ func (s *Service) WatchPlan(id binnacle.NodeID, g binnacle.Group, changed func()
 	return w
 }
 
-// ETag returns that of the plan of now, or ErrForgotten.
+// ETag returns the ETag of the current plan, or ErrForgotten.
 func (w *PlanWatch) ETag() (string, error) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
@@ -48,7 +48,7 @@ func (w *PlanWatch) Stop() {
 	w.s.m.waiters.Dec()
 }
 
-// wakeLocked tells those who watch a node that its plan may have changed.
+// wakeLocked notifies a node's watchers that its plan may have changed.
 func (s *Service) wakeLocked(n *node) {
 	for _, w := range n.watches {
 		s.m.wakes.Inc()
