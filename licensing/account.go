@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// Problem says why the newest license was not taken; empty when it was.
+// Problem returns why the newest license was refused, or "" if it was accepted.
 func (k *Keeper) Problem() string { return k.current.Load().problem }
 
 // Summary returns the short form of the license in force.

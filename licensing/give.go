@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// givenLease remembers what a node got, so that another license reaches it
-// with its next poll.
+// givenLease records the lease issued to a node, so that a new license reaches it with
+// its next poll.
 type givenLease struct {
 	license string
 	issued  time.Time
@@ -51,7 +51,7 @@ func (k *Keeper) Lease(id binnacle.NodeID, keyFP string, held, now time.Time) (t
 	return token, api.LeaseInfo{Issued: issued, Expires: end}, true, nil
 }
 
-// Held returns what a node holds whose lease ends at held.
+// Held describes the lease of a node, given its expiry.
 func (k *Keeper) Held(id binnacle.NodeID, held time.Time) api.LeaseInfo {
 	given, known := k.givenTo(id)
 	return k.held(given, known, held)
@@ -81,12 +81,12 @@ func (k *Keeper) RenewIn(id binnacle.NodeID, held, now time.Time) time.Duration 
 	return k.dueIn(k.current.Load(), given, known, held, now)
 }
 
-// again is how long a node that was just given a lease and still holds the one
-// before waits for another: the answer was lost, or it declines what it gets.
+// again is the delay before reissuing a lease to a node that still holds the previous
+// one. Either the answer was lost or the node declined the lease.
 const again = 5 * time.Second
 
-// aheadBy is how far beyond what could be given now a lease must end to be
-// taken for one that a wrong clock gave.
+// aheadBy is the margin for detecting a lease issued by a wrong clock. Such a lease
+// ends this much later than one issued now could.
 const aheadBy = time.Hour
 
 func (k *Keeper) dueIn(f *inForce, given givenLease, known bool, held, now time.Time) time.Duration {

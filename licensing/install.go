@@ -17,13 +17,13 @@ import (
 func (k *Keeper) Install(ctx context.Context, token, actor string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	err := k.install(ctx, trimToken(token), actor, k.license.taken)
+	err := k.install(ctx, trimToken(token), actor, k.license.accepted)
 	var wrong *wrongLicense
 	if !errors.As(err, &wrong) {
 		return err
 	}
 	k.refused.Inc()
-	k.tell(ctx, events.LicenseRefused, actor, wrong.Error())
+	k.recordEvent(ctx, events.LicenseRefused, actor, wrong.Error())
 	return &api.Problem{Title: "License not taken", Status: http.StatusUnprocessableEntity, Detail: wrong.Error()}
 }
 
@@ -37,8 +37,8 @@ type wrongLicense struct {
 func (w *wrongLicense) Error() string { return w.err.Error() }
 func (w *wrongLicense) Unwrap() error { return w.err }
 
-// install puts token in force, durably first. fileHash names the content of the
-// license file that it comes from or comes after. The caller holds mu.
+// install stores token durably, then puts it in force. fileHash names the content of
+// the license file that it comes from or comes after. The caller holds mu.
 func (k *Keeper) install(ctx context.Context, token, actor, fileHash string) error {
 	l, err := ParseLicense(token, k.trusted(), k.o.ClusterFingerprint, time.Now())
 	if err != nil {
@@ -48,23 +48,23 @@ func (k *Keeper) install(ctx context.Context, token, actor, fileHash string) err
 		}
 		return wrong
 	}
-	told := firstNotice
-	if days, due := noticeDue(&l, told, time.Now()); due {
-		told = days // who installs a license knows when it ends
+	lastNotice := firstNotice
+	if days, due := noticeDue(&l, lastNotice, time.Now()); due {
+		lastNotice = days // whoever installs a license knows when it ends
 	}
-	rec := record{Token: token, Installed: time.Now().UTC(), Actor: actor, FileHash: fileHash, Told: told}
+	rec := record{Token: token, Installed: time.Now().UTC(), Actor: actor, FileHash: fileHash, Told: lastNotice}
 	if err := k.save(ctx, rec); err != nil {
 		return err
 	}
 	before := k.current.Load().license
-	k.set(&inForce{license: &l, installed: rec.Installed, told: told})
+	k.set(&inForce{license: &l, installed: rec.Installed, lastNotice: lastNotice})
 	if before == nil || before.Token != token {
 		expires := any("never")
 		if !l.Expires.IsZero() {
 			expires = l.Expires
 		}
 		k.log.Info("license in force", "id", l.ID, "plan", l.Plan, "seats", l.Seats, "expires", expires, "actor", actor)
-		k.tell(ctx, events.LicenseInstalled, actor, "license "+l.ID+" is in force: "+describe(&l))
+		k.recordEvent(ctx, events.LicenseInstalled, actor, "license "+l.ID+" is in force: "+describe(&l))
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// Events is what the keeper asks of the event log.
+// Events is the part of the event log that the keeper needs.
 type Events interface {
 	Append(ctx context.Context, e api.Event) (api.Event, error)
 }
@@ -80,14 +80,14 @@ type Keeper struct {
 	refused *vm.Counter
 }
 
-// inForce is the license in force and what is said of the newest one that was
-// not taken. It never changes.
+// inForce holds the active license and the reason why the newest one was refused, if it
+// was. It never changes.
 type inForce struct {
 	license *License // nil when there is none
 	// installed is when the license was put in force, by any manager.
-	installed time.Time
-	told      int // the last notice given of its end
-	problem   string
+	installed  time.Time
+	lastNotice int // the last notice given of its end
+	problem    string
 	// changed is closed when something else comes into force.
 	changed chan struct{}
 }
@@ -137,7 +137,7 @@ func (k *Keeper) start(ctx context.Context) error {
 			return err
 		}
 		k.keys = keys
-		k.keyFile.look()
+		k.keyFile.poll()
 	} else if err := k.openLocalIssuer(ctx); err != nil {
 		return err
 	}
@@ -157,8 +157,7 @@ func (k *Keeper) start(ctx context.Context) error {
 	return nil
 }
 
-// set publishes what is in force and wakes those who wait for it. The caller
-// holds mu.
+// set publishes the active license and wakes the waiters. The caller holds mu.
 func (k *Keeper) set(f *inForce) {
 	f.changed = make(chan struct{})
 	close(k.current.Swap(f).changed)
@@ -176,8 +175,8 @@ func (k *Keeper) trusted() []IssuerPublicKey {
 	return k.local
 }
 
-// tell appends an event; one that cannot be kept is logged.
-func (k *Keeper) tell(ctx context.Context, kind, actor, message string) {
+// recordEvent appends an event; one that cannot be kept is logged.
+func (k *Keeper) recordEvent(ctx context.Context, kind, actor, message string) {
 	if k.o.Events == nil {
 		return
 	}

@@ -70,8 +70,7 @@ const (
 
 var fingerprintRE = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// check refuses what no issuer means. It is used when issuing and when
-// verifying.
+// check refuses implausible claims. It is used when issuing and when verifying.
 func (c *licenseClaims) check() error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: "+format, append([]any{ErrClaims}, args...)...)

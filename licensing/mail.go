@@ -2,9 +2,8 @@ package licensing
 
 import "strings"
 
-// unwrapped is a token as it was issued, also when a mail program or an editor
-// has broken it into lines, quoted or marked it. Nothing else in it changes, and
-// its signature is checked afterwards.
+// unwrapped restores a token that a mail program or an editor has wrapped, quoted or
+// marked. Nothing else in it changes, and its signature is checked afterwards.
 func unwrapped(token string) string {
 	if len(token) > 2*maxToken { // more than marks can add
 		return token

@@ -40,7 +40,7 @@ func (k *Keeper) save(ctx context.Context, rec record) error {
 	if _, err := state.PutJSON(ctx, k.o.Store, keyLicense, rec); err != nil {
 		return fmt.Errorf("keep the license: %w", err)
 	}
-	k.license.taken = rec.FileHash
+	k.license.accepted = rec.FileHash
 	return nil
 }
 
@@ -54,7 +54,7 @@ func (k *Keeper) loadStored(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the stored license: %w", err)
 	}
-	k.license.taken = rec.FileHash
+	k.license.accepted = rec.FileHash
 	l, err := ParseLicense(rec.Token, k.trusted(), k.o.ClusterFingerprint, time.Now())
 	if err != nil && !IsExpired(err) {
 		k.log.Error("the stored license does not count any more", "err", err)
@@ -63,10 +63,10 @@ func (k *Keeper) loadStored(ctx context.Context) error {
 	}
 	now := k.current.Load()
 	if now.license == nil || now.license.Token != rec.Token {
-		k.set(&inForce{license: &l, installed: rec.Installed, told: rec.Told})
-	} else if now.told != rec.Told {
+		k.set(&inForce{license: &l, installed: rec.Installed, lastNotice: rec.Told})
+	} else if now.lastNotice != rec.Told {
 		next := *now
-		next.told = rec.Told
+		next.lastNotice = rec.Told
 		k.current.Store(&next)
 	}
 	return nil

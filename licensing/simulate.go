@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// Scenario is what Simulate plays through. One of its fields is set.
+// Scenario is the input of Simulate. One of its fields is set.
 type Scenario struct {
 	// ExpireIn lets the license expire that long from now.
 	ExpireIn *time.Duration
@@ -161,7 +161,7 @@ func summary(s api.Simulation) string {
 	return out + ", and at today's traffic no request is refused"
 }
 
-// words writes a period of days as people count it.
+// words formats a period of days for display.
 func words(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= day && d%day == 0 {
@@ -170,7 +170,7 @@ func words(d time.Duration) string {
 	return d.String()
 }
 
-// Simulate plays a scenario through with the license in force.
+// Simulate runs a scenario against the license in force.
 func (k *Keeper) Simulate(s Scenario, nodes []api.Node, now time.Time) api.Simulation {
 	return Simulate(k.current.Load().license, s, nodes, now)
 }

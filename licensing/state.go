@@ -10,8 +10,8 @@ const (
 	StateMissing = "missing"
 )
 
-// warnAhead is how long before its end a license is in warning; a short one
-// from the middle of its life.
+// warnAhead is how long before expiry a license enters the warning state. A short
+// license enters it halfway through its life.
 const warnAhead = 30 * 24 * time.Hour
 
 // State returns the state of a license at time t; l may be nil.
@@ -53,14 +53,13 @@ func (l *License) gives(t time.Time) bool {
 	return l != nil && (l.Expires.IsZero() || t.Before(l.End()))
 }
 
-// notices are how many days ahead of the end an event tells of it; 0 is the
-// end itself.
+// notices are the days before expiry on which an event is recorded; 0 is the expiry
+// itself.
 var notices = []int{90, 30, 7, 1, 0}
 
-// noticeDue returns the latest notice that is due at time t, when told was the
-// last one given (or firstNotice). Notices that a license was too short for
-// are passed over.
-func noticeDue(l *License, told int, t time.Time) (days int, due bool) {
+// noticeDue returns the latest notice due at time t. lastNotice is the last one given,
+// or firstNotice. Notices that a license was too short for are passed over.
+func noticeDue(l *License, lastNotice int, t time.Time) (days int, due bool) {
 	if l == nil || l.Expires.IsZero() {
 		return 0, false
 	}
@@ -68,7 +67,7 @@ func noticeDue(l *License, told int, t time.Time) (days int, due bool) {
 	for i := len(notices) - 1; i >= 0; i-- {
 		ahead := time.Duration(notices[i]) * 24 * time.Hour
 		if left <= ahead && (ahead < life || notices[i] == 0) {
-			return notices[i], notices[i] < told
+			return notices[i], notices[i] < lastNotice
 		}
 	}
 	return 0, false
@@ -93,14 +92,15 @@ func leaseExpiry(l *License, life time.Duration, t time.Time) (end time.Time, ok
 	return end, end.After(t)
 }
 
-// leaseDue reports whether at time t a node whose lease ends at held should get
-// one that ends at end: it holds none, it gains a tenth of a lease's life, or a
-// tenth is gone and it gains what the license has left. So the last lease of a
-// license lasts to the license's end, is given once, and to each node at its own
-// time.
+// leaseDue reports whether, at time t, a lease expiring at held should be replaced by
+// one expiring at end. It should if the node has no lease, if it gains a tenth of a
+// lease's life, or if a tenth has passed and it gains the rest of the license. So the
+// last lease of a license lasts to the license's end, is given once, and to each node
+// at its own time.
 func leaseDue(held, end, t time.Time, life time.Duration) bool {
 	return held.IsZero() || end.Sub(held) >= life/10 || end.After(held) && !t.Before(renewAt(held, life))
 }
 
-// renewAt is when a tenth of a lease's life is gone that ends at held.
+// renewAt returns the time at which a lease expiring at held has used a tenth of its
+// life.
 func renewAt(held time.Time, life time.Duration) time.Time { return held.Add(life/10 - life) }

@@ -37,12 +37,12 @@ func TestNoticeDue(t *testing.T) {
 	year := &License{Issued: testNow, Claims: Claims{Expires: testNow.Add(365 * day)}}
 	short := &License{Issued: testNow, Claims: Claims{Expires: testNow.Add(10 * day)}}
 	for _, tc := range []struct {
-		name  string
-		l     *License
-		told  int
-		after time.Duration
-		days  int
-		due   bool
+		name       string
+		l          *License
+		lastNotice int
+		after      time.Duration
+		days       int
+		due        bool
 	}{
 		{"new", year, firstNotice, 0, 0, false},
 		{"90 days ahead", year, firstNotice, 275 * day, 90, true},
@@ -56,7 +56,7 @@ func TestNoticeDue(t *testing.T) {
 		{"none", nil, firstNotice, 0, 0, false},
 		{"without end", &License{}, firstNotice, 0, 0, false},
 	} {
-		days, due := noticeDue(tc.l, tc.told, testNow.Add(tc.after))
+		days, due := noticeDue(tc.l, tc.lastNotice, testNow.Add(tc.after))
 		if due != tc.due || due && days != tc.days {
 			t.Errorf("%s: got %d, %v; want %d, %v", tc.name, days, due, tc.days, tc.due)
 		}

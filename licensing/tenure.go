@@ -77,9 +77,8 @@ func (t Tenure) At(c Clocks) Tenure {
 	return t
 }
 
-// passed returns how much time has passed since the clocks showed seen, with
-// the wall clock never above high: what is proved, and what the wall clock
-// claims beyond that.
+// passed returns the time elapsed since the reading seen: the proven part, and the
+// excess that only the wall clock claims. high is the wall clock's high-water mark.
 func passed(seen Clocks, high time.Time, c Clocks) (proved, claimed time.Duration) {
 	if c.Boot == seen.Boot && c.Up >= seen.Up {
 		return min(c.Up-seen.Up, maxGap), 0
@@ -91,9 +90,9 @@ func passed(seen Clocks, high time.Time, c Clocks) (proved, claimed time.Duratio
 	return proved, gap - proved
 }
 
-// Confirm takes the word of the manager's clock, which came with an answer that
-// it proved itself by. It turns doubt into time that has passed, and never
-// more: a manager's clock alone ends no lease either.
+// Confirm checks the tenure against the manager's time, taken from an authenticated
+// answer. It turns doubt into time that has passed, and never more: a manager's clock
+// alone ends no lease either.
 func (t Tenure) Confirm(l Lease, manager time.Time) Tenure {
 	if manager.IsZero() || t.Doubt == 0 {
 		return t
@@ -168,12 +167,12 @@ func StandingOf(l *Lease, t Tenure, c Clocks) Standing {
 	return s
 }
 
-// warnings returns after which time of a lease's life each notice comes.
+// warnings returns the lease ages at which notices are due.
 func warnings(life time.Duration) [3]time.Duration {
 	return [3]time.Duration{life / 2, life - life/4, life - lastDay}
 }
 
-// firstWarning returns after which time of a lease's life its holder warns.
+// firstWarning returns the lease age at which its holder first warns.
 func firstWarning(life time.Duration) time.Duration {
 	first := life
 	for _, at := range warnings(life) {
@@ -184,7 +183,7 @@ func firstWarning(life time.Duration) time.Duration {
 	return first
 }
 
-// Life is what the lease is worth from the moment it is taken.
+// Life returns how long the lease lasts once it is accepted.
 func (l Lease) Life() time.Duration { return l.Expires.Sub(l.Issued) }
 
 // Why an offered lease does not replace the one held.
@@ -213,8 +212,8 @@ func (l Lease) Supersedes(held Standing, epoch uint64) error {
 	return nil
 }
 
-// LeaseState is the state of a lease by the clock that gave it, for lists: the
-// node's own account is exact. The zero end is that of a node without one.
+// LeaseState returns a lease's state by the issuer's clock, for listings. Only the
+// node's own report is exact. The zero end is that of a node without one.
 func LeaseState(issued, expires, now time.Time) string {
 	switch {
 	case expires.IsZero():

@@ -95,7 +95,7 @@ func cause(err error) string {
 	return "it has not three parts of base64url"
 }
 
-// show quotes a header's value for an error, shortened: it is of outside.
+// show quotes and shortens an untrusted header value for an error message.
 func show(v any) string {
 	s, ok := v.(string)
 	if !ok {

@@ -14,20 +14,19 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// watched is a file that is looked at again and again. It is told from its
-// former self by time, size and inode first, which costs one system call, and
-// by content then.
+// watched is a file that is polled for changes. It is told from its former self by
+// time, size and inode first, which costs one system call, and by content then.
 type watched struct {
-	path  string
-	limit int64
-	last  os.FileInfo // nil when it was not there
-	tried string      // hash of the content that was tried last
-	begin time.Time   // when that content is worth another try; zero is never
-	taken string      // hash of the content that came into force
+	path     string
+	limit    int64
+	last     os.FileInfo // nil when it was not there
+	tried    string      // hash of the content that was tried last
+	begin    time.Time   // when that content is worth another try; zero is never
+	accepted string      // hash of the content that came into force
 }
 
-// look reports whether the file may have changed since the last look.
-func (w *watched) look() bool {
+// poll reports whether the file may have changed since the last call.
+func (w *watched) poll() bool {
 	info, err := os.Stat(w.path)
 	if err != nil {
 		changed := w.last != nil
@@ -52,7 +51,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			k.look(ctx)
+			k.poll(ctx)
 		}
 	}
 }
@@ -68,11 +67,11 @@ func (k *Keeper) reload(ctx context.Context, _ []state.Change) error {
 	return errors.Join(err, k.loadStored(ctx))
 }
 
-// look looks at the files and at the calendar.
-func (k *Keeper) look(ctx context.Context) {
+// poll checks the watched files and the expiry dates.
+func (k *Keeper) poll(ctx context.Context) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.o.KeysFile != "" && k.keyFile.look() {
+	if k.o.KeysFile != "" && k.keyFile.poll() {
 		k.checkKeys(ctx)
 	}
 	k.dropEnded(time.Now())
@@ -87,7 +86,7 @@ func (k *Keeper) look(ctx context.Context) {
 	if begin := k.license.begin; !begin.IsZero() && !time.Now().Before(begin) {
 		k.license.tried = "" // what was not valid yet is now
 		k.checkFile(ctx)
-	} else if k.o.LicenseFile != "" && k.license.look() {
+	} else if k.o.LicenseFile != "" && k.license.poll() {
 		k.checkFile(ctx)
 	}
 	k.notice(ctx)
@@ -141,7 +140,7 @@ func (k *Keeper) checkKeys(ctx context.Context) {
 // holds mu.
 func (k *Keeper) checkFile(ctx context.Context) {
 	w := &k.license
-	w.look()
+	w.poll()
 	b, err := readCapped(w.path, w.limit)
 	if err != nil {
 		hash := "unreadable: " + err.Error()
@@ -153,8 +152,8 @@ func (k *Keeper) checkFile(ctx context.Context) {
 	}
 	sum := sha256.Sum256(b)
 	hash := hex.EncodeToString(sum[:])
-	if hash == w.tried || hash == w.taken && k.current.Load().license != nil {
-		if hash == w.taken && w.tried != hash { // the good one is back
+	if hash == w.tried || hash == w.accepted && k.current.Load().license != nil {
+		if hash == w.accepted && w.tried != hash { // the good one is back
 			w.tried, w.begin = hash, time.Time{}
 			k.setProblem("")
 		}
@@ -174,13 +173,13 @@ func (k *Keeper) checkFile(ctx context.Context) {
 	}
 }
 
-// refuse says, once per content, that the license file is not taken.
+// refuse reports a refused license file, once per content.
 func (k *Keeper) refuse(ctx context.Context, err error) {
 	problem := fmt.Sprintf("%s: %v", k.o.LicenseFile, err)
 	k.setProblem(problem)
 	k.refused.Inc()
 	k.log.Error("the license file is not taken: the license in force stays", "file", k.o.LicenseFile, "err", err)
-	k.tell(ctx, events.LicenseRefused, "file "+k.o.LicenseFile, problem)
+	k.recordEvent(ctx, events.LicenseRefused, "file "+k.o.LicenseFile, problem)
 }
 
 func (k *Keeper) setProblem(problem string) {
@@ -191,11 +190,11 @@ func (k *Keeper) setProblem(problem string) {
 	}
 }
 
-// notice tells ahead, and once, that the license ends, and that it has. In a
-// group each notice is told by the manager that stores it first.
+// notice records the warnings before a license expires, and the expiry itself, each
+// once. In a group each notice is told by the manager that stores it first.
 func (k *Keeper) notice(ctx context.Context) {
 	f := k.current.Load()
-	days, due := noticeDue(f.license, f.told, time.Now())
+	days, due := noticeDue(f.license, f.lastNotice, time.Now())
 	if !due {
 		return
 	}
@@ -210,13 +209,13 @@ func (k *Keeper) notice(ctx context.Context) {
 		return // told by another, or tried again at the next look
 	}
 	next := *f
-	next.told = days
+	next.lastNotice = days
 	k.current.Store(&next)
 	if days == 0 {
 		k.log.Error("the license has expired: nodes keep their leases, and fall back when these end", "id", f.license.ID, "grace", f.license.Grace)
-		k.tell(ctx, events.LicenseExpired, "manager", fmt.Sprintf("license %s has expired at %s: leases are given until %s; install a renewed license by `binnacle license install`", f.license.ID, stamp(f.license.Expires), stamp(f.license.End())))
+		k.recordEvent(ctx, events.LicenseExpired, "manager", fmt.Sprintf("license %s has expired at %s: leases are given until %s; install a renewed license by `binnacle license install`", f.license.ID, stamp(f.license.Expires), stamp(f.license.End())))
 		return
 	}
 	k.log.Warn("the license ends soon", "id", f.license.ID, "days", days, "expires", f.license.Expires)
-	k.tell(ctx, events.LicenseWarning, "manager", fmt.Sprintf("license %s ends within %d days, at %s: ask its issuer for a renewed one", f.license.ID, days, stamp(f.license.Expires)))
+	k.recordEvent(ctx, events.LicenseWarning, "manager", fmt.Sprintf("license %s ends within %d days, at %s: ask its issuer for a renewed one", f.license.ID, days, stamp(f.license.Expires)))
 }
