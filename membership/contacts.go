@@ -25,7 +25,7 @@ const (
 	maxReportText = 4096
 )
 
-// Report is a status with its place among those of its agent.
+// Report is a status with its position in its agent's sequence of reports.
 type Report struct {
 	Status api.Status `json:"status"`
 	// Order is the header api.HeaderReport. Older agents send none.
@@ -73,7 +73,7 @@ type contact struct {
 	sequence             uint64  // of the last news that this manager had of its own
 }
 
-// Contact is what one manager has heard of a node by itself.
+// Contact is one manager's first-hand information about a node.
 type Contact struct {
 	Node binnacle.NodeID `json:"node"`
 	// Sequence rises with each contact that a running manager has.
@@ -110,7 +110,7 @@ func (a Age) before(now time.Time) time.Time {
 	return now.Add(-time.Duration(a))
 }
 
-// shareLocked marks the node as news for other managers.
+// shareLocked marks the node's contact to be sent to other managers.
 func (r *Registry) shareLocked(n *node) {
 	r.contacts++
 	n.contact.sequence = r.contacts
@@ -144,8 +144,8 @@ func (r *Registry) Contacts(after uint64) (page []Contact, more bool) {
 	return page, len(news) > len(page)
 }
 
-// Merge takes a contact of the manager from, who was asked for it at the time asked.
-// It reports whether the contact's report is the newest of its node.
+// Merge applies a contact from another manager. asked is the time at which it was
+// requested. It reports whether the contact's report is the newest of its node.
 func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) {
 	r.sign(c.Node, func(n *node) {
 		have, s := &n.contact, &n.signs
@@ -188,8 +188,8 @@ func (have *contact) isOlder(from string, c Contact, asked time.Time) bool {
 	return have.reportedAt == from || c.Reported.before(asked).After(have.reported)
 }
 
-// ManagerSilent gives the nodes of a manager that does not answer the time to move.
-// Gossip may still find them dead.
+// ManagerSilent gives the nodes of an unresponsive manager time to fail over. Gossip
+// may still find them dead.
 func (r *Registry) ManagerSilent(id string) {
 	now := time.Now()
 	r.mu.Lock()

@@ -101,7 +101,7 @@ func TestContacts(t *testing.T) {
 			p.after(21*time.Second, p.a, api.Unreachable)
 			statetest.Lead(t, p.b.store, "b")
 			time.Sleep(time.Second)
-			if a, b := p.a.events.take(), p.b.events.take(); !slices.Contains(a, events.NodeUnreachable) || len(b) > 0 {
+			if a, b := p.a.events.drain(), p.b.events.drain(); !slices.Contains(a, events.NodeUnreachable) || len(b) > 0 {
 				t.Errorf("events of the old leader %v and of the new one %v; want the loss once", a, b)
 			}
 		},

@@ -26,9 +26,9 @@ type overtaken struct {
 	at       time.Time
 }
 
-// lookForCopy compares a poll that begins with those that are held, and with
+// detectCopy compares a poll that begins with those that are held, and with
 // those that were overtaken.
-func (n *node) lookForCopy(p *heldPoll, now time.Time) {
+func (n *node) detectCopy(p *heldPoll, now time.Time) {
 	if p.conn.Port() == 0 {
 		return
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// settleFor is how long a node that came back while something new was wanted of
-// it has to take or refuse that, before it gets traffic with what it has.
+// settleFor is how long a returning node has to apply or refuse a change that it
+// missed. After that it gets traffic with its current revision.
 const settleFor = 30 * time.Second
 
-// ServesRight decides whether what a node serves is right for traffic, and says
-// why not. n has its ledger, and is alive or suspect.
+// ServesRight reports whether a node's revision is fit for traffic and, if not, why. n
+// has its ledger, and is alive or suspect.
 //
 // Right is the revision wanted of it, and, while it has not confirmed that one
 // or has refused it, the one before: a rollout takes no node away, and neither
@@ -52,11 +52,11 @@ type candidate struct {
 	ready bool
 }
 
-// chooseTraffic chooses the nodes of each group that load balancers are told
-// of: those that are ready and serve what is right. Where a group has no ready
-// node at all, it is those that were lost while they served: an empty answer
-// takes a service away though all that failed may be the manager's network, and
-// a load balancer checks the health of what it is given.
+// chooseTraffic selects each group's nodes for load balancers. They must be ready and
+// serve a suitable revision. Where a group has no ready node at all, it is those that
+// were lost while they served: an empty answer takes a service away though all that
+// failed may be the manager's network, and a load balancer checks the health of what it
+// is given.
 func chooseTraffic(all []candidate, now time.Time) []api.Node {
 	some := map[binnacle.Group]bool{}
 	for _, c := range all {
@@ -102,7 +102,7 @@ func (r *Registry) InTraffic(now time.Time, ledger func(binnacle.NodeID) *api.Le
 // nothing proves it dead. Silence is no such proof for a follower, which may itself
 // be cut off.
 func (n *node) presentForLeader() bool {
-	return isPresent(n.noted) && (n.signs.PollBroken.IsZero() || !refuses(n.signs))
+	return isPresent(n.observed) && (n.signs.PollBroken.IsZero() || !refuses(n.signs))
 }
 
 // HTTPSD lists nodes in the form of Prometheus HTTP service discovery, a target

@@ -149,7 +149,7 @@ func TestGhosts(t *testing.T) {
 		// One comes back at the last moment.
 		c.report(down.ID, func(*api.Status) {})
 		synctest.Wait()
-		c.events.take()
+		c.events.drain()
 		for _, id := range ghosts {
 			did, err := c.reg.ForgetGhost(t.Context(), id, after)
 			if err != nil || did != (id == left.ID) {
@@ -159,7 +159,7 @@ func TestGhosts(t *testing.T) {
 		if c.reg.IsNode(left.ID) || !c.reg.IsNode(down.ID) || !c.reg.IsNode(here.ID) {
 			t.Error("the wrong nodes were forgotten")
 		}
-		if got := strings.Join(c.events.take(), " "); got != "node.forgotten" {
+		if got := strings.Join(c.events.drain(), " "); got != "node.forgotten" {
 			t.Errorf("events: %s", got)
 		}
 		if n := c.reg.HeldSeats(time.Now()); n != 2 {

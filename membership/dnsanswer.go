@@ -75,7 +75,7 @@ func (d *DNS) answer(q *dns.Msg, nodes []dnsNode) *dns.Msg {
 	return a
 }
 
-// asked is what a name asks for.
+// asked is the selection of nodes that a DNS name stands for.
 type asked struct {
 	known bool
 	srv   bool
@@ -103,7 +103,7 @@ func askedFor(below string) asked {
 	return asked{}
 }
 
-// pick returns the nodes asked for in an order of its own.
+// pick returns the matching nodes in random order.
 func pick(nodes []dnsNode, want asked) []dnsNode {
 	out := slices.DeleteFunc(slices.Clone(nodes), func(n dnsNode) bool {
 		return want.id != "" && n.id != want.id || want.group != "" && n.group != want.group
@@ -112,8 +112,8 @@ func pick(nodes []dnsNode, want asked) []dnsNode {
 	return out
 }
 
-// target is what an SRV record names: the node's own name in the zone or, where
-// the node has a name of its own, that.
+// target returns the target of a node's SRV record: its host name if it has one, or
+// else its name in the zone.
 func (d *DNS) target(n dnsNode) string {
 	if n.host != "" {
 		return n.host
@@ -142,7 +142,7 @@ func addresses(n dnsNode, t uint16, header func(uint16) dns.RR_Header) []dns.RR 
 	return out
 }
 
-// soa says who answers, and that what is not there may be there in a second.
+// soa returns the zone's SOA record, which limits negative caching to one second.
 func (d *DNS) soa() dns.RR {
 	return &dns.SOA{
 		Hdr: dns.RR_Header{Name: d.zone, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 1},

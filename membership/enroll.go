@@ -21,8 +21,8 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// maxConflicts is how often an enrollment begins again because somebody else
-// wrote first, which takes another manager or the same token used at once.
+// maxConflicts limits the retries of an enrollment after a write conflict. Conflicts
+// come from another manager or from concurrent use of a token.
 const maxConflicts = 20
 
 // Enroll makes a node a member, or gives a member that holds the same key its
@@ -40,7 +40,7 @@ func (r *Registry) Enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 		r.count.enrollment("ok").Inc()
 	case errors.As(err, &p):
 		r.count.enrollment("refused").Inc()
-		r.tellRefusal(ctx, q, peer, p)
+		r.recordRefusal(ctx, q, peer, p)
 		r.log.Warn("enrollment refused", "peer", peer, "name", q.Name, "token", fmt.Sprintf("%.32q", q.TokenID), "status", p.Status, "reason", p.Error())
 	default:
 		r.count.enrollment("failed").Inc()
@@ -85,23 +85,23 @@ func (r *Registry) enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 	if err != nil {
 		return Record{}, nil, err
 	}
-	r.came(rec, peer, now)
-	r.tell(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
+	r.markEnrolled(rec, peer, now)
+	r.recordEvent(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
 		Message: fmt.Sprintf("%s enrolled with the join token %s from %s", rec.Name, use.name(), peer)})
 	r.log.Info("node enrolled", "node", rec.ID, "name", rec.Name, "group", rec.Group, "peer", peer)
 	return rec, certPEM, nil
 }
 
-// tellRefusal tells of a refusal, but of the same one to the same peer once an
-// hour: a node that a full cluster refused goes on asking.
-func (r *Registry) tellRefusal(ctx context.Context, q api.EnrollRequest, peer netip.Addr, p *api.Problem) {
+// recordRefusal records a refusal event, at most hourly for the same refusal and peer.
+// A node refused by a full cluster keeps retrying.
+func (r *Registry) recordRefusal(ctx context.Context, q api.EnrollRequest, peer netip.Addr, p *api.Problem) {
 	if p.Status == http.StatusTooManyRequests || !r.refusals.first(refusal{network(peer), p.Title}, time.Now()) {
 		return
 	}
 	if binnacle.CheckName("group", string(q.Group)) != nil {
 		q.Group = "" // a stranger's text is no group: it would stay as the label of a counter
 	}
-	r.tell(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
+	r.recordEvent(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
 }
 
 func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {
@@ -178,8 +178,8 @@ func (r *Registry) admitSeat(keyFP string, now time.Time) error {
 	return r.o.Seats.Admit(taken)
 }
 
-// write keeps rec. version is that of the record it replaces, 0 for none; u is
-// the use of a token to count with it, nil for none.
+// write stores rec. version is that of the record it replaces, 0 for none; u is the use
+// of a token to count with it, nil for none.
 func (r *Registry) write(ctx context.Context, rec Record, version int64, u *use) error {
 	b, err := json.Marshal(rec)
 	if err != nil {
@@ -214,7 +214,7 @@ func (r *Registry) byFingerprint(ctx context.Context, keyFP string) (Record, int
 	return state.GetJSON[Record](ctx, r.o.Store, PrefixNodes+string(kv.Value))
 }
 
-// chooseGroup decides on a node's group: the token's binds, where it has one.
+// chooseGroup selects a node's group. The token's group, if set, is binding.
 func chooseGroup(asked, token, old binnacle.Group) (binnacle.Group, error) {
 	switch {
 	case token != "" && asked != "" && token != asked:
@@ -230,8 +230,8 @@ func chooseGroup(asked, token, old binnacle.Group) (binnacle.Group, error) {
 	return binnacle.DefaultGroup, nil
 }
 
-// chooseName returns the name asked for, with a number behind it while another
-// node that lives has it. Without one, the id serves.
+// chooseName returns the requested name, with a number appended if a live node already
+// has it. Without one, the id serves.
 func (r *Registry) chooseName(asked string, id binnacle.NodeID, now time.Time) string {
 	if asked == "" {
 		return string(id)

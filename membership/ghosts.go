@@ -9,8 +9,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// Ghosts returns the nodes that left or went down at least after ago, in order.
-// The caller owns the slice. An after of zero or less means that there are none.
+// Ghosts returns, in order, the nodes that have been in the state left or down for at
+// least the given time. The caller owns the slice. An after of zero or less means that
+// there are none.
 func (r *Registry) Ghosts(now time.Time, after time.Duration) []binnacle.NodeID {
 	if after <= 0 {
 		return nil
@@ -22,8 +23,8 @@ func (r *Registry) Ghosts(now time.Time, after time.Duration) []binnacle.NodeID 
 	return out
 }
 
-// isGhost takes no node for one that polls: it may have left because its lease
-// ended.
+// isGhost reports whether a node has been gone for the given time. A node that still
+// polls is no ghost: it may have left because its lease ended.
 func isGhost(n api.Node, now time.Time, after time.Duration) bool {
 	return (n.State == api.Left || n.State == api.Down) && now.Sub(latest(n.StateSince, n.LastPoll)) >= after
 }

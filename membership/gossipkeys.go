@@ -109,7 +109,7 @@ func (g *GossipKeys) reload(ctx context.Context) error {
 	return nil
 }
 
-// change replaces the ring by what f makes of it, unless f leaves it.
+// change applies f to the keyring and stores the result if it changed.
 func (g *GossipKeys) change(ctx context.Context, f func(ring) (ring, bool)) (bool, error) {
 	for range maxConflicts {
 		if err := g.reload(ctx); err != nil {
@@ -143,8 +143,7 @@ func (g *GossipKeys) Rotate(ctx context.Context) error {
 	return nil
 }
 
-// rotateEvery is how often Run looks, while the key changes, whether the next step
-// may be taken.
+// rotateEvery is how often Run checks whether a key rotation can advance.
 const rotateEvery = time.Second
 
 // Run follows the keyring and takes the steps of its changes. reports gives the
@@ -156,20 +155,20 @@ func (g *GossipKeys) Run(ctx context.Context, reports func() []string, changed f
 	changes := g.o.Store.Watch(ctx, keyGossip)
 	tick := time.NewTicker(rotateEvery)
 	defer tick.Stop()
-	told := gossip.KeyID(g.Keys())
+	announced := gossip.KeyID(g.Keys())
 	changed()
 	err := g.reload(ctx) // what was written before the watch
 	for {
 		if err != nil && ctx.Err() == nil {
 			g.o.Log.Warn("gossip key does not change; trying on", "err", err)
 		}
-		if id := gossip.KeyID(g.Keys()); id != told {
-			told = id
+		if id := gossip.KeyID(g.Keys()); id != announced {
+			announced = id
 			changed()
 		}
-		look := tick.C
+		recheck := tick.C
 		if err == nil && !g.rotating() {
-			look = nil // at rest only a change of the ring wakes us
+			recheck = nil // at rest only a change of the ring wakes us
 		}
 		select {
 		case <-ctx.Done():
@@ -180,7 +179,7 @@ func (g *GossipKeys) Run(ctx context.Context, reports func() []string, changed f
 				continue
 			}
 			err = g.reload(ctx)
-		case <-look:
+		case <-recheck:
 			err = g.step(ctx, reports)
 		}
 	}
@@ -193,8 +192,8 @@ func (g *GossipKeys) rotating() bool {
 	return g.ring.Old != ""
 }
 
-// step takes one step, if it may. Plans in the making when a node reported are
-// no matter: its report names the keys it has.
+// step advances the key rotation by one step, if possible. Plans in the making when a
+// node reported are no matter: its report names the keys it has.
 func (g *GossipKeys) step(ctx context.Context, reports func() []string) error {
 	if !g.o.Store.Leads() {
 		return g.reload(ctx)

@@ -48,9 +48,9 @@ func TestRingAdvances(t *testing.T) {
 func TestRotateGossipKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		store, told := statetest.Memory(t), &eventList{}
+		store, announced := statetest.Memory(t), &eventList{}
 		open := func() *GossipKeys {
-			g, err := OpenGossipKeys(ctx, GossipKeysOptions{Store: store, Events: told})
+			g, err := OpenGossipKeys(ctx, GossipKeysOptions{Store: store, Events: announced})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -101,7 +101,7 @@ func TestRotateGossipKey(t *testing.T) {
 		if len(seen) != 4 || seen[0] != first || seen[1] != first+","+last || seen[2] != last+","+first || seen[3] != last || last == first {
 			t.Errorf("keyrings were %v; want the change from %s to %s", seen, first, last)
 		}
-		if kinds := told.take(); !slices.Equal(kinds, []string{events.GossipKeyRotated}) {
+		if kinds := announced.drain(); !slices.Equal(kinds, []string{events.GossipKeyRotated}) {
 			t.Errorf("told %v; want %s", kinds, events.GossipKeyRotated)
 		}
 	})

@@ -8,9 +8,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// lingering is how long after its good-bye a node's polls do not bring it back:
-// its last one may be answered, and asked again, while it stops. One that was
-// started again so soon says so with its first status.
+// lingering is the period after a node leaves in which its polls do not revive it. Its
+// last poll may be answered and repeated while it shuts down. One that was started
+// again so soon says so with its first status.
 const lingering = 10 * time.Second
 
 // heldPoll is a poll from its begin to its end.
@@ -21,7 +21,7 @@ type heldPoll struct {
 	doubted bool   // the manager wants proof that the node is there
 }
 
-// ask has the poll answered at once, for a living node to ask again.
+// ask ends the poll early, so that a live node shows itself by polling again.
 func (p *heldPoll) ask() {
 	if !p.doubted && p.doubt != nil {
 		p.doubt()
@@ -29,8 +29,8 @@ func (p *heldPoll) ask() {
 	p.doubted = true
 }
 
-// Polled takes note of a poll that is answered at once. Use PollingFrom for
-// polls that are held.
+// Polled records a poll that is answered at once. Use PollingFrom for polls that are
+// held.
 func (r *Registry) Polled(id binnacle.NodeID, peer netip.Addr) {
 	r.Polling(id, peer, nil)(false)
 }
@@ -41,9 +41,9 @@ func (r *Registry) Polling(id binnacle.NodeID, peer netip.Addr, doubt func()) (e
 	return r.PollingFrom(id, netip.AddrPortFrom(peer, 0), doubt)
 }
 
-// PollingFrom takes note that a node's poll is held from now on. The caller
-// calls end, once, and says whether the poll's connection broke. A killed node
-// breaks it, and so does a path that closes idle connections.
+// PollingFrom records the start of a node's held poll. The caller calls end, once, and
+// says whether the poll's connection broke. A killed node breaks it, and so does a path
+// that closes idle connections.
 //
 // doubt, if not nil, is called when the manager wants proof that the node is
 // still there, once. It must not block or call back: the caller then answers at
@@ -56,7 +56,7 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 		r.polledLocked(n, from.Addr(), now)
 		n.contact.polledAt, n.contact.silent = "", false
 		r.shareLocked(n)
-		n.lookForCopy(p, now)
+		n.detectCopy(p, now)
 		n.polls = append(n.polls, p)
 		of = n
 	})
@@ -107,9 +107,9 @@ func (r *Registry) PollWait(id binnacle.NodeID, want time.Duration) time.Duratio
 	return want
 }
 
-// Path is what broken polls tell about the connections between a node and the
-// manager. Both of them keep one. Its zero value is a path of which nothing is
-// known. It is not safe for concurrent use.
+// Path estimates the idle timeout between a node and the manager from broken polls.
+// Both of them keep one. Its zero value is a path of which nothing is known. It is not
+// safe for concurrent use.
 type Path struct {
 	broke time.Duration // how long the last poll that broke was held; 0 if one lasted longer since
 	limit time.Duration // how long an idle connection lasts; 0 is no limit
@@ -125,9 +125,9 @@ const (
 	pathAgain = time.Hour
 )
 
-// Ended takes note of a poll that was held for so long. One that breaks proves
-// nothing: the node or a proxy may have been restarted. Two that break at the
-// same age are the work of a time-out.
+// Ended records the end of a poll and how long it was held. One that breaks proves
+// nothing: the node or a proxy may have been restarted. Two that break at the same age
+// are the work of a time-out.
 func (p *Path) Ended(held time.Duration, broken bool, now time.Time) {
 	switch {
 	case broken && p.broke > 0 && (held-p.broke).Abs() <= max(p.broke/10, time.Second/2):

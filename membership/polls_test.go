@@ -76,7 +76,7 @@ func TestIdlePathLosesNoNode(t *testing.T) {
 				if a.broke > 4 { // two to find the time-out, one an hour to try it again
 					t.Errorf("%d polls broke in two and a half hours; want 4 at most", a.broke)
 				}
-				c.events.take()
+				c.events.drain()
 			})
 		})
 	}
@@ -90,12 +90,12 @@ func TestCopiedNode(t *testing.T) {
 		end := time.Now().Add(10 * time.Minute)
 		original := &agent{c: c, id: rec.ID, from: testPeer, port: 40000}
 		go original.run(end)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 		c.report(rec.ID, func(s *api.Status) { s.Address = "10.0.0.8:8080" })
 		copied := &agent{c: c, id: rec.ID, from: netip.MustParseAddr("10.0.0.8"), port: 40000}
 		go copied.run(end)
 		time.Sleep(time.Second)
-		c.told(events.NodeIdentityConflict)
+		c.announced(events.NodeIdentityConflict)
 		time.Sleep(5 * time.Minute)
 		n, _ := c.reg.Get(rec.ID, time.Now())
 		i := slices.IndexFunc(n.Conditions, func(c api.Condition) bool { return c.Kind == api.CondIdentityConflict })
@@ -107,7 +107,7 @@ func TestCopiedNode(t *testing.T) {
 				t.Errorf("the cause %q does not say %q", n.Conditions[i].Cause, want)
 			}
 		}
-		c.told() // once is enough
+		c.announced() // once is enough
 		time.Sleep(8 * time.Minute)
 		if n, _ := c.reg.Get(rec.ID, time.Now()); len(n.Conditions) != 0 {
 			t.Errorf("after both stopped: got %+v; want no condition", n.Conditions)

@@ -2,11 +2,11 @@ package membership
 
 import "net/netip"
 
-// maxProcess bounds what a node says of the process that serves there.
+// maxProcess limits the length of the process identifier that a node reports.
 const maxProcess = 64
 
-// noteProcessLocked keeps which process serves at a node.
-func (r *Registry) noteProcessLocked(n *node, process string) {
+// setProcessLocked records which process serves on a node.
+func (r *Registry) setProcessLocked(n *node, process string) {
 	before := r.procOf[n]
 	if process == before || len(process) > maxProcess {
 		return
@@ -20,9 +20,9 @@ func (r *Registry) noteProcessLocked(n *node, process string) {
 	}
 }
 
-// NodeOfProcess returns the node where a process serves, if peer is the machine that
-// the node speaks from: whoever is there may send telemetry as that node anyway, by its
-// agent.
+// NodeOfProcess returns the node on which a process serves, if peer is that node's
+// address. Any caller on that machine can already send telemetry as the node through
+// its agent.
 func (r *Registry) NodeOfProcess(process string, peer netip.Addr) (Record, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

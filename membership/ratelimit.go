@@ -58,8 +58,8 @@ func (l *peerLimiter) failed(peer netip.Addr, now time.Time) {
 	lim.AllowN(now, 1)
 }
 
-// evictLocked drops those that have failed least lately, all of them if none
-// has recovered: who floods from thousands of addresses is not stopped by this.
+// evictLocked drops the peers whose buckets have refilled, or all peers if the table is
+// still full. This does not stop a flood from thousands of addresses.
 func (l *peerLimiter) evictLocked(now time.Time) {
 	for key, lim := range l.peers {
 		if lim.TokensAt(now) >= failuresPerPeer {
@@ -87,25 +87,25 @@ type refusal struct {
 	title string
 }
 
-// refusalLog remembers which refusals were told lately.
+// refusalLog remembers which refusals were reported recently.
 type refusalLog struct {
-	mu   sync.Mutex // guards told
-	told map[refusal]time.Time
+	mu        sync.Mutex // guards told
+	announced map[refusal]time.Time
 }
 
-// tellAgainAfter is how long a refusal is not told again.
-const tellAgainAfter = time.Hour
+// refusalEventInterval is the minimum time between reports of the same refusal.
+const refusalEventInterval = time.Hour
 
-// first reports whether x is to be told, and remembers it.
+// first reports whether x needs an event, and remembers it.
 func (l *refusalLog) first(x refusal, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if at, ok := l.told[x]; ok && now.Sub(at) < tellAgainAfter {
+	if at, ok := l.announced[x]; ok && now.Sub(at) < refusalEventInterval {
 		return false
 	}
-	if len(l.told) >= maxLimitedPeers {
-		clear(l.told)
+	if len(l.announced) >= maxLimitedPeers {
+		clear(l.announced)
 	}
-	l.told[x] = now
+	l.announced[x] = now
 	return true
 }

@@ -26,14 +26,14 @@ const (
 	maxReaching = 64
 )
 
-// reach is what the manager knows of connections to a node's listener.
+// reach holds the results of probing a node's listener.
 type reach struct {
 	trying  bool
 	tried   time.Time
 	reached bool // a connection was taken at this address
 }
 
-// forgetReach begins anew, for a node that serves at another address.
+// forgetReach resets the probe results after a node's address changes.
 func (n *node) forgetReach() {
 	n.reach.reached, n.reach.tried = false, time.Time{}
 	n.signs.Refused, n.signs.Answered = time.Time{}, time.Time{}
@@ -58,8 +58,8 @@ type target struct {
 	peer    netip.Addr
 }
 
-// reachNodes begins to connect to the nodes for which it is time, and does not
-// wait. Those beyond maxReaching have their turn with the next look.
+// reachNodes starts the connection probes that are due, without waiting for them. Those
+// beyond maxReaching have their turn with the next look.
 func (r *Registry) reachNodes(ctx context.Context, now time.Time) {
 	if r.o.Reach == nil {
 		return
@@ -81,12 +81,12 @@ func (r *Registry) reachNodes(ctx context.Context, now time.Time) {
 		r.tries.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 			defer cancel()
-			r.noteReach(t, r.o.Reach(ctx, t.address, t.peer))
+			r.recordReach(t, r.o.Reach(ctx, t.address, t.peer))
 		})
 	}
 }
 
-func (r *Registry) noteReach(t target, err error) {
+func (r *Registry) recordReach(t target, err error) {
 	now := time.Now()
 	r.mu.Lock()
 	r.reaching--

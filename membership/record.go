@@ -22,7 +22,7 @@ const (
 	prefixLives = "membership/lives/"
 )
 
-// Record is what enrollment fixed about a node. Records are values; Labels and
+// Record is a node's registration, fixed at enrollment. Records are values; Labels and
 // PublicKey are shared and must not be changed.
 type Record struct {
 	ID     binnacle.NodeID   `json:"id"`
@@ -45,9 +45,8 @@ type Record struct {
 	RevokedBy string    `json:"revoked_by,omitempty"`
 }
 
-// life is what control state keeps of a node's life, written when its state or
-// readiness changes, so that a manager's restart does not forget who left and
-// who serves.
+// life is a node's stored liveness. It is written when state or readiness changes, so
+// that a restarted manager knows which nodes left and which serve.
 type life struct {
 	State         api.NodeState `json:"state"`
 	AliveSince    time.Time     `json:"alive_since"`
@@ -140,8 +139,8 @@ func checkHostPort(s string) error {
 	return nil
 }
 
-// reachable replaces a host that says nothing (empty, 0.0.0.0, ::) by the
-// address that the node speaks from.
+// reachable replaces an unspecified host (empty, 0.0.0.0, ::) by the node's remote
+// address.
 func reachable(address string, peer netip.Addr) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !peer.IsValid() {

@@ -17,21 +17,20 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// Seats is what enrollment asks of the license.
+// Seats is the part of licensing that enrollment needs.
 type Seats interface {
 	// Admit reports whether one more node fits while held seats are taken: nil,
 	// or an *api.Problem with status 403 and api.SeatsMessage.
 	Admit(held int) error
 }
 
-// Events is where the registry tells what happened.
+// Events is the log to which the registry appends events.
 type Events interface {
 	// Append keeps e, durably when it returns.
 	Append(ctx context.Context, e api.Event) (api.Event, error)
 }
 
-// RegistryOptions say what a registry works with. Store, Authority and Tokens are
-// required.
+// RegistryOptions configure a Registry. Store, Authority and Tokens are required.
 type RegistryOptions struct {
 	Store     *state.Store
 	Authority *pki.Authority
@@ -65,8 +64,8 @@ type RegistryOptions struct {
 
 const defaultSeatHold = 10 * time.Minute
 
-// Registry knows the nodes of the cluster: who they are, durably, and what is
-// known of their life. It is safe for concurrent use.
+// Registry holds the durable identities of the cluster's nodes and tracks their
+// liveness. It is safe for concurrent use.
 type Registry struct {
 	o        RegistryOptions
 	log      *slog.Logger
@@ -94,21 +93,21 @@ type Registry struct {
 
 // node is one registered node. Registry.mu guards it.
 type node struct {
-	rec     Record
-	version int64 // of rec in control state
-	signs   Signs
-	noted   api.NodeState // the state that was told last
-	ready   bool          // the readiness that was told last
-	joined  bool          // it polled since it enrolled
-	told    bool          // that it joined was told
-	flaps   bool          // flapping was told
-	dirty   bool          // its life is to be written
-	touched bool          // it is in Registry.touched
-	polls   []*heldPoll   // those that are held
-	peer    netip.Addr    // where it spoke from last
-	path    Path          // what its polls tell about the connections to it
-	reach   reach         // what comes of connections to where it serves
-	copied  bool          // that it runs on two machines was told
+	rec       Record
+	version   int64 // of rec in control state
+	signs     Signs
+	observed  api.NodeState // the state that was last reported
+	ready     bool          // the readiness that was told last
+	joined    bool          // it polled since it enrolled
+	announced bool          // its join event was recorded
+	flaps     bool          // flapping was told
+	dirty     bool          // its life is to be written
+	touched   bool          // it is in Registry.touched
+	polls     []*heldPoll   // those that are held
+	peer      netip.Addr    // where it spoke from last
+	path      Path          // what its polls tell about the connections to it
+	reach     reach         // what comes of connections to where it serves
+	copied    bool          // that it runs on two machines was told
 
 	contact contact // which manager heard of it last
 
@@ -151,7 +150,7 @@ func OpenRegistry(ctx context.Context, o RegistryOptions) (*Registry, error) {
 		follower: o.Store.Follow(prefixAll),
 		log:      o.Log.With("component", "membership"),
 		limiter:  newPeerLimiter(),
-		refusals: &refusalLog{told: make(map[refusal]time.Time)},
+		refusals: &refusalLog{announced: make(map[refusal]time.Time)},
 		count:    registryCounters{o.Metrics},
 		kick:     make(chan struct{}, 1),
 		nodes:    make(map[binnacle.NodeID]*node),

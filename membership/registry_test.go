@@ -49,8 +49,8 @@ func (l *eventList) all() []api.Event {
 	return slices.Clone(l.list)
 }
 
-// take returns the kinds of events since the last call.
-func (l *eventList) take() []string {
+// drain returns the kinds of events since the last call.
+func (l *eventList) drain() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var kinds []string
@@ -206,10 +206,10 @@ func (c *cluster) ready(want ...string) {
 	}
 }
 
-func (c *cluster) told(want ...string) {
+func (c *cluster) announced(want ...string) {
 	c.t.Helper()
 	time.Sleep(1010 * time.Millisecond) // virtual: lets Run note what happened
-	if got := c.events.take(); !slices.Equal(got, want) {
+	if got := c.events.drain(); !slices.Equal(got, want) {
 		c.t.Errorf("told %v; want %v", got, want)
 	}
 }
@@ -224,7 +224,7 @@ func TestLifeOfANode(t *testing.T) {
 			t.Errorf("enrolled as %+v", n)
 		}
 		end := c.reg.Polling(rec.ID, testPeer, nil)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 		for range 20 { // ten minutes of long polls
 			time.Sleep(30 * time.Second)
 			end(false)
@@ -243,12 +243,12 @@ func TestLifeOfANode(t *testing.T) {
 		c.ready()
 		time.Sleep(4 * time.Second)
 		c.want(rec.ID, api.Unreachable)
-		c.told(events.NodeSuspect, events.NodeUnreachable)
+		c.announced(events.NodeSuspect, events.NodeUnreachable)
 		time.Sleep(5*time.Minute - 4*time.Second)
 		c.want(rec.ID, api.Unreachable)
 		time.Sleep(4 * time.Second)
 		c.want(rec.ID, api.Down)
-		c.told(events.NodeDown)
+		c.announced(events.NodeDown)
 		if held := c.reg.HeldSeats(time.Now()); held != 1 {
 			t.Errorf("down: %d seats held; want 1 for ten minutes", held)
 		}
@@ -262,7 +262,7 @@ func TestLifeOfANode(t *testing.T) {
 		end = c.reg.Polling(rec.ID, testPeer, nil)
 		c.want(rec.ID, api.Alive)
 		c.ready("gw-1")
-		c.told(events.NodeAlive)
+		c.announced(events.NodeAlive)
 
 		// A clean stop: left at once, whatever its connections do.
 		end(false)
@@ -271,14 +271,14 @@ func TestLifeOfANode(t *testing.T) {
 		end(true)
 		c.want(rec.ID, api.Left)
 		c.ready()
-		c.told(events.NodeLeft)
+		c.announced(events.NodeLeft)
 		c.reg.Polled(rec.ID, testPeer) // the last poll, asked again
 		c.want(rec.ID, api.Left)
 		time.Sleep(time.Hour)
 		c.want(rec.ID, api.Left)
 		c.reg.Polled(rec.ID, testPeer)
 		c.want(rec.ID, api.Alive)
-		c.told(events.NodeJoined)
+		c.announced(events.NodeJoined)
 
 		// Started again at once: its first status says so.
 		c.report(rec.ID, func(s *api.Status) { s.Leaving = true })
@@ -298,7 +298,7 @@ func TestGossipIsAHint(t *testing.T) {
 			c.reg.SetGossip(gossip.Event{Kind: k, Member: gossip.Member{ID: rec.ID}, At: time.Now(), Cause: "a test"})
 		}
 		c.reg.Polled(rec.ID, testPeer)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 
 		hint(gossip.Suspect)
 		c.want(rec.ID, api.Suspect)
@@ -316,11 +316,11 @@ func TestGossipIsAHint(t *testing.T) {
 		time.Sleep(DefaultPeriods().GossipLost)
 		c.want(rec.ID, api.Unreachable) // the answer to its poll proved nothing
 		c.ready()
-		c.told(events.NodeSuspect, events.NodeUnreachable)
+		c.announced(events.NodeSuspect, events.NodeUnreachable)
 		time.Sleep(10 * time.Second)
 		c.reg.Polled(rec.ID, testPeer) // it lives
 		c.want(rec.ID, api.Alive)
-		c.told(events.NodeAlive)
+		c.announced(events.NodeAlive)
 		// Gossip goes on being wrong, and nothing comes of it but a condition.
 		for range 10 {
 			time.Sleep(20 * time.Second)
@@ -332,7 +332,7 @@ func TestGossipIsAHint(t *testing.T) {
 		if len(n.Conditions) != 1 || n.Conditions[0].Kind != api.CondGossipConflict {
 			t.Errorf("conditions: got %+v; want %s", n.Conditions, api.CondGossipConflict)
 		}
-		c.told()
+		c.announced()
 		// Without polls, its word does not save the node.
 		hint(gossip.Alive)
 		time.Sleep(46 * time.Second)
@@ -350,7 +350,7 @@ func TestNodeThatGossipCannotReach(t *testing.T) {
 		c := newCluster(t, statetest.Memory(t), nil)
 		rec, _ := c.enroll("gw-1")
 		c.reg.Polled(rec.ID, testPeer)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 		doubted := make(chan struct{})
 		end := c.reg.Polling(rec.ID, testPeer, func() { close(doubted) })
 		time.Sleep(10 * time.Second)
@@ -367,7 +367,7 @@ func TestNodeThatGossipCannotReach(t *testing.T) {
 			t.Errorf("conditions: got %+v; want %s", n.Conditions, api.CondGossipConflict)
 		}
 		c.ready("gw-1")
-		c.told(events.NodeSuspect, events.NodeAlive)
+		c.announced(events.NodeSuspect, events.NodeAlive)
 	})
 }
 
@@ -377,7 +377,7 @@ func TestFlappingIsDamped(t *testing.T) {
 		c := newCluster(t, statetest.Memory(t), listener.use)
 		rec, _ := c.enroll("gw-1")
 		c.reg.Polled(rec.ID, testPeer)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 		flap := func() {
 			listener.closed.Store(true)
 			c.reg.Polling(rec.ID, testPeer, nil)(true)
@@ -388,11 +388,11 @@ func TestFlappingIsDamped(t *testing.T) {
 		}
 		flap()
 		flap()
-		c.told(events.NodeSuspect, events.NodeUnreachable, events.NodeAlive, events.NodeSuspect, events.NodeUnreachable, events.NodeAlive)
+		c.announced(events.NodeSuspect, events.NodeUnreachable, events.NodeAlive, events.NodeSuspect, events.NodeUnreachable, events.NodeAlive)
 		flap()
-		c.told(events.NodeSuspect, events.NodeFlapping)
+		c.announced(events.NodeSuspect, events.NodeFlapping)
 		flap()
-		c.told()
+		c.announced()
 		n, _ := c.reg.Get(rec.ID, time.Now())
 		if n.State != api.Alive || len(n.Conditions) != 1 || n.Conditions[0].Kind != api.CondFlapping {
 			t.Errorf("got %s with %+v; want alive and flapping", n.State, n.Conditions)
@@ -426,7 +426,7 @@ func TestManagerRestart(t *testing.T) {
 		c.want(down.ID, api.Down)
 		time.Sleep(time.Second)
 		c.stop()
-		c.events.take()
+		c.events.drain()
 
 		time.Sleep(3 * time.Hour) // without a manager
 		c.start(nil)
@@ -434,16 +434,16 @@ func TestManagerRestart(t *testing.T) {
 		c.want(left.ID, api.Left)
 		c.want(down.ID, api.Down)
 		c.ready("gw-alive")
-		c.told()
+		c.announced()
 		if rec, err := c.reg.Authenticate(conn, false); err != nil || rec.ID != alive.ID {
 			t.Errorf("Authenticate: got %s, %v; want %s", rec.ID, err, alive.ID)
 		}
 		time.Sleep(time.Minute)
 		c.want(alive.ID, api.Unreachable)
-		c.told(events.NodeUnreachable)
+		c.announced(events.NodeUnreachable)
 		c.reg.Polled(alive.ID, testPeer)
 		c.reg.Polled(down.ID, testPeer)
-		c.told(events.NodeAlive, events.NodeAlive)
+		c.announced(events.NodeAlive, events.NodeAlive)
 	})
 }
 
@@ -487,7 +487,7 @@ func TestEnrollRefusals(t *testing.T) {
 		_, err = enroll(func(q *api.EnrollRequest) { q.TokenID = "j-none" })
 		wantProblem(t, err, 401)
 		// One event for each kind of refusal, however many there were.
-		if kinds := c.events.take(); !slices.Equal(kinds, []string{events.NodeRefused, events.NodeRefused, events.NodeRefused}) {
+		if kinds := c.events.drain(); !slices.Equal(kinds, []string{events.NodeRefused, events.NodeRefused, events.NodeRefused}) {
 			t.Errorf("told %v; want three refusals", kinds)
 		}
 		// Ten failures in a row, and the peer has to wait; others do not.
@@ -553,8 +553,8 @@ func TestRefusalIsToldOfNoStrangeGroup(t *testing.T) {
 		q.Group = "edge\n2026-12-22 03:00:00  token.revoked"
 		_, _, err = c.reg.Enroll(t.Context(), q, testPeer)
 		wantProblem(t, err, 400)
-		if told := c.events.all(); len(told) != 1 || told[0].Group != "" || strings.Contains(told[0].Message, "\n") {
-			t.Errorf("told %+v; want one event of one line, and no group", told)
+		if announced := c.events.all(); len(announced) != 1 || announced[0].Group != "" || strings.Contains(announced[0].Message, "\n") {
+			t.Errorf("told %+v; want one event of one line, and no group", announced)
 		}
 	})
 }
@@ -664,14 +664,14 @@ func TestRegistryFollowsOtherManagers(t *testing.T) {
 		one := c.reg
 		c.start(nil)
 		rec, conn := c.enroll("gw-1")
-		time.Sleep(2 * noteAtMost)
+		time.Sleep(2 * minReconcileGap)
 		if got, err := one.Authenticate(conn, false); err != nil || got.ID != rec.ID {
 			t.Fatalf("the other manager: got %s, %v; want %s", got.ID, err, rec.ID)
 		}
 		if err := c.reg.Revoke(t.Context(), rec.ID, "alice"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * noteAtMost)
+		time.Sleep(2 * minReconcileGap)
 		wantProblem(t, second(one.Authenticate(conn, false)), 403)
 	})
 }

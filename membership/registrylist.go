@@ -16,7 +16,7 @@ func (r *Registry) IsNode(id binnacle.NodeID) bool {
 	return r.nodes[id] != nil
 }
 
-// Record returns what enrollment fixed about a node.
+// Record returns a node's registration.
 func (r *Registry) Record(id binnacle.NodeID) (Record, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -155,8 +155,8 @@ func (r *Registry) AliveInGroup(g binnacle.Group) []binnacle.NodeID {
 	return out
 }
 
-// GossipReports returns the gossip keyrings, as gossip.KeyID names them, that
-// the nodes have who are alive and gossip.
+// GossipReports returns the keyring ids (see gossip.KeyID) of the live nodes that
+// gossip.
 func (r *Registry) GossipReports() []string {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// load replaces all that is known by what control state says. Signs of nodes
-// that are known already are kept.
+// load rebuilds the registry from control state. Signs of nodes that are known already
+// are kept.
 func (r *Registry) load(ctx context.Context) error {
 	// Only these may turn out to be gone: whoever enrolls while control state is
 	// read is not in what was read.
@@ -68,8 +68,7 @@ func (r *Registry) load(ctx context.Context) error {
 	return nil
 }
 
-// applyLocked takes a record as control state has it. l counts for a node that
-// is new here.
+// applyLocked applies a stored record to memory. l counts for a node that is new here.
 func (r *Registry) applyLocked(rec Record, version int64, l life, now time.Time) *node {
 	n := r.nodes[rec.ID]
 	if n == nil {
@@ -84,17 +83,17 @@ func (r *Registry) applyLocked(rec Record, version int64, l life, now time.Time)
 	return n
 }
 
-// restore takes up a life where a manager before this one left it.
+// restore initializes a node from the liveness that an earlier manager stored.
 func (n *node) restore(rec Record, l life, now time.Time) {
 	n.address, n.gossipAddress, n.versionName = rec.Address, rec.GossipAddress, rec.Version
-	n.noted = api.Alive
+	n.observed = api.Alive
 	n.signs = Signs{AliveSince: rec.Enrolled, LastPoll: rec.Enrolled, Resumed: now}
 	n.seatSince = rec.Enrolled
 	if l.State == "" {
 		return
 	}
-	n.noted, n.serving = l.State, l.Serving
-	n.joined, n.told = l.Joined, l.Joined
+	n.observed, n.serving = l.State, l.Serving
+	n.joined, n.announced = l.Joined, l.Joined
 	n.address, n.gossipAddress, n.versionName = l.Address, l.GossipAddress, l.Version
 	n.signs.AliveSince, n.signs.LastPoll = l.AliveSince, l.LastPoll
 	n.signs.LostBefore, n.signs.DownBefore, n.signs.LeftAt = l.LostAt, l.DownAt, l.LeftAt
@@ -109,11 +108,11 @@ func (r *Registry) removeLocked(id binnacle.NodeID) {
 	if n := r.nodes[id]; n != nil {
 		delete(r.nodes, id)
 		delete(r.byKey, n.rec.KeyFP)
-		r.noteProcessLocked(n, "")
+		r.setProcessLocked(n, "")
 	}
 }
 
-// reload brings one node up to what control state says now.
+// reload reads one node from control state again.
 func (r *Registry) reload(ctx context.Context, id binnacle.NodeID) error {
 	rec, version, err := state.GetJSON[Record](ctx, r.o.Store, PrefixNodes+string(id))
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
@@ -129,7 +128,7 @@ func (r *Registry) reload(ctx context.Context, id binnacle.NodeID) error {
 	return nil
 }
 
-// follow brings memory up to what was written, by whichever manager.
+// follow applies the writes of any manager to memory.
 func (r *Registry) follow(ctx context.Context, batch []state.Change) error {
 	if !r.o.Store.Leads() {
 		defer r.announceChange()
@@ -171,7 +170,7 @@ func (r *Registry) followLifeLocked(n *node, l life) {
 	if n == nil || l.State == "" || r.o.Store.Leads() {
 		return
 	}
-	n.noted, n.told, n.signs.Losses = l.State, l.Joined, l.Losses
+	n.observed, n.announced, n.signs.Losses = l.State, l.Joined, l.Losses
 	if !l.SeatSince.IsZero() {
 		n.seatSince = l.SeatSince
 	}

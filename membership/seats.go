@@ -16,8 +16,8 @@ import (
 // because it counts and they are refused. Of the nodes that count, those that
 // took their seats first have them.
 
-// promiseFor is how long a seat that was promised is kept for a node that has
-// not shown yet that it got its lease.
+// promiseFor is how long a seat stays reserved for a node that has not yet confirmed
+// its lease.
 const promiseFor = time.Minute
 
 // HeldSeats counts the seats that are taken: nodes that are not gone, and those
@@ -46,14 +46,14 @@ func (r *Registry) holdsSeat(n *node, now time.Time) bool {
 	return v.State != api.Left && v.State != api.Down || now.Sub(v.Since) < r.o.SeatHold
 }
 
-// awaitsSeat reports whether a node that has no seat any more asks for one: it
-// precedes those that never had one.
+// awaitsSeat reports whether a node that lost its seat is asking for one. It has
+// priority over nodes that never had one.
 func (r *Registry) awaitsSeat(n *node, now time.Time) bool {
 	return n.rec.Revoked.IsZero() && lifeOf(n.signs, now, r.o.Periods).ServesOn
 }
 
-// provedLocked takes note that the node proved itself; one whose seat was given
-// up takes it anew.
+// provedLocked records an authenticated contact. A node whose seat was released takes
+// one again.
 func (r *Registry) provedLocked(n *node, now time.Time) {
 	if !r.holdsSeat(n, now) {
 		n.seatSince, n.dirty = now, true

@@ -122,7 +122,7 @@ func TestLeaseEnded(t *testing.T) {
 		c := newCluster(t, statetest.Memory(t), nil)
 		rec, _ := c.enroll("gw-1")
 		c.reg.Polled(rec.ID, testPeer)
-		c.told(events.NodeEnrolled, events.NodeJoined)
+		c.announced(events.NodeEnrolled, events.NodeJoined)
 		traffic := func(want int) {
 			t.Helper()
 			if got := c.reg.InTraffic(time.Now(), func(binnacle.NodeID) *api.Ledger { return nil }); len(got) != want {
@@ -130,7 +130,7 @@ func TestLeaseEnded(t *testing.T) {
 			}
 		}
 		c.report(rec.ID, func(s *api.Status) { s.LeaseEnded = true })
-		c.told(events.NodeLeft)
+		c.announced(events.NodeLeft)
 		c.poll(time.Hour, rec.ID)
 		n, _ := c.reg.Get(rec.ID, time.Now())
 		if n.State != api.Left || n.StateCause != "its lease ended" || len(n.Conditions) != 1 || n.Conditions[0].Kind != api.CondLeaseEnded {
@@ -153,11 +153,11 @@ func TestLeaseEnded(t *testing.T) {
 		c.ready()
 		traffic(1) // the last one lost: nobody takes its place
 
-		c.told()
+		c.announced()
 		c.report(rec.ID, func(*api.Status) {})
 		c.want(rec.ID, api.Alive)
 		c.ready("gw-1")
-		c.told(events.NodeJoined)
+		c.announced(events.NodeJoined)
 
 		// One that stops while it has no lease has left like any other.
 		c.report(rec.ID, func(s *api.Status) { s.LeaseEnded = true })

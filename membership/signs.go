@@ -11,15 +11,15 @@ import (
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
-// Reported is Accept for a status without an order.
+// Reported is Accept for a status without a sequence number.
 func (r *Registry) Reported(ctx context.Context, id binnacle.NodeID, st api.Status) error {
 	_, err := r.Accept(ctx, id, Report{Status: st})
 	return err
 }
 
-// Accept takes a node's own account of itself, and reports false if a later one is
-// known already. At the leader, a leaving node has left durably when Accept returns.
-// What does not fit is refused with an *api.Problem.
+// Accept records a node's status. It returns false if a newer one is already known. At
+// the leader, a leaving node has left durably when Accept returns. What does not fit is
+// refused with an *api.Problem.
 func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (newest bool, err error) {
 	st := rep.Status
 	if err := checkReported(st.Address, st.GossipAddress, st.Version); err != nil {
@@ -38,12 +38,12 @@ func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (
 		return false, errNoNode(id)
 	}
 	if st.Leaving {
-		err = r.note(ctx, now)
+		err = r.reconcileTouched(ctx, now)
 	}
 	return newest, err
 }
 
-// reportedLocked takes a status that reached whichever manager.
+// reportedLocked applies a status received by any manager.
 func (r *Registry) reportedLocked(n *node, st api.Status, now time.Time) {
 	ended := n.signs.LeaseEnded
 	switch {
@@ -62,13 +62,13 @@ func (r *Registry) reportedLocked(n *node, st api.Status, now time.Time) {
 		r.provedLocked(n, now)
 	}
 	n.dirty = n.dirty || ended != n.signs.LeaseEnded
-	n.take(st, now)
-	r.noteProcessLocked(n, st.Process)
+	n.applyStatus(st, now)
+	r.setProcessLocked(n, st.Process)
 	n.signs.GossipExpected = n.gossipAddress != "" && !r.o.GossipOff
 }
 
-// SetGossip takes a hint of gossip. Hints about members that are no nodes of
-// the registry, such as managers, are passed over.
+// SetGossip records a liveness hint from gossip. Hints about members that are no nodes
+// of the registry, such as managers, are passed over.
 func (r *Registry) SetGossip(e gossip.Event) {
 	r.sign(e.Member.ID, func(n *node) {
 		s := &n.signs
@@ -97,8 +97,8 @@ func (r *Registry) SetGossip(e gossip.Event) {
 	})
 }
 
-// came takes note of an enrollment.
-func (r *Registry) came(rec Record, peer netip.Addr, now time.Time) {
+// markEnrolled records an enrollment.
+func (r *Registry) markEnrolled(rec Record, peer netip.Addr, now time.Time) {
 	r.sign(rec.ID, func(n *node) {
 		r.provedLocked(n, now)
 		n.peer = peer
@@ -125,8 +125,8 @@ func (r *Registry) sign(id binnacle.NodeID, f func(*node)) bool {
 	return n != nil
 }
 
-// touchLocked has Run look at the node when it is awake, and not only with the
-// next look at all.
+// touchLocked queues the node for Run's next wake-up, ahead of the periodic check of
+// all nodes.
 func (r *Registry) touchLocked(n *node) {
 	if !n.touched {
 		n.touched = true
@@ -141,7 +141,7 @@ func (r *Registry) wake() {
 	}
 }
 
-// proved takes note that the node proved itself. Whoever was lost or had left
+// proved records an authenticated contact with the node. Whoever was lost or had left
 // is back.
 func (n *node) proved(now time.Time, p Periods) {
 	s := &n.signs
@@ -161,8 +161,8 @@ func (n *node) proved(now time.Time, p Periods) {
 	s.LostBefore, s.DownBefore = time.Time{}, time.Time{}
 }
 
-// take takes what a status says beside the signs of life.
-func (n *node) take(st api.Status, now time.Time) {
+// applyStatus copies the fields of a status other than the signs of life.
+func (n *node) applyStatus(st api.Status, now time.Time) {
 	address, gossip := reachable(st.Address, n.peer), reachable(st.GossipAddress, n.peer)
 	if n.serving != st.Serving || n.address != address || n.gossipAddress != gossip || n.versionName != st.Version {
 		n.dirty = true

@@ -141,7 +141,7 @@ func StateOf(s Signs, now time.Time, p Periods) Verdict {
 	return v
 }
 
-// lifeOf decides all but the conditions.
+// lifeOf decides a node's verdict, except for its conditions.
 func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 	if !s.LeftAt.IsZero() {
 		return Verdict{State: api.Left, Since: s.LeftAt, Cause: "it said that it stops"}

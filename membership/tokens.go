@@ -132,7 +132,7 @@ func (t *Tokens) EnsureFile(ctx context.Context, path string) error {
 	if err := atomicfile.Write(path, []byte(tok.Secret+"\n"), 0o600); err != nil {
 		return fmt.Errorf("join token file: %w", err)
 	}
-	return t.noteFirst(ctx)
+	return t.markFirstWritten(ctx)
 }
 
 // madeFirst reports whether the token of the first start was made before. Where
@@ -147,7 +147,7 @@ func (t *Tokens) madeFirst(ctx context.Context, path string) (bool, error) {
 		return false, fmt.Errorf("join token file: %w", err)
 	}
 	if _, err := os.Stat(path); err == nil {
-		return true, t.noteFirst(ctx)
+		return true, t.markFirstWritten(ctx)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return false, fmt.Errorf("join token file: %w", err)
 	}
@@ -158,12 +158,12 @@ func (t *Tokens) madeFirst(ctx context.Context, path string) (bool, error) {
 	if err != nil || !slices.ContainsFunc(list, func(tok api.Token) bool { return tok.Name == nameFirstToken }) {
 		return false, err
 	}
-	return true, t.noteFirst(ctx)
+	return true, t.markFirstWritten(ctx)
 }
 
-// noteFirst notes that the first token's file was written. A full disk leaves that
-// to the next start.
-func (t *Tokens) noteFirst(ctx context.Context) error {
+// markFirstWritten records that the first token's file was written. A full disk leaves
+// that to the next start.
+func (t *Tokens) markFirstWritten(ctx context.Context) error {
 	if _, err := state.PutJSON(ctx, t.store, keyFirstToken, true); err != nil && !errors.Is(err, state.ErrReadOnly) {
 		return fmt.Errorf("note the first join token: %w", err)
 	}
@@ -286,7 +286,7 @@ func (u use) allowsUse() error {
 	return nil
 }
 
-// ops counts the use, if nobody changed the token meanwhile.
+// ops returns the operations that count the use, provided the token is unchanged.
 func (u use) ops() ([]state.Cond, []state.Op, error) {
 	u.token.Uses++
 	b, err := json.Marshal(u.token)

@@ -17,23 +17,23 @@ import (
 )
 
 const (
-	// noteEvery is how often Run looks at all nodes, for states that come with
+	// reconcileInterval is how often Run looks at all nodes, for states that come with
 	// time alone. Others are noted when their sign arrives.
-	noteEvery = 500 * time.Millisecond
-	// noteAtMost spaces looks that signs cause. These are at the nodes alone that
-	// signs came of.
-	noteAtMost = 50 * time.Millisecond
+	reconcileInterval = 500 * time.Millisecond
+	// minReconcileGap is the minimum time between checks caused by signs of life.
+	// These checks cover only the nodes concerned.
+	minReconcileGap = 50 * time.Millisecond
 	// maxLossesKept bounds the losses remembered of a node.
 	maxLossesKept = 16
 )
 
-// Run notes changes of state: it keeps them, tells them as events and wakes
-// those who wait on Changed. It follows what other managers write, too. It ends
-// with ctx and returns nil then.
+// Run detects state changes, stores them, records events and wakes the waiters on
+// Changed. It follows what other managers write, too. It ends with ctx and returns nil
+// then.
 func (r *Registry) Run(ctx context.Context) error {
 	defer r.tries.Wait()
 	r.tries.Go(func() { r.follower.Run(ctx, r.follow) })
-	tick := time.NewTicker(noteEvery)
+	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	failing := false
 	for {
@@ -42,10 +42,10 @@ func (r *Registry) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-r.kick:
-			err = r.note(ctx, time.Now())
+			err = r.reconcileTouched(ctx, time.Now())
 		case <-tick.C:
 			r.reachNodes(ctx, time.Now())
-			err = r.noteAll(ctx, time.Now())
+			err = r.reconcileAll(ctx, time.Now())
 		}
 		if err != nil && ctx.Err() == nil && !failing {
 			r.log.Warn("node states are not kept; trying on", "err", err)
@@ -54,7 +54,7 @@ func (r *Registry) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(noteAtMost):
+		case <-time.After(minReconcileGap):
 		}
 	}
 }
@@ -67,9 +67,10 @@ type transition struct {
 	damped  bool // it flaps, and its comings and goings are not told
 }
 
-// note finds what changed with the signs that came, keeps it and tells it.
-func (r *Registry) note(ctx context.Context, now time.Time) error {
-	return r.noteOf(ctx, now, func(yield func(*node) bool) {
+// reconcileTouched detects, stores and reports state changes of the nodes with new
+// signs of life.
+func (r *Registry) reconcileTouched(ctx context.Context, now time.Time) error {
+	return r.reconcileNodes(ctx, now, func(yield func(*node) bool) {
 		for _, n := range r.touched {
 			// Forgotten meanwhile?
 			if r.nodes[n.rec.ID] == n && !yield(n) {
@@ -79,32 +80,32 @@ func (r *Registry) note(ctx context.Context, now time.Time) error {
 	})
 }
 
-// noteAll is note for all nodes, and so for what comes with time alone.
-func (r *Registry) noteAll(ctx context.Context, now time.Time) error {
-	return r.noteOf(ctx, now, maps.Values(r.nodes))
+// reconcileAll reconciles all nodes, which also finds the changes caused by time alone.
+func (r *Registry) reconcileAll(ctx context.Context, now time.Time) error {
+	return r.reconcileNodes(ctx, now, maps.Values(r.nodes))
 }
 
-// noteOf is note for some nodes, which are read while r.mu is held.
-func (r *Registry) noteOf(ctx context.Context, now time.Time, nodes iter.Seq[*node]) error {
+// reconcileNodes reconciles the given nodes, which are read while r.mu is held.
+func (r *Registry) reconcileNodes(ctx context.Context, now time.Time, nodes iter.Seq[*node]) error {
 	f := r.findChanges(now, nodes)
-	err := r.keepLives(ctx, f.lives)
+	err := r.storeLives(ctx, f.lives)
 	if f.changed {
 		r.announceChange()
 	}
 	for _, n := range f.joined {
-		r.tell(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
+		r.recordEvent(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
 	}
 	for _, t := range f.transitions {
-		r.tellTransition(ctx, t)
+		r.recordTransition(ctx, t)
 	}
 	for _, e := range f.copied {
 		r.log.Warn("two machines run as one node", "node", e.Node, "cause", e.Message)
-		r.tell(ctx, e)
+		r.recordEvent(ctx, e)
 	}
 	return err
 }
 
-// findings are what a look at nodes found to be told, kept and done.
+// findings are the events, writes and actions that result from checking nodes.
 type findings struct {
 	transitions []transition
 	joined      []api.Node
@@ -113,7 +114,7 @@ type findings struct {
 	changed     bool // somebody's state or readiness did
 }
 
-// findChanges looks at nodes and notes their states in memory.
+// findChanges checks nodes and updates their states in memory.
 func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	f := findings{lives: make(map[binnacle.NodeID]life)}
 	r.mu.Lock()
@@ -128,28 +129,28 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 			continue
 		}
 		v := StateOf(n.signs, now, r.o.Periods)
-		if v.State != n.noted {
-			if v.State == api.Unreachable || v.State == api.Down && n.noted != api.Unreachable {
+		if v.State != n.observed {
+			if v.State == api.Unreachable || v.State == api.Down && n.observed != api.Unreachable {
 				n.signs.Losses = append(n.signs.Losses, v.Since)
 				n.signs.Losses = n.signs.Losses[max(0, len(n.signs.Losses)-maxLossesKept):]
 				v = StateOf(n.signs, now, r.o.Periods)
 			}
-			t := transition{node: n.view(v), from: n.noted}
+			t := transition{node: n.view(v), from: n.observed}
 			flaps := slices.ContainsFunc(v.Conditions, func(c api.Condition) bool { return c.Kind == api.CondFlapping })
 			t.flapped, t.damped = flaps && !n.flaps, flaps
 			n.flaps = flaps
 			f.transitions = append(f.transitions, t)
 			// A suspicion is not kept: it is over before anyone reads it.
-			if v.State != api.Suspect && !(n.noted == api.Suspect && v.State == api.Alive) {
+			if v.State != api.Suspect && !(n.observed == api.Suspect && v.State == api.Alive) {
 				n.dirty = true
 			}
-			n.noted, f.changed = v.State, true
+			n.observed, f.changed = v.State, true
 		}
 		if ready := n.isReady(v); ready != n.ready {
 			n.ready, f.changed = ready, true
 		}
-		if n.joined && !n.told {
-			n.told, n.dirty = true, true
+		if n.joined && !n.announced {
+			n.announced, n.dirty = true, true
 			f.joined = append(f.joined, n.view(v))
 		}
 		if copied := n.isCopied(now); copied != n.copied {
@@ -167,7 +168,7 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	return f
 }
 
-// untouchLocked begins a new list of nodes that signs come of.
+// untouchLocked clears the list of nodes with new signs of life.
 func (r *Registry) untouchLocked() {
 	for i, n := range r.touched {
 		n.touched = false
@@ -176,7 +177,7 @@ func (r *Registry) untouchLocked() {
 	r.touched = r.touched[:0]
 }
 
-// life returns what is to be kept of the node.
+// life returns the node's liveness record for storage.
 func (n *node) life(v Verdict) life {
 	l := life{
 		State: v.State, AliveSince: n.signs.AliveSince, LastPoll: n.signs.LastPoll,
@@ -197,9 +198,9 @@ func (n *node) life(v Verdict) life {
 // livesPerTxn keeps one write small.
 const livesPerTxn = 100
 
-// keepLives writes lives, but for nodes that were forgotten meanwhile. Those
-// that cannot be written are dirty again.
-func (r *Registry) keepLives(ctx context.Context, lives map[binnacle.NodeID]life) error {
+// storeLives stores liveness records, skipping nodes that were forgotten meanwhile.
+// Those that cannot be written are dirty again.
+func (r *Registry) storeLives(ctx context.Context, lives map[binnacle.NodeID]life) error {
 	r.lifeMu.Lock()
 	defer r.lifeMu.Unlock()
 	var ids []binnacle.NodeID
@@ -232,7 +233,7 @@ func (r *Registry) keepLives(ctx context.Context, lives map[binnacle.NodeID]life
 	return nil
 }
 
-func (r *Registry) tellTransition(ctx context.Context, t transition) {
+func (r *Registry) recordTransition(ctx context.Context, t transition) {
 	n := t.node
 	r.log.Info("node changed state", "node", n.ID, "name", n.Name, "from", t.from, "to", n.State, "cause", n.StateCause, "flapping", t.damped)
 	e := api.Event{Group: n.Group, Node: n.ID, Actor: "manager"}
@@ -242,7 +243,7 @@ func (r *Registry) tellTransition(ctx context.Context, t transition) {
 	if t.flapped {
 		f := e
 		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s comes and goes (%s); its changes are not told until it is steady", n.Name, n.StateCause)
-		r.tell(ctx, f)
+		r.recordEvent(ctx, f)
 	}
 	// While a node flaps, only what ends its coming and going is told.
 	if t.damped && n.State != api.Down && n.State != api.Left {
@@ -263,12 +264,12 @@ func (r *Registry) tellTransition(ctx context.Context, t transition) {
 	case api.Left:
 		e.Kind, e.Message = events.NodeLeft, fmt.Sprintf("%s left: %s", n.Name, n.StateCause)
 	}
-	r.tell(ctx, e)
+	r.recordEvent(ctx, e)
 }
 
-// tell appends an event. One that cannot be kept is logged: what it is about
+// recordEvent appends an event. One that cannot be kept is logged: what it is about
 // has happened all the same.
-func (r *Registry) tell(ctx context.Context, e api.Event) {
+func (r *Registry) recordEvent(ctx context.Context, e api.Event) {
 	if r.o.Events == nil {
 		return
 	}
