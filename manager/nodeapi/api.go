@@ -107,7 +107,7 @@ func (a *API) Server(raw net.Listener, config *tls.Config) (*http.Server, net.Li
 // Polls returns how many polls are held.
 func (a *API) Polls() int { return a.polls.count() }
 
-// StopPolls has all held polls answered now, and takes no other.
+// StopPolls answers all held polls now and refuses new ones.
 func (a *API) StopPolls() { a.polls.stop() }
 
 // AwaitPolls returns when all held polls are answered, or ctx ends.

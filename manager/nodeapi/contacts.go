@@ -23,7 +23,7 @@ const (
 	contactsWithin = 3 * time.Second
 )
 
-// contactPage is news of nodes from one manager for another.
+// contactPage is a page of node contacts that one manager sends to another.
 type contactPage struct {
 	// Run names the process whose sequence numbers these are.
 	Run      string          `json:"run"`
@@ -42,7 +42,8 @@ type contactCursor struct {
 	after uint64
 }
 
-// serveContacts answers from the beginning unless the caller knows this run.
+// serveContacts serves this manager's contacts. It starts from the beginning unless the
+// caller's cursor is from this run.
 func (a *API) serveContacts(run string) httpkit.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		var after uint64

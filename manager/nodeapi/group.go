@@ -40,7 +40,7 @@ func (a *API) atLeader(h httpkit.HandlerFunc) httpkit.HandlerFunc {
 	return a.group.AtLeader(forwardedPrefix, h)
 }
 
-// inGroup adds to the API what it needs beside other managers.
+// inGroup extends the API for a group of managers.
 func (a *API) inGroup(next http.Handler) http.Handler {
 	if a.group == nil {
 		return next

@@ -12,8 +12,8 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// hold is one poll that is held.
-type hold struct {
+// parkedPoll is a long poll that waits for its answer.
+type parkedPoll struct {
 	poll
 	phase float64 // of the node
 
@@ -21,15 +21,15 @@ type hold struct {
 	end     func(broken bool) // tells the registry
 	changed bool              // the plan did, since the wait began
 
-	mu   sync.Mutex // guards what follows
-	conn *nodeConn  // nil before it is held
-	due  time.Time  // when it is answered, whatever the plan says
-	told bool       // the plan may have changed
+	mu       sync.Mutex // guards what follows
+	conn     *nodeConn  // nil before it is held
+	due      time.Time  // when it is answered, whatever the plan says
+	notified bool       // the plan may have changed
 }
 
-// answerBy has the poll answered at that time, or before. It may be called from
+// answerBy sets the latest time at which the poll is answered. It may be called from
 // anywhere.
-func (h *hold) answerBy(t time.Time) {
+func (h *parkedPoll) answerBy(t time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t.Before(h.due) {
@@ -38,19 +38,20 @@ func (h *hold) answerBy(t time.Time) {
 	}
 }
 
-// answerNow is answerBy, now.
-func (h *hold) answerNow() { h.answerBy(time.Now()) }
+// answerNow makes the poll due immediately.
+func (h *parkedPoll) answerNow() { h.answerBy(time.Now()) }
 
 // planChanged says that the plan may have changed.
-func (h *hold) planChanged() {
+func (h *parkedPoll) planChanged() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.told = true
+	h.notified = true
 	h.wakeLocked()
 }
 
-// wakeLocked ends the reading. crypto/tls goes on after a time-out.
-func (h *hold) wakeLocked() {
+// wakeLocked interrupts the blocked read on the connection. crypto/tls goes on after a
+// time-out.
+func (h *parkedPoll) wakeLocked() {
 	if h.conn != nil {
 		_ = h.conn.SetReadDeadline(time.Unix(1, 0))
 	}
@@ -66,18 +67,18 @@ const (
 	wokenBroken              // the node is gone
 )
 
-// wait waits for what comes first.
-func (h *hold) wait() woken {
+// wait blocks until the next event for the poll.
+func (h *parkedPoll) wait() woken {
 	for {
 		h.mu.Lock()
-		told, due := h.told, h.due
-		h.told = false
-		if !told {
+		notified, due := h.notified, h.due
+		h.notified = false
+		if !notified {
 			_ = h.conn.SetReadDeadline(due)
 		}
 		h.mu.Unlock()
 		switch {
-		case told:
+		case notified:
 			return wokenPlan
 		case len(h.conn.early) > 0:
 			return wokenSpoke
@@ -96,15 +97,15 @@ func (h *hold) wait() woken {
 
 // startHold begins to hold a poll. What needs stack is done here, on that of the
 // server: the one that waits stays small.
-func (a *API) startHold(h *hold) {
+func (a *API) startHold(h *parkedPoll) {
 	h.end = a.registry.PollingFrom(h.node.ID, h.from, h.answerNow)
 	h.plan = a.rollout.WatchPlan(h.node.ID, h.node.Group, h.planChanged)
-	a.look(h) // something may have changed until now
+	a.checkPlan(h) // something may have changed until now
 	go a.holdPoll(h)
 }
 
-// look has the poll answered soon, if there is something to tell.
-func (a *API) look(h *hold) {
+// checkPlan schedules the poll's answer if its plan has changed or is gone.
+func (a *API) checkPlan(h *parkedPoll) {
 	etag, err := h.plan.ETag()
 	if err != nil {
 		h.answerNow()
@@ -115,10 +116,10 @@ func (a *API) look(h *hold) {
 }
 
 // holdPoll waits until the poll is to be answered, or its connection broke.
-func (a *API) holdPoll(h *hold) {
+func (a *API) holdPoll(h *parkedPoll) {
 	why := h.wait()
 	for ; why == wokenPlan; why = h.wait() {
-		a.look(h)
+		a.checkPlan(h)
 	}
 	// When all are told at once, few are answered at a time: a goroutine that
 	// answers has a stack of 16 KiB, one that waits for its turn 4.
@@ -127,7 +128,7 @@ func (a *API) holdPoll(h *hold) {
 }
 
 // endPoll answers a poll that was held, and gives its connection back.
-func (a *API) endPoll(h *hold, broken bool) {
+func (a *API) endPoll(h *parkedPoll, broken bool) {
 	defer func() { <-a.polls.answering }()
 	h.plan.Stop()
 	h.end(broken)
@@ -153,7 +154,7 @@ func (a *API) endPoll(h *hold, broken bool) {
 		h.conn.Close()
 		return
 	}
-	go a.conns.goBack(h.conn) // with a small stack again
+	go a.conns.returnToServer(h.conn) // with a small stack again
 }
 
 // answerPoll writes the answer of a poll that was held.

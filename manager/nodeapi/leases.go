@@ -11,8 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/membership"
 )
 
-// leases remembers what each node holds, for lists. The truth is at the node: its
-// polls say when its lease ends.
+// leases remembers each node's lease, for listings. The truth is at the node: its polls
+// say when its lease ends.
 type leases struct {
 	mu sync.Mutex // guards by
 	by map[binnacle.NodeID]api.LeaseInfo
@@ -45,8 +45,7 @@ func (l *leases) forget(id binnacle.NodeID) {
 	delete(l.by, id)
 }
 
-// FollowLicense makes each change of the license reach the nodes with the polls
-// that they hold.
+// FollowLicense delivers license changes to the nodes through their held polls.
 func (a *API) FollowLicense(ctx context.Context) error {
 	changed := a.keeper.Changed()
 	for {
@@ -61,8 +60,8 @@ func (a *API) FollowLicense(ctx context.Context) error {
 	}
 }
 
-// A spreading is the time over which nodes are told of what concerns all of them:
-// so much for each node, up to a bound.
+// A spreading is the window over which a fleet-wide change is delivered. It grows with
+// each node, up to a limit.
 type spreading struct{ perNode, most time.Duration }
 
 var (
@@ -77,8 +76,8 @@ var (
 // phaseMost is the largest phase of a plan, in seconds; see rollout.
 const phaseMost = 30
 
-// of is how long after the change a node's poll is answered: its share of a time
-// that grows with the cluster. phase is that of its plan, in seconds.
+// of returns the delay of a node's answer after a change, within a window that grows
+// with the cluster. phase is that of its plan, in seconds.
 func (s spreading) of(phase float64, nodes int) time.Duration {
 	window := min(time.Duration(nodes)*s.perNode, s.most)
 	return time.Duration(math.Mod(math.Abs(phase), phaseMost) / phaseMost * float64(window))

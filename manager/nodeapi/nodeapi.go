@@ -24,8 +24,8 @@ import (
 // proxies and NATs drop an idle connection.
 const maxWait = 50 * time.Second
 
-// handler is the whole of :9899. Every route but POST /v1/enroll needs a
-// client certificate, which is looked up in the registry for each request, so
+// handler returns the handler for all routes on :9899. Every route but POST /v1/enroll
+// needs a client certificate, which is looked up in the registry for each request, so
 // that a forgotten or revoked node is refused at once.
 func (a *API) handler() http.Handler {
 	mux := http.NewServeMux()
@@ -148,13 +148,13 @@ func (a *API) handlePlan(w http.ResponseWriter, r *http.Request, n membership.Re
 		return p.write(w, plan, etag, lease)
 	}
 	now := time.Now()
-	h := &hold{poll: p, phase: rollout.Phase(n.ID), due: now.Add(wait)}
-	if err := a.polls.take(h, license, now); err != nil {
+	h := &parkedPoll{poll: p, phase: rollout.Phase(n.ID), due: now.Add(wait)}
+	if err := a.polls.admit(h, license, now); err != nil {
 		a.registry.Polled(n.ID, p.from.Addr()) // it lives
 		w.Header().Set("Connection", "close")
 		return err
 	}
-	conn, err := takeConn(w)
+	conn, err := hijackConn(w)
 	if err != nil {
 		a.polls.release(h)
 		return err

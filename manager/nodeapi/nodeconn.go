@@ -16,9 +16,8 @@ import (
 // answerTimeout bounds the writing of a held poll's answer.
 const answerTimeout = 5 * time.Second
 
-// nodeConn is a node's connection while it is apart from the HTTP server, and when
-// it has come back to it. The server takes it for one with TLS by its
-// ConnectionState.
+// nodeConn is a node's connection that was hijacked from the HTTP server and may be
+// returned to it. The server takes it for one with TLS by its ConnectionState.
 type nodeConn struct {
 	*tls.Conn
 	// early is what was read apart of a request that is the server's to read.
@@ -27,7 +26,7 @@ type nodeConn struct {
 	leave func()
 }
 
-// Read gives what was read before, first.
+// Read returns the buffered bytes first.
 func (c *nodeConn) Read(b []byte) (int, error) {
 	if len(c.early) > 0 {
 		n := copy(b, c.early)
@@ -37,8 +36,8 @@ func (c *nodeConn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// takeConn takes the connection of a request without a body from the server.
-func takeConn(w http.ResponseWriter) (*nodeConn, error) {
+// hijackConn takes over the connection of a bodyless request from the server.
+func hijackConn(w http.ResponseWriter) (*nodeConn, error) {
 	raw, buf, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return nil, err
@@ -75,10 +74,10 @@ func (c *nodeConn) answer(a *answer) error {
 	return err
 }
 
-// goBack waits for the node's next request and gives the connection to the server
+// returnToServer waits for the node's next request and gives the connection to the server
 // then. It closes it when none comes, or the listener ends.
-func (l *nodeListener) goBack(c *nodeConn) {
-	if !l.rest(c.Conn) {
+func (l *nodeListener) returnToServer(c *nodeConn) {
+	if !l.park(c.Conn) {
 		c.Close()
 		return
 	}
@@ -93,33 +92,33 @@ func (l *nodeListener) goBack(c *nodeConn) {
 		_ = c.SetReadDeadline(time.Time{})
 		c.early = b[:n]
 	}
-	l.unrest(c.Conn)
+	l.unpark(c.Conn)
 	if len(c.early) == 0 || !l.giveBack(c) {
 		c.Close()
 	}
 }
 
-// rest remembers a connection that waits apart, for Close. It reports whether the
-// listener is open.
-func (l *nodeListener) rest(c *tls.Conn) bool {
+// park registers an idle hijacked connection, so that Close can close it. It reports
+// whether the listener is open.
+func (l *nodeListener) park(c *tls.Conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil {
 		return false
 	}
-	l.resting[c] = struct{}{}
+	l.parked[c] = struct{}{}
 	return true
 }
 
-func (l *nodeListener) unrest(c *tls.Conn) {
+func (l *nodeListener) unpark(c *tls.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.resting, c)
+	delete(l.parked, c)
 }
 
-// giveBack lets the server read the next request of a connection, of which the
-// first byte is there, once it is done with enough others. It reports whether
-// there is a server to do so.
+// giveBack returns a connection to the server once the server has a free slot. The
+// first byte of its next request has already arrived. It reports whether there is a
+// server to do so.
 func (l *nodeListener) giveBack(c *nodeConn) bool {
 	select {
 	case l.places <- struct{}{}:
@@ -135,8 +134,7 @@ func (l *nodeListener) giveBack(c *nodeConn) bool {
 	}
 }
 
-// connState follows the server: what waits for another request, went away or was
-// taken makes place.
+// connState frees a connection's slot when it becomes idle, is closed or is hijacked.
 func (l *nodeListener) connState(c net.Conn, s http.ConnState) {
 	if c, ok := c.(*nodeConn); ok && (s == http.StateIdle || s == http.StateHijacked || s == http.StateClosed) {
 		c.leave()

@@ -35,10 +35,10 @@ const (
 	reservedTimeout    = 2 * time.Second
 )
 
-// nodeListener gives connections whose handshake is done to an http.Server, and
-// takes them back from polls that were held apart from it (nodeconn.go). The
-// handshakes have goroutines of their own, because they make stacks grow, and
-// the server's goroutines stay for as long as a node is connected.
+// nodeListener passes connections to an http.Server after their TLS handshake. It also
+// returns the connections that were hijacked for held polls (nodeconn.go). The
+// handshakes have goroutines of their own, because they make stacks grow, and the
+// server's goroutines stay for as long as a node is connected.
 //
 // It bounds the connections: beyond max they are closed as they come, before
 // anything is spent on them.
@@ -59,8 +59,8 @@ type nodeListener struct {
 	open   atomic.Int64
 	shed   *metrics.Counter
 
-	mu      sync.Mutex
-	resting map[*tls.Conn]struct{} // guarded by mu
+	mu     sync.Mutex
+	parked map[*tls.Conn]struct{} // guarded by mu
 
 	ctx   context.Context // until Close
 	close context.CancelFunc
@@ -72,7 +72,7 @@ func listenForNodes(raw net.Listener, config *tls.Config, group *peering.Group, 
 	l := &nodeListener{
 		group: group, reserve: make(chan struct{}, reservedHandshakes),
 		raw: raw, config: config.Clone(), max: int64(most), log: log,
-		ready: make(chan net.Conn), turns: make(chan struct{}, maxHandshakes), places: make(chan struct{}, maxPlaces), resting: make(map[*tls.Conn]struct{}),
+		ready: make(chan net.Conn), turns: make(chan struct{}, maxHandshakes), places: make(chan struct{}, maxPlaces), parked: make(map[*tls.Conn]struct{}),
 		shed: set.GetOrCreateCounter(`binnacle_node_shed_total{what="connection"}`),
 	}
 	l.ctx, l.close = context.WithCancel(context.Background())
@@ -83,7 +83,8 @@ func listenForNodes(raw net.Listener, config *tls.Config, group *peering.Group, 
 	return l
 }
 
-// Accept returns the next connection, a *tls.Conn, or a *nodeConn that was apart.
+// Accept returns the next connection: a *tls.Conn, or a *nodeConn that was hijacked
+// before.
 func (l *nodeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.ready:
@@ -96,13 +97,13 @@ func (l *nodeListener) Accept() (net.Conn, error) {
 // Addr is where it listens.
 func (l *nodeListener) Addr() net.Addr { return l.raw.Addr() }
 
-// Close ends the accepting, closes what waits apart from the server, and returns
-// when all handshakes have ended.
+// Close stops accepting, closes the parked connections, and waits for all handshakes to
+// end.
 func (l *nodeListener) Close() error {
 	l.close()
 	err := l.raw.Close()
 	l.mu.Lock()
-	for c := range l.resting {
+	for c := range l.parked {
 		c.Close()
 	}
 	l.mu.Unlock()
@@ -134,7 +135,7 @@ func (l *nodeListener) acceptAll() {
 		}
 		pause = 0
 		counted := &countedConn{Conn: c, open: &l.open}
-		if l.open.Add(1) > l.max || !l.turn() {
+		if l.open.Add(1) > l.max || !l.acquireHandshake() {
 			l.shedNode(counted)
 			continue
 		}
@@ -142,8 +143,8 @@ func (l *nodeListener) acceptAll() {
 	}
 }
 
-// turn waits for one of the handshakes to end.
-func (l *nodeListener) turn() bool {
+// acquireHandshake waits for a free handshake slot and reports whether it got one.
+func (l *nodeListener) acquireHandshake() bool {
 	select {
 	case l.turns <- struct{}{}:
 		return true
@@ -182,7 +183,8 @@ func (l *nodeListener) managerTLS(serverName string) *tls.Config {
 	return l.group.TLSFor(serverName)
 }
 
-// configFor chooses by the client's first message, before any cryptography.
+// configFor selects the TLS configuration from the ClientHello, before any
+// cryptography.
 func (l *nodeListener) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	switch config := l.managerTLS(hello.ServerName); {
 	case config != nil:
@@ -224,7 +226,7 @@ func (l *nodeListener) handshake(raw *countedConn, reserved bool) {
 	}
 }
 
-// countedConn counts itself out when it closes.
+// countedConn decrements the count of connections when it closes.
 type countedConn struct {
 	net.Conn
 	open *atomic.Int64

@@ -22,7 +22,7 @@ import (
 // times out when there is something to tell (hold.go). After its answer the
 // connection goes back to the server when the next request begins (nodeconn.go).
 
-// polls are those that are held.
+// polls is the set of held long polls.
 type polls struct {
 	max  int
 	soft uint64 // bytes in use beyond which none is taken; 0 is no bound
@@ -30,25 +30,23 @@ type polls struct {
 
 	answering chan struct{} // holds one of each poll that is being answered
 
-	mu       sync.Mutex // guards what follows
-	held     map[*hold]struct{}
-	licenses int // changes of the license
-	stopping bool
-	looked   time.Time // when used was asked
-	short    bool      // what it said
+	mu            sync.Mutex // guards what follows
+	held          map[*parkedPoll]struct{}
+	licenses      int // changes of the license
+	stopping      bool
+	memoryChecked time.Time // when used was asked
+	short         bool      // what it said
 
 	wg                     sync.WaitGroup // counts held
 	tooMany, shortOfMemory *metrics.Counter
 }
 
-// spareFiles are the file descriptors that the manager keeps for all else than
-// nodes.
+// spareFiles is the number of file descriptors reserved for uses other than nodes.
 const spareFiles = 1024
 
-// nodeBounds is how many polls are held and how many connections nodes may have,
-// if so many polls are wanted and so many files may be open. A node has a second
-// connection for all that is no poll, most of the time; where files are few, it
-// may find none, and polls come first.
+// nodeBounds returns the limits on held polls and node connections, given the wanted
+// polls and the limit on open files. A node has a second connection for all that is no
+// poll, most of the time; where files are few, it may find none, and polls come first.
 func nodeBounds(want int, files uint64) (polls, conns int) {
 	free := max(int(min(files, math.MaxInt32))-spareFiles, 8)
 	polls = min(want, free*3/4)
@@ -77,7 +75,7 @@ const memoryInterval = 100 * time.Millisecond
 
 func newPolls(most int, used func() uint64, set *metrics.Set) *polls {
 	p := &polls{
-		max: most, used: used, held: make(map[*hold]struct{}),
+		max: most, used: used, held: make(map[*parkedPoll]struct{}),
 		answering:     make(chan struct{}, maxAnswering),
 		tooMany:       set.GetOrCreateCounter(`binnacle_node_shed_total{what="poll",reason="polls"}`),
 		shortOfMemory: set.GetOrCreateCounter(`binnacle_node_shed_total{what="poll",reason="memory"}`),
@@ -95,20 +93,20 @@ func (p *polls) count() int {
 	return len(p.held)
 }
 
-// seen returns a mark of the license in force, for take.
+// seen returns the count of license changes, to be passed to admit.
 func (p *polls) seen() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.licenses
 }
 
-// take takes up a poll that was decided on when the license was the one of seen,
-// or refuses it with an answer that has Retry-After. release must follow.
-func (p *polls) take(h *hold, seen int, now time.Time) error {
+// admit registers a poll, or refuses it with Retry-After. seen is the count of license
+// changes at the time the poll was evaluated. release must follow.
+func (p *polls) admit(h *parkedPoll, seen int, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.soft > 0 && now.Sub(p.looked) > memoryInterval {
-		p.looked, p.short = now, p.used() > p.soft
+	if p.soft > 0 && now.Sub(p.memoryChecked) > memoryInterval {
+		p.memoryChecked, p.short = now, p.used() > p.soft
 	}
 	switch {
 	case p.stopping:
@@ -128,14 +126,14 @@ func (p *polls) take(h *hold, seen int, now time.Time) error {
 	return nil
 }
 
-func (p *polls) release(h *hold) {
+func (p *polls) release(h *parkedPoll) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.held, h)
 	p.wg.Done()
 }
 
-// licenseChanged has all polls answered, each after its share of a time.
+// licenseChanged schedules answers to all polls, spread over a window.
 func (p *polls) licenseChanged(share func(phase float64) time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,7 +144,7 @@ func (p *polls) licenseChanged(share func(phase float64) time.Duration) {
 	}
 }
 
-// stop has all polls answered now, and takes no other.
+// stop answers all polls now and refuses new ones.
 func (p *polls) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

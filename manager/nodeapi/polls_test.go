@@ -37,12 +37,12 @@ func TestNodeBounds(t *testing.T) {
 func TestPollsAreShedForMemory(t *testing.T) {
 	p := newPolls(10, nil, metrics.NewSet())
 	now := time.Now()
-	if err := p.take(&hold{}, p.seen(), now); err != nil {
+	if err := p.admit(&parkedPoll{}, p.seen(), now); err != nil {
 		t.Fatal(err)
 	}
 	p.soft, p.used = 1<<20, func() uint64 { return 2 << 20 }
 	var problem *api.Problem
-	if err := p.take(&hold{}, p.seen(), now.Add(time.Second)); !errors.As(err, &problem) || problem.Status != http.StatusServiceUnavailable {
+	if err := p.admit(&parkedPoll{}, p.seen(), now.Add(time.Second)); !errors.As(err, &problem) || problem.Status != http.StatusServiceUnavailable {
 		t.Errorf("got %v; want 503", err)
 	}
 	if n := p.shortOfMemory.Get(); n != 1 || p.count() != 1 {
