@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/advice"
 )
 
-// errAdvised ends an audit that has something to say, which is printed already.
+// errAdvised ends an audit whose findings are already printed.
 var errAdvised = errors.New("the audit has recommendations")
 
 func newAudit() *cobra.Command {

@@ -199,7 +199,7 @@ func newCheck() *cobra.Command {
 	return cmd
 }
 
-// report is what a check says of a configuration.
+// report is the result of checking a configuration.
 type report struct {
 	Faults   []api.Fault `json:"faults"`
 	Warnings []api.Fault `json:"warnings"`

@@ -202,7 +202,7 @@ ends in /stream is followed, one event a line. docs/reference/api.md lists the p
 	return cmd
 }
 
-// quietEnd makes Ctrl-C the ordinary end of what would go on for ever.
+// quietEnd treats Ctrl-C as the normal end of a command that runs until interrupted.
 func quietEnd(cmd *cobra.Command, err error) error {
 	if cmd.Context().Err() != nil {
 		return nil
@@ -210,7 +210,7 @@ func quietEnd(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// writeBody lays JSON out and leaves all else as it is.
+// writeBody indents JSON and writes other content unchanged.
 func writeBody(w io.Writer, b []byte) error {
 	var out bytes.Buffer
 	if json.Indent(&out, bytes.TrimSpace(b), "", "  ") == nil && out.Len() > 0 {
@@ -220,10 +220,10 @@ func writeBody(w io.Writer, b []byte) error {
 	return show(w, b)
 }
 
-// completeTimeout bounds what the shell waits for after TAB.
+// completeTimeout limits how long shell completion waits.
 const completeTimeout = 2 * time.Second
 
-// completions teaches the shell names that only the manager knows. Where it
+// completions sets up shell completion for names that come from the manager. Where it
 // does not answer in time there are none.
 func completions(root *cobra.Command, conn *connection) {
 	names := func(list func(context.Context, *api.Client) ([]string, error)) cobra.CompletionFunc {

@@ -40,7 +40,7 @@ func (c *connection) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.noColor, "no-color", false, "no colors (NO_COLOR; never when the output is no terminal)")
 }
 
-// target is where a command goes and as whom, after flags, environment and
+// target is a command's manager and credentials, resolved from flags, environment and
 // context file.
 type target struct {
 	Manager   string `yaml:"manager"`
@@ -155,7 +155,7 @@ func (c *connection) call(cmd *cobra.Command, f func(ctx context.Context, client
 	return f(ctx, client)
 }
 
-// minWatch keeps a slip of the finger from becoming load.
+// minWatch is the shortest --watch period, so that a typo cannot overload the manager.
 const minWatch = 200 * time.Millisecond
 
 // watchable gives cmd the flag --watch, which repeats it.
@@ -166,8 +166,8 @@ func (c *connection) watchable(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// repeat runs f until the person has seen enough, which is no error. A manager
-// that is away for a moment does not end it.
+// repeat runs f repeatedly until the user interrupts it, which is not an error. A
+// manager that is away for a moment does not end it.
 func (c *connection) repeat(cmd *cobra.Command, client *api.Client, f func(context.Context, *api.Client) error) error {
 	if c.watch < minWatch {
 		return usageError{fmt.Errorf("--watch %v: want at least %v", c.watch, minWatch)}

@@ -39,8 +39,8 @@ func contextsFile() (string, error) {
 	return filepath.Join(dir, "binnacle", "contexts.yaml"), nil
 }
 
-// readContexts returns no contexts where there is no file, or no home to have
-// one in.
+// readContexts reads the contexts file. It returns no contexts if the file or the home
+// directory is missing.
 func readContexts() (contexts, error) {
 	c := contexts{Contexts: map[string]target{}}
 	file, err := contextsFile()

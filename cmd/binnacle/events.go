@@ -124,8 +124,7 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, filter a
 	}
 }
 
-// eventText is what happened, with the node and who did it where the message
-// leaves them out.
+// eventText returns an event's message, adding the node and the actor if it omits them.
 func eventText(e api.Event) string {
 	text, node := e.Message, nodeOf(e)
 	if node != "" && !strings.Contains(text, node) {

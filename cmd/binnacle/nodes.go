@@ -172,7 +172,7 @@ func printNodes(w io.Writer, nodes []api.Node) {
 	}
 }
 
-// stateText says a node's state as a person asks for it.
+// stateText formats a node's state for display.
 func stateText(n api.Node) string {
 	switch {
 	case !n.Managed:
@@ -183,7 +183,7 @@ func stateText(n api.Node) string {
 	return string(n.State)
 }
 
-// leaseText says how a node's lease is, and what is left of it.
+// leaseText formats the state and the remaining time of a node's lease.
 func leaseText(l *api.LeaseInfo) string {
 	if l == nil {
 		return dash

@@ -18,8 +18,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// printf is fmt.Fprintf for people. Whatever an argument holds, and whoever wrote
-// it, it is shown as text of one line: see binnacle.Line. A document keeps its lines.
+// printf is fmt.Fprintf with unprintable characters in its arguments escaped. Whatever
+// an argument holds, and whoever wrote it, it is shown as text of one line: see
+// binnacle.Line. A document keeps its lines.
 func printf(w io.Writer, format string, args ...any) (int, error) {
 	for i, a := range args {
 		args[i] = text{a}
@@ -30,7 +31,7 @@ func printf(w io.Writer, format string, args ...any) (int, error) {
 // document is text of several lines.
 type document string
 
-// text formats a value as fmt does, and writes out what is no text.
+// text formats a value as fmt does, and escapes unprintable characters.
 type text struct{ v any }
 
 func (t text) Format(f fmt.State, verb rune) {
@@ -59,9 +60,9 @@ func (c *connection) print(w io.Writer, v any, table func(w io.Writer)) error {
 	return c.table(w, table)
 }
 
-// encode writes v in the form that scripts asked for; it reports false when a
-// person is to read it. Field names and their order are those of the API in
-// both forms. With --watch each turn is one line of JSON, or one YAML document.
+// encode writes v in the requested machine-readable format. It returns false if the
+// output is for a person. Field names and their order are those of the API in both
+// forms. With --watch each turn is one line of JSON, or one YAML document.
 func (c *connection) encode(w io.Writer, v any) (bool, error) {
 	var out bytes.Buffer
 	done, err := c.encodeTo(&out, v)
@@ -104,8 +105,8 @@ func (c *connection) encodeTo(w io.Writer, v any) (bool, error) {
 	return false, nil
 }
 
-// plain takes JSON's braces and quotes away; what would be read as something
-// else without quotes keeps them.
+// plain removes JSON's braces and quotes, except for quotes that a value needs to keep
+// its meaning.
 func plain(n *yaml.Node) {
 	n.Style = 0
 	if n.Kind == yaml.ScalarNode && binnacle.Lines(n.Value) != n.Value {
@@ -134,7 +135,7 @@ func (c *connection) table(w io.Writer, f func(w io.Writer)) error {
 	return err
 }
 
-// colors reports whether w is a terminal of somebody who wants colors.
+// colors reports whether w is a terminal with colors enabled.
 //
 // Source: no-color.org: NO_COLOR, when set and not empty, prevents colors.
 func (c *connection) colors(w io.Writer) bool {
@@ -179,8 +180,8 @@ func colorize(text string) string {
 	return heading.ReplaceAllString(text, bold+"$0"+reset)
 }
 
-// clearScreen makes room for the next turn of --watch: on a terminal it starts
-// at the top, elsewhere an empty line parts the turns.
+// clearScreen prepares the next refresh of --watch. On a terminal it starts at the top;
+// elsewhere it prints an empty line.
 func clearScreen(w io.Writer, first bool) {
 	switch {
 	case isTerminal(w):

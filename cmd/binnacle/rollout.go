@@ -106,7 +106,7 @@ func newRollout(conn *connection) *cobra.Command {
 	return cmd
 }
 
-// steer is a command that says one word to a rollout.
+// steer builds a command that applies one action, such as pause, to a rollout.
 func steer(conn *connection, word, short string, call func(*api.Client, context.Context, string) (api.Rollout, error)) *cobra.Command {
 	return &cobra.Command{
 		Use: word + " ROLLOUT", Short: short, Args: exactArgs(1),

@@ -25,7 +25,7 @@ func printEvidence(w io.Writer, ro api.Rollout) {
 }
 
 func reportLine(w io.Writer, name string, l api.ReportLine) {
-	side := func(s api.ReportSide) string {
+	summarize := func(s api.ReportSide) string {
 		out := fmt.Sprintf("%.0f requests", s.Requests)
 		if s.ErrorRatio != nil {
 			out += fmt.Sprintf(", %.3g %% errors", 100**s.ErrorRatio)
@@ -35,7 +35,7 @@ func reportLine(w io.Writer, name string, l api.ReportLine) {
 		}
 		return out
 	}
-	printf(w, "  %s: %s; then %s\n", name, side(l.Before), side(l.After))
+	printf(w, "  %s: %s; then %s\n", name, summarize(l.Before), summarize(l.After))
 }
 
 // printVerdict shows a verdict with the comparisons that decided it.
@@ -86,7 +86,7 @@ func printVerdict(w io.Writer, v *api.Verdict) {
 	}
 }
 
-// historyWords says what the hours before a rollout told.
+// historyWords describes the traffic of the hours before a rollout.
 func historyWords(h *api.History) string {
 	if !h.Used {
 		return "the hours before: " + h.Note

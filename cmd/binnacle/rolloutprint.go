@@ -141,7 +141,7 @@ func printSteps(w io.Writer, ro api.Rollout, names nodeNames) {
 // nodeNames are the names of nodes by id.
 type nodeNames map[binnacle.NodeID]string
 
-// namesOfNodes asks for them. Without them ids are shown.
+// namesOfNodes fetches the names of the nodes. Without them ids are shown.
 func namesOfNodes(ctx context.Context, c *api.Client) nodeNames {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
@@ -156,7 +156,7 @@ func namesOfNodes(ctx context.Context, c *api.Client) nodeNames {
 
 func (n nodeNames) of(id binnacle.NodeID) string { return firstOf(n[id], string(id)) }
 
-// list names some, and counts the rest.
+// list names some of the nodes and counts the rest.
 func (n nodeNames) list(ids []binnacle.NodeID) string {
 	const most = 5
 	if len(ids) == 0 {

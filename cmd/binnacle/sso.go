@@ -88,7 +88,7 @@ func newVerifier() (verifier, challenge string) {
 
 // loginByBrowser opens the manager's login in a browser of this machine, which
 // comes back to a port of ours with the code that collects the token.
-func loginByBrowser(ctx context.Context, c *api.Client, manager string, say io.Writer) (api.CreatedToken, error) {
+func loginByBrowser(ctx context.Context, c *api.Client, manager string, prompts io.Writer) (api.CreatedToken, error) {
 	ln, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		return api.CreatedToken{}, fmt.Errorf("wait for the browser: %w", err)
@@ -114,7 +114,7 @@ func loginByBrowser(ctx context.Context, c *api.Client, manager string, say io.W
 		_ = s.Shutdown(stop) // the answer to the browser goes out first
 	}()
 	page := fmt.Sprintf("%s/login/sso?port=%d&challenge=%s", strings.TrimSuffix(manager, "/"), ln.Addr().(*net.TCPAddr).Port, url.QueryEscape(challenge))
-	printf(say, "Log in with your browser: %s\n", page)
+	printf(prompts, "Log in with your browser: %s\n", page)
 	openBrowser(page)
 	select {
 	case <-ctx.Done():
@@ -124,8 +124,8 @@ func loginByBrowser(ctx context.Context, c *api.Client, manager string, say io.W
 	}
 }
 
-// openBrowser tries the desktop's way. Where there is none, people open the address
-// that was printed.
+// openBrowser tries to open the desktop's default browser. Where there is none, people
+// open the address that was printed.
 func openBrowser(page string) {
 	name, args := "xdg-open", []string{page}
 	switch runtime.GOOS {
@@ -139,14 +139,15 @@ func openBrowser(page string) {
 	}
 }
 
-// loginByDevice has a person confirm on any device.
-func loginByDevice(ctx context.Context, c *api.Client, _ string, say io.Writer) (api.CreatedToken, error) {
+// loginByDevice runs the device flow, in which the user confirms the login on any
+// device.
+func loginByDevice(ctx context.Context, c *api.Client, _ string, prompts io.Writer) (api.CreatedToken, error) {
 	verifier, challenge := newVerifier()
 	d, err := c.BeginDeviceLogin(ctx, api.BeginLogin{Challenge: challenge})
 	if err != nil {
 		return api.CreatedToken{}, err
 	}
-	printf(say, "Open %s on any device and type %s\n", d.URL, d.UserCode)
+	printf(prompts, "Open %s on any device and type %s\n", d.URL, d.UserCode)
 	return collect(ctx, c, d.Code, verifier)
 }
 

@@ -21,8 +21,8 @@ func newStatus(conn *connection) *cobra.Command {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
-					if says := cl.Health.Sentence(clock); says != "" {
-						printf(w, "%s\n\n", says)
+					if sentence := cl.Health.Sentence(clock); sentence != "" {
+						printf(w, "%s\n\n", sentence)
 					}
 					printf(w, "cluster\t%s\tmanager %s, up %s\n", cl.ID, cl.Version, since(cl.Started))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)

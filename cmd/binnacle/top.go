@@ -162,8 +162,8 @@ func (s *screen) draw() {
 func frame(o api.Overview, history []float64, note string, width, height int) string {
 	var b strings.Builder
 	c := o.Cluster
-	if says := c.Health.Sentence(clock); says != "" {
-		printf(&b, "%s\n", says)
+	if sentence := c.Health.Sentence(clock); sentence != "" {
+		printf(&b, "%s\n", sentence)
 	}
 	printf(&b, "cluster %s   %s   license %s, %s\n", c.ID, o.Time.Local().Format(time.TimeOnly), c.License.Plan, c.License.State)
 	printf(&b, "nodes   %s, %d unmanaged\n", states(c.Nodes), c.Unmanaged)

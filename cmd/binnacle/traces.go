@@ -257,7 +257,7 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 	draw("", 0)
 }
 
-// bar draws where in the whole a part lies.
+// bar draws a span's position on the timeline of its trace.
 func bar(start, length, whole int64) string {
 	const width = 30
 	if whole <= 0 {
