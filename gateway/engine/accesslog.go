@@ -8,8 +8,8 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
-// ProbeAddr is where requests come from that the node makes itself, to see
-// whether it serves. They are not in the access log.
+// ProbeAddr is the remote address of the node's own probe requests. They are not in the
+// access log.
 const ProbeAddr = "127.0.0.1:0"
 
 // logAccess writes a line for each request, in gin's form as KrakenD does, or in

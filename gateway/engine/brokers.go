@@ -13,8 +13,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// messaging lets backends that are queues of a message broker take part beside
-// those of next. Connections last over swaps while their blocks stay the same.
+// messaging extends next with backends that are queues of a message broker. Connections
+// last over swaps while their blocks stay the same.
 func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 	return func(remote *config.Backend) proxy.Proxy {
 		at := b.backendPaths[remote]
@@ -44,7 +44,7 @@ func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 	}
 }
 
-// running starts r, and returns it with its end.
+// running starts r and returns it with a function that stops it.
 func running[T interface{ Run(context.Context) }](r T) (T, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go r.Run(ctx)
@@ -87,7 +87,7 @@ func (b *builder) brokerHostOK(path, host string) bool {
 	return ok
 }
 
-// agents builds what passes messages on to backends from the swap on.
+// agents builds the async agents, which forward messages to backends after the swap.
 func (b *builder) agents(proxies proxy.Factory) {
 	n := byName["async/amqp"]
 	for i, a := range b.cfg.AsyncAgents {

@@ -26,9 +26,9 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// setUpLura sets, once and before the first build, what Lura and gin keep per
-// process. No configuration changes it later, so that generations share no
-// mutable state; what KrakenD would change here is done per generation.
+// setUpLura initializes the process-wide state of Lura and gin, once, before the first
+// build. No configuration changes it later, so that generations share no mutable state;
+// what KrakenD would change here is done per generation.
 var setUpLura = sync.OnceFunc(func() {
 	gin.SetMode(gin.ReleaseMode)
 	core.KrakendHeaderValue = "Version " + binnacle.Version
@@ -53,7 +53,7 @@ type buildOptions struct {
 	ref       api.RevisionRef
 	leave     *Leave // nil is for everything
 	// shared is what generations hand on to each other; nil when dry.
-	shared *handedOn
+	shared *sharedResources
 	// dry builds for a check: nothing is looked up on the network. Files are
 	// looked at if the configuration is to run here.
 	dry, here bool
@@ -61,8 +61,9 @@ type buildOptions struct {
 	file *krakendfile.File
 }
 
-// handedOn is what outlives a generation when its successor wants the same.
-type handedOn struct {
+// sharedResources holds the resources that outlive a generation if its successor
+// configures them the same way.
+type sharedResources struct {
 	revokers  shared[*revoker]
 	logs      shared[*logSink]
 	consumers shared[*broker.Consumer]
@@ -72,17 +73,17 @@ type handedOn struct {
 // builder holds what the parts of one build share.
 type builder struct {
 	buildOptions
-	ctx       context.Context // ends with the generation
-	cfg       config.ServiceConfig
-	router    routerConfig
-	lura      *luraLog
-	gen       *generation
-	transport *http.Transport
-	fast      fastPath
-	scope     *telemetry.Scope // nil when telemetry is off
-	told      TelemetrySettings
-	rejecter  *revokerconfig.Rejecter
-	userAgent string // empty is our own
+	ctx              context.Context // ends with the generation
+	cfg              config.ServiceConfig
+	router           routerConfig
+	lura             *luraLog
+	gen              *generation
+	transport        *http.Transport
+	fast             fastPath
+	scope            *telemetry.Scope // nil when telemetry is off
+	serviceTelemetry TelemetrySettings
+	rejecter         *revokerconfig.Rejecter
+	userAgent        string // empty is our own
 	// Where endpoints and backends stand in the file.
 	endpointPaths map[*config.EndpointConfig]string
 	backendPaths  map[*config.Backend]string
@@ -128,7 +129,7 @@ func build(ctx context.Context, s *krakendfile.Source, o buildOptions) (*generat
 	}
 }
 
-// buildNow is the one straight story of a build.
+// buildNow runs the steps of a build in order.
 func buildNow(s *krakendfile.Source, o buildOptions) (g *generation, err error) {
 	if o.file == nil {
 		o.file = read(s, krakendfile.ToRun)
@@ -166,7 +167,7 @@ func buildNow(s *krakendfile.Source, o buildOptions) (g *generation, err error) 
 	}
 	b.transport = server.NewTransport(cfg, b.lura)
 	b.gen.onRelease(b.transport.CloseIdleConnections)
-	if errs := b.lura.take(); !b.dry || b.here { // else the files are the node's
+	if errs := b.lura.drainErrors(); !b.dry || b.here { // else the files are the node's
 		for _, e := range errs {
 			b.fault("/client_tls", "%s", e)
 		}
@@ -210,7 +211,7 @@ func (b *builder) fault(path, format string, args ...any) {
 
 // luraErrors turns what Lura logged as errors since the last call into faults.
 func (b *builder) luraErrors(path string) {
-	for _, e := range b.lura.take() {
+	for _, e := range b.lura.drainErrors() {
 		b.fault(path, "%s", e)
 	}
 }
@@ -235,7 +236,7 @@ func (b *builder) settings() {
 	if err != nil {
 		b.fault("/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "%v", err)
 	}
-	b.told, b.gen.sampleRatio = ts, ts.SampleRatio
+	b.serviceTelemetry, b.gen.sampleRatio = ts, ts.SampleRatio
 	if b.telemetry != nil {
 		b.scope = b.telemetry.NewScope(telemetry.ScopeOptions{
 			Revision: b.ref.Number, SkipPaths: append(slices.Clip(ts.SkipPaths), b.router.healthPath()),

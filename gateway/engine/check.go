@@ -20,8 +20,8 @@ func Check(ctx context.Context, raw []byte) []api.Fault {
 	return faults
 }
 
-// Warnings lists what is accepted, but has no effect or another one than it
-// seems. It is empty for what does not parse.
+// Warnings lists the accepted settings that have no effect or a surprising one. It is
+// empty for what does not parse.
 func Warnings(raw []byte) []api.Fault {
 	s, err := krakendfile.NewSource("", raw)
 	if err != nil {
@@ -41,9 +41,9 @@ func check(ctx context.Context, raw []byte) (faults, warnings []api.Fault) {
 	return Inspect(ctx, s, false)
 }
 
-// Inspect says all that speaks against a configuration, and what of it has no
-// effect or another one than it seems, each in the order of the file. It is the
-// one judge of configurations: Apply refuses what has faults here.
+// Inspect returns a configuration's faults, and warnings about settings with no effect
+// or a surprising one. Both are in file order. It is the one judge of configurations:
+// Apply refuses what has faults here.
 //
 // here says that the configuration is to run on this machine, in this folder, so
 // that the files which it names are looked at. Nothing is looked up on the
@@ -76,5 +76,5 @@ func FaultsOf(err error) []api.Fault {
 // BuildError is a configuration that could not be built.
 type BuildError = krakendfile.Error
 
-// discard is the logger of those who have none.
+// discard is the logger used when none is given.
 var discard = slog.New(slog.DiscardHandler)

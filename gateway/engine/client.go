@@ -28,9 +28,8 @@ type clientCredentials struct {
 	EndpointParams map[string][]string `json:"endpoint_params"`
 }
 
-// client is what all requests of one backend go through: the cache, then the
-// credentials, then the measured transport of the generation. KrakenD makes
-// one for each request.
+// client builds a backend's HTTP client: the cache, then the credentials, then the
+// generation's instrumented transport. KrakenD makes one for each request.
 func (b *builder) client(remote *config.Backend) *http.Client {
 	transport := b.transportOf(remote)
 	if b.scope != nil {
@@ -41,9 +40,9 @@ func (b *builder) client(remote *config.Backend) *http.Client {
 	return httpcache.NewHTTPClient(remote, func(context.Context) *http.Client { return base })(b.ctx)
 }
 
-// authorized adds an access token to what goes through next. Tokens are
-// fetched by the generation's own transport; the module uses the process-wide
-// one, which knows no client_tls and no end.
+// authorized adds an access token to the requests sent through next. Tokens are fetched
+// by the generation's own transport; the module uses the process-wide one, which knows
+// no client_tls and no end.
 func (b *builder) authorized(remote *config.Backend, next http.RoundTripper) http.RoundTripper {
 	block, ok := remote.ExtraConfig[oauth2client.Namespace]
 	if !ok {

@@ -39,15 +39,15 @@ const nsTelemetry = "telemetry/opentelemetry"
 // documentation of KrakenD 2.13.
 var namespaces = []namespace{
 	// What Lura itself reads.
-	{name: "proxy", module: proxy.Namespace, levels: atEndpoint | atBackend, shape: proxyShape{}, exact: true, lately: true,
+	{name: "proxy", module: proxy.Namespace, levels: atEndpoint | atBackend, shape: proxyShape{}, exact: true, faultUnlessStored: true,
 		enterpriseKeys: []string{"max_payload", "decompress_gzip"}, note: "sequential, static, shadow, flatmap_filter, combiner"},
 	{name: "router", module: router.Namespace, aliases: []string{"github.com/luraproject/lura/router/gin"}, levels: atService, shape: routerConfig{},
 		enterpriseKeys: []string{"max_payload", "decompress_gzip"}, note: "all keys, `error_body` included"},
-	{name: "backend/http", module: httpclient.Namespace, levels: atBackend, shape: errorsShape{}, exact: true, lately: true,
+	{name: "backend/http", module: httpclient.Namespace, levels: atBackend, shape: errorsShape{}, exact: true, faultUnlessStored: true,
 		note: "`return_error_details`, `return_error_code`"},
-	{name: "backend/http/client", levels: atBackend, shape: clientShape{}, exact: true, lately: true,
+	{name: "backend/http/client", levels: atBackend, shape: clientShape{}, exact: true, faultUnlessStored: true,
 		enterpriseKeys: []string{"client_tls", "no_redirect", "proxy_address"}, note: "`send_body_on_redirect`"},
-	{name: "backend/graphql", module: graphql.Namespace, levels: atBackend, shape: graphql.Options{}, lately: true},
+	{name: "backend/graphql", module: graphql.Namespace, levels: atBackend, shape: graphql.Options{}, faultUnlessStored: true},
 
 	// Backends that are no HTTP services.
 	{name: "backend/lambda", module: "github.com/devopsfaith/krakend-lambda", levels: atBackend, shape: lambda.Config{},

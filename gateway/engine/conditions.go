@@ -46,7 +46,7 @@ func (b *builder) conditionsAt(at string, e config.ExtraConfig) *condition.Set {
 	return s
 }
 
-// conditioned asks the conditions of endpoints around next.
+// conditioned wraps next in the condition checks of endpoints.
 func (b *builder) conditioned(next proxy.Factory) proxy.Factory {
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
 		p, err := next.New(e)
@@ -62,7 +62,7 @@ func (b *builder) conditioned(next proxy.Factory) proxy.Factory {
 	})
 }
 
-// conditionedBackend asks the conditions of backends around next.
+// conditionedBackend wraps next in the condition checks of backends.
 func (b *builder) conditionedBackend(next proxy.BackendFactory) proxy.BackendFactory {
 	return func(remote *config.Backend) proxy.Proxy {
 		s := b.conditionsAt(b.backendPaths[remote], remote.ExtraConfig)
@@ -71,16 +71,16 @@ func (b *builder) conditionedBackend(next proxy.BackendFactory) proxy.BackendFac
 	}
 }
 
-// noToken refuses conditions about a token where none is checked: they would
-// never be asked.
+// noToken refuses token conditions where no token is validated, since they would never
+// be evaluated.
 func (b *builder) noToken(at string, s *condition.Set) {
 	if s.AsksToken() {
 		b.fault(b.blockPath(at, byName[nsConditions]), "a condition names JWT, which is known at endpoints with auth/validator only")
 	}
 }
 
-// rejecters hands out what refuses the valid tokens of an endpoint: that they
-// were revoked, or its conditions.
+// rejecters provides the checks that may reject an endpoint's valid tokens: revocation
+// and its conditions.
 func (b *builder) rejecters() jose.RejecterFactory {
 	return jose.RejecterFactoryFunc(func(_ logging.Logger, e *config.EndpointConfig) jose.Rejecter {
 		conditions := b.conditions[e]

@@ -13,14 +13,13 @@ import (
 	"time"
 )
 
-// quietGrace is how long a drain gives a client to use the connection that it
-// keeps idle: a busy client does, learns from Connection: close that it must
-// not again, and closes it. Longer loses less against slow networks, and makes
-// every stop of a node with idle clients longer.
+// quietGrace is how long a drain waits for a client to use its idle connection. A busy
+// client does so, receives Connection: close, and closes it. Longer loses less against
+// slow networks, and makes every stop of a node with idle clients longer.
 const quietGrace = 1500 * time.Millisecond
 
-// begunGrace is the same for a client that has begun to say something, which
-// may be a request on a slow line, or a TLS handshake made in advance.
+// begunGrace replaces quietGrace for a client that has begun to send. That may be a
+// request on a slow line, or a TLS handshake made in advance.
 const begunGrace = 4 * time.Second
 
 // trafficListener gives connections that can be ended between two requests.
@@ -52,8 +51,8 @@ type trafficConn struct {
 	deadline time.Time // for reads, as http.Server wants it
 }
 
-// trafficConnOf finds the connection under what http.Server calls one, nil if
-// it is none of ours.
+// trafficConnOf returns the trafficConn underlying a connection of http.Server, or nil
+// if there is none.
 func trafficConnOf(nc net.Conn) *trafficConn {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn()
@@ -62,7 +61,7 @@ func trafficConnOf(nc net.Conn) *trafficConn {
 	return c
 }
 
-// setState follows http.Server's own account of nc.
+// setState tracks the state that http.Server reports for nc.
 func (c *trafficConn) setState(nc net.Conn, s http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,9 +72,8 @@ func (c *trafficConn) setState(nc net.Conn, s http.ConnState) {
 	c.state, c.since, c.mark = s, time.Now(), c.read.Load()
 }
 
-// endIfQuiet reports whether the client had its chance, in a drain since began,
-// to send a request, and did not; it then ends the connection, unless that
-// speaks HTTP/2.
+// endIfQuiet reports whether the client sent no request within the grace period of the
+// drain that started at began. If so, it ends the connection, unless it uses HTTP/2.
 func (c *trafficConn) endIfQuiet(began, now time.Time) (quiet, h2 bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

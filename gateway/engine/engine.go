@@ -66,7 +66,7 @@ type Engine struct {
 	entry sync.Mutex
 	limit *limiter // nil is none
 
-	shared handedOn
+	shared sharedResources
 
 	mu     sync.Mutex // one Apply or Close at a time
 	closed bool
@@ -112,9 +112,8 @@ func (e *Engine) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) err
 	return e.apply(ctx, raw, ref, nil)
 }
 
-// ApplyWithin is Apply for a configuration that others wrote: it reaches no
-// more of this machine than it has leave for, and is refused if it names other
-// files.
+// ApplyWithin is Apply for a configuration written by others. It may access only what
+// the Leave permits on this machine, and is refused if it names other files.
 func (e *Engine) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave Leave) error {
 	return e.apply(ctx, raw, ref, &leave)
 }
@@ -246,9 +245,8 @@ func (e *Engine) Current() (Current, bool) {
 	return Current{Revision: g.ref, Applied: g.applied, Settings: g.settings}, true
 }
 
-// SetDraining asks clients to go elsewhere, or no longer: while on, every
-// answer carries Connection: close and the health endpoint says 503. Nothing
-// is refused.
+// SetDraining turns draining on or off. While it is on, every answer carries
+// Connection: close and the health endpoint returns 503. Nothing is refused.
 func (e *Engine) SetDraining(on bool) {
 	now := time.Now().UnixNano()
 	e.asked.Store(now)
@@ -257,8 +255,8 @@ func (e *Engine) SetDraining(on bool) {
 	}
 }
 
-// Quiet returns for how long nobody has asked for anything but health, since
-// draining began; 0 while it does not drain.
+// Quiet returns how long the drain has seen no request other than health checks, or 0
+// if the engine is not draining.
 func (e *Engine) Quiet() time.Duration {
 	if !e.draining.Load() {
 		return 0

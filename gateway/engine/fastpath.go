@@ -112,7 +112,7 @@ func fastPathSetting(service config.ExtraConfig) (on, valid bool) {
 	return on, valid
 }
 
-// fastPath is what a build has decided.
+// fastPath holds a build's decisions about the fast path.
 type fastPath struct {
 	transport *direct.Transport
 	backends  map[*config.Backend]bool // those that use transport

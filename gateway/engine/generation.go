@@ -47,7 +47,7 @@ func newGeneration() *generation {
 	return g
 }
 
-// onRelease registers the undoing of something that the build acquired.
+// onRelease registers the cleanup of a resource that the build acquired.
 func (g *generation) onRelease(f func()) { g.closers = append(g.closers, f) }
 
 // acquire counts one more user; false when g is already released.
@@ -63,8 +63,8 @@ func (g *generation) acquire() bool {
 	}
 }
 
-// handler is the way in: what comes before routing, the limit if there is one,
-// the endpoints.
+// handler returns the request chain: the middleware before routing, the limit if there
+// is one, and the endpoints.
 func (g *generation) handler(l *limiter) http.Handler {
 	h := g.router
 	if l != nil {
@@ -86,7 +86,7 @@ func (g *generation) begin() {
 	}
 }
 
-// retire gives back the reference of who had begun the generation.
+// retire ends the generation and releases the reference held by the caller of begin.
 func (g *generation) retire() {
 	g.end()
 	g.release()
@@ -105,8 +105,7 @@ func (g *generation) release() {
 	close(g.released)
 }
 
-// serving is a generation with the way into it, chosen when it was made
-// current.
+// serving is a generation with the handler that was chosen when it became current.
 type serving struct {
 	*generation
 	entry http.Handler

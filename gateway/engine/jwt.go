@@ -69,7 +69,7 @@ func (b *builder) validator(at string, next luragin.HandlerFactory) luragin.Hand
 	}
 }
 
-// joseError puts the module's words into those of a configuration.
+// joseError rephrases an error of the jose module in terms of the configuration.
 func joseError(err error) error {
 	if err == jose.ErrInsecureJWKSource { //nolint:errorlint // as the module returns it
 		return krakendfile.Known("jwk_url is not https; set disable_jwk_security to allow that, also with jwk_local_path")
@@ -77,8 +77,8 @@ func joseError(err error) error {
 	return err
 }
 
-// offline is e with a jose block that opens no connection while it is built, and
-// no file unless it is to run here: those are the node's.
+// offline returns e with a jose block that opens no connection during the build. It
+// opens files only if it will run here, since they belong to the node.
 func (b *builder) offline(e *config.EndpointConfig, ns string) *config.EndpointConfig {
 	block, ok := e.ExtraConfig[ns].(map[string]any)
 	if !ok {
@@ -157,7 +157,7 @@ type signer struct {
 	sign   atomic.Pointer[jose.Signer]
 }
 
-// attempt runs with trying set.
+// attempt tries once to fetch the signing key. The caller has set s.trying.
 func (s *signer) attempt() {
 	sign, err := s.fetch()
 	if err == nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// Leave says what a configuration that others wrote may reach on this machine.
-// The zero value is nothing.
+// Leave holds the permissions on this machine of a configuration written by others. The
+// zero value is nothing.
 type Leave struct {
 	// LuaLibs lets Lua scripts use the functions that reach files, processes
 	// and the environment, and that load other Lua files. Most of them need
@@ -42,14 +42,14 @@ func (b *builder) mayName(path, file string) bool {
 	return err == nil
 }
 
-// mayNameKeys does it for the files of a validator or signer of tokens.
+// mayNameKeys applies mayName to the files of a token validator or signer.
 func (b *builder) mayNameKeys(path, keys, authority string) bool {
 	ok := b.mayName(path+"/jwk_local_path", keys)
 	return b.mayName(path+"/jwk_local_ca", authority) && ok
 }
 
-// mayNameCertificates does it for those that the gateway shows to backends or
-// knows them by.
+// mayNameCertificates applies mayName to the client certificates and CAs used for
+// backends.
 func (b *builder) mayNameCertificates() bool {
 	c := b.cfg.ClientTLS
 	if c == nil {

@@ -23,9 +23,9 @@ type limiter struct {
 	limited *metrics.Counter
 }
 
-// newLimiter returns nil, which is no limit, for more than a request per
-// nanosecond. It also does for a rate that is not a positive number, because no
-// lease, license or error may stop a node from serving.
+// newLimiter returns a limiter, or nil (no limit) for more than one request per
+// nanosecond. It also does for a rate that is not a positive number, because no lease,
+// license or error may stop a node from serving.
 func newLimiter(perSecond float64, limited *metrics.Counter) *limiter {
 	if math.IsNaN(perSecond) || perSecond <= 0 || perSecond > float64(time.Second) {
 		return nil

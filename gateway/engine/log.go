@@ -33,7 +33,7 @@ type luraLog struct {
 // recovers it instead.
 type fatal struct{ message string }
 
-func (l *luraLog) say(level slog.Level, as func(logging.Logger, string), v []any) {
+func (l *luraLog) emit(level slog.Level, as func(logging.Logger, string), v []any) {
 	if s := l.sink.Load(); s != nil && !s.failed.Load() {
 		s.put(logLine{as, text(v)})
 		return
@@ -45,19 +45,19 @@ func (l *luraLog) say(level slog.Level, as func(logging.Logger, string), v []any
 
 func text(v []any) string { return strings.TrimSpace(fmt.Sprintln(v...)) }
 
-func (l *luraLog) Debug(v ...any)   { l.say(slog.LevelDebug, asDebug, v) }
-func (l *luraLog) Info(v ...any)    { l.say(slog.LevelDebug, asInfo, v) }
-func (l *luraLog) Warning(v ...any) { l.say(slog.LevelInfo, asWarning, v) }
+func (l *luraLog) Debug(v ...any)   { l.emit(slog.LevelDebug, asDebug, v) }
+func (l *luraLog) Info(v ...any)    { l.emit(slog.LevelDebug, asInfo, v) }
+func (l *luraLog) Warning(v ...any) { l.emit(slog.LevelInfo, asWarning, v) }
 
 func (l *luraLog) Error(v ...any) {
 	if !l.collect(v) {
-		l.say(slog.LevelWarn, asError, v)
+		l.emit(slog.LevelWarn, asError, v)
 	}
 }
 
 func (l *luraLog) Critical(v ...any) {
 	if !l.collect(v) {
-		l.say(slog.LevelError, asCritical, v)
+		l.emit(slog.LevelError, asCritical, v)
 	}
 }
 
@@ -79,8 +79,8 @@ func (l *luraLog) collect(v []any) bool {
 	return l.building
 }
 
-// take returns what was collected since the last call.
-func (l *luraLog) take() []string {
+// drainErrors returns the errors collected since the last call.
+func (l *luraLog) drainErrors() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	errs := l.errors
@@ -88,7 +88,7 @@ func (l *luraLog) take() []string {
 	return errs
 }
 
-// built ends the collecting.
+// built stops collecting errors.
 func (l *luraLog) built() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

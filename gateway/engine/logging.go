@@ -35,7 +35,7 @@ type logSink struct {
 }
 
 type logLine struct {
-	say  func(logging.Logger, string) // nil for a line of the access log
+	emit func(logging.Logger, string) // nil for a line of the access log
 	text string
 }
 
@@ -75,9 +75,8 @@ func (b *builder) loggingBlocks() config.ExtraConfig {
 	return e
 }
 
-// openLog connects g's log with where its configuration wants it. It is called
-// once g is sure to run: a configuration that is refused must not move the log
-// of the one that runs.
+// openLog connects g's log to its configured destinations. It is called once g is sure
+// to run: a configuration that is refused must not move the log of the one that runs.
 func (e *Engine) openLog(g *generation) {
 	if len(g.logging) == 0 {
 		return
@@ -143,15 +142,15 @@ func (s *logSink) run(blocks config.ExtraConfig, stop <-chan struct{}) {
 
 func (s *logSink) write(l logLine, logger logging.Logger, access io.Writer) {
 	switch {
-	case l.say == nil && access != nil:
+	case l.emit == nil && access != nil:
 		if _, err := io.WriteString(access, l.text); err != nil {
 			s.dropped.Inc()
 		}
-	case l.say == nil:
+	case l.emit == nil:
 		s.dropped.Inc()
 	case logger != nil:
 		goLoggingMu.Lock() // another log may be opening
-		l.say(logger, l.text)
+		l.emit(logger, l.text)
 		goLoggingMu.Unlock()
 	default: // it waited for a log that could not be opened
 		s.log.Info(l.text, "source", "lura")
@@ -170,7 +169,7 @@ func openGELF(blocks config.ExtraConfig) (io.Writer, error) {
 	return gelfWriter{w}, nil
 }
 
-// gelfWriter is a type of our own for the formatter to know.
+// gelfWriter is a distinct type by which the formatter recognizes GELF output.
 type gelfWriter struct{ io.Writer }
 
 func closeGELF(w io.Writer) {

@@ -86,9 +86,9 @@ type namespace struct {
 	shape any
 	// exact says that the module reads keys in their exact case.
 	exact bool
-	// lately says that earlier versions did not compare the block with its
+	// faultUnlessStored says that earlier versions did not compare the block with its
 	// shape: revisions of that time go on running.
-	lately bool
+	faultUnlessStored bool
 	// enterpriseKeys are of KrakenD's Enterprise Edition, and limit or change
 	// traffic.
 	enterpriseKeys []string
@@ -133,7 +133,7 @@ func unalias(e config.ExtraConfig) {
 	}
 }
 
-// isComment reports whether a key is set aside for others.
+// isComment reports whether a key is a comment, which the engine ignores.
 func isComment(key string) bool { return krakendfile.IsComment(key) }
 
 // blockPath is the pointer to a block, by the name that the file calls it.
@@ -247,9 +247,9 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 	}
 }
 
-// lately refuses what earlier versions ignored, and warns of it in a revision
-// that runs.
-func (s *survey) lately(path, format string, args ...any) {
+// faultUnlessStored reports a fault that earlier versions ignored. In a stored revision
+// it is only a warning.
+func (s *survey) faultUnlessStored(path, format string, args ...any) {
 	if s.stored {
 		s.file.Warn(path, format, args...)
 		return
@@ -259,7 +259,7 @@ func (s *survey) lately(path, format string, args ...any) {
 
 func (s *survey) unknown(path, name string) {
 	if slices.ContainsFunc(families, func(f string) bool { return strings.HasPrefix(name, f) }) {
-		s.lately(path, "this extra_config is not supported, and without it traffic would not be limited, checked or changed as the file says: found %q", name)
+		s.faultUnlessStored(path, "this extra_config is not supported, and without it traffic would not be limited, checked or changed as the file says: found %q", name)
 		return
 	}
 	s.ignore(path, name, "this extra_config is not known and is ignored: found %q", name)
@@ -271,7 +271,7 @@ func (s *survey) enterprise(path string, n *namespace, block any) (found bool) {
 	m, _ := block.(map[string]any)
 	for _, k := range n.enterpriseKeys {
 		if v := m[k]; v != nil && !reflect.ValueOf(v).IsZero() { // false, 0 and "" turn it off
-			s.lately(path+"/"+k, "%s of %q is of KrakenD's Enterprise Edition and not supported", krakendfile.Known(k), krakendfile.Known(n.name))
+			s.faultUnlessStored(path+"/"+k, "%s of %q is of KrakenD's Enterprise Edition and not supported", krakendfile.Known(k), krakendfile.Known(n.name))
 			found = true
 		}
 	}
@@ -289,7 +289,7 @@ func (s *survey) block(path string, l level, n *namespace, block any) {
 	if n.shape == nil {
 		return
 	}
-	if s.stored && n.lately {
+	if s.stored && n.faultUnlessStored {
 		return
 	}
 	krakendfile.Fit{Report: &s.file.Report, Stage: krakendfile.StageSchema, Exact: n.exact}.Value(path, block, reflect.TypeOf(n.shape))

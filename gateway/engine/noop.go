@@ -11,12 +11,11 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 )
 
-// headWait is how long the header of a stream waits for the first bytes, to
-// leave with them.
+// headWait is how long a stream's header is held back to be sent with the first bytes.
 const headWait = 5 * time.Millisecond
 
-// copyBuffers are those of answers that pass as they are, 32 KiB each as
-// io.Copy's own.
+// copyBuffers pools the buffers for pass-through answers. Each has 32 KiB, as in
+// io.Copy.
 var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
 // passThrough makes the response of a no-op backend: the answer as it is. It
@@ -33,14 +32,14 @@ func passThrough(ctx context.Context, resp *http.Response) (*proxy.Response, err
 	}, nil
 }
 
-// streams reports whether the parts of an answer matter to the client before
-// its end: it has no length, or is a stream of events.
+// streams reports whether an answer must be forwarded as it arrives: it has no length,
+// or is an event stream.
 func streams(resp *http.Response) bool {
 	mediaType, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
 	return resp.ContentLength < 0 || strings.EqualFold(strings.TrimSpace(mediaType), "text/event-stream")
 }
 
-// passingBody is the body of an answer that passes. Readers do not close it.
+// passingBody is the body of a pass-through answer. Readers do not close it.
 type passingBody struct {
 	body    io.ReadCloser
 	stop    func() bool

@@ -61,8 +61,8 @@ func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.Ha
 	}
 }
 
-// capacity is that of a bucket: what is configured, else the requests of one
-// second.
+// capacity returns a bucket's capacity: the configured value, or else the requests of
+// one second.
 func capacity(configured uint64, rate float64) uint64 {
 	if configured > 0 {
 		return configured

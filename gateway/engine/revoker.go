@@ -49,7 +49,7 @@ func (r *revoker) Check(elem []byte) bool {
 	return r.filter.Check(elem)
 }
 
-// Union is not supported: see the table.
+// Union is not supported; the namespaces table gives the reason.
 func (r *revoker) Union(any) (float64, error) { return 0, errors.ErrUnsupported }
 
 // checkRevoker says what is wrong with a configuration that the module would
@@ -161,7 +161,7 @@ func (r *revoker) serve(ctx context.Context, port int) {
 // revokerRPC is what KrakenD's clients call, BloomfilterRPC.Add and .Check.
 type revokerRPC struct{ r *revoker }
 
-// Add revokes what in holds.
+// Add revokes the elements of in.
 func (s *revokerRPC) Add(in bloomrpc.AddInput, out *bloomrpc.AddOutput) error {
 	for _, e := range in.Elems {
 		s.r.Add(e)
@@ -179,7 +179,7 @@ func (s *revokerRPC) Check(in bloomrpc.CheckInput, out *bloomrpc.CheckOutput) er
 	return nil
 }
 
-// connections are those of one listener.
+// connections tracks the open connections of one listener.
 type connections struct {
 	wg     sync.WaitGroup
 	mu     sync.Mutex

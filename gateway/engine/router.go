@@ -80,8 +80,8 @@ func (b *builder) newRouter() *gin.Engine {
 	return r
 }
 
-// outer wraps the router, or what stands before it, in what comes before
-// routing, innermost first.
+// outer returns the middleware that runs before routing, applied innermost first. It
+// wraps the router or the limiter in front of it.
 func (b *builder) outer() func(http.Handler) http.Handler {
 	cors := b.crossOrigin()
 	return func(h http.Handler) http.Handler {
@@ -152,7 +152,7 @@ func (b *builder) register(path, what string, f func()) {
 	f()
 }
 
-// checkEndpoint finds what Lura would accept and then fail each request with.
+// checkEndpoint finds settings that Lura accepts but that would fail every request.
 func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	switch strings.ToUpper(e.Method) {
 	case http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
@@ -227,8 +227,8 @@ func (b *builder) route(method, ginPath string, own telemetry.StaticAttributes) 
 	return b.scope.NewRoute(strings.ToUpper(method), template(ginPath), own)
 }
 
-// unmatched answers what no endpoint is for; body is error_body, or nil for
-// gin's own words.
+// unmatched answers requests that match no endpoint. body is error_body, or nil for
+// gin's default text.
 func unmatched(status int, body any) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		c.Header(core.KrakendHeaderName, core.KrakendHeaderValue)

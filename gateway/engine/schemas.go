@@ -24,8 +24,7 @@ func (b *builder) validated(next proxy.Factory) proxy.Factory {
 	})
 }
 
-// schemaOK reports whether there is a schema that can be used, and notes what
-// speaks against it.
+// schemaOK reports whether there is a usable schema, and records its faults.
 func (b *builder) schemaOK(at string, e config.ExtraConfig) bool {
 	block, ok := e[krakendschema.Namespace]
 	if !ok {

@@ -16,10 +16,10 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 )
 
-// luaOK reports whether the block at name can be built, and notes what speaks
-// against it: the module goes without a script that it cannot load, and finds
-// out that one does not parse when the first request comes. Files are the
-// node's, so a check does not open them and builds nothing.
+// luaOK reports whether the block at name can be built, and records its faults. The
+// module itself skips a script that it cannot load, and finds syntax errors only on the
+// first request. Files are the node's, so a check does not open them and builds
+// nothing.
 func (b *builder) luaOK(at, name string, e config.ExtraConfig) bool {
 	n := byName[name]
 	block, ok := e[n.key()].(map[string]any)

@@ -77,7 +77,7 @@ func (s *dnsSubscriber) run(ctx context.Context, ttl time.Duration) {
 	}
 }
 
-// update keeps the old hosts when the lookup fails.
+// update refreshes the hosts, and keeps the old ones if the lookup fails.
 func (s *dnsSubscriber) update(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
 	defer cancel()

@@ -48,9 +48,9 @@ func (b *builder) secure(r *gin.Engine) {
 	})
 }
 
-// botDetector returns what answers bots with 403; nil when e has no detector.
-// The module's own handlers go without a detector that cannot be made, and log
-// each bot.
+// botDetector returns a handler that answers bots with 403, or nil if e has no
+// detector. The module's own handlers go without a detector that cannot be made, and
+// log each bot.
 func (b *builder) botDetector(at string, e config.ExtraConfig) gin.HandlerFunc {
 	conf, err := botdetectorconfig.ParseConfig(e)
 	if err == botdetectorconfig.ErrNoConfig { //nolint:errorlint // compared as the module does

@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// services lets backends that are functions, topics or subscriptions of other
-// services take part beside those of next.
+// services extends next with backends that are functions, topics or subscriptions of
+// other services.
 func (b *builder) services(next proxy.BackendFactory) proxy.BackendFactory {
 	return func(remote *config.Backend) proxy.Proxy {
 		for name, build := range map[string]func(path string, remote *config.Backend, block any) proxy.Proxy{

@@ -105,7 +105,7 @@ func (s ServerSettings) tlsConfig() (*tls.Config, error) {
 	}
 	log := &luraLog{log: discard, building: true}
 	conf := server.ParseTLSConfigWithLogger(s.TLS, log)
-	if errs := log.take(); len(errs) > 0 {
+	if errs := log.drainErrors(); len(errs) > 0 {
 		return nil, fmt.Errorf("tls: %s", errs[0])
 	}
 	keys := s.TLS.Keys

@@ -2,9 +2,9 @@ package engine
 
 import "sync"
 
-// shared keeps what generations with an equal configuration share, so that it
-// outlives each of them: it is opened by the first and closed by the last. It
-// is safe for concurrent use.
+// shared holds reference-counted resources for generations with equal configurations.
+// The first user opens a resource and the last one closes it. It is safe for concurrent
+// use.
 type shared[T any] struct {
 	mu    sync.Mutex
 	items map[string]*sharedItem[T]
@@ -16,8 +16,8 @@ type sharedItem[T any] struct {
 	users int
 }
 
-// acquire returns the value for key, and what gives it back, once. open makes
-// it when nobody has it; it runs under the lock and must not wait.
+// acquire returns the value for key and a function that releases it once. open makes it
+// when nobody has it; it runs under the lock and must not wait.
 func (s *shared[T]) acquire(key string, open func() (value T, close func())) (T, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

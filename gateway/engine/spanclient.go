@@ -6,8 +6,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 )
 
-// proxies gives spans the router's view of who may speak for a client. newRouter
-// reports the entries that are neither an address nor a network.
+// proxies returns the router's trusted proxies, from which spans derive the client's
+// address. newRouter reports the entries that are neither an address nor a network.
 func (b *builder) proxies() telemetry.Proxies {
 	if f := b.router.ForwardedByClientIP; f != nil && !*f {
 		return telemetry.Proxies{}

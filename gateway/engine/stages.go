@@ -10,8 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 )
 
-// checkTelemetry refuses telemetry blocks of an endpoint and its backends that
-// cannot be.
+// checkTelemetry refuses invalid telemetry blocks of an endpoint and its backends.
 func (b *builder) checkTelemetry(path string, e *config.EndpointConfig) {
 	if _, _, err := endpointTelemetryOf(e.ExtraConfig); err != nil {
 		b.fault(b.blockPath(path, byName[nsTelemetry]), "%v", err)
@@ -23,26 +22,25 @@ func (b *builder) checkTelemetry(path string, e *config.EndpointConfig) {
 	}
 }
 
-// endpointTelemetry is how an endpoint is measured: as its own block says, where
-// it says something, else as the service's does.
+// endpointTelemetry returns an endpoint's telemetry settings, with the service's as
+// defaults.
 func (b *builder) endpointTelemetry(e *config.EndpointConfig) endpointTelemetry {
 	t, _, _ := endpointTelemetryOf(e.ExtraConfig) // see checkTelemetry
 	if !t.OwnProxy {
-		t.Proxy = b.told.Proxy
+		t.Proxy = b.serviceTelemetry.Proxy
 	}
 	return t
 }
 
-// backendTelemetry is the same for a backend.
+// backendTelemetry returns a backend's telemetry settings, or else the service's.
 func (b *builder) backendTelemetry(remote *config.Backend) backendTelemetry {
 	if t, _, _ := backendTelemetryOf(remote.ExtraConfig); t != nil { // see checkTelemetry
 		return *t
 	}
-	return b.told.Backend
+	return b.serviceTelemetry.Backend
 }
 
-// endpointStages records what next makes of an endpoint as a span, where the file
-// asks for it.
+// endpointStages wraps the endpoint proxies of next in a span, where configured.
 func (b *builder) endpointStages(next proxy.Factory) proxy.Factory {
 	if b.scope == nil {
 		return next
@@ -58,8 +56,7 @@ func (b *builder) endpointStages(next proxy.Factory) proxy.Factory {
 	})
 }
 
-// backendStages records what next makes of a backend as a span, where the file
-// asks for it.
+// backendStages wraps the backend proxies of next in a span, where configured.
 func (b *builder) backendStages(next proxy.BackendFactory) proxy.BackendFactory {
 	if b.scope == nil {
 		return next

@@ -75,15 +75,15 @@ var (
 	}
 )
 
-// backendTelemetry is how one backend is measured; Stage is nil for no span
-// around what is made of its answers.
+// backendTelemetry holds a backend's telemetry settings. Stage is nil if processing its
+// answers gets no span.
 type backendTelemetry struct {
 	telemetry.BackendOptions
 	Stage *telemetry.StageOptions
 }
 
-// endpointTelemetry is what an endpoint says of itself; Proxy is nil when it says
-// nothing, and then the service's holds.
+// endpointTelemetry holds an endpoint's own telemetry settings. If Proxy is nil, the
+// service's setting applies.
 type endpointTelemetry struct {
 	Static   telemetry.StaticAttributes
 	Proxy    *telemetry.StageOptions
@@ -136,7 +136,7 @@ func layersOf(e config.ExtraConfig) (l layersBlock, block map[string]any, err er
 	return l, block, nil
 }
 
-// check refuses attributes that cannot be; at stands before their places.
+// check refuses invalid attributes. at is the prefix of their paths.
 func (l layersBlock) check(at string) error {
 	b := cmp.Or(l.Backend, &backendLayer{})
 	for _, list := range []struct {

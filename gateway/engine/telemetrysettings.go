@@ -34,8 +34,8 @@ type TelemetrySettings struct {
 	Backend backendTelemetry
 }
 
-// TelemetryProcess are those that describe the process: a swap does not change
-// them, another worker does.
+// TelemetryProcess holds the process-wide telemetry settings. Changing them takes a new
+// worker, not just a swap.
 type TelemetryProcess struct {
 	// ServiceName, ServiceVersion and Environment are empty when the
 	// configuration does not say them.

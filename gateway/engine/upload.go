@@ -53,7 +53,7 @@ func (u *upload) Read(p []byte) (int, error) {
 // Close does nothing.
 func (u *upload) Close() error { return nil }
 
-// underWay reports whether somebody may still read.
+// underWay reports whether reading the body has begun and not ended.
 func (u *upload) underWay() bool { return u.begun.Load() && !u.ended.Load() }
 
 // uploading gives p the client's body as an upload.

@@ -13,8 +13,8 @@ import (
 // for comments.
 const keyUserAgent = "@user_agent"
 
-// named has p tell backends what the configuration calls the gateway. Lura
-// names it in X-Forwarded-Via where the client's own User-Agent is forwarded.
+// named makes p send the configured User-Agent to backends. Lura names it in
+// X-Forwarded-Via where the client's own User-Agent is forwarded.
 func (b *builder) named(p proxy.Proxy) proxy.Proxy {
 	if b.userAgent == "" {
 		return p
