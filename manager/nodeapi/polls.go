@@ -19,7 +19,7 @@ import (
 // ten thousand of them are what a manager's memory goes into: the server keeps
 // buffers of 10 KiB, the request, and the large stacks of two goroutines; here a
 // poll has a small one, which waits for the connection to break, and whose read
-// times out when there is something to tell (hold.go). After its answer the
+// times out when there is something to tell (parkedpoll.go). After its answer the
 // connection goes back to the server when the next request begins (nodeconn.go).
 
 // polls is the set of held long polls.
