@@ -50,7 +50,7 @@ func startManagers(ctx context.Context, o Options, l layout, procs *processes, s
 			"--gateway-binary", filepath.Join(o.BinDir, "binnacle-gateway"),
 		}
 		if l.managers > 1 {
-			args = append(args, "--name", name, "--join-secret-file", secret)
+			args = append(args, "--name", string(rune('a'+i)), "--join-secret-file", secret)
 		}
 		if i > 0 {
 			args = append(args, "--join", l.nodeAPI())

@@ -208,7 +208,11 @@ func (l *faultLab) run(f groupFault, run int, sum *faultResult) {
 	began, end := time.Now(), f.begin(l, victim)
 	defer end()
 
-	ro := l.awaitRollout(survivor, id, func(r api.Rollout) bool { return r.State.Ended() && time.Since(began) > 12*time.Second })
+	lasts := 12 * time.Second
+	if run == 0 {
+		lasts = 90 * time.Second // beyond the grace of nodes whose manager is silent
+	}
+	ro := l.awaitRollout(survivor, id, func(r api.Rollout) bool { return r.State.Ended() && time.Since(began) > lasts })
 	stopChanges()
 	takeover = max(takeover, time.Since(last))
 	var window time.Duration
