@@ -40,6 +40,7 @@ func (v value) open() *container {
 		start := skip(text, end, whitespace+",")
 		if start == len(text)-1 {
 			c.tail = text[end:start]
+			v.work += int64(len(text) + memberWork*len(c.members))
 			return c
 		}
 		var m member

@@ -152,3 +152,17 @@ func FuzzPatch(f *testing.F) {
 		}
 	})
 }
+
+func TestWorkIsBounded(t *testing.T) {
+	const depth = 90
+	ops := make([]Operation, maxOperations)
+	for i := range ops {
+		ops[i] = Operation{Op: "replace", Path: strings.Repeat("/0", depth), Value: []byte("2")}
+	}
+	for size, want := range map[int]error{100: nil, 1 << 20: errWork} {
+		doc := strings.Repeat("[", depth) + `1,"` + strings.Repeat("x", size) + `"` + strings.Repeat("]", depth)
+		if _, err := Apply([]byte(doc), ops...); !errors.Is(err, want) {
+			t.Errorf("beside a string of %d bytes: got %v; want %v", size, err, want)
+		}
+	}
+}

@@ -12,6 +12,8 @@ type style struct {
 	space   string // after colons and commas; empty in a compact document
 	// spent counts the bytes of indentation that one change has added.
 	spent int
+	// work is how much of maxWork one change has used.
+	work int64
 }
 
 // spend reports whether there is room for n more bytes of indentation. Without

@@ -13,7 +13,7 @@ func Merge(doc, patch []byte) ([]byte, error) {
 		return nil, err
 	}
 	text := v.merge(p.text)
-	if err := checkSize(text); err != nil {
+	if err := v.checkResult(text); err != nil {
 		return nil, err
 	}
 	return withRoot(doc, text), nil

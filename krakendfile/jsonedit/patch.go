@@ -93,7 +93,7 @@ func Apply(doc []byte, ops ...Operation) ([]byte, error) {
 	}
 	for i, op := range ops {
 		if v.text, err = v.apply(op); err == nil {
-			err = checkSize(v.text)
+			err = v.checkResult(v.text)
 		}
 		if err != nil {
 			return nil, &OperationError{Index: i, Path: op.Path, Err: err}
@@ -126,7 +126,7 @@ func (v value) apply(op Operation) (string, error) {
 		return v.update(path, func(old value) (string, error) { return old.replace(operand.text), nil })
 	case "test":
 		found, err := v.at(op.Path)
-		if err == nil && canonical(found.text) != canonical(operand.text) {
+		if err == nil && v.compared(found.text) != v.compared(operand.text) {
 			err = ErrTestFailed
 		}
 		return v.text, err

@@ -4,9 +4,9 @@ package jsonedit
 // can: only the members that differ are written anew.
 func (v value) replace(next string) string {
 	switch {
-	case v.text == next:
+	case v.text == next, v.work > maxWork: // checkResult reports the latter
 		return v.text
-	case !isContainer(v.text) && !isContainer(next) && canonical(v.text) == canonical(next):
+	case !isContainer(v.text) && !isContainer(next) && v.compared(v.text) == v.compared(next):
 		return v.text
 	case !isContainer(next) || v.text[0] != next[0]:
 		return v.format(next)
@@ -41,13 +41,13 @@ func (c *container) replaceKeys(wanted *container) {
 func (c *container) replaceElements(wanted []member) {
 	byValue := make(map[string][]int, len(c.members))
 	for i, m := range c.members {
-		v := canonical(m.text)
+		v := c.compared(m.text)
 		byValue[v] = append(byValue[v], i)
 	}
 	from, used := make([]int, len(wanted)), make([]bool, len(c.members))
 	for i, m := range wanted {
 		from[i] = -1
-		if v := canonical(m.text); len(byValue[v]) > 0 {
+		if v := c.compared(m.text); len(byValue[v]) > 0 {
 			from[i], byValue[v] = byValue[v][0], byValue[v][1:]
 			used[from[i]] = true
 		}
