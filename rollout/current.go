@@ -33,28 +33,50 @@ func (s *Service) Current(g binnacle.Group) binnacle.Revision {
 // moveCurrent updates the current revision when a rollout moves from the state was to
 // the state of rec.
 func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
-	if was == rec.State || was == api.RolloutRollingBack || rec.Strategy == StrategyRestart {
+	if was == api.RolloutRollingBack || rec.Strategy == StrategyRestart {
 		return
 	}
 	set := func(n binnacle.Revision) { c.editGroup(rec.Group, func(g *groupRecord) { g.Current = n }) }
 	switch rec.State {
 	case api.RolloutRunning:
-		// A rollout on the way to the current revision leaves the later edits alone.
-		onTheWay := !rec.Rollback && rec.From < rec.To && rec.To < c.s.lineLocked(rec.Group).current()
-		if was != api.RolloutPaused && rec.GathersUntil.IsZero() {
-			if !onTheWay {
-				set(rec.To)
-			}
-			c.endGathering(rec.Group, api.RolloutSuperseded, "superseded by "+rec.ID, func(to binnacle.Revision) bool { return !onTheWay || to <= rec.To })
+		if was == api.RolloutRunning || was == api.RolloutPaused || !rec.GathersUntil.IsZero() {
+			return
 		}
+		keeps := c.s.keepsEditsLocked(rec)
+		if !keeps {
+			set(rec.To)
+		}
+		c.endGathering(rec.Group, api.RolloutSuperseded, "superseded by "+rec.ID, func(to binnacle.Revision) bool { return !keeps || to <= rec.To })
 	case api.RolloutRollingBack, api.RolloutFailed, api.RolloutAborted:
-		// A rollout can fail on some nodes while its group keeps the revision.
+		// A rollout can fail on some nodes while its group keeps the revision. The group
+		// may still go back later, when the rollout has failed already.
 		if goesBack := c.desired != nil && c.desired.Number != rec.To; goesBack && was != api.RolloutQueued {
-			set(0)
+			set(cmp.Or(c.desired.Number, c.s.lastPushLocked(rec.Group)))
 			reason := fmt.Sprintf("its edits were made on top of revision %d, which %s took back", rec.To, rec.ID)
 			c.endGathering(rec.Group, api.RolloutAborted, reason, func(binnacle.Revision) bool { return true })
 		}
 	}
+}
+
+// keepsEditsLocked reports whether a rollout that begins leaves the current revision
+// alone. It does if it repeats what the group runs or is on the way to the current
+// revision, unless it takes a later revision away from nodes.
+func (s *Service) keepsEditsLocked(rec rolloutRecord) bool {
+	old := s.runningLocked(rec.Group)
+	if rec.Rollback || old != nil && old.rec.State != api.RolloutRollingBack && old.rec.To > rec.To {
+		return false
+	}
+	return rec.From == rec.To || rec.From < rec.To && rec.To < s.lineLocked(rec.Group).current()
+}
+
+// lastPushLocked returns the revision that was pushed last, or the oldest one if the
+// history lacks it. Edits start from it again when the nodes go back to their own files.
+func (s *Service) lastPushLocked(g binnacle.Group) binnacle.Revision {
+	l := s.lineLocked(g)
+	if s.revisionLocked(g, l.group.Pushed) == nil && len(l.revisions) > 0 {
+		return l.revisions[0].Number
+	}
+	return l.group.Pushed
 }
 
 // editGroup changes the record of a group, at most once in a change.

@@ -126,6 +126,18 @@ func TestCurrentRevision(t *testing.T) {
 		b.start(t, def, 2)
 		b.wantRevisions(t, 3, 2)
 	})
+	editing(t, "stays ahead of a rollout of what the group runs", func(t *testing.T, b *bench) {
+		b.edit(t, 2, "all")
+		b.start(t, def, 1)
+		b.follow(t, time.Minute)
+		b.wantRevisions(t, 2, 2)
+	})
+	editing(t, "goes back when the old revision supersedes steps", func(t *testing.T, b *bench) {
+		b.edit(t, 2, "steps")
+		time.Sleep(15 * time.Second)
+		b.start(t, def, 1)
+		b.wantRevisions(t, 1, 1)
+	})
 	editing(t, "is new after an undo, and old after a push of the same bytes", func(t *testing.T, b *bench) {
 		b.edit(t, 2, "")
 		b.edit(t, 1, "")
@@ -177,5 +189,48 @@ func TestManagedInGit(t *testing.T) {
 	b.push(t, def, 1)
 	if _, err := b.Edit(t.Context(), def, rollout.Edit{Change: becomes(2)}); status(err) != http.StatusConflict || !strings.Contains(err.Error(), "git.example.com/a") {
 		t.Errorf("got %v; want a refusal with the link", err)
+	}
+}
+
+func TestCurrentRevisionAfterFirstRolloutIsAborted(t *testing.T) {
+	b := open(t, statetest.Memory(t), nil)
+	b.fleet.set(def, "n1")
+	b.push(t, def, 1)
+	b.push(t, def, 2)
+	b.edit(t, 3, "")
+	b.edit(t, 4, "")
+	if _, err := b.Abort(t.Context(), b.start(t, def, 4).ID, "bob"); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.Current(def); got != 2 {
+		t.Errorf("revision %d is current; want 2, the last push", got)
+	}
+}
+
+func TestCurrentRevisionAfterNodesGiveUpInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := rolledOut(t)
+		b.applyAll(t)
+		time.Sleep(15 * time.Minute)
+		b.giveUp(t, "n2")
+		time.Sleep(2 * time.Second)
+		b.wantRevisions(t, 3, 2)
+		b.giveUp(t, "n3")
+		time.Sleep(2 * time.Second)
+		b.wantRevisions(t, 1, 1)
+	})
+}
+
+func TestSourcesOutliveAPushWithoutThem(t *testing.T) {
+	for _, commit := range []string{"", "aaa"} {
+		b := open(t, statetest.Memory(t), nil)
+		sources := &api.Sources{Main: "a.tmpl", Files: map[string]string{"a.tmpl": string(config(1))}}
+		if _, err := b.CreateRevision(t.Context(), def, api.NewRevision{Config: config(1), Sources: sources, Commit: commit}); err != nil {
+			t.Fatal(err)
+		}
+		b.push(t, def, 1)
+		if d, err := b.Document(t.Context(), def, 0); err != nil || d.Sources == nil || d.Commit != commit {
+			t.Errorf("got sources %v of commit %q, %v; want those of the first push", d.Sources, d.Commit, err)
+		}
 	}
 }

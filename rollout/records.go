@@ -68,6 +68,8 @@ type groupRecord struct {
 	Last binnacle.Revision `json:"last"`
 	// Current is the revision that edits change (current.go). 0 means the desired one.
 	Current binnacle.Revision `json:"current,omitempty"`
+	// Pushed is the revision of the last push. Older records lack it.
+	Pushed binnacle.Revision `json:"pushed,omitempty"`
 	// Git is the web address of a group that is managed in git.
 	Git string `json:"git,omitempty"`
 }

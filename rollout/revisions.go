@@ -61,18 +61,21 @@ func (s *Service) push(ctx context.Context, d *draft) (api.CreatedRevision, erro
 
 // pushAgain makes old the current revision again. It takes the source of d, whose
 // comments or templates may have changed without changing the configuration. It
-// keeps its commit unless they did. The caller holds s.changes.
+// keeps its commit unless they did. A push without a source removes nothing.
+// The caller holds s.changes.
 func (s *Service) pushAgain(ctx context.Context, old *revisionData, d *draft) (api.Revision, error) {
 	g, record := d.Group, old.revisionRecord
 	source, err := s.putSource(ctx, d)
 	if err != nil {
 		return api.Revision{}, err
 	}
-	if source != record.SourceBlob || record.Commit == "" {
+	if d.source != nil && source != record.SourceBlob {
 		record.Source, record.SourceBlob, record.Commit, record.CommitURL = d.Source, source, d.Commit, d.CommitURL
+	} else if source == record.SourceBlob && record.Commit == "" {
+		record.Commit, record.CommitURL = d.Commit, d.CommitURL
 	}
 	err = s.commit(ctx, "group "+string(g), func(c *change) error {
-		c.editGroup(g, func(group *groupRecord) { group.Current = old.Number })
+		c.editGroup(g, func(group *groupRecord) { group.Current, group.Pushed = old.Number, old.Number })
 		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit {
 			c.put(revisionKey(g, old.Number), old.version, record, func(version int64) {
 				l := s.lineLocked(g)
@@ -125,6 +128,9 @@ func (s *Service) storeRevision(ctx context.Context, d *draft, with func(*change
 		group.Format = d.format
 		group.Last++
 		group.Current = group.Last
+		if d.Parent == 0 { // only an edit comes with a parent
+			group.Pushed = group.Last
+		}
 		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, l.desired.Number)
 		if rev.Parent == 0 && len(l.revisions) > 0 {
 			rev.Parent = l.revisions[len(l.revisions)-1].Number
