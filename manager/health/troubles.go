@@ -228,11 +228,13 @@ func from(b *api.Backend, names map[binnacle.NodeID]string) string {
 }
 
 // latestRollouts returns those under way, and the newest of each group if it failed
-// not long ago.
+// not long ago. A rollout that was aborted before it reached a node hides no failure.
 func latestRollouts(s *Seen) (out []api.Rollout) {
 	newest := map[binnacle.Group]string{}
 	for i := range s.Rollouts {
-		newest[s.Rollouts[i].Group] = s.Rollouts[i].ID
+		if r := &s.Rollouts[i]; r.State != api.RolloutAborted || len(r.Confirmed)+len(r.Refused)+len(r.Pending) > 0 {
+			newest[r.Group] = r.ID
+		}
 	}
 	for i := range s.Rollouts {
 		r := &s.Rollouts[i]
