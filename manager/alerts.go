@@ -64,7 +64,7 @@ func (m *Manager) openAlerts() (err error) {
 		Query: m.queryForAlerts, WriteOwn: m.writeMetrics,
 		OwnLabels:  labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name),
 		Appendable: ruleResults{m}, Queryable: m.metrics.Queryable(),
-		Notify: m.notifier.Update, Log: m.opts.Log, Metrics: m.set,
+		Notify: m.notifier.Update, Hold: m.notifier.Hold, Log: m.opts.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("--alert-rules: %w", err)
 	}

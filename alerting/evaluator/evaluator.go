@@ -30,7 +30,7 @@ import (
 // out its "for" again. Prometheus has the same default.
 const outageTolerance = time.Hour
 
-// Options configure an Evaluator. All but RulesFile and PageURL are required.
+// Options configure an Evaluator. All but RulesFile, PageURL and Hold are required.
 type Options struct {
 	// RulesFile is a Prometheus rule file that replaces the built-in rules.
 	RulesFile string
@@ -54,6 +54,9 @@ type Options struct {
 
 	// Notify gets all firing alerts after each evaluation. It must not block.
 	Notify func([]api.Alert)
+	// Hold is called before Notify for each rule that has no result. Until the given
+	// time, the absence of its alerts does not mean that they ended. It must not block.
+	Hold func(rule string, until time.Time)
 
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -67,6 +70,7 @@ type Evaluator struct {
 	cancel   context.CancelFunc // ends the queries under way
 	own      *ownMetrics
 	failures *metrics.Counter
+	groups   []*rules.Group // a copy, since manager is locked while it waits for evaluations to stop
 
 	mu      sync.Mutex             // guards what follows, and orders the calls of Notify
 	byGroup map[string][]api.Alert // the firing alerts
@@ -108,6 +112,7 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	if err := e.manager.Update(e.opts.Interval, []string{e.file.name}, labels.EmptyLabels(), e.opts.PageURL, e.evaluate); err != nil {
 		return fmt.Errorf("load %s: %w", e.file.name, err)
 	}
+	e.groups = e.manager.RuleGroups()
 	context.AfterFunc(ctx, func() {
 		e.cancel()
 		e.manager.Stop()
@@ -179,5 +184,23 @@ func (e *Evaluator) publish(g *rules.Group) {
 		}
 	}
 	e.byGroup[g.Name()] = firing
+	if e.opts.Hold != nil {
+		e.holdLocked(time.Now())
+	}
 	e.opts.Notify(e.firingLocked())
+}
+
+// holdLocked reports the rules that fail or have not been evaluated yet. A rule that
+// fails after a restart loses its stored state, and waits out its "for" again.
+func (e *Evaluator) holdLocked(now time.Time) {
+	for _, g := range e.groups {
+		until := now.Add(3 * g.Interval())
+		for _, rule := range g.AlertingRules() {
+			if failing, evaluated := e.failing[rule]; failing {
+				e.opts.Hold(rule.Name(), until.Add(rule.HoldDuration()))
+			} else if !evaluated {
+				e.opts.Hold(rule.Name(), until)
+			}
+		}
+	}
 }

@@ -142,3 +142,26 @@ func TestBadRuleFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestFailingRuleIsHeldUntilItFires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var w world
+		o, back := w.options(t), time.Now().Add(5*time.Minute)
+		o.RulesFile = writeRules(t, "groups: [{name: mine, rules: [{alert: Slow, expr: slow, for: 10m}]}]")
+		o.Query = func(_ context.Context, _ string, at time.Time) (promql.Vector, error) {
+			if at.Before(back) {
+				return nil, errors.New("away")
+			}
+			return promql.Vector{{F: 1}}, nil
+		}
+		held := map[string]time.Time{}
+		o.Hold = func(rule string, until time.Time) { held[rule] = until }
+		o.Notify = func(firing []api.Alert) {
+			if w.firing.Store(firing); len(firing) == 0 && !time.Now().Before(held["Slow"]) {
+				t.Error("the alert neither fires nor is held")
+			}
+		}
+		start(t, o)
+		w.want(t, 16*time.Minute, "Slow")
+	})
+}

@@ -98,6 +98,16 @@ func (n *Notifier) Update(firing []api.Alert) {
 	}
 }
 
+// Hold keeps a rule's alerts from before the restart firing at least until the given
+// time. It does not affect alerts that an Update has confirmed since.
+func (n *Notifier) Hold(rule string, until time.Time) {
+	for _, r := range n.receivers {
+		r.mu.Lock()
+		r.queue.hold(rule, until)
+		r.mu.Unlock()
+	}
+}
+
 func (n *Notifier) withLabels(a api.Alert) api.Alert {
 	all := map[string]string{}
 	maps.Copy(all, n.labels)

@@ -336,3 +336,17 @@ func FuzzDecodeQueue(f *testing.F) {
 		}
 	})
 }
+
+func TestHoldKeepsOnlyUnconfirmedAlerts(t *testing.T) {
+	now, alerts := time.Now(), down("held", "confirmed")
+	held, confirmed := &entry{Alert: alerts[0], heldUntil: now}, &entry{Alert: alerts[1]}
+	q := queue{fingerprint(held.Alert): held, fingerprint(confirmed.Alert): confirmed}
+	q.hold(held.Name(), now.Add(time.Hour))
+	q.hold("Other", now.Add(2*time.Hour))
+	if q.update(nil, now.Add(time.Minute)); held.resolved() || !confirmed.resolved() {
+		t.Errorf("got %+v and %+v; want only the second resolved", held, confirmed)
+	}
+	if q.update(nil, now.Add(time.Hour)); !held.resolved() {
+		t.Error("the alert still fires after its hold")
+	}
+}

@@ -82,6 +82,15 @@ func (q queue) update(firing []api.Alert, now time.Time) (dropped int) {
 	return dropped
 }
 
+// hold gives a rule more time to confirm its alerts of the last run.
+func (q queue) hold(rule string, until time.Time) {
+	for _, e := range q {
+		if !e.heldUntil.IsZero() && e.heldUntil.Before(until) && e.Name() == rule {
+			e.heldUntil = until
+		}
+	}
+}
+
 // due returns copies of the entries to send now, firing ones first. ours says which
 // alerts this manager sends; the others are forgotten some time after they end.
 func (q queue) due(now time.Time, repeat time.Duration, ours func(api.Alert) bool) []entry {
