@@ -3,6 +3,8 @@ package forward
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"io"
 	mathrand "math/rand/v2"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 const (
@@ -19,24 +22,36 @@ const (
 	// maxBroken is after how many answers 500, some three minutes, the request
 	// itself is suspected.
 	maxBroken = 12
+	// maxBrokenHalf takes its place for the halves of a request that breaks the remote.
+	maxBrokenHalf = 3
+	// maxStrained is after how many strained answers a request is halved.
+	maxStrained = 2
 	// probeName names the point or span that tests whether the remote takes anything.
 	probeName = "binnacle_forward_probe"
 )
 
 // deliver sends a request until the remote has taken it or refused it for good.
-// The verdict is yes if any of it was taken, no if none was, and later if ctx ended.
+// The verdict is yes if any of it was taken, no if none was, and later if ctx ended
+// or the queue dropped the record, which ends at next.
 //
-// Engines refuse a whole request for one bad point. A refused request is
-// therefore halved, until the loss is confined to the resources at fault.
-func (l *lane) deliver(ctx context.Context, r record, patience int) answer {
-	a := l.insist(ctx, r.body, patience)
+// Engines refuse a whole request for one bad point, or for its size. Such a request
+// is therefore halved, until the loss is confined to the resources at fault.
+func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, patience int) answer {
+	a := l.insist(ctx, r.body, next, patience)
 	if a.verdict == later {
 		return a
 	}
-	if a.verdict == no {
+	patience = maxBroken
+	if a.verdict == broke {
+		a.verdict, patience = no, maxBrokenHalf
+	}
+	if a.verdict != yes {
 		if halves := halve(l.signal, r); halves != nil {
-			first := l.deliver(ctx, halves[0], 1)
-			second := l.deliver(ctx, halves[1], 1)
+			first := l.deliver(ctx, halves[0], next, patience)
+			if first.verdict == later {
+				return first
+			}
+			second := l.deliver(ctx, halves[1], next, patience)
 			if second.verdict == no {
 				return first
 			}
@@ -47,18 +62,21 @@ func (l *lane) deliver(ctx context.Context, r record, patience int) answer {
 	return a
 }
 
-// insist repeats a request until the verdict is yes or no, or ctx ends.
+// insist repeats a request for as long as that may help. The verdicts yes, no and
+// later are those of deliver. Only a request that can be halved ends as strained.
 //
 // A 500 may mean that the remote is ill, or that this request breaks it and would
-// block the queue for ever. After patience such answers a probe tells which.
-func (l *lane) insist(ctx context.Context, body []byte, patience int) answer {
+// block the queue for ever. After patience such answers a probe tells which. If the
+// request is at fault, the verdict is broke.
+func (l *lane) insist(ctx context.Context, body []byte, next diskqueue.Position, patience int) answer {
+	strains := 0
 	for backoff := firstBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
 		a := l.remote.post(ctx, l.signal, body)
 		if a.verdict == broke {
 			if patience--; patience <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == yes {
 				// Once more, since the remote may have recovered just now.
 				if a = l.remote.post(ctx, l.signal, body); a.verdict == broke {
-					a.verdict = no
+					return a
 				}
 			}
 		}
@@ -77,8 +95,22 @@ func (l *lane) insist(ctx context.Context, body []byte, patience int) answer {
 		case <-time.After(max(a.wait, backoff/2+mathrand.N(backoff/2))):
 		case <-ctx.Done():
 		}
+		if l.dropped(next) {
+			break
+		}
+		if a.verdict == strained {
+			if strains++; strains == maxStrained && halve(l.signal, record{body: body}) != nil {
+				return a
+			}
+		}
 	}
 	return answer{verdict: later}
+}
+
+// dropped reports whether the queue has given up the record that ends at next.
+func (l *lane) dropped(next diskqueue.Position) bool {
+	_, oldest, err := l.queue.Peek()
+	return errors.Is(err, io.EOF) || oldest.Compare(next) > 0
 }
 
 // count books a request that will not be sent again.

@@ -1,7 +1,10 @@
 package forward
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -66,6 +69,112 @@ func TestOutageOfHours(t *testing.T) {
 				t.Errorf("after status %d: got %v, %+v", status, e.got(), w)
 			}
 		})
+	}
+}
+
+// front is a proxy before an engine. It answers with a status, or with 0 passes the request on.
+type front struct {
+	engine *engine
+	answer func(joined bool) (status int, err error)
+}
+
+func (p front) RoundTrip(req *http.Request) (*http.Response, error) {
+	body, _ := io.ReadAll(req.Body)
+	req.Body = io.NopCloser(bytes.NewReader(body))
+	status, err := p.answer(halve(metricsSignal, record{body: body}) != nil)
+	if err != nil {
+		return nil, err
+	} else if status != 0 {
+		return &http.Response{StatusCode: status, Body: http.NoBody}, nil
+	}
+	return p.engine.RoundTrip(req)
+}
+
+func (p front) wire(f *Forwarder) { f.lanes[metricsSignal].remote.client.Transport = p }
+
+func TestSplittingLosesNothing(t *testing.T) {
+	for name, tt := range map[string]struct {
+		joined int // the answer to every joined request
+		err    error
+		others []int // the first answers to the others
+	}{
+		"429":              {joined: 429, others: slices.Repeat([]int{429}, 20)},
+		"504":              {joined: 504},
+		"time-out":         {err: context.DeadlineExceeded},
+		"400, chance 500s": {joined: 400, others: []int{500, 0, 500}},
+		"413, chance 500s": {joined: 413, others: []int{500, 0, 500}},
+		"500, chance 500s": {joined: 500, others: []int{0, 500, 0, 500}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := front{newEngine(), func(joined bool) (status int, err error) {
+				if joined {
+					return tt.joined, tt.err
+				}
+				if len(tt.others) > 0 {
+					status, tt.others = tt.others[0], tt.others[1:]
+				}
+				return status, nil
+			}}
+			f, stop := start(t, Options{URL: "http://engine/otlp", Dir: t.TempDir()}, p.wire)
+			defer stop()
+			forwardPoints(t, f, "a", "b", "c")
+			time.Sleep(20 * time.Minute)
+			if got := strings.ReplaceAll(strings.Join(p.engine.got(), ""), probeName, ""); got != "abc" {
+				t.Errorf("%s: got %q; want abc", name, got)
+			}
+		})
+	}
+}
+
+func TestDroppedRequestIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEngine()
+		e.set(metricsPath, http.StatusServiceUnavailable, "")
+		f, stop := start(t, Options{URL: "http://engine/otlp", Dir: t.TempDir(), MaxBytes: 4096}, e.wire)
+		defer stop()
+		for i := range 60 {
+			forwardPoints(t, f, fmt.Sprint("m", i))
+			time.Sleep(time.Second)
+		}
+		e.set(metricsPath, 0, "")
+		time.Sleep(time.Minute)
+		if got := e.got(); slices.Contains(got, "m0") || !slices.Contains(got, "m59") {
+			t.Errorf("got %v; want only the newest", got)
+		}
+	})
+}
+
+// redirector sends requests on to an address, and keeps the headers that arrive there.
+type redirector struct {
+	to  string
+	got http.Header
+}
+
+func (r *redirector) RoundTrip(req *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	if req.URL.String() == r.to {
+		r.got = req.Header
+	} else {
+		http.Redirect(w, req, r.to, http.StatusTemporaryRedirect)
+	}
+	return w.Result(), nil
+}
+
+func TestCredentialsStayWithTheEngine(t *testing.T) {
+	for _, tt := range []struct{ from, to, want string }{
+		{"https://engine", "https://engine:443/new", "secret"},
+		{"http://engine", "https://engine/new", "secret"},
+		{"https://engine", "http://engine/new", ""},
+		{"https://engine", "https://engine:8443/new", ""},
+		{"https://engine", "https://other/new", ""},
+	} {
+		r := &redirector{to: tt.to}
+		m := remote{Target{URL: tt.from, Headers: "Api-Key: secret\nAuthorization: secret"}, newClient()}
+		m.client.Transport = r
+		a := m.post(t.Context(), metricsSignal, probe(metricsSignal))
+		if a.verdict != yes || r.got.Get("Api-Key") != tt.want || r.got.Get("Authorization") != tt.want || r.got.Get("Content-Encoding") != "gzip" {
+			t.Errorf("%+v: got %+v with %v", tt, a, r.got)
+		}
 	}
 }
 

@@ -195,7 +195,7 @@ func (l *lane) send(ctx context.Context) {
 		}
 		r := decodeRecord(data)
 		l.status.sending(packedAt(r.body))
-		if a := l.deliver(ctx, r, maxBroken); a.verdict != later {
+		if a := l.deliver(ctx, r, next, maxBroken); a.verdict != later {
 			l.status.answered(a)
 			l.release(next)
 		}

@@ -2,12 +2,15 @@ package forward
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,25 +34,47 @@ type remote struct {
 }
 
 // newClient follows only redirects that repeat the POST. After
-// any other, the 200 of a login page would count as delivery.
+// any other, the 200 of a login page would count as delivery. Once a redirect
+// has left the engine, the request goes on without the operator's headers.
 func newClient() *http.Client {
 	return &http.Client{Timeout: requestTimeout, CheckRedirect: func(req *http.Request, via []*http.Request) error {
 		if req.Method != http.MethodPost || len(via) >= 10 {
 			return http.ErrUseLastResponse
 		}
+		foreign := func(r *http.Request) bool { return !sameEngine(via[0].URL, r.URL) }
+		if foreign(req) || slices.ContainsFunc(via, foreign) {
+			maps.DeleteFunc(req.Header, func(name string, _ []string) bool { return !reserved[name] })
+		}
 		return nil
 	}}
+}
+
+// sameEngine reports whether a redirect keeps the scheme, host and port, or goes
+// from http to https on the same host.
+func sameEngine(from, to *url.URL) bool {
+	if !strings.EqualFold(from.Hostname(), to.Hostname()) {
+		return false
+	}
+	if from.Scheme != to.Scheme {
+		return to.Scheme == "https"
+	}
+	usual := "80"
+	if to.Scheme == "https" {
+		usual = "443"
+	}
+	return cmp.Or(from.Port(), usual) == cmp.Or(to.Port(), usual)
 }
 
 // verdict is what an answer means for the request.
 type verdict uint8
 
 const (
-	yes    verdict = iota // taken, less answer.rejected
-	no                    // refused for good
-	later                 // to be sent again
-	denied                // to be sent again, but an operator has to act first
-	broke                 // to be sent again, within reason
+	yes      verdict = iota // taken, less answer.rejected
+	no                      // refused for good
+	later                   // to be sent again
+	denied                  // to be sent again, but an operator has to act first
+	broke                   // to be sent again, within reason
+	strained                // to be sent again, perhaps in smaller parts
 )
 
 // answer is what came of sending a request.
@@ -77,6 +102,9 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 	if err != nil {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // the URL may hold credentials
+			if u.Timeout() {
+				return answer{verdict: strained, err: err}
+			}
 		}
 		return answer{verdict: later, err: err}
 	}
@@ -102,8 +130,8 @@ func judge(status int) verdict {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed,
 		http.StatusProxyAuthRequired, http.StatusUnsupportedMediaType, http.StatusNotImplemented:
 		return denied
-	case http.StatusRequestTimeout, http.StatusTooManyRequests:
-		return later
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusGatewayTimeout:
+		return strained
 	case http.StatusInternalServerError:
 		return broke
 	}
