@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -43,7 +44,16 @@ func (r *Replicator) catchUp(ctx context.Context) {
 	// Writers wait while the rest of the own log is applied. Then they go to the stores.
 	r.handover.Lock()
 	defer r.handover.Unlock()
-	for ctx.Err() == nil && own.fetchPatiently(ctx) && len(own.page.frames) > 0 {
+	for ctx.Err() == nil {
+		if !own.fetchPatiently(ctx) {
+			if ctx.Err() == nil {
+				r.addHole(r.cursor(r.self).Through.Add(-frameInterval), time.Now(), own.peer, errors.New("its own log cannot be read"), Metrics, Traces)
+			}
+			break
+		}
+		if len(own.page.frames) == 0 {
+			break
+		}
 		replay.Advance(own.nextTime())
 		own.applyPage(ctx)
 	}

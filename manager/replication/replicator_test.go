@@ -289,3 +289,21 @@ func TestUnknownPast(t *testing.T) {
 		b.wantAnswer((*member).spans, a, "a")
 	})
 }
+
+func TestUnreadableOwnLogLeavesAHole(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a, b := c.join("a"), c.join("b")
+		settle(20 * time.Second)
+		a.serve(false)
+		_, err := b.own.queue.Append([]byte("no frame"))
+		c.must(err)
+		b.kill()
+		b.start()
+		time.Sleep(time.Second)
+		b.serve(false) // a writer that waits for the handover would stop the clock of the bubble
+		settle(10 * time.Second)
+		if h := b.History(); h.CatchingUp || len(h.Holes) == 0 {
+			t.Errorf("got %+v; want a hole", h)
+		}
+	})
+}
