@@ -121,6 +121,18 @@ func TestContacts(t *testing.T) {
 				t.Errorf("ready at a: %d, at b: %d; want the node at both", len(a), len(b))
 			}
 		},
+		"a node has not come back when only the follower was away": func(t *testing.T, p *pair) {
+			ordered := time.Now()
+			for range 10 {
+				time.Sleep(10 * time.Second)
+				p.a.reg.Polled(p.id, testPeer)
+			}
+			p.exchange()
+			stale := &api.Ledger{Desired: &api.LedgerEntry{RevisionRef: api.RevisionRef{Number: 1}, Time: ordered}}
+			if got := p.b.reg.InTraffic(time.Now(), func(binnacle.NodeID) *api.Ledger { return stale }); len(got) != 1 {
+				t.Error("the follower takes a healthy node out of discovery")
+			}
+		},
 		"a follower that was cut off starts afresh": func(_ *testing.T, p *pair) {
 			for range 10 {
 				p.a.reg.Polled(p.id, testPeer)

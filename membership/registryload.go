@@ -171,6 +171,7 @@ func (r *Registry) followLifeLocked(n *node, l life) {
 		return
 	}
 	n.observed, n.announced, n.signs.Losses = l.State, l.Joined, l.Losses
+	n.signs.AliveSince = l.AliveSince
 	if !l.SeatSince.IsZero() {
 		n.seatSince = l.SeatSince
 	}

@@ -55,6 +55,12 @@ func (r *Registry) awaitsSeat(n *node, now time.Time) bool {
 // provedLocked records an authenticated contact. A node whose seat was released takes
 // one again.
 func (r *Registry) provedLocked(n *node, now time.Time) {
+	if !r.o.Store.Leads() && isPresent(n.observed) { // if anybody was away, it was this follower
+		since := n.signs.AliveSince
+		n.proved(now, r.o.Periods)
+		n.signs.AliveSince = since
+		return
+	}
 	if !r.holdsSeat(n, now) {
 		n.seatSince, n.dirty = now, true
 	}
