@@ -1,7 +1,7 @@
 // One file in CodeMirror, with its buttons.
 
 import { closeBrackets, closeBracketsKeymap } from "@codemirror/autocomplete";
-import { defaultKeymap, history, historyKeymap, redo, undo } from "@codemirror/commands";
+import { defaultKeymap, history, historyKeymap, isolateHistory, redo, undo } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import { bracketMatching, foldGutter, foldKeymap, indentOnInput, indentUnit } from "@codemirror/language";
 import { lintKeymap, setDiagnostics } from "@codemirror/lint";
@@ -110,7 +110,7 @@ export function Code(p: CodeProps) {
 
   const format = (v: EditorView): void => {
     if (parsed(p.text) === undefined) setRefusal("The text can be formatted once it is JSON.");
-    else v.dispatch({ changes: difference(p.text, formatted(p.text)) });
+    else v.dispatch({ changes: difference(p.text, formatted(p.text)), annotations: isolateHistory.of("full") });
   };
   const button = (label: string, run: (v: EditorView) => unknown) => <button type="button" class="button" onClick={() => view.current && run(view.current)} data-testid={label.toLowerCase()}>{label}</button>;
   return (
