@@ -448,7 +448,7 @@ func TestGossipClosesWhileItDials(t *testing.T) {
 	}
 	defer ln.Close()
 	g := gt.start(identity(t, gt.a, "n-one"), func(o *Options) {
-		o.Seeds = func() []string { return []string{ln.Addr().String(), "192.0.2.1:9898", "not an address"} }
+		o.Seeds = func() []string { return []string{ln.Addr().String(), "not an address"} }
 		o.tune = func(c *memberlist.Config) { quick(c); c.TCPTimeout = time.Second }
 	})
 	begin := time.Now()

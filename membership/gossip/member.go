@@ -69,6 +69,7 @@ func (g *Gossip) onAlive(n *memberlist.Node) {
 	if err != nil || rec.id == g.opts.Identity.ID {
 		return
 	}
+	g.peers.seen(rec.id, rec.gossip, time.Now()) // first, so that Close saves every member that was listed
 	g.mu.Lock()
 	m, known := g.members[rec.id]
 	if !known || m.State != Alive {
@@ -79,7 +80,6 @@ func (g *Gossip) onAlive(n *memberlist.Node) {
 	m.declaredDead = time.Time{}
 	g.members[rec.id] = m
 	g.mu.Unlock()
-	g.peers.seen(m.ID, m.Gossip, time.Now())
 	g.queue.put(Event{Kind: Alive, Member: m, At: time.Now()})
 	if m.Meta.udpBlocked != was {
 		g.onUDPFlag(m)
