@@ -2,6 +2,7 @@ package program
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,17 +24,21 @@ func (c *conductor) settle(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	var reason error
 	for {
 		err := c.Probe(ctx)
 		if err == nil {
 			return nil
+		}
+		if reason == nil || !errors.Is(err, context.DeadlineExceeded) { // the last probe may only have run out of time
+			reason = err
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-c.p.Exited():
 			return c.ended()
 		case <-ctx.Done():
-			return fmt.Errorf("it does not answer at its health address within %v: %w", c.pr.Settle, err)
+			return fmt.Errorf("it does not answer at its health address within %v: %w", c.pr.Settle, reason)
 		}
 	}
 }
