@@ -21,6 +21,9 @@ const (
 	NodeEnded  = "the node ended"
 )
 
+// DiedApplying begins the error of a revision whose worker died before it confirmed.
+const DiedApplying = "the worker died while it took this revision"
+
 // GivenUp reports whether the entry is of a revision that the node ran, and left
 // because its processes died of it. Any other error is of a revision that never
 // served. A nil entry is of none.

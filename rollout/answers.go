@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -125,6 +126,9 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 func (r *rollout) refusal(a *api.LedgerEntry) string {
 	if a.GivenUp() {
 		return crashed(r.rec.To)
+	}
+	if cause, ok := strings.CutPrefix(a.Summary(), api.DiedApplying); ok {
+		return crashed(r.rec.To) + cause
 	}
 	return a.Summary()
 }

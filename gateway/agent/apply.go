@@ -190,7 +190,7 @@ func (s *supervisor) diedApplying(err error) error {
 		}
 	case <-time.After(callTimeout):
 	}
-	return fmt.Errorf("the worker died while it took this revision: %w", err)
+	return fmt.Errorf("%s: %w", api.DiedApplying, err)
 }
 
 // recordApplied records and reports that next serves now.
