@@ -52,7 +52,6 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("license changes", m.nodeAPI.FollowLicense)
 	run("rollouts", m.rollout.Run)
 	run("page", m.operatorAPI.Run)
-	run("own metrics", m.copyOwnMetrics)
 	run("alert rules", m.alerts.Run)
 	run("alert receivers", m.notifier.Run)
 	run("ghosts", m.forgetGhosts)
@@ -88,7 +87,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 		grpcServer = m.receiver.GRPCServer(m.identifyUnmanaged)
 		run("OTLP over gRPC", func(context.Context) error { return grpcServer.Serve(m.receiver.LimitConnections(m.grpcLn, "grpc")) })
 	}
-	m.copyOwnMetricsAt(ctx, time.Now()) // annotations see an event only if its counter was stored at 0
+	run("own metrics", m.ownMetricsCopier())
 	m.record(ctx, api.Event{Kind: events.ManagerStarted, Actor: "manager", Message: m.title() + " started"})
 	m.ready.Store(true)
 	m.log.Info("ready", "http", m.HTTPAddr(), "nodes", m.NodeAddr(), "otlp_grpc", m.OTLPGRPCAddr(), "otlp_http", m.OTLPHTTPAddr(), "cluster", m.authority.Cluster())

@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -151,24 +152,35 @@ func (m *Manager) writeNames(w io.Writer) {
 	}
 }
 
-// copyOwnMetrics copies the same counters into the own store, so that the past
-// of the manager can be queried like that of a node.
-func (m *Manager) copyOwnMetrics(ctx context.Context) error {
-	tick := time.NewTicker(ownInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case at := <-tick.C:
-			m.copyOwnMetricsAt(ctx, at)
+// ownMetricsCopier returns the loop that copies the manager's own counters into its
+// store. Their values of now go in too, because annotations see an event only if its
+// counter was stored at 0. They wait for the first tick, so that an empty store can
+// still take hours of history in order.
+func (m *Manager) ownMetricsCopier() func(context.Context) error {
+	var first bytes.Buffer
+	began := time.Now()
+	m.writeMetrics(&first)
+	return func(ctx context.Context) error {
+		tick := time.NewTicker(ownInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case at := <-tick.C:
+				if first.Len() > 0 {
+					m.copyOwnMetricsAt(ctx, func(w io.Writer) { _, _ = w.Write(first.Bytes()) }, began)
+					first = bytes.Buffer{}
+				}
+				m.copyOwnMetricsAt(ctx, m.writeMetrics, at)
+			}
 		}
 	}
 }
 
-func (m *Manager) copyOwnMetricsAt(ctx context.Context, at time.Time) {
+func (m *Manager) copyOwnMetricsAt(ctx context.Context, write func(io.Writer), at time.Time) {
 	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
-	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), m.writeMetrics, lbls, at); err != nil {
+	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), write, lbls, at); err != nil {
 		m.log.Warn("copy the own metrics into the store", "err", err)
 	}
 	// All managers write the same series; samples of the same time count once.
