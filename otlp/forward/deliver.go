@@ -69,8 +69,8 @@ func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, p
 // block the queue for ever. After patience such answers a probe tells which. If the
 // request is at fault, the verdict is broke.
 func (l *lane) insist(ctx context.Context, body []byte, next diskqueue.Position, patience int) answer {
-	strains := 0
-	for backoff := firstBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
+	strains, backoff := 0, max(firstBackoff, l.carried)
+	for l.carried = 0; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
 		a := l.remote.post(ctx, l.signal, body)
 		if a.verdict == broke {
 			if patience--; patience <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == yes {
@@ -100,6 +100,7 @@ func (l *lane) insist(ctx context.Context, body []byte, next diskqueue.Position,
 		}
 		if a.verdict == strained {
 			if strains++; strains == maxStrained && halve(l.signal, record{body: body}) != nil {
+				l.carried = min(2*backoff, maxBackoff)
 				return a
 			}
 		}

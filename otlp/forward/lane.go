@@ -40,6 +40,10 @@ type lane struct {
 	written chan struct{} // holds one element after a write to the queue
 	meters  laneMeters
 	status  status
+
+	// carried is the back-off that the first half of a strained request goes on with.
+	// Only the sending goroutine uses it.
+	carried time.Duration
 }
 
 // laneMeters count items of binnacle_forward_items_total by their result.
