@@ -36,10 +36,22 @@ type cohort struct {
 
 func (s cohort) named() bool { return len(s.nodes) > 0 && len(s.nodes) <= maxNamedNodes }
 
-// all selects the roll-up of everything the cohort serves.
+// all selects roll-ups that add up to all of the cohort's traffic. They are written
+// without delay, so they can be compared with other cohorts and with single endpoints.
+// The roll-up by endpoint includes the requests that matched no route.
 func (s cohort) all() string {
 	if s.named() {
 		return fmt.Sprintf(`%s{group=%q,revision="%d",instance=~%q}`, binnacle.RollupNode, s.group, s.revision, alternatives(s.nodes))
+	}
+	return s.endpoints("")
+}
+
+// longRange is like all, but selects fewer series, for error rates over minutes or
+// hours. Its counts are not comparable with others: the group's roll-up is smoothed
+// and lags 11 seconds or more.
+func (s cohort) longRange() string {
+	if s.named() {
+		return s.all()
 	}
 	return fmt.Sprintf(`%s{group=%q,revision="%d"}`, binnacle.RollupGroup, s.group, s.revision)
 }

@@ -23,7 +23,7 @@ func servedQuery(selector string, window time.Duration) string {
 // one that was rolled back.
 func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.History, error) {
 	s.nodes = nil
-	h := &gate.History{From: to.Add(-gate.HistoryFor), To: to, Query: servedQuery(s.all(), gate.SpellFor)}
+	h := &gate.History{From: to.Add(-gate.HistoryFor), To: to, Query: servedQuery(s.longRange(), gate.SpellFor)}
 	m, err := r.t.QueryRange(ctx, h.Query, h.From.Add(gate.SpellFor), to, gate.SpellFor)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.His
 // parts reads what a cohort served in the hours before, part by part.
 func (r *reader) parts(ctx context.Context, s cohort, to time.Time) ([]gate.Counts, error) {
 	const part = gate.HistoryFor / gate.OwnParts
-	m, err := r.t.QueryRange(ctx, servedQuery(s.all(), part), to.Add(part-gate.HistoryFor), to, part)
+	m, err := r.t.QueryRange(ctx, servedQuery(s.longRange(), part), to.Add(part-gate.HistoryFor), to, part)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func (r *reader) peakErrors(ctx context.Context, s cohort, window time.Duration,
 		}
 		w := gate.Spell{Seconds: length.Seconds(), Endpoints: map[string]float64{}}
 		for _, expr := range []string{
-			peakErrorQuery("", s.all(), length, window),
+			peakErrorQuery("", s.longRange(), length, window),
 			peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window),
 		} {
 			v, err := r.t.Query(ctx, expr, at)

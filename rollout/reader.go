@@ -24,6 +24,7 @@ type Telemetry interface {
 type reader struct {
 	t       Telemetry
 	series  map[string]map[string]*gained // by selector and moment, then by labels
+	readAt  map[string]time.Time          // the end of the last read, keyed like series
 	sources map[int64]queryFunc           // by moment
 }
 
@@ -33,7 +34,7 @@ type gained struct {
 }
 
 func newReader(t Telemetry) *reader {
-	return &reader{t: t, series: make(map[string]map[string]*gained), sources: make(map[int64]queryFunc)}
+	return &reader{t: t, series: make(map[string]map[string]*gained), readAt: make(map[string]time.Time), sources: make(map[int64]queryFunc)}
 }
 
 // since returns the values of each selected series at the times from and at. The first
@@ -41,6 +42,9 @@ func newReader(t Telemetry) *reader {
 func (r *reader) since(ctx context.Context, selector string, from, at time.Time) (map[string]*gained, error) {
 	key := promTime(from) + selector
 	all := r.series[key]
+	if r.readAt[key].Equal(at) { // all traffic and endpoints may share their series
+		return all, nil
+	}
 	expr := selector
 	if all == nil {
 		begin, err := r.source(from)(ctx, "last_over_time("+selector+"["+promDuration(lookback)+"])", from)
@@ -65,7 +69,7 @@ func (r *reader) since(ctx context.Context, selector string, from, at time.Time)
 			all[k] = &gained{labels: s.Metric, end: s}
 		}
 	}
-	r.series[key] = all
+	r.series[key], r.readAt[key] = all, at
 	return all, nil
 }
 

@@ -108,7 +108,6 @@ func (s *Service) failing(ctx context.Context, ro api.Rollout, at time.Time) str
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	read := newReader(s.o.Telemetry)
-	// The roll-ups of nodes are there as soon as these export, those of a group later.
 	some := ro.Confirmed[:min(len(ro.Confirmed), maxNamedNodes)]
 	after, err := read.all(ctx, cohort{group: ro.Group, revision: ro.To, nodes: some}, ro.Started, at, [2]float64{})
 	if err != nil || after.Requests < enoughToFail || after.Errors <= after.Requests/2 {

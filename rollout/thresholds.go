@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -78,7 +79,7 @@ func countAbove(h *histogram.FloatHistogram, threshold float64) float64 {
 // finer roll-ups share its bounds.
 func (r *reader) fineness(ctx context.Context, s cohort, window time.Duration, at time.Time) (float64, error) {
 	schema := finest
-	for _, selector := range []string{s.all(), s.endpoints("")} {
+	for _, selector := range slices.Compact([]string{s.all(), s.endpoints("")}) {
 		v, err := r.t.Query(ctx, fmt.Sprintf("sum(last_over_time(%s[%s]))", selector, promDuration(window)), at)
 		if err != nil {
 			return 0, err

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // resolved answers with one latency for each quantile, and with roll-ups of some
@@ -39,12 +41,12 @@ func TestThresholdsAreBoundsOfAllRollups(t *testing.T) {
 		want    [2]float64 // of 0.155 and 0.16
 	}{
 		{nil, [2]float64{0.1621, 0.1621}}, // 2^(-21/8)
-		{map[string]int32{"group:": 3, "endpoint:": 3}, [2]float64{0.1621, 0.1621}},
-		{map[string]int32{"group:": 3, "endpoint:": 2}, [2]float64{0.1768, 0.1768}}, // 2^(-10/4)
-		{map[string]int32{"group:": 1, "endpoint:": 3}, [2]float64{0.1768, 0.1768}}, // 2^(-5/2)
+		{map[string]int32{"node:": 3, "endpoint:": 3}, [2]float64{0.1621, 0.1621}},
+		{map[string]int32{"node:": 3, "endpoint:": 2}, [2]float64{0.1768, 0.1768}}, // 2^(-10/4)
+		{map[string]int32{"node:": 1, "endpoint:": 3}, [2]float64{0.1768, 0.1768}}, // 2^(-5/2)
 	} {
 		r := newReader(resolved{schemas: tc.schemas})
-		got, err := r.thresholds(t.Context(), cohort{group: "g", revision: 1}, time.Minute, time.Now())
+		got, err := r.thresholds(t.Context(), cohort{group: "g", revision: 1, nodes: []binnacle.NodeID{"n1"}}, time.Minute, time.Now())
 		if err != nil || len(got) != 1 {
 			t.Fatalf("thresholds(%v): got %v, %v", tc.schemas, got, err)
 		}
