@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
 // draft is a pushed or edited configuration that is no revision yet.
@@ -27,7 +28,7 @@ type draft struct {
 
 // newDraft checks all of r but the configuration's content.
 func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) {
-	if len(r.Config) > maxConfigBytes {
+	if len(r.Config) > blob.MaxBytes {
 		return nil, tooLarge(len(r.Config))
 	}
 	if len(r.Message) > maxErrorBytes {
@@ -57,7 +58,7 @@ func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) 
 		}
 		d.Source, d.source = api.SourceTemplate, encode(r.Sources)
 	}
-	if n := max(len(d.config), len(d.source)); n > maxConfigBytes {
+	if n := max(len(d.config), len(d.source)); n > blob.MaxBytes {
 		return nil, tooLarge(n)
 	}
 	sum := sha256.Sum256(d.config)
@@ -67,7 +68,7 @@ func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) 
 
 func tooLarge(bytes int) error {
 	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
-		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, maxConfigBytes)
+		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, blob.MaxBytes)
 }
 
 func checkSources(sources api.Sources) error {
@@ -113,9 +114,9 @@ func (s *Service) validate(ctx context.Context, d *draft, dryRun bool) (err erro
 }
 
 // putSource stores the source of d, if it has one.
-func (s *Service) putSource(ctx context.Context, d *draft) (blobRef, error) {
+func (s *Service) putSource(ctx context.Context, d *draft) (blob.Ref, error) {
 	if d.source == nil {
-		return blobRef{}, nil
+		return blob.Ref{}, nil
 	}
-	return s.blobs.put(ctx, d.source)
+	return s.blobs.Put(ctx, d.source)
 }

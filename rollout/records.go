@@ -10,9 +10,10 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
-// Keys in the state. Configurations are kept by their own hash (blobs.go).
+// Keys in the state. Configurations are kept by their own hash (package blob).
 //
 //	rollout/common                   commonRecord
 //	rollout/groups/<group>           groupRecord
@@ -98,10 +99,10 @@ type stepsRecord struct {
 
 type revisionRecord struct {
 	api.Revision
-	Signature string  `json:"signature"`
-	Blob      blobRef `json:"blob"`
+	Signature string   `json:"signature"`
+	Blob      blob.Ref `json:"blob"`
 	// SourceBlob holds what the configuration was made from, if Source is set.
-	SourceBlob blobRef `json:"source_blob,omitzero"`
+	SourceBlob blob.Ref `json:"source_blob,omitzero"`
 }
 
 // orderRecord holds the orders for a single node.

@@ -1,19 +1,13 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/prometheus/prometheus/promql"
-
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 const (
@@ -23,8 +17,6 @@ const (
 	reportSettle = 10 * time.Second
 	// reportGiveUp is when a report that could not be made is left.
 	reportGiveUp = time.Hour
-	// maxReportEndpoints bounds the lines of a report.
-	maxReportEndpoints = 100
 )
 
 // report writes the reports of rollouts that have ended.
@@ -82,31 +74,9 @@ func (s *Service) writeReport(ctx context.Context, r *rollout) error {
 	ro := r.rec.clone().Rollout
 	s.mu.Unlock()
 	from, to, _ := reportWindow(ro)
-	rep := api.RolloutReport{BeforeFrom: ro.Started.Add(-baselineFor), BeforeTo: ro.Started, AfterFrom: from, AfterTo: to}
-	before, err := s.readWindow(ctx, cohort{group: ro.Group, revision: ro.From}, rep.BeforeFrom, rep.BeforeTo)
+	rep, err := measure.Report(ctx, s.o.Telemetry, ro, from, to)
 	if err != nil {
 		return err
-	}
-	after, err := s.readWindow(ctx, cohort{group: ro.Group, revision: ro.To}, rep.AfterFrom, rep.AfterTo)
-	if err != nil {
-		return err
-	}
-	rep.All = api.ReportLine{Before: before[""], After: after[""]}
-	names := slices.Collect(maps.Keys(before))
-	for name := range after {
-		if _, ok := before[name]; !ok {
-			names = append(names, name)
-		}
-	}
-	busy := func(name string) float64 { return before[name].Requests + after[name].Requests }
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(busy(b), busy(a)), strings.Compare(a, b)) })
-	for _, name := range names {
-		if name != "" && busy(name) > 0 && len(rep.Endpoints) < maxReportEndpoints {
-			rep.Endpoints = append(rep.Endpoints, api.ReportLine{Endpoint: name, Before: before[name], After: after[name]})
-		}
-	}
-	if rep.All.Before.Requests == 0 || rep.All.After.Requests == 0 {
-		rep.Note = "a window without requests compares nothing"
 	}
 	s.changes.Lock()
 	defer s.changes.Unlock()
@@ -126,110 +96,4 @@ func summaryLine(r api.ReportSide) string {
 		line += fmt.Sprintf(", p50 %.3g ms, p99 %.3g ms", 1e3**r.P50, 1e3**r.P99)
 	}
 	return line
-}
-
-// readWindow reads a window by endpoint, and "" for all traffic.
-func (s *Service) readWindow(ctx context.Context, of cohort, from, to time.Time) (map[string]api.ReportSide, error) {
-	r := newReader(s.o.Telemetry)
-	all, err := r.all(ctx, of, from, to, [2]float64{})
-	if err != nil {
-		return nil, err
-	}
-	ends, err := r.endpoints(ctx, of, from, to, nil)
-	if err != nil {
-		return nil, err
-	}
-	ends[""] = all
-	out := make(map[string]api.ReportSide, len(ends))
-	for name, t := range ends {
-		summary := api.ReportSide{Requests: t.Requests, Errors: t.Errors, ClientErrors: t.Client}
-		if t.Requests > 0 {
-			ratio := t.Errors / t.Requests
-			summary.ErrorRatio = &ratio
-		}
-		out[name] = summary
-	}
-	window := promDuration(max(to.Sub(from), time.Second))
-	for _, q := range []struct {
-		quantile float64
-		set      func(*api.ReportSide, *float64)
-	}{
-		{0.5, func(r *api.ReportSide, v *float64) { r.P50 = v }},
-		{0.99, func(r *api.ReportSide, v *float64) { r.P99 = v }},
-	} {
-		for _, expr := range []string{
-			fmt.Sprintf(`histogram_quantile(%g, sum(increase(%s[%s])))`, q.quantile, of.all(), window),
-			fmt.Sprintf(`histogram_quantile(%g, sum by (%s, %s) (increase(%s[%s])))`, q.quantile, labelMethod, labelRoute, of.endpoints(""), window),
-		} {
-			v, err := s.o.Telemetry.Query(ctx, expr, to)
-			if err != nil {
-				return nil, err
-			}
-			setQuantiles(out, v, q.set)
-		}
-	}
-	return out, nil
-}
-
-func setQuantiles(out map[string]api.ReportSide, v promql.Vector, set func(*api.ReportSide, *float64)) {
-	for _, x := range v {
-		name := endpointName(x.Metric)
-		summary, ok := out[name]
-		if !ok || summary.Requests == 0 || x.F != x.F || name == "" && !x.Metric.IsEmpty() {
-			continue
-		}
-		value := x.F
-		set(&summary, &value)
-		out[name] = summary
-	}
-}
-
-// trafficOf reads what the endpoints of a group served, whatever the revision, in
-// a window.
-func (s *Service) trafficOf(ctx context.Context, g binnacle.Group, from, to time.Time) (map[string]api.Traffic, error) {
-	window := promDuration(to.Sub(from))
-	selector := fmt.Sprintf(`%s{group=%q}`, binnacle.RollupEndpoint, g)
-	by := labelMethod + ", " + labelRoute
-	v, err := s.o.Telemetry.Query(ctx, fmt.Sprintf(`histogram_count(sum by (%s, %s) (increase(%s[%s])))`, by, binnacle.LabelOutcome, selector, window), to)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[string]api.Traffic)
-	for _, x := range v {
-		name := endpointName(x.Metric)
-		if name == "" {
-			continue
-		}
-		t := out[name]
-		t.Requests += x.F
-		if x.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String() {
-			t.ErrorRatio += x.F // a count, until all are in
-		}
-		out[name] = t
-	}
-	for name, t := range out {
-		t.RequestsPerSecond = t.Requests / to.Sub(from).Seconds()
-		if t.Requests > 0 {
-			t.ErrorRatio /= t.Requests
-		}
-		out[name] = t
-	}
-	// The steps of the window are five minutes apart, and the newest may be as old.
-	seen := `timestamp(histogram_count(sum by (%s) (rate(%s[%s]))) > 0)`
-	for _, expr := range []string{
-		fmt.Sprintf(`max_over_time((`+seen+`)[%s:5m])`, by, selector, "5m", window),
-		fmt.Sprintf(seen, by, selector, "1m"),
-	} {
-		v, err := s.o.Telemetry.Query(ctx, expr, to)
-		if err != nil {
-			return nil, err
-		}
-		for _, x := range v {
-			if t, ok := out[endpointName(x.Metric)]; ok && t.Requests > 0 {
-				t.LastSeen = time.Unix(int64(x.F), 0).UTC()
-				out[endpointName(x.Metric)] = t
-			}
-		}
-	}
-	return out, nil
 }

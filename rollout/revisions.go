@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/blob"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -110,7 +111,7 @@ func refusal(faults []api.Fault) *api.Problem {
 // adds to the same transaction. The caller holds s.changes.
 func (s *Service) storeRevision(ctx context.Context, d *draft, with func(*change, binnacle.Revision)) (api.Revision, error) {
 	g, rev := d.Group, d.Revision
-	blob, err := s.blobs.put(ctx, d.config)
+	ref, err := s.blobs.Put(ctx, d.config)
 	if err != nil {
 		return api.Revision{}, err
 	}
@@ -139,7 +140,7 @@ func (s *Service) storeRevision(ctx context.Context, d *draft, with func(*change
 		for _, r := range old {
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
-		record := revisionRecord{Revision: rev, Signature: api.SignRevision(s.o.Key, s.o.Cluster, g, rev.RevisionRef), Blob: blob, SourceBlob: source}
+		record := revisionRecord{Revision: rev, Signature: api.SignRevision(s.o.Key, s.o.Cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source}
 		c.put(groupKey(g), l.version, group, func(version int64) { l.group, l.version = group, version })
 		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
 			l.revisions = slices.DeleteFunc(l.revisions, func(r *revisionData) bool { return slices.Contains(old, r) })
@@ -189,22 +190,22 @@ func (s *Service) beyondHistoryLocked(g binnacle.Group, l *line) []*revisionData
 // the same. What fails stays behind and harms nobody.
 func (s *Service) dropBlobs(ctx context.Context, old ...*revisionData) {
 	for _, r := range old {
-		for _, blob := range []blobRef{r.Blob, r.SourceBlob} {
-			if blob.Chunks == 0 || s.blobInUse(blob) {
+		for _, ref := range []blob.Ref{r.Blob, r.SourceBlob} {
+			if ref.Chunks == 0 || s.blobInUse(ref) {
 				continue
 			}
-			if err := s.o.Store.Txn(context.WithoutCancel(ctx), nil, blob.drop()); err != nil {
+			if err := s.blobs.Delete(context.WithoutCancel(ctx), ref); err != nil {
 				s.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
 			}
 		}
 	}
 }
 
-func (s *Service) blobInUse(blob blobRef) bool {
+func (s *Service) blobInUse(ref blob.Ref) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.lines {
-		if slices.ContainsFunc(l.revisions, func(r *revisionData) bool { return r.Blob == blob || r.SourceBlob == blob }) {
+		if slices.ContainsFunc(l.revisions, func(r *revisionData) bool { return r.Blob == ref || r.SourceBlob == ref }) {
 			return true
 		}
 	}
@@ -272,11 +273,8 @@ func (s *Service) revision(g binnacle.Group, n binnacle.Revision) (*revisionData
 }
 
 // readBlob returns the configuration or the source of r.
-func (s *Service) readBlob(ctx context.Context, r *revisionData, blob blobRef) ([]byte, error) {
-	data, err := s.blobs.get(ctx, blob)
-	if err == nil {
-		data, err = decompress(data)
-	}
+func (s *Service) readBlob(ctx context.Context, r *revisionData, ref blob.Ref) ([]byte, error) {
+	data, err := s.blobs.Get(ctx, ref)
 	if err != nil {
 		return nil, fmt.Errorf("revision %d of group %s: %w", r.Number, r.Group, err)
 	}
@@ -332,7 +330,7 @@ func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, group
 	if found == nil {
 		return nil, nil, notFound("no revision has the hash %.80q", sha)
 	}
-	gzipped, err = s.blobs.get(ctx, found.Blob)
+	gzipped, err = s.blobs.Gzipped(ctx, found.Blob)
 	if err != nil {
 		return nil, nil, fmt.Errorf("configuration %.12s: %w", sha, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout/gate"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // Strategies of a rollout.
@@ -67,8 +68,8 @@ type rolloutRecord struct {
 	Lost    map[binnacle.NodeID]string `json:"lost,omitempty"`
 	// Gate is what the gate of the step remembers, Baseline what served before
 	// it. Neither is changed, only replaced.
-	Gate     *gate.State `json:"gate,omitempty"`
-	Baseline *baseline   `json:"baseline,omitempty"`
+	Gate     *gate.State       `json:"gate,omitempty"`
+	Baseline *measure.Baseline `json:"baseline,omitempty"`
 	// Restart is the one under way, of strategy "restart", and Restarted are the
 	// nodes that had theirs.
 	Restart   *nodeRestart `json:"turn,omitempty"`

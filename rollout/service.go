@@ -25,6 +25,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/blob"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 	"github.com/binnacle-project/binnacle/rollout/validate"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -50,6 +52,12 @@ type Bakes interface {
 type GossipPlans interface {
 	GossipPlan() api.GossipPlan
 }
+
+// Telemetry evaluates PromQL. Gates, diffs and reports read the roll-ups through it.
+type Telemetry = measure.Telemetry
+
+// Sources is an optional interface of a Telemetry that spans several stores.
+type Sources = measure.Sources
 
 // Options configure a Service. All but GatewayBinary, Gossip, Log and Metrics must be
 // set.
@@ -92,7 +100,7 @@ type Service struct {
 	o         Options
 	log       *slog.Logger
 	m         serviceMetrics
-	blobs     *blobs
+	blobs     *blob.Store
 	validator *validate.Validator
 
 	// edits lets one edit at a time read, validate and store. It is taken before changes.
@@ -183,7 +191,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		o:         o,
 		follower:  o.Store.Follow(keyAll),
 		log:       o.Log.With("component", "rollout"),
-		blobs:     newBlobs(o.Store, o.Metrics),
+		blobs:     blob.NewStore(o.Store, o.Metrics),
 		validator: validate.New(o.GatewayBinary),
 		lines:     make(map[binnacle.Group]*line),
 		nodes:     make(map[binnacle.NodeID]*node),

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // allView is the input for deciding the next state of an all-at-once rollout.
@@ -107,13 +108,12 @@ func (s *Service) failing(ctx context.Context, ro api.Rollout, at time.Time) str
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	read := newReader(s.o.Telemetry)
-	some := ro.Confirmed[:min(len(ro.Confirmed), maxNamedNodes)]
-	after, err := read.all(ctx, cohort{group: ro.Group, revision: ro.To, nodes: some}, ro.Started, at, [2]float64{})
+	some := measure.Sample(ro.Confirmed)
+	after, err := measure.Tally(ctx, s.o.Telemetry, measure.Cohort{Group: ro.Group, Revision: ro.To, Nodes: some}, ro.Started, at)
 	if err != nil || after.Requests < enoughToFail || after.Errors <= after.Requests/2 {
 		return ""
 	}
-	before, err := read.all(ctx, cohort{group: ro.Group, revision: ro.From, nodes: some}, ro.Started.Add(-time.Minute), ro.Started, [2]float64{})
+	before, err := measure.Tally(ctx, s.o.Telemetry, measure.Cohort{Group: ro.Group, Revision: ro.From, Nodes: some}, ro.Started.Add(-time.Minute), ro.Started)
 	if err != nil || before.Requests > 0 && after.Errors/after.Requests <= 2*before.Errors/before.Requests {
 		return ""
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/rollout/gate"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // A rolling restart goes through the nodes of a group. Each drains, is idle or
@@ -200,7 +201,7 @@ func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at ti
 		c.editRollout(r, func(rec *rolloutRecord) {
 			rec.Confirmed = insertSorted(rec.Confirmed, t.Node)
 			rec.Pending, rec.Restart, rec.Reason = []binnacle.NodeID{}, nil, ""
-			rec.Gate, rec.Baseline = &gate.State{}, &baseline{}
+			rec.Gate, rec.Baseline = &gate.State{}, &measure.Baseline{}
 			rec.Restarted = append(slices.Clone(rec.Restarted), restarted{t.Node, at})
 		})
 	default:
@@ -267,13 +268,9 @@ func (s *Service) countServed(ctx context.Context, g binnacle.Group, t *nodeRest
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	v, err := s.o.Telemetry.Query(ctx, fmt.Sprintf(`histogram_count(sum(%s{group=%q,instance=%q}))`, binnacle.RollupNode, g, t.Node), at)
+	served, err := measure.NodeRequests(ctx, s.o.Telemetry, g, t.Node, at)
 	if err != nil {
 		return
-	}
-	served := 0.0
-	for _, x := range v {
-		served += x.F
 	}
 	if t.Still.IsZero() || served != t.Served {
 		t.Served, t.Still = served, at
@@ -281,20 +278,20 @@ func (s *Service) countServed(ctx context.Context, g binnacle.Group, t *nodeRest
 }
 
 // questionOfRestart compares the node that was restarted last with the rest.
-func questionOfRestart(rec rolloutRecord, alive []binnacle.NodeID, at time.Time) (question, bool) {
+func questionOfRestart(rec rolloutRecord, alive []binnacle.NodeID, at time.Time) (measure.Experiment, bool) {
 	if len(rec.Restarted) == 0 || rec.Gate == nil {
-		return question{}, false
+		return measure.Experiment{}, false
 	}
 	last := rec.Restarted[len(rec.Restarted)-1]
-	q := question{
-		Canary:  cohort{group: rec.Group, revision: rec.To, nodes: []binnacle.NodeID{last.Node}},
-		Control: cohort{group: rec.Group, revision: rec.To},
+	q := measure.Experiment{
+		Canary:  measure.Cohort{Group: rec.Group, Revision: rec.To, Nodes: []binnacle.NodeID{last.Node}},
+		Control: measure.Cohort{Group: rec.Group, Revision: rec.To},
 		From:    last.At, At: at, ByNode: true,
 	}
 	for _, id := range alive {
 		if id != last.Node && (rec.Restart == nil || rec.Restart.Node != id) {
-			q.Control.nodes = append(q.Control.nodes, id)
+			q.Control.Nodes = append(q.Control.Nodes, id)
 		}
 	}
-	return q, len(q.Control.nodes) > 0 && q.Control.named()
+	return q, len(q.Control.Nodes) > 0 && q.Control.Named()
 }

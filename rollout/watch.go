@@ -3,11 +3,12 @@ package rollout
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/rollout/gate"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 const (
@@ -31,7 +32,7 @@ type watcher struct {
 // after a restart.
 type watched struct {
 	since time.Time // the begin of the bake
-	*reader
+	*measure.Reader
 	stored time.Time
 	warned bool
 }
@@ -104,13 +105,13 @@ func (w *watcher) evaluate(ctx context.Context, r *rollout) {
 	}
 	known := w.readers[r.number]
 	if known == nil || !known.since.Equal(q.From) {
-		known = &watched{since: q.From, reader: newReader(s.o.Telemetry)}
+		known = &watched{since: q.From, Reader: measure.NewReader(s.o.Telemetry)}
 		w.readers[r.number] = known
 	}
 	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
-	g, base := rec.Gate.Clone(), rec.Baseline
-	v, err := known.judge(ctx, q, g, &base)
+	g := rec.Gate.Clone()
+	v, base, err := known.Judge(ctx, q, g, rec.Baseline)
 	if err != nil {
 		if ctx.Err() == nil && !known.warned {
 			known.warned = true
@@ -142,7 +143,7 @@ func (w *watcher) evaluate(ctx context.Context, r *rollout) {
 		if r.rec.Lost == nil {
 			r.rec.Lost = make(map[binnacle.NodeID]string)
 		}
-		for _, id := range q.Canary.nodes {
+		for _, id := range q.Canary.Nodes {
 			r.rec.Lost[id] = "after its restart it is worse than the rest: " + v.Reason
 		}
 	}
@@ -154,43 +155,9 @@ func (w *watcher) evaluate(ctx context.Context, r *rollout) {
 	s.wakeRun()
 }
 
-// judge reads the evidence and has the gate judge it.
-func (r *reader) judge(ctx context.Context, q question, g *gate.State, base **baseline) (api.Verdict, error) {
-	if *base == nil {
-		b, slow, err := readBaseline(ctx, r, q)
-		if err != nil {
-			return api.Verdict{}, err
-		}
-		*base, g.Slow = &b, slow
-	}
-	l, err := readCohorts(ctx, r, q, **base, g.Slow)
-	if err != nil {
-		return api.Verdict{}, err
-	}
-	if _, ok := g.Slow[""]; !ok && !q.Before && l.All.Control.Requests >= gate.EnoughRequests {
-		// Nothing was served before: what slow means is taken from the control
-		// so far, and latency compared from here on.
-		slow, err := r.thresholds(ctx, q.Control, q.At.Sub(q.From), q.At)
-		if err != nil {
-			return api.Verdict{}, err
-		}
-		if s, ok := slow[""]; ok {
-			g.Slow = map[string][2]float64{"": s}
-		}
-	}
-	v := g.Judge(l)
-	q.annotate(&v)
-	found, err := r.saturation(ctx, q, l)
-	if err != nil {
-		return api.Verdict{}, err
-	}
-	saturate(&v, found)
-	return v, nil
-}
-
 // questionOf says what the gate of a rollout asks now.
-func questionOf(rec rolloutRecord, alive []binnacle.NodeID, ahead map[binnacle.NodeID]bool, at time.Time) (question, bool) {
-	var q question
+func questionOf(rec rolloutRecord, alive []binnacle.NodeID, ahead map[binnacle.NodeID]bool, at time.Time) (measure.Experiment, bool) {
+	var q measure.Experiment
 	if rec.Strategy == StrategyRestart {
 		return questionOfRestart(rec, alive, at)
 	}
@@ -198,20 +165,20 @@ func questionOf(rec rolloutRecord, alive []binnacle.NodeID, ahead map[binnacle.N
 	if step.State != api.StepBaking && step.State != api.StepAsking {
 		return q, false
 	}
-	q = question{
-		Canary:  cohort{group: rec.Group, revision: rec.To},
-		Control: cohort{group: rec.Group, revision: rec.From},
+	q = measure.Experiment{
+		Canary:  measure.Cohort{Group: rec.Group, Revision: rec.To},
+		Control: measure.Cohort{Group: rec.Group, Revision: rec.From},
 		From:    step.BakeStarted, At: at, Before: rec.Gate.Before,
-		Baseline:   cohort{group: rec.Group, revision: rec.From},
+		Baseline:   measure.Cohort{Group: rec.Group, Revision: rec.From},
 		BaselineTo: rec.Started,
 	}
 	if q.Before {
 		// The nodes of the step alone, and their minutes just before it.
-		q.Canary.nodes = slices.Sorted(slices.Values(step.Added))
-		q.Baseline.nodes = q.Canary.nodes
+		q.Canary.Nodes = slices.Sorted(slices.Values(step.Added))
+		q.Baseline.Nodes = q.Canary.Nodes
 		q.BaselineTo = step.Started
 	} else {
-		q.Canary.nodes = slices.Sorted(func(yield func(binnacle.NodeID) bool) {
+		q.Canary.Nodes = slices.Sorted(func(yield func(binnacle.NodeID) bool) {
 			for id := range ahead {
 				if !yield(id) {
 					return
@@ -220,11 +187,11 @@ func questionOf(rec rolloutRecord, alive []binnacle.NodeID, ahead map[binnacle.N
 		})
 		for _, id := range alive {
 			if !ahead[id] {
-				q.Control.nodes = append(q.Control.nodes, id)
+				q.Control.Nodes = append(q.Control.Nodes, id)
 			}
 		}
 	}
-	q.BaselineFrom = q.BaselineTo.Add(-baselineFor)
+	q.BaselineFrom = q.BaselineTo.Add(-measure.BaselineFor)
 	return q, true
 }
 
@@ -253,4 +220,28 @@ func (s *Service) publishBakes() {
 			s.baking[g] = true
 		}
 	}
+}
+
+// hold makes a gate inconclusive after a look that failed, so that its step does
+// not pass on an earlier verdict. seen is the rollout as that look found it.
+func (s *Service) hold(r *rollout, seen rolloutRecord, cause error) {
+	defer s.wakeRun()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.rec.Gate != seen.Gate || r.rec.State.Ended() || seen.Strategy != StrategySteps {
+		return
+	}
+	v := api.Verdict{At: now()}
+	if last := r.rec.Steps[r.rec.Step].Verdict; last != nil {
+		v = *last
+	}
+	// A look joins the errors of its queries, which all say the same.
+	reason, _, _ := strings.Cut("the telemetry cannot be read: "+cause.Error(), "\n")
+	if v.Result == api.VerdictFail || v.Reason == reason {
+		return
+	}
+	v.Result, v.Reason = api.VerdictInconclusive, reason
+	r.rec.Steps = slices.Clone(r.rec.Steps) // a clone that is being encoded may share it
+	r.rec.Steps[r.rec.Step].Verdict = &v
+	r.unstored = true
 }

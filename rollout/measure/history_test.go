@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"log/slog"
@@ -72,8 +72,8 @@ func TestHistory(t *testing.T) {
 		}
 	}
 
-	r := newReader(s)
-	h, err := r.history(t.Context(), cohort{group: "edge", revision: 3, nodes: []binnacle.NodeID{"n1"}}, to)
+	r := NewReader(s)
+	h, err := r.history(t.Context(), Cohort{Group: "edge", Revision: 3, Nodes: []binnacle.NodeID{"n1"}}, to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestHistory(t *testing.T) {
 		t.Errorf("share of errors %.4f; want 0.005: another revision is no part of it, nor what was limited", all.Share())
 	}
 	for node, want := range map[binnacle.NodeID][2]float64{"n1": {0.008, 0.01}, "n2": {0, 0}} {
-		got, err := r.own(t.Context(), cohort{group: "edge", revision: 3, nodes: []binnacle.NodeID{node}}, to)
+		got, err := r.ownErrorRate(t.Context(), Cohort{Group: "edge", Revision: 3, Nodes: []binnacle.NodeID{node}}, to)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +99,7 @@ func TestHistory(t *testing.T) {
 	}
 
 	// Another group, and a revision that nobody had: too little, and it is said.
-	for _, of := range []cohort{{group: "other", revision: 3}, {group: "edge", revision: 9}} {
+	for _, of := range []Cohort{{Group: "other", Revision: 3}, {Group: "edge", Revision: 9}} {
 		h, err := r.history(t.Context(), of, to)
 		if err != nil {
 			t.Fatal(err)

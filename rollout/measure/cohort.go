@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"fmt"
@@ -27,21 +27,22 @@ const (
 	labelStatus = "http_response_status_code"
 )
 
-// cohort is one side of a comparison: nodes of a group that run a revision.
-type cohort struct {
-	group    binnacle.Group
-	revision binnacle.Revision
-	nodes    []binnacle.NodeID // all of the revision if there are too many, or none
+// Cohort is one side of a comparison: nodes of a group that run a revision.
+type Cohort struct {
+	Group    binnacle.Group
+	Revision binnacle.Revision
+	Nodes    []binnacle.NodeID // all of the revision if there are too many, or none
 }
 
-func (s cohort) named() bool { return len(s.nodes) > 0 && len(s.nodes) <= maxNamedNodes }
+// Named reports whether queries select the cohort by its nodes, not only by revision.
+func (s Cohort) Named() bool { return len(s.Nodes) > 0 && len(s.Nodes) <= maxNamedNodes }
 
 // all selects roll-ups that add up to all of the cohort's traffic. They are written
 // without delay, so they can be compared with other cohorts and with single endpoints.
 // The roll-up by endpoint includes the requests that matched no route.
-func (s cohort) all() string {
-	if s.named() {
-		return fmt.Sprintf(`%s{group=%q,revision="%d",instance=~%q}`, binnacle.RollupNode, s.group, s.revision, alternatives(s.nodes))
+func (s Cohort) all() string {
+	if s.Named() {
+		return fmt.Sprintf(`%s{group=%q,revision="%d",instance=~%q}`, binnacle.RollupNode, s.Group, s.Revision, alternatives(s.Nodes))
 	}
 	return s.endpoints("")
 }
@@ -49,22 +50,22 @@ func (s cohort) all() string {
 // longRange is like all, but selects fewer series, for error rates over minutes or
 // hours. Its counts are not comparable with others: the group's roll-up is smoothed
 // and lags 11 seconds or more.
-func (s cohort) longRange() string {
-	if s.named() {
+func (s Cohort) longRange() string {
+	if s.Named() {
 		return s.all()
 	}
-	return fmt.Sprintf(`%s{group=%q,revision="%d"}`, binnacle.RollupGroup, s.group, s.revision)
+	return fmt.Sprintf(`%s{group=%q,revision="%d"}`, binnacle.RollupGroup, s.Group, s.Revision)
 }
 
 // endpoints selects the roll-up by endpoint, which has no node label.
-func (s cohort) endpoints(more string) string {
-	return fmt.Sprintf(`%s{group=%q,revision="%d"%s}`, binnacle.RollupEndpoint, s.group, s.revision, more)
+func (s Cohort) endpoints(more string) string {
+	return fmt.Sprintf(`%s{group=%q,revision="%d"%s}`, binnacle.RollupEndpoint, s.Group, s.Revision, more)
 }
 
 // statuses selects the raw series that tell client errors apart.
-func (s cohort) statuses() string {
-	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q,%s=~"401|403|404"}`, rawServer, s.group,
-		alternatives(s.nodes[:min(len(s.nodes), maxNamedNodes)]), binnacle.ServiceAgent, labelStatus)
+func (s Cohort) statuses() string {
+	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q,%s=~"401|403|404"}`, rawServer, s.Group,
+		alternatives(Sample(s.Nodes)), binnacle.ServiceAgent, labelStatus)
 }
 
 // alternatives is a regular expression for ids, which hold no special character
@@ -79,8 +80,12 @@ func alternatives(ids []binnacle.NodeID) string {
 
 // increaseQuery is PromQL for what a cumulative series gained from a moment to
 // the time of the query, exactly, where increase() would extrapolate.
-func increaseQuery(by, selector string, from time.Time) string {
-	return fmt.Sprintf("sum by (%s) (%[2]s - (last_over_time(%[2]s[%[3]s] @ %[4]s) or %[2]s * 0))", by, selector, promDuration(lookback), promTime(from))
+func increaseQuery(by, selector string, from, to time.Time) string {
+	end := selector
+	if !to.IsZero() {
+		end += " @ " + promTime(to)
+	}
+	return fmt.Sprintf("sum by (%s) (%s - (last_over_time(%s[%s] @ %s) or %[2]s * 0))", by, end, selector, promDuration(lookback), promTime(from))
 }
 
 func promDuration(d time.Duration) string { return fmt.Sprintf("%ds", int64(d.Seconds())) }
@@ -88,23 +93,17 @@ func promTime(t time.Time) string         { return fmt.Sprintf("%.3f", float64(t
 
 // query returns the cohort's PromQL for a comparison. If to is set, the window ends
 // then.
-func (s cohort) query(c *api.Comparison, from, to time.Time) string {
+func (s Cohort) query(c *api.Comparison, from, to time.Time) string {
 	selector := s.all()
 	switch {
 	case c.Endpoint != "":
 		method, route, _ := strings.Cut(c.Endpoint, " ")
 		selector = s.endpoints(fmt.Sprintf(`,%s=%q,%s=%q`, labelMethod, method, labelRoute, route))
-	case gate.OfStatus(c.What) && len(s.nodes) > 0:
-		return fixed(increaseQuery(labelStatus, s.statuses(), from), s.statuses(), to)
+	case gate.OfStatus(c.What) && len(s.Nodes) > 0:
+		return increaseQuery(labelStatus, s.statuses(), from, to)
 	}
-	return fixed(increaseQuery(binnacle.LabelOutcome, selector, from), selector, to)
+	return increaseQuery(binnacle.LabelOutcome, selector, from, to)
 }
 
-// fixed pins the end of a query's window to the time to.
-func fixed(query, selector string, to time.Time) string {
-	if to.IsZero() {
-		return query
-	}
-	at := selector + " @ " + promTime(to)
-	return strings.NewReplacer("("+selector+" - (", "("+at+" - (", "or "+selector+" * 0", "or "+at+" * 0").Replace(query)
-}
+// Sample returns as many of the nodes as a query can name.
+func Sample(ids []binnacle.NodeID) []binnacle.NodeID { return ids[:min(len(ids), maxNamedNodes)] }

@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"context"
@@ -45,8 +45,8 @@ func TestThresholdsAreBoundsOfAllRollups(t *testing.T) {
 		{map[string]int32{"node:": 3, "endpoint:": 2}, [2]float64{0.1768, 0.1768}}, // 2^(-10/4)
 		{map[string]int32{"node:": 1, "endpoint:": 3}, [2]float64{0.1768, 0.1768}}, // 2^(-5/2)
 	} {
-		r := newReader(resolved{schemas: tc.schemas})
-		got, err := r.thresholds(t.Context(), cohort{group: "g", revision: 1, nodes: []binnacle.NodeID{"n1"}}, time.Minute, time.Now())
+		r := NewReader(resolved{schemas: tc.schemas})
+		got, err := r.thresholds(t.Context(), Cohort{Group: "g", Revision: 1, Nodes: []binnacle.NodeID{"n1"}}, time.Minute, time.Now())
 		if err != nil || len(got) != 1 {
 			t.Fatalf("thresholds(%v): got %v, %v", tc.schemas, got, err)
 		}
@@ -63,10 +63,10 @@ func TestThresholdsAreBoundsOfAllRollups(t *testing.T) {
 			fine.PositiveBuckets = append(fine.PositiveBuckets, float64(r.IntN(5)))
 		}
 		v := 0.001 + r.Float64()
-		for schema, fineness := range map[int32]float64{3: 8, 2: 4, 1: 2} {
-			threshold := snap(v, fineness)
+		for schema, resolution := range map[int32]float64{3: 8, 2: 4, 1: 2} {
+			threshold := roundUpToBucket(v, resolution)
 			if threshold < v*0.999999 {
-				t.Fatalf("snap(%g, %g): got %g, less", v, fineness, threshold)
+				t.Fatalf("snap(%g, %g): got %g, less", v, resolution, threshold)
 			}
 			want := countAbove(fine, threshold)
 			coarse := fine.Copy()

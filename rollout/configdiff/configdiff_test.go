@@ -1,4 +1,4 @@
-package rollout
+package configdiff
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ func TestDiffConfigs(t *testing.T) {
 		{"endpoint": "/same", "method": "get"},
 		{"endpoint": "/users/{id}", "method": "POST", "timeout": "1s", "backend": [{"host": ["http://b"], "url_pattern": "/x"}, {"host": ["http://c"]}]},
 		{"endpoint": "new"}]}`
-	ends, service, err := diffConfigs([]byte(before), []byte(after))
+	ends, service, err := JSON([]byte(before), []byte(after))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,13 +44,13 @@ service
   /extra_config/telemetry~1logging:  > {}
   /timeout: "2s" > "3s"`
 	if strings.Join(got, "\n") != want {
-		t.Errorf("diffConfigs: got\n%s\nwant\n%s", strings.Join(got, "\n"), want)
+		t.Errorf("JSON: got\n%s\nwant\n%s", strings.Join(got, "\n"), want)
 	}
-	ends, service, err = diffConfigs([]byte(before), []byte(before))
+	ends, service, err = JSON([]byte(before), []byte(before))
 	if err != nil || len(ends)+len(service) != 0 || ends == nil || service == nil {
 		t.Errorf("no difference: %v, %v, %v; want two empty lists", ends, service, err)
 	}
-	if _, _, err := diffConfigs([]byte(before), []byte("worker_processes 1;")); err == nil {
+	if _, _, err := JSON([]byte(before), []byte("worker_processes 1;")); err == nil {
 		t.Error("what is not JSON was compared")
 	}
 }
@@ -58,8 +58,8 @@ service
 func TestDiffLines(t *testing.T) {
 	f := func(before, after, want string) {
 		t.Helper()
-		if got := diffLines(before, after); got != want {
-			t.Errorf("diffLines(%q, %q): got\n%s\nwant\n%s", before, after, got, want)
+		if got := Lines(before, after); got != want {
+			t.Errorf("Lines(%q, %q): got\n%s\nwant\n%s", before, after, got, want)
 		}
 	}
 	f("a\nb", "a\nb", "")
@@ -71,10 +71,10 @@ func TestDiffLines(t *testing.T) {
 func FuzzDiffConfigs(f *testing.F) {
 	f.Add([]byte(`{"endpoints": [{"endpoint": "/a"}]}`), []byte(`{"Endpoints": [null, 1, {"method": 3}]}`))
 	f.Fuzz(func(t *testing.T, a, b []byte) {
-		ends, service, err := diffConfigs(a, b)
+		ends, service, err := JSON(a, b)
 		if err == nil && string(a) == string(b) && len(ends)+len(service) > 0 {
 			t.Fatalf("%q differs from itself: %+v, %+v", a, ends, service)
 		}
-		diffLines(string(a), string(b))
+		Lines(string(a), string(b))
 	})
 }

@@ -1,126 +1,37 @@
-package rollout
+// Package configdiff compares two gateway configurations: JSON by endpoint and field,
+// and any other text by line. Results are bounded, so that a page can show them.
+package configdiff
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 const (
-	// trafficFor is the window of the traffic beside a diff.
-	trafficFor = 24 * time.Hour
 	// maxDiffValue bounds a value that is shown.
 	maxDiffValue = 200
 	// maxDiffFields bounds the fields shown of one endpoint or of the service.
 	maxDiffFields = 100
 )
 
-// Diff compares two revisions of a group, with the traffic of the endpoints that
-// differ. A from of 0 means what the group should run, a to of 0 its newest
-// revision.
-func (s *Service) Diff(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (api.Diff, error) {
-	if err := s.CheckGroup(g); err != nil {
-		return api.Diff{}, err
-	}
-	s.mu.Lock()
-	l := s.lines[g]
-	if l == nil || len(l.revisions) == 0 {
-		s.mu.Unlock()
-		return api.Diff{}, notFound("group %s has no revisions to compare", g)
-	}
-	if from == 0 {
-		from = l.desired.Number
-	}
-	if to == 0 {
-		to = l.revisions[len(l.revisions)-1].Number
-	}
-	s.mu.Unlock()
-	_, raw, err := s.Revision(ctx, g, to)
-	if err != nil {
-		return api.Diff{}, err
-	}
-	return s.diff(ctx, g, from, to, raw)
-}
-
-// DiffConfig compares what the group should run with a configuration, which need
-// be no revision.
-func (s *Service) DiffConfig(ctx context.Context, g binnacle.Group, raw []byte) (api.Diff, error) {
-	if err := s.CheckGroup(g); err != nil {
-		return api.Diff{}, err
-	}
-	s.mu.Lock()
-	from, format := binnacle.Revision(0), formatKrakenD
-	if l := s.lines[g]; l != nil {
-		from, format = l.desired.Number, l.group.Format
-	}
-	s.mu.Unlock()
-	if format == formatKrakenD {
-		if source, err := krakendfile.NewSource("", raw); err == nil { // else it is compared by lines
-			raw = source.JSON
-		}
-	}
-	return s.diff(ctx, g, from, 0, raw)
-}
-
-// diff compares revision from of a group with raw. A from of 0 is each node's
-// own file: all of raw is new then.
-func (s *Service) diff(ctx context.Context, g binnacle.Group, from, to binnacle.Revision, raw []byte) (api.Diff, error) {
-	at := now()
-	d := api.Diff{Group: g, From: from, To: to, TrafficFrom: at.Add(-trafficFor), TrafficTo: at}
-	old := []byte("{}")
-	if from > 0 {
-		var err error
-		if _, old, err = s.Revision(ctx, g, from); err != nil {
-			return d, err
-		}
-	} else {
-		d.Note = "the group runs each node's own file, which the manager does not know: everything is shown as added"
-	}
-	var fault error
-	if d.Endpoints, d.Service, fault = diffConfigs(old, raw); fault != nil {
-		// Not JSON, as of a group of another format: by lines.
-		d.Endpoints, d.Service = []api.EndpointDiff{}, []api.FieldDiff{}
-		d.Lines = diffLines(string(old), string(raw))
-		return d, nil
-	}
-	if s.o.Telemetry == nil {
-		d.Note = strings.TrimPrefix(d.Note+"; the manager has no telemetry to read traffic from", "; ")
-		return d, nil
-	}
-	traffic, err := s.trafficOf(ctx, g, d.TrafficFrom, d.TrafficTo)
-	if err != nil {
-		s.log.Warn("the traffic beside a diff could not be read", "group", g, "err", err)
-		d.Note = strings.TrimPrefix(d.Note+"; the traffic could not be read", "; ")
-		return d, nil
-	}
-	for i := range d.Endpoints {
-		e := &d.Endpoints[i]
-		t := traffic[e.Endpoint]
-		e.Traffic = &t
-		d.RemovesTraffic = d.RemovesTraffic || e.Change == changeRemoved && t.Requests > 0
-	}
-	return d, nil
-}
-
 // The changes of an endpoint.
 const (
-	changeAdded   = "added"
-	changeRemoved = "removed"
-	changeChanged = "changed"
+	Added   = "added"
+	Removed = "removed"
+	Changed = "changed"
 )
 
-// diffConfigs compares two configurations: endpoints by method and path,
+// JSON compares two configurations: endpoints by method and path,
 // everything else by field. Both lists are never nil.
-func diffConfigs(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
+func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 	oldTop, oldEnds, err := splitConfig(before)
 	if err != nil {
 		return nil, nil, err
@@ -130,26 +41,26 @@ func diffConfigs(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, err
 		return nil, nil, err
 	}
 	ends := []api.EndpointDiff{}
-	for _, name := range sortedKeys(oldEnds) {
+	for _, name := range slices.Sorted(maps.Keys(oldEnds)) {
 		if _, ok := newEnds[name]; !ok {
-			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: changeRemoved})
+			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: Removed})
 		}
 	}
-	for _, name := range sortedKeys(newEnds) {
+	for _, name := range slices.Sorted(maps.Keys(newEnds)) {
 		was, ok := oldEnds[name]
 		if !ok {
-			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: changeAdded})
+			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: Added})
 			continue
 		}
 		if fields := diffValues("", was, newEnds[name], nil); len(fields) > 0 {
-			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: changeChanged, Fields: cutFields(fields)})
+			ends = append(ends, api.EndpointDiff{Endpoint: name, Change: Changed, Fields: limitFields(fields)})
 		}
 	}
-	order := map[string]int{changeRemoved: 0, changeChanged: 1, changeAdded: 2}
+	order := map[string]int{Removed: 0, Changed: 1, Added: 2}
 	slices.SortStableFunc(ends, func(a, b api.EndpointDiff) int {
 		return cmp.Or(cmp.Compare(order[a.Change], order[b.Change]), strings.Compare(a.Endpoint, b.Endpoint))
 	})
-	service := cutFields(diffValues("", oldTop, newTop, nil))
+	service := limitFields(diffValues("", oldTop, newTop, nil))
 	if service == nil {
 		service = []api.FieldDiff{}
 	}
@@ -170,13 +81,13 @@ func splitConfig(raw []byte) (rest map[string]any, endpoints map[string]any, err
 		delete(rest, key)
 		list, _ := v.([]any)
 		for i, e := range list {
-			endpoints[nameOf(e, i)] = e
+			endpoints[endpointName(e, i)] = e
 		}
 	}
 	return rest, endpoints, nil
 }
 
-func nameOf(e any, i int) string {
+func endpointName(e any, i int) string {
 	fields, _ := e.(map[string]any)
 	path, method := "", "GET"
 	for key, v := range fields {
@@ -210,7 +121,7 @@ func diffValues(pointer string, before, after any, out []api.FieldDiff) []api.Fi
 		for k := range a {
 			keys[k] = true
 		}
-		for _, k := range sortedKeys(keys) {
+		for _, k := range slices.Sorted(maps.Keys(keys)) {
 			was, had := b[k]
 			is, has := a[k]
 			below := pointer + "/" + krakendfile.EscapePointer(k)
@@ -242,22 +153,22 @@ func diffValues(pointer string, before, after any, out []api.FieldDiff) []api.Fi
 		}
 		return out
 	}
-	if was, is := encode(before), encode(after); string(was) != string(is) {
-		out = append(out, api.FieldDiff{Path: pointer, Before: cutText(string(was)), After: cutText(string(is))})
+	if was, is := encode(before), encode(after); was != is {
+		out = append(out, api.FieldDiff{Path: pointer, Before: truncate(was), After: truncate(is)})
 	}
 	return out
 }
 
-func valueText(v any) string { return cutText(string(encode(v))) }
+func valueText(v any) string { return truncate(encode(v)) }
 
-func cutText(s string) string {
+func truncate(s string) string {
 	if len(s) > maxDiffValue {
 		return strings.ToValidUTF8(s[:maxDiffValue], "") + " …"
 	}
 	return s
 }
 
-func cutFields(fields []api.FieldDiff) []api.FieldDiff {
+func limitFields(fields []api.FieldDiff) []api.FieldDiff {
 	if len(fields) <= maxDiffFields {
 		return fields
 	}
@@ -265,9 +176,9 @@ func cutFields(fields []api.FieldDiff) []api.FieldDiff {
 	return append(fields[:maxDiffFields:maxDiffFields], api.FieldDiff{Path: fmt.Sprintf("… and %d more", more)})
 }
 
-// diffLines compares texts by lines: what both begin and end with is left out
+// Lines compares texts by lines: what both begin and end with is left out
 // but for three lines.
-func diffLines(before, after string) string {
+func Lines(before, after string) string {
 	a, b := strings.Split(before, "\n"), strings.Split(after, "\n")
 	head := 0
 	for head < min(len(a), len(b)) && a[head] == b[head] {
@@ -298,4 +209,9 @@ func diffLines(before, after string) string {
 		return strings.ToValidUTF8(out.String()[:most], "") + "\n… (the rest is cut off)\n"
 	}
 	return out.String()
+}
+
+func encode(v any) string {
+	b, _ := json.Marshal(v) // v was decoded from JSON, so this cannot fail
+	return string(b)
 }

@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"context"
@@ -14,26 +14,26 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
-func TestStrainLimits(t *testing.T) {
+func TestUsageLimits(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
 		name    string
-		s       strain
+		s       usage
 		traffic float64
 		want    api.VerdictResult
 	}{
-		{"equal", strain{whatCPU, 0.4, 0.4}, 1, api.VerdictPass},
-		{"idle nodes may differ much", strain{whatCPU, 0.2, 0.01}, 1, api.VerdictPass},
-		{"twice and no more", strain{whatCPU, 0.8, 0.4}, 1, api.VerdictPass},
-		{"three times", strain{whatCPU, 1.2, 0.4}, 1, api.VerdictFail},
-		{"a loop on an idle node", strain{whatCPU, 0.99, 0.01}, 1, api.VerdictFail},
-		{"three times, with three times the traffic", strain{whatCPU, 1.2, 0.4}, 3, api.VerdictPass},
-		{"less traffic is no excuse, and no fault", strain{whatCPU, 0.5, 0.4}, 0.1, api.VerdictPass},
-		{"memory as usual", strain{whatMemory, 120 * mib, 100 * mib}, 1, api.VerdictPass},
-		{"a larger configuration", strain{whatMemory, 300 * mib, 60 * mib}, 1, api.VerdictPass},
-		{"a leak", strain{whatMemory, 400 * mib, 100 * mib}, 1, api.VerdictFail},
-		{"large nodes, half as much again", strain{whatMemory, 3000 * mib, 2000 * mib}, 1, api.VerdictPass},
-		{"large nodes, more than twice", strain{whatMemory, 4100 * mib, 2000 * mib}, 1, api.VerdictFail},
+		{"equal", usage{whatCPU, 0.4, 0.4}, 1, api.VerdictPass},
+		{"idle nodes may differ much", usage{whatCPU, 0.2, 0.01}, 1, api.VerdictPass},
+		{"twice and no more", usage{whatCPU, 0.8, 0.4}, 1, api.VerdictPass},
+		{"three times", usage{whatCPU, 1.2, 0.4}, 1, api.VerdictFail},
+		{"a loop on an idle node", usage{whatCPU, 0.99, 0.01}, 1, api.VerdictFail},
+		{"three times, with three times the traffic", usage{whatCPU, 1.2, 0.4}, 3, api.VerdictPass},
+		{"less traffic is no excuse, and no fault", usage{whatCPU, 0.5, 0.4}, 0.1, api.VerdictPass},
+		{"memory as usual", usage{whatMemory, 120 * mib, 100 * mib}, 1, api.VerdictPass},
+		{"a larger configuration", usage{whatMemory, 300 * mib, 60 * mib}, 1, api.VerdictPass},
+		{"a leak", usage{whatMemory, 400 * mib, 100 * mib}, 1, api.VerdictFail},
+		{"large nodes, half as much again", usage{whatMemory, 3000 * mib, 2000 * mib}, 1, api.VerdictPass},
+		{"large nodes, more than twice", usage{whatMemory, 4100 * mib, 2000 * mib}, 1, api.VerdictFail},
 	} {
 		if got := c.s.judge(c.traffic).Result; got != c.want {
 			t.Errorf("%s: got %s; want %s", c.name, got, c.want)
@@ -41,14 +41,14 @@ func TestStrainLimits(t *testing.T) {
 	}
 }
 
-// strained answers the queries of saturation by side, and keeps them.
-type strained struct {
+// fakeUsage answers the queries of saturation by side, and keeps them.
+type fakeUsage struct {
 	Telemetry                          // no other question is asked
 	canary, control map[string]float64 // by what
 	asked           []string
 }
 
-func (s *strained) Query(_ context.Context, expr string, _ time.Time) (promql.Vector, error) {
+func (s *fakeUsage) Query(_ context.Context, expr string, _ time.Time) (promql.Vector, error) {
 	s.asked = append(s.asked, expr)
 	what, of := whatCPU, s.control
 	if strings.Contains(expr, "memory") {
@@ -66,21 +66,21 @@ func (s *strained) Query(_ context.Context, expr string, _ time.Time) (promql.Ve
 
 func TestSaturationFailsAGate(t *testing.T) {
 	began := time.Date(2026, 11, 1, 12, 0, 0, 0, time.UTC)
-	q := question{
-		Canary:  cohort{group: "default", revision: 2, nodes: []binnacle.NodeID{"n-1"}},
-		Control: cohort{group: "default", revision: 1, nodes: []binnacle.NodeID{"n-2", "n-3"}},
+	q := Experiment{
+		Canary:  Cohort{Group: "default", Revision: 2, Nodes: []binnacle.NodeID{"n-1"}},
+		Control: Cohort{Group: "default", Revision: 1, Nodes: []binnacle.NodeID{"n-2", "n-3"}},
 		From:    began,
 	}
 	look := gate.Look{All: gate.Sides{Canary: gate.Tally{Requests: 1000}, Control: gate.Tally{Requests: 2000}}}
-	tel := &strained{canary: map[string]float64{whatCPU: 1.5, whatMemory: 90 << 20}, control: map[string]float64{whatCPU: 0.3, whatMemory: 80 << 20}}
+	tel := &fakeUsage{canary: map[string]float64{whatCPU: 1.5, whatMemory: 90 << 20}, control: map[string]float64{whatCPU: 0.3, whatMemory: 80 << 20}}
 	judge := func(after time.Duration) api.Verdict {
 		q.At = began.Add(after)
-		found, err := newReader(tel).saturation(t.Context(), q, look)
+		found, err := NewReader(tel).saturation(t.Context(), q, look)
 		if err != nil {
 			t.Fatal(err)
 		}
 		v := api.Verdict{Result: api.VerdictPass, Reason: "nothing worse"}
-		saturate(&v, found)
+		addSaturation(&v, found)
 		return v
 	}
 
@@ -106,7 +106,7 @@ func TestSaturationFailsAGate(t *testing.T) {
 	}
 
 	// The same nodes before the step.
-	q.Before, q.Baseline = true, cohort{group: "default", revision: 1, nodes: q.Canary.nodes}
+	q.Before, q.Baseline = true, Cohort{Group: "default", Revision: 1, Nodes: q.Canary.Nodes}
 	q.BaselineTo, q.BaselineFrom = began.Add(-10*time.Second), began.Add(-610*time.Second)
 	look.All.Baseline = gate.Tally{Requests: 10_000}
 	tel.control = map[string]float64{whatMemory: 30 << 20}

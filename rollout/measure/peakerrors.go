@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func peakErrorQuery(by, selector string, length, over time.Duration) string {
 
 // peakErrors reads a cohort's peak error rates within the window that ends at the given
 // time.
-func (r *reader) peakErrors(ctx context.Context, s cohort, window time.Duration, at time.Time) ([]gate.Spell, error) {
+func (r *Reader) peakErrors(ctx context.Context, s Cohort, window time.Duration, at time.Time) ([]gate.Spell, error) {
 	var out []gate.Spell
 	for _, length := range peakWindows {
 		if length > window {

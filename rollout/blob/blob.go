@@ -1,4 +1,7 @@
-package rollout
+// Package blob stores configurations and their sources in the control state:
+// compressed, in chunks, and addressed by content. Package rollout tracks which
+// revisions refer to a blob, and deletes it when none does.
+package blob
 
 import (
 	"bytes"
@@ -29,23 +32,24 @@ const (
 	keyBlobs = "rollout/blobs/"
 	// chunkBytes leaves room for the key in a value of the largest size.
 	chunkBytes = state.MaxValueBytes - 64<<10
-	// maxConfigBytes bounds a configuration as pushed.
-	maxConfigBytes = 8 << 20
+	// MaxBytes bounds a configuration as pushed.
+	MaxBytes = 8 << 20
 	// cacheBytes holds some hundred compressed configurations of 200 kB.
 	cacheBytes = 32 << 20
 )
 
-type blobRef struct {
+// Ref identifies a stored blob. Hash and size are those of the compressed bytes.
+type Ref struct {
 	SHA256 string `json:"sha256"`
 	Bytes  int    `json:"bytes"`
 	Chunks int    `json:"chunks"`
 }
 
-func (r blobRef) key(chunk int) string { return fmt.Sprintf("%s%s/%04d", keyBlobs, r.SHA256, chunk) }
+func (r Ref) key(chunk int) string { return fmt.Sprintf("%s%s/%04d", keyBlobs, r.SHA256, chunk) }
 
-// blobs stores compressed configurations and keeps those in use in memory: a
+// Store stores compressed configurations and keeps those in use in memory: a
 // thousand nodes that ask for one cost a single read.
-type blobs struct {
+type Store struct {
 	store        *state.Store
 	flight       singleflight.Group
 	hits, misses *metrics.Counter
@@ -61,8 +65,9 @@ type cachedBlob struct {
 	data []byte
 }
 
-func newBlobs(store *state.Store, set *metrics.Set) *blobs {
-	return &blobs{
+// NewStore returns a Store that registers the metrics of its cache in set.
+func NewStore(store *state.Store, set *metrics.Set) *Store {
+	return &Store{
 		store:  store,
 		hits:   set.NewCounter(`binnacle_config_cache_hits_total`),
 		misses: set.NewCounter(`binnacle_config_cache_misses_total`),
@@ -71,12 +76,12 @@ func newBlobs(store *state.Store, set *metrics.Set) *blobs {
 	}
 }
 
-// put compresses and stores config. Doing it twice is harmless: a chunk's key
+// Put compresses and stores config. Doing it twice is harmless: a chunk's key
 // says its content.
-func (b *blobs) put(ctx context.Context, config []byte) (blobRef, error) {
+func (b *Store) Put(ctx context.Context, config []byte) (Ref, error) {
 	data := compress(config)
 	sum := sha256.Sum256(data)
-	ref := blobRef{SHA256: hex.EncodeToString(sum[:]), Bytes: len(data)}
+	ref := Ref{SHA256: hex.EncodeToString(sum[:]), Bytes: len(data)}
 	for rest := data; len(rest) > 0; ref.Chunks++ {
 		n := min(chunkBytes, len(rest))
 		if _, err := b.store.Put(ctx, ref.key(ref.Chunks), rest[:n]); err != nil {
@@ -84,13 +89,13 @@ func (b *blobs) put(ctx context.Context, config []byte) (blobRef, error) {
 		}
 		rest = rest[n:]
 	}
-	b.remember(ref.SHA256, data)
+	b.addToCache(ref.SHA256, data)
 	return ref, nil
 }
 
-// get returns the compressed bytes, shared by all callers: nobody may change
+// Gzipped returns the compressed bytes, shared by all callers: nobody may change
 // them.
-func (b *blobs) get(ctx context.Context, ref blobRef) ([]byte, error) {
+func (b *Store) Gzipped(ctx context.Context, ref Ref) ([]byte, error) {
 	if data := b.cached(ref.SHA256); data != nil {
 		b.hits.Inc()
 		return data, nil
@@ -100,7 +105,7 @@ func (b *blobs) get(ctx context.Context, ref blobRef) ([]byte, error) {
 		// One caller's end must not be the others'.
 		data, err := b.read(context.WithoutCancel(ctx), ref)
 		if err == nil {
-			b.remember(ref.SHA256, data)
+			b.addToCache(ref.SHA256, data)
 		}
 		return data, err
 	})
@@ -110,7 +115,25 @@ func (b *blobs) get(ctx context.Context, ref blobRef) ([]byte, error) {
 	return data.([]byte), nil
 }
 
-func (b *blobs) read(ctx context.Context, ref blobRef) ([]byte, error) {
+// Get returns the bytes that were put.
+func (b *Store) Get(ctx context.Context, ref Ref) ([]byte, error) {
+	data, err := b.Gzipped(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	return decompress(data)
+}
+
+// Delete removes a blob from the state.
+func (b *Store) Delete(ctx context.Context, ref Ref) error {
+	ops := make([]state.Op, ref.Chunks)
+	for i := range ops {
+		ops[i] = state.OpDelete(ref.key(i))
+	}
+	return b.store.Txn(ctx, nil, ops)
+}
+
+func (b *Store) read(ctx context.Context, ref Ref) ([]byte, error) {
 	var data []byte
 	for i := range ref.Chunks {
 		kv, err := b.store.Get(ctx, ref.key(i))
@@ -125,16 +148,7 @@ func (b *blobs) read(ctx context.Context, ref blobRef) ([]byte, error) {
 	return data, nil
 }
 
-// drop returns the writes that remove a blob.
-func (r blobRef) drop() []state.Op {
-	ops := make([]state.Op, r.Chunks)
-	for i := range ops {
-		ops[i] = state.OpDelete(r.key(i))
-	}
-	return ops
-}
-
-func (b *blobs) cached(hash string) []byte {
+func (b *Store) cached(hash string) []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	el := b.byHash[hash]
@@ -145,7 +159,7 @@ func (b *blobs) cached(hash string) []byte {
 	return el.Value.(cachedBlob).data
 }
 
-func (b *blobs) remember(hash string, data []byte) {
+func (b *Store) addToCache(hash string, data []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.byHash[hash] != nil {
@@ -182,11 +196,11 @@ func decompress(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decompress the configuration: %w", err)
 	}
-	config, err := io.ReadAll(io.LimitReader(r, maxConfigBytes+1))
+	config, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("decompress the configuration: %w", err)
 	}
-	if len(config) > maxConfigBytes {
+	if len(config) > MaxBytes {
 		return nil, errors.New("decompress the configuration: it is larger than any that was stored")
 	}
 	return config, nil

@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"context"
@@ -35,16 +35,16 @@ const (
 	whatMemory = "memory"
 )
 
-// strain is one resource measure of both cohorts, averaged over their nodes. Canary is
+// usage is one resource measure of both cohorts, averaged over their nodes. Canary is
 // the least of the last saturatedFor, Control the most.
-type strain struct {
+type usage struct {
 	What            string
 	Canary, Control float64
 }
 
 // limit returns the value above which the canary fails. CPU is held against the
 // traffic: a canary that serves more requests than a node of the control may cost more.
-func (s strain) limit(traffic float64) float64 {
+func (s usage) limit(traffic float64) float64 {
 	if s.What == whatCPU {
 		return saturatedFactor*s.Control*max(traffic, 1) + cpuPlus
 	}
@@ -53,7 +53,7 @@ func (s strain) limit(traffic float64) float64 {
 
 // judge compares both cohorts. traffic is the requests of one canary node for one of a
 // control node.
-func (s strain) judge(traffic float64) api.Saturation {
+func (s usage) judge(traffic float64) api.Saturation {
 	out := api.Saturation{What: s.What, Canary: s.Canary, Control: s.Control, Limit: s.limit(traffic), Result: api.VerdictPass}
 	if out.Canary > out.Limit {
 		out.Result = api.VerdictFail
@@ -61,8 +61,8 @@ func (s strain) judge(traffic float64) api.Saturation {
 	return out
 }
 
-// describeStrain says a failure in words.
-func describeStrain(s api.Saturation) string {
+// describeSaturation says a failure in words.
+func describeSaturation(s api.Saturation) string {
 	if s.What == whatCPU {
 		return fmt.Sprintf("a node of the canary uses %.2f cores at least, all the last %v; one of the control %.2f at most", s.Canary, saturatedFor, s.Control)
 	}
@@ -71,13 +71,13 @@ func describeStrain(s api.Saturation) string {
 
 // processes selects a series of a cohort's gateway processes. In a large fleet it
 // covers 64 nodes.
-func (s cohort) processes(name string) string {
-	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q}`, name, s.group, alternatives(first(s.nodes)), binnacle.ServiceAgent)
+func (s Cohort) processes(name string) string {
+	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q}`, name, s.Group, alternatives(Sample(s.Nodes)), binnacle.ServiceAgent)
 }
 
-// strainQuery returns PromQL for the mean of a measure per node. fold is min_over_time
+// usageQuery returns PromQL for the mean of a measure per node. fold is min_over_time
 // or max_over_time.
-func (s cohort) strainQuery(what, fold string, over time.Duration) string {
+func (s Cohort) usageQuery(what, fold string, over time.Duration) string {
 	if what == whatCPU {
 		return fmt.Sprintf(`avg(%s(sum by (instance) (rate(%s[%s]))[%s:%s]))`, fold, s.processes("process_cpu_time_seconds_total"),
 			promDuration(cpuOver), promDuration(over), promDuration(cpuOver/2))
@@ -87,7 +87,7 @@ func (s cohort) strainQuery(what, fold string, over time.Duration) string {
 
 // saturation reads and judges both measures, once the bake is long enough. Nodes
 // that export none, such as other programs, are left out.
-func (r *reader) saturation(ctx context.Context, q question, l gate.Look) ([]api.Saturation, error) {
+func (r *Reader) saturation(ctx context.Context, q Experiment, l gate.Look) ([]api.Saturation, error) {
 	if q.At.Sub(q.From) < saturatedFor+cpuOver {
 		return nil, nil
 	}
@@ -97,21 +97,21 @@ func (r *reader) saturation(ctx context.Context, q question, l gate.Look) ([]api
 		control, at, over = q.Baseline, q.BaselineTo, q.BaselineTo.Sub(q.BaselineFrom)
 		requests, seconds = l.All.Baseline.Requests, over.Seconds()
 	}
-	if len(q.Canary.nodes) == 0 || len(control.nodes) == 0 || seconds <= 0 {
+	if len(q.Canary.Nodes) == 0 || len(control.Nodes) == 0 || seconds <= 0 {
 		return nil, nil
 	}
-	perNode := func(requests, seconds float64, of cohort) float64 { return requests / seconds / float64(len(of.nodes)) }
+	perNode := func(requests, seconds float64, of Cohort) float64 { return requests / seconds / float64(len(of.Nodes)) }
 	traffic := perNode(l.All.Canary.Requests, q.At.Sub(q.From).Seconds(), q.Canary) / max(perNode(requests, seconds, control), 1e-3)
 	var out []api.Saturation
 	for _, what := range []string{whatCPU, whatMemory} {
-		s := strain{What: what}
-		canaryQuery, controlQuery := q.Canary.strainQuery(what, "min_over_time", saturatedFor), control.strainQuery(what, "max_over_time", over)
+		s := usage{What: what}
+		canaryQuery, controlQuery := q.Canary.usageQuery(what, "min_over_time", saturatedFor), control.usageQuery(what, "max_over_time", over)
 		var known [2]bool
 		var err error
-		if s.Canary, known[0], err = r.number(ctx, canaryQuery, q.At); err != nil {
+		if s.Canary, known[0], err = r.scalar(ctx, canaryQuery, q.At); err != nil {
 			return nil, err
 		}
-		if s.Control, known[1], err = r.number(ctx, controlQuery, at); err != nil {
+		if s.Control, known[1], err = r.scalar(ctx, controlQuery, at); err != nil {
 			return nil, err
 		}
 		if !known[0] || !known[1] {
@@ -124,8 +124,8 @@ func (r *reader) saturation(ctx context.Context, q question, l gate.Look) ([]api
 	return out, nil
 }
 
-// number is the answer of a query that gives one number at most.
-func (r *reader) number(ctx context.Context, query string, at time.Time) (float64, bool, error) {
+// scalar is the answer of a query that gives one number at most.
+func (r *Reader) scalar(ctx context.Context, query string, at time.Time) (float64, bool, error) {
 	v, err := r.t.Query(ctx, query, at)
 	if err != nil || len(v) != 1 || v[0].H != nil {
 		return 0, false, err
@@ -133,16 +133,16 @@ func (r *reader) number(ctx context.Context, query string, at time.Time) (float6
 	return v[0].F, v[0].F == v[0].F, nil
 }
 
-// saturate adds the saturation results to a verdict. A saturated canary fails.
-func saturate(v *api.Verdict, found []api.Saturation) {
+// addSaturation adds the saturation results to a verdict. A saturated canary fails.
+func addSaturation(v *api.Verdict, found []api.Saturation) {
 	v.Saturation = found
 	for _, s := range found {
 		switch {
 		case s.Result != api.VerdictFail:
 		case v.Result == api.VerdictFail:
-			v.Reason += "; " + describeStrain(s)
+			v.Reason += "; " + describeSaturation(s)
 		default:
-			v.Result, v.Reason = api.VerdictFail, describeStrain(s)
+			v.Result, v.Reason = api.VerdictFail, describeSaturation(s)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package rollout
+package measure
 
 import (
 	"context"
@@ -21,8 +21,8 @@ func servedQuery(selector string, window time.Duration) string {
 // history reads the whole group's traffic on a cohort's revision in the hours before a
 // rollout, which began at to. Revisions that others had by then are not in it, such as
 // one that was rolled back.
-func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.History, error) {
-	s.nodes = nil
+func (r *Reader) history(ctx context.Context, s Cohort, to time.Time) (*gate.History, error) {
+	s.Nodes = nil
 	h := &gate.History{From: to.Add(-gate.HistoryFor), To: to, Query: servedQuery(s.longRange(), gate.SpellFor)}
 	m, err := r.t.QueryRange(ctx, h.Query, h.From.Add(gate.SpellFor), to, gate.SpellFor)
 	if err != nil {
@@ -48,7 +48,7 @@ func (r *reader) history(ctx context.Context, s cohort, to time.Time) (*gate.His
 }
 
 // parts reads what a cohort served in the hours before, part by part.
-func (r *reader) parts(ctx context.Context, s cohort, to time.Time) ([]gate.Counts, error) {
+func (r *Reader) parts(ctx context.Context, s Cohort, to time.Time) ([]gate.Counts, error) {
 	const part = gate.HistoryFor / gate.OwnParts
 	m, err := r.t.QueryRange(ctx, servedQuery(s.longRange(), part), to.Add(part-gate.HistoryFor), to, part)
 	if err != nil {
@@ -70,17 +70,17 @@ func (r *reader) parts(ctx context.Context, s cohort, to time.Time) ([]gate.Coun
 	return parts, nil
 }
 
-// own returns the earlier error rate specific to a cohort's nodes, if it names any. See
+// ownErrorRate returns the earlier error rate specific to a cohort's nodes, if it names any. See
 // gate.OwnShare, which compares them with the whole group.
-func (r *reader) own(ctx context.Context, s cohort, to time.Time) (float64, error) {
-	if !s.named() {
+func (r *Reader) ownErrorRate(ctx context.Context, s Cohort, to time.Time) (float64, error) {
+	if !s.Named() {
 		return 0, nil
 	}
 	own, err := r.parts(ctx, s, to)
 	if err != nil {
 		return 0, err
 	}
-	s.nodes = nil
+	s.Nodes = nil
 	group, err := r.parts(ctx, s, to)
 	return gate.OwnShare(own, group), err
 }

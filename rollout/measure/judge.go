@@ -1,0 +1,118 @@
+package measure
+
+import (
+	"context"
+	"errors"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/gate"
+)
+
+// Judge measures the experiment and returns the verdict of the gate g, which it updates.
+// It reads the baseline if base is nil, and returns it for the next call.
+func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *Baseline) (api.Verdict, *Baseline, error) {
+	if base == nil {
+		b, slow, err := r.readBaseline(ctx, q)
+		if err != nil {
+			return api.Verdict{}, nil, err
+		}
+		base, g.Slow = &b, slow
+	}
+	l, err := r.readCohorts(ctx, q, *base, g.Slow)
+	if err != nil {
+		return api.Verdict{}, nil, err
+	}
+	if _, ok := g.Slow[""]; !ok && !q.Before && l.All.Control.Requests >= gate.EnoughRequests {
+		// Nothing was served before: what slow means is taken from the control
+		// so far, and latency compared from here on.
+		slow, err := r.thresholds(ctx, q.Control, q.At.Sub(q.From), q.At)
+		if err != nil {
+			return api.Verdict{}, nil, err
+		}
+		if s, ok := slow[""]; ok {
+			g.Slow = map[string][2]float64{"": s}
+		}
+	}
+	v := g.Judge(l)
+	q.annotate(&v)
+	found, err := r.saturation(ctx, q, l)
+	if err != nil {
+		return api.Verdict{}, nil, err
+	}
+	addSaturation(&v, found)
+	return v, base, nil
+}
+
+// readBaseline reads the traffic before the step and derives the latency thresholds
+// from it.
+func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[string][2]float64, error) {
+	var b Baseline
+	slow, err := r.thresholds(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
+	if err != nil {
+		return b, nil, err
+	}
+	once := NewReader(r.t)
+	if b.All, err = once.tally(ctx, q.Baseline, q.BaselineFrom, q.BaselineTo, slow[""]); err != nil {
+		return b, nil, err
+	}
+	b.Endpoints, err = once.tallyByEndpoint(ctx, q.Baseline, q.BaselineFrom, q.BaselineTo, slow)
+	if q.Before && err == nil {
+		b.Spells, err = r.peakErrors(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
+	}
+	if !q.Before && err == nil {
+		b.History, err = r.history(ctx, q.Baseline, q.BaselineTo)
+	}
+	if !q.Before && err == nil {
+		own := q.Baseline
+		own.Nodes = q.Canary.Nodes
+		b.Own, err = r.ownErrorRate(ctx, own, q.BaselineTo)
+	}
+	if b.All.Requests < gate.EnoughRequests {
+		delete(slow, "") // a quantile of a handful says little
+	}
+	for name := range slow {
+		if name != "" && b.Endpoints[name].Requests < gate.EnoughRequests {
+			delete(slow, name)
+		}
+	}
+	return b, slow, err
+}
+
+// readCohorts reads both cohorts as of q.At.
+func (r *Reader) readCohorts(ctx context.Context, q Experiment, b Baseline, slow map[string][2]float64) (gate.Look, error) {
+	l := gate.Look{At: q.At, Endpoints: make(map[string]gate.Sides)}
+	var errs []error
+	read := func(s Cohort, all func(*gate.Sides) *gate.Tally) {
+		t, err := r.tally(ctx, s, q.From, q.At, slow[""])
+		errs = append(errs, err)
+		*all(&l.All) = t
+		if q.ByNode {
+			return
+		}
+		ends, err := r.tallyByEndpoint(ctx, s, q.From, q.At, slow)
+		errs = append(errs, err)
+		for name, t := range ends {
+			e := l.Endpoints[name]
+			*all(&e) = t
+			l.Endpoints[name] = e
+		}
+	}
+	read(q.Canary, func(s *gate.Sides) *gate.Tally { return &s.Canary })
+	if !q.Before {
+		read(q.Control, func(s *gate.Sides) *gate.Tally { return &s.Control })
+	}
+	bake := q.At.Sub(q.From)
+	l.History = b.History
+	l.All.Baseline, l.All.Spell = b.All, b.Own
+	if q.Before {
+		l.All.Spell = gate.WorstSpell(b.Spells, "", bake)
+	}
+	for name, e := range l.Endpoints {
+		e.Baseline, e.Spell = b.Endpoints[name], b.Own
+		if q.Before {
+			e.Spell = gate.WorstSpell(b.Spells, name, bake)
+		}
+		l.Endpoints[name] = e
+	}
+	return l, errors.Join(errs...)
+}

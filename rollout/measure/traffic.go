@@ -1,0 +1,75 @@
+package measure
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/gate"
+)
+
+// Tally counts the requests that a cohort served in a window.
+func Tally(ctx context.Context, t Telemetry, c Cohort, from, to time.Time) (gate.Tally, error) {
+	return NewReader(t).tally(ctx, c, from, to, [2]float64{})
+}
+
+// NodeRequests returns the request counter of a node at the given time.
+func NodeRequests(ctx context.Context, t Telemetry, g binnacle.Group, id binnacle.NodeID, at time.Time) (float64, error) {
+	v, err := t.Query(ctx, fmt.Sprintf(`histogram_count(sum(%s{group=%q,instance=%q}))`, binnacle.RollupNode, g, id), at)
+	if err != nil || len(v) == 0 {
+		return 0, err
+	}
+	return v[0].F, nil
+}
+
+// EndpointTraffic reads what the endpoints of a group served, whatever the revision, in
+// a window.
+func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from, to time.Time) (map[string]api.Traffic, error) {
+	window := promDuration(to.Sub(from))
+	selector := fmt.Sprintf(`%s{group=%q}`, binnacle.RollupEndpoint, g)
+	by := labelMethod + ", " + labelRoute
+	v, err := tel.Query(ctx, fmt.Sprintf(`histogram_count(sum by (%s, %s) (increase(%s[%s])))`, by, binnacle.LabelOutcome, selector, window), to)
+	if err != nil {
+		return nil, err
+	}
+	out := make(map[string]api.Traffic)
+	for _, x := range v {
+		name := endpointName(x.Metric)
+		if name == "" {
+			continue
+		}
+		t := out[name]
+		t.Requests += x.F
+		if x.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String() {
+			t.ErrorRatio += x.F // a count, until all are in
+		}
+		out[name] = t
+	}
+	for name, t := range out {
+		t.RequestsPerSecond = t.Requests / to.Sub(from).Seconds()
+		if t.Requests > 0 {
+			t.ErrorRatio /= t.Requests
+		}
+		out[name] = t
+	}
+	// The steps of the window are five minutes apart, and the newest may be as old.
+	seen := `timestamp(histogram_count(sum by (%s) (rate(%s[%s]))) > 0)`
+	for _, expr := range []string{
+		fmt.Sprintf(`max_over_time((`+seen+`)[%s:5m])`, by, selector, "5m", window),
+		fmt.Sprintf(seen, by, selector, "1m"),
+	} {
+		v, err := tel.Query(ctx, expr, to)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range v {
+			if t, ok := out[endpointName(x.Metric)]; ok && t.Requests > 0 {
+				t.LastSeen = time.Unix(int64(x.F), 0).UTC()
+				out[endpointName(x.Metric)] = t
+			}
+		}
+	}
+	return out, nil
+}
