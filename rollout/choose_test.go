@@ -36,11 +36,11 @@ func TestChoose(t *testing.T) {
 	f("", "n10 n2 n1", 2, "[n1 n10]")       // by id
 }
 
-func TestWanted(t *testing.T) {
+func TestStepSize(t *testing.T) {
 	f := func(s api.NewStep, last bool, group, want int) {
 		t.Helper()
-		if got := wanted(s, last, group); got != want {
-			t.Errorf("wanted(%+v, %t, %d): got %d; want %d", s, last, group, got, want)
+		if got := stepSize(s, last, group); got != want {
+			t.Errorf("stepSize(%+v, %t, %d): got %d; want %d", s, last, group, got, want)
 		}
 	}
 	f(api.NewStep{Nodes: 1}, false, 5, 1)
@@ -74,12 +74,12 @@ func TestCheckSteps(t *testing.T) {
 	f(make([]api.NewStep, 21), 0, "too many")
 }
 
-func TestReaching(t *testing.T) {
+func TestDropEmptySteps(t *testing.T) {
 	f := func(group int, want string) {
 		t.Helper()
 		got := ""
-		for _, s := range reaching(defaultSteps(), group) {
-			got += fmt.Sprintf("%d ", wanted(s, s.Percent == 100, group))
+		for _, s := range dropEmptySteps(defaultSteps(), group) {
+			got += fmt.Sprintf("%d ", stepSize(s, s.Percent == 100, group))
 		}
 		if got != want {
 			t.Errorf("the default steps of %d nodes reach %s; want %s", group, got, want)

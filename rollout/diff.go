@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -15,62 +16,68 @@ import (
 // trafficFor is the window of the traffic beside a diff.
 const trafficFor = 24 * time.Hour
 
-// Diff compares two revisions of a group, with the traffic of the endpoints that
-// differ. A from of 0 means what the group should run, a to of 0 its newest
-// revision.
-func (s *Service) Diff(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (api.Diff, error) {
-	if err := s.CheckGroup(g); err != nil {
+// differ compares configurations, and adds the traffic of the endpoints that differ.
+type differ struct {
+	db        *store
+	fleet     *fleet
+	revisions *revisionStore
+	telemetry Telemetry // may be nil
+	log       *slog.Logger
+}
+
+// between implements [Service.Diff].
+func (df *differ) between(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (api.Diff, error) {
+	if err := df.fleet.checkGroup(g); err != nil {
 		return api.Diff{}, err
 	}
-	s.mu.Lock()
-	l := s.lines[g]
-	if l == nil || len(l.revisions) == 0 {
-		s.mu.Unlock()
+	df.db.mu.Lock()
+	grp := df.db.groups[g]
+	if grp == nil || len(grp.revisions) == 0 {
+		df.db.mu.Unlock()
 		return api.Diff{}, notFound("group %s has no revisions to compare", g)
 	}
 	if from == 0 {
-		from = l.desired.Number
+		from = grp.desired.Number
 	}
 	if to == 0 {
-		to = l.revisions[len(l.revisions)-1].Number
+		to = grp.revisions[len(grp.revisions)-1].Number
 	}
-	s.mu.Unlock()
-	_, raw, err := s.Revision(ctx, g, to)
+	df.db.mu.Unlock()
+	_, raw, err := df.revisions.read(ctx, g, to)
 	if err != nil {
 		return api.Diff{}, err
 	}
-	return s.diff(ctx, g, from, to, raw)
+	return df.compare(ctx, g, from, to, raw)
 }
 
-// DiffConfig compares what the group should run with a configuration, which need
-// be no revision.
-func (s *Service) DiffConfig(ctx context.Context, g binnacle.Group, raw []byte) (api.Diff, error) {
-	if err := s.CheckGroup(g); err != nil {
+// withDesired implements [Service.DiffConfig].
+func (df *differ) withDesired(ctx context.Context, g binnacle.Group, raw []byte) (api.Diff, error) {
+	if err := df.fleet.checkGroup(g); err != nil {
 		return api.Diff{}, err
 	}
-	s.mu.Lock()
+	df.db.mu.Lock()
 	from, format := binnacle.Revision(0), formatKrakenD
-	if l := s.lines[g]; l != nil {
-		from, format = l.desired.Number, l.group.Format
+	if grp := df.db.groups[g]; grp != nil {
+		from, format = grp.desired.Number, grp.rec.Format
 	}
-	s.mu.Unlock()
+	df.db.mu.Unlock()
 	if format == formatKrakenD {
 		if source, err := krakendfile.NewSource("", raw); err == nil { // else it is compared by lines
 			raw = source.JSON
 		}
 	}
-	return s.diff(ctx, g, from, 0, raw)
+	return df.compare(ctx, g, from, 0, raw)
 }
 
-// diff compares revision from of a group with raw. A from of 0 is each node's
+// compare compares revision from of a group with raw. A from of 0 is each node's
 // own file: all of raw is new then.
-func (s *Service) diff(ctx context.Context, g binnacle.Group, from, to binnacle.Revision, raw []byte) (api.Diff, error) {
+func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnacle.Revision, raw []byte) (api.Diff, error) {
 	at := now()
 	d := api.Diff{Group: g, From: from, To: to, TrafficFrom: at.Add(-trafficFor), TrafficTo: at}
 	old := []byte("{}")
 	if from > 0 {
 		var err error
-		if _, old, err = s.Revision(ctx, g, from); err != nil {
+		if _, old, err = df.revisions.read(ctx, g, from); err != nil {
 			return d, err
 		}
 	} else {
@@ -83,13 +90,13 @@ func (s *Service) diff(ctx context.Context, g binnacle.Group, from, to binnacle.
 		d.Lines = configdiff.Lines(string(old), string(raw))
 		return d, nil
 	}
-	if s.o.Telemetry == nil {
+	if df.telemetry == nil {
 		d.Note = strings.TrimPrefix(d.Note+"; the manager has no telemetry to read traffic from", "; ")
 		return d, nil
 	}
-	traffic, err := measure.EndpointTraffic(ctx, s.o.Telemetry, g, d.TrafficFrom, d.TrafficTo)
+	traffic, err := measure.EndpointTraffic(ctx, df.telemetry, g, d.TrafficFrom, d.TrafficTo)
 	if err != nil {
-		s.log.Warn("the traffic beside a diff could not be read", "group", g, "err", err)
+		df.log.Warn("the traffic beside a diff could not be read", "group", g, "err", err)
 		d.Note = strings.TrimPrefix(d.Note+"; the traffic could not be read", "; ")
 		return d, nil
 	}

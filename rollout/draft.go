@@ -1,16 +1,14 @@
 package rollout
 
 import (
-	"context"
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
-	"net/http"
-	"time"
+	"net/url"
+	"regexp"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/blob"
 )
@@ -27,7 +25,7 @@ type draft struct {
 }
 
 // newDraft checks all of r but the configuration's content.
-func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) {
+func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error) {
 	if len(r.Config) > blob.MaxBytes {
 		return nil, tooLarge(len(r.Config))
 	}
@@ -35,10 +33,6 @@ func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) 
 		return nil, invalid("the message has %d bytes, at most %d are taken", len(r.Message), maxErrorBytes)
 	}
 	if err := checkCommit(r.Commit, r.CommitURL); err != nil {
-		return nil, err
-	}
-	format, err := s.formatFor(g, r.Format)
-	if err != nil {
 		return nil, err
 	}
 	d := &draft{format: format, text: r.Config, config: r.Config, Revision: api.Revision{
@@ -66,11 +60,6 @@ func (s *Service) newDraft(g binnacle.Group, r api.NewRevision) (*draft, error) 
 	return d, nil
 }
 
-func tooLarge(bytes int) error {
-	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
-		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, blob.MaxBytes)
-}
-
 func checkSources(sources api.Sources) error {
 	if err := krakendfile.CheckSources(sources); err != nil {
 		return invalid("the sources cannot be kept: %v", err)
@@ -78,45 +67,34 @@ func checkSources(sources api.Sources) error {
 	return nil
 }
 
-// validate notes the warnings of d, or returns an *api.Problem with all its faults.
-// A dry run is neither counted nor recorded as a refusal: the editor makes one
-// whenever its user pauses.
-func (s *Service) validate(ctx context.Context, d *draft, dryRun bool) (err error) {
-	start := time.Now()
-	var faults []api.Fault
-	if d.format == formatOpaque {
-		faults, d.warnings = checkOpaque(d.config)
-	} else {
-		faults, d.warnings, err = s.validator.Check(ctx, d.text)
+// checkOpaque refuses an empty configuration, which no program can run. All else is for
+// the check command of each node.
+func checkOpaque(raw []byte) (faults, warnings []api.Fault) {
+	if len(bytes.TrimSpace(raw)) == 0 {
+		return []api.Fault{{Stage: krakendfile.StageParse, Message: "the configuration is empty"}}, nil
 	}
-	s.m.validation.UpdateDuration(start)
-	if err != nil {
-		return fmt.Errorf("validate the configuration: %w", err)
-	}
-	if d.Source == api.SourceTemplate { // lines of the rendered text would mislead
-		for _, list := range [][]api.Fault{faults, d.warnings} {
-			for i := range list {
-				list[i].Line, list[i].Column = 0, 0
-			}
-		}
-	}
-	d.Warnings = krakendfile.Public(d.warnings) // revisions are for all to see
-	if len(faults) == 0 {
-		return nil
-	}
-	p := refusal(faults)
-	p.Warnings = d.warnings
-	if !dryRun {
-		s.m.refused.Inc()
-		s.recordEvent(ctx, api.Event{Kind: events.RevisionRefused, Group: d.Group, Actor: d.Author, Message: p.Detail, Data: encode(krakendfile.Public(faults[:min(len(faults), 20)]))})
-	}
-	return p
+	return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the group is of format opaque: only the nodes' own check commands judge this configuration"}}
 }
 
-// putSource stores the source of d, if it has one.
-func (s *Service) putSource(ctx context.Context, d *draft) (blob.Ref, error) {
-	if d.source == nil {
-		return blob.Ref{}, nil
+// commitName takes hashes, tags and what git describe prints.
+var commitName = regexp.MustCompile(`^[\w.+/@-]{0,128}$`)
+
+func checkCommit(commit, address string) error {
+	switch {
+	case !commitName.MatchString(commit):
+		return invalid("a commit is a hash or a tag of at most 128 characters, without spaces")
+	case commit == "" && address != "":
+		return invalid("the address of a commit needs the commit itself, too")
 	}
-	return s.blobs.Put(ctx, d.source)
+	return checkLink(address)
+}
+
+// checkLink takes nothing, or what the page can link to. The error does not quote
+// the address: that of a repository often holds a token.
+func checkLink(address string) error {
+	u, err := url.Parse(address)
+	if address == "" || err == nil && len(address) <= 2048 && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil {
+		return nil
+	}
+	return invalid("want a web address such as https://git.example.com/team/gateway, without a user name or a password")
 }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
+	"sync"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
 )
 
 // Edit is a change of a group's current revision.
@@ -24,82 +26,79 @@ type Edit struct {
 	Rollout *api.NewRollout
 }
 
-var errOvertaken = errors.New("the current revision changed during the edit")
+// editor applies edits one at a time, each to the result of the previous one.
+type editor struct {
+	db        *store
+	revisions *revisionStore
+	differ    *differ
 
-// Edit validates a change of the current revision of group g, and makes the result
-// a new revision, also if an older one has the same bytes. Edits take effect one
-// after the other, each on the result of the one before. The revision and its
-// rollout are stored together.
-func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edited, error) {
-	var asked *rolloutRecord
-	if e.Rollout != nil {
-		rec, err := s.checkRollout(g, *e.Rollout, e.Author)
-		if err != nil {
-			return api.Edited{}, err
-		}
-		asked = &rec
-	}
+	mu sync.Mutex // held for a whole edit; locked before db.writeMu
+}
+
+var errCurrentChanged = errors.New("the current revision changed during the edit")
+
+// apply implements [Service.Edit]. It starts over if the current revision changes
+// meanwhile. asked is the rollout to queue, or nil.
+func (ed *editor) apply(ctx context.Context, g binnacle.Group, e Edit, asked *rolloutRecord) (api.Edited, error) {
 	if !e.DryRun {
-		s.edits.Lock()
-		defer s.edits.Unlock()
+		ed.mu.Lock()
+		defer ed.mu.Unlock()
 	}
 	for ctx.Err() == nil {
-		if out, err := s.tryEdit(ctx, g, e, asked); !errors.Is(err, errOvertaken) {
+		if out, err := ed.tryEdit(ctx, g, e, asked); !errors.Is(err, errCurrentChanged) {
 			return out, err
 		}
 	}
 	return api.Edited{}, ctx.Err()
 }
 
-func (s *Service) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *rolloutRecord) (out api.Edited, err error) {
-	current, err := s.Document(ctx, g, 0)
+func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *rolloutRecord) (out api.Edited, err error) {
+	current, err := ed.revisions.document(ctx, g, 0)
 	if err == nil {
-		err = s.checkEditable(current)
+		err = ed.checkEditable(current)
 	}
 	if err != nil {
 		return out, err
 	}
-	d, err := s.editedDraft(ctx, current, e)
+	d, err := ed.editedDraft(ctx, current, e)
 	if err != nil {
 		return out, err
 	}
 	if out.Unchanged = d.SHA256 == current.SHA256 && bytes.Equal(d.source, current.source); out.Unchanged {
 		d.Revision, d.warnings = current.Revision, current.Warnings
-	} else if err := s.validate(ctx, d, e.DryRun); err != nil {
+	} else if err := ed.revisions.validate(ctx, d, e.DryRun); err != nil {
 		return out, err
 	}
 	if e.Diff {
-		diff, err := s.DiffConfig(ctx, g, d.config)
+		diff, err := ed.differ.withDesired(ctx, g, d.config)
 		if err != nil {
 			return out, err
 		}
 		out.Diff = &diff
 	}
 	if out.Revision = d.Revision; !e.DryRun {
-		err = s.storeEdit(ctx, current, d, asked, &out)
+		err = ed.storeEdit(ctx, current, d, asked, &out)
 	}
 	out.Warnings = d.warnings
 	return out, err
 }
 
 // editedDraft applies e to current.
-func (s *Service) editedDraft(ctx context.Context, current Document, e Edit) (*draft, error) {
+func (ed *editor) editedDraft(ctx context.Context, current Document, e Edit) (*draft, error) {
 	text, sources, err := e.Change(current)
 	if err != nil {
 		return nil, err
 	}
 	if sources != nil {
-		if err := checkSources(*sources); err != nil {
+		if text, err = ed.revisions.render(ctx, *sources); err != nil {
 			return nil, err
 		}
-		var faults []api.Fault
-		if text, faults, err = s.validator.Render(ctx, encode(sources)); err != nil {
-			return nil, fmt.Errorf("render the sources: %w", err)
-		} else if len(faults) > 0 {
-			return nil, refusal(faults)
-		}
 	}
-	d, err := s.newDraft(current.Group, api.NewRevision{Config: text, Sources: sources, Author: e.Author, Message: e.Message})
+	format, err := ed.revisions.formatFor(current.Group, "")
+	if err != nil {
+		return nil, err
+	}
+	d, err := newDraft(current.Group, format, api.NewRevision{Config: text, Sources: sources, Author: e.Author, Message: e.Message})
 	if err == nil {
 		d.Parent = current.Number
 	}
@@ -107,36 +106,77 @@ func (s *Service) editedDraft(ctx context.Context, current Document, e Edit) (*d
 }
 
 // storeEdit stores d and the rollout that was asked for, and notes both in out.
-func (s *Service) storeEdit(ctx context.Context, current Document, d *draft, asked *rolloutRecord, out *api.Edited) (err error) {
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	if err := s.checkEditable(current); err != nil {
+func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, asked *rolloutRecord, out *api.Edited) (err error) {
+	ed.db.writeMu.Lock()
+	defer ed.db.writeMu.Unlock()
+	if err := ed.checkEditable(current); err != nil {
 		return err
 	}
 	rollOut := func(c *change, n binnacle.Revision) {
 		if asked != nil {
-			out.Rollout = c.gather(*asked, n)
+			out.Rollout = ed.gather(c, *asked, n)
 		}
 	}
 	if out.Unchanged {
-		return s.commit(ctx, "group "+string(d.Group), func(c *change) error {
+		return ed.db.commit(ctx, "group "+string(d.Group), func(c *change) error {
 			rollOut(c, current.Number)
 			return nil
 		})
 	}
-	out.Revision, err = s.storeRevision(ctx, d, rollOut)
+	out.Revision, err = ed.revisions.add(ctx, d, rollOut)
 	return err
 }
 
 // checkEditable says why no edit can build on d now.
-func (s *Service) checkEditable(d Document) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch l := s.lineLocked(d.Group); {
-	case l.group.Git != "":
-		return conflict("group %s is managed in git: change it at %s and push it, or remove the mark with `binnacle config git --off --group %[1]s`", d.Group, l.group.Git)
-	case l.current() != d.Number:
-		return errOvertaken
+func (ed *editor) checkEditable(d Document) error {
+	ed.db.mu.Lock()
+	defer ed.db.mu.Unlock()
+	switch grp := ed.db.groupLocked(d.Group); {
+	case grp.rec.Git != "":
+		return conflict("group %s is managed in git: change it at %s and push it, or remove the mark with `binnacle config git --off --group %[1]s`", d.Group, grp.rec.Git)
+	case grp.current() != d.Number:
+		return errCurrentChanged
 	}
 	return nil
+}
+
+// Edits that ask for a rollout share one. It is queued, and each further edit
+// points it at its own revision. It begins when the edits pause, or after a minute
+// if they do not, but never before the rollout under way has ended.
+const (
+	editsPauseFor  = 10 * time.Second
+	editsGatherFor = time.Minute
+)
+
+// gather returns the rollout that brings revision to to the group, or nil if the
+// group has it and nothing is under way. asked says how.
+func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *api.Rollout {
+	at := now()
+	desired := c.groupLocked(asked.Group).desired.Number
+	queue, last := c.queuedLocked(asked.Group), c.activeLocked(asked.Group)
+	if len(queue) > 0 {
+		last = queue[len(queue)-1]
+	}
+	switch {
+	case last == nil && desired == to:
+		return nil
+	case last != nil && last.rec.To == to && last.rec.State != api.RolloutRollingBack:
+		return new(last.rec.clone().Rollout)
+	}
+	isNew := len(queue) == 0 || last.rec.GathersUntil.IsZero()
+	if isNew {
+		last = c.newRolloutLocked(asked)
+	}
+	out := c.editRollout(last, func(rec *rolloutRecord) {
+		rec.State, rec.From, rec.To = api.RolloutQueued, desired, to
+		rec.Reason = "waits until edits pause and no other rollout is under way"
+		rec.GathersUntil = at.Add(min(editsPauseFor, editsGatherFor-at.Sub(rec.Started)))
+		if rec.Strategy == StrategyAll { // an edit that asked for gates gets them
+			rec.Strategy, rec.Steps = asked.Strategy, asked.Steps
+		}
+	})
+	if isNew {
+		c.record(events.RolloutQueued, out, out.Author, out.Reason)
+	}
+	return &out
 }

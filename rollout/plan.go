@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
+	"log/slog"
 	"time"
+
+	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -30,36 +32,58 @@ const (
 // version is higher than all versions before: so serials rise with each change,
 // survive a restart, and need no write per node when a group moves.
 
-// builtPlan is a plan with its ETag, and what it was made from.
-type builtPlan struct {
-	from planInputs
-	plan api.Plan
-	etag string
+// planner builds the plans of nodes, and maintains the part that all plans share.
+type planner struct {
+	db            *store
+	gossip        GossipPlans     // may be nil
+	managers      func() []string // may be nil
+	gossipChanged chan struct{}
+	log           *slog.Logger
+
+	planBuilds *metrics.Counter
+	waiters    *metrics.Gauge
 }
 
-type planInputs struct {
-	group                          binnacle.Group
-	common, desired, steps, orders int64
+func newPlanner(db *store, o Options, log *slog.Logger) *planner {
+	return &planner{
+		db:            db,
+		gossip:        o.Gossip,
+		managers:      o.Managers,
+		gossipChanged: make(chan struct{}, 1),
+		log:           log,
+		planBuilds:    o.Metrics.NewCounter(`binnacle_plan_builds_total`),
+		waiters:       o.Metrics.NewGauge(`binnacle_plan_waiters`, nil),
+	}
+}
+
+// planFor implements [Service.TaggedPlan].
+func (pl *planner) planFor(id binnacle.NodeID, g binnacle.Group) (p api.Plan, etag string) {
+	pl.register(id, g)
+	pl.db.mu.Lock()
+	defer pl.db.mu.Unlock()
+	n := pl.db.nodeLocked(id)
+	built := pl.planLocked(id, n, n.group, pl.db.groupLocked(n.group))
+	return built.plan, built.etag
 }
 
 // planLocked returns the plan of a node of the line's group. It is made anew
 // only when one of its inputs changed.
-func (s *Service) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, l *line) *builtPlan {
-	want, steps := l.wanted(id, n)
-	from := planInputs{g, s.common.version, l.desiredAt, steps, n.orderAt}
+func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp *groupState) *builtPlan {
+	want, steps := grp.desiredFor(id, n)
+	from := planInputs{g, pl.db.common.version, grp.desiredVersion, steps, n.orderVersion}
 	if n.plan.from == from && n.plan.etag != "" {
 		return &n.plan
 	}
 	p := api.Plan{
-		Epoch:     s.o.Store.Epoch(),
+		Epoch:     pl.db.kv.Epoch(),
 		Serial:    uint64(max(from.common, from.desired, from.steps, from.orders)),
 		Drain:     n.order.Drain,
-		Gossip:    s.common.gossip,
-		Managers:  s.common.record.Managers,
+		Gossip:    pl.db.common.gossip,
+		Managers:  pl.db.common.record.Managers,
 		Telemetry: api.TelemetryPlan{Interval: exportInterval},
-		Poll:      api.PollPlan{Phase: Phase(id) / max(s.common.record.Hurry, 1)},
+		Poll:      api.PollPlan{Phase: Phase(id) / max(pl.db.common.record.Hurry, 1)},
 	}
-	if l.desired.Fine {
+	if grp.desired.Fine {
 		p.Telemetry.Interval = fineInterval
 	}
 	if want.Number > 0 {
@@ -68,40 +92,9 @@ func (s *Service) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, l *l
 	if n.order.Restart != "" {
 		p.Restart = &api.RestartOrder{ID: n.order.Restart}
 	}
-	s.m.planBuilds.Inc()
+	pl.planBuilds.Inc()
 	n.plan = builtPlan{from: from, plan: p, etag: p.ETag()}
 	return &n.plan
-}
-
-// wanted returns what node n of the line should run, and the version of the steps
-// record if the node is ahead.
-func (l *line) wanted(id binnacle.NodeID, n *node) (desiredRecord, int64) {
-	if l.ahead[id] {
-		return l.steps.desiredRecord, l.stepsAt
-	}
-	if l.keptFrom(n) {
-		return n.order.GivenUp.Instead, 0
-	}
-	return l.desired, 0
-}
-
-// keptFrom reports whether node n is exempt from the line's revision because it gave it
-// up.
-func (l *line) keptFrom(n *node) bool {
-	g := n.order.GivenUp
-	return g != nil && g.Order == l.desired.Order && g.SHA256 == l.desired.SHA256
-}
-
-// setSteps replaces the nodes ahead; a version of 0 means that there are none.
-func (l *line) setSteps(r stepsRecord, version int64) {
-	l.steps, l.stepsAt, l.ahead = r, version, nil
-	if version == 0 {
-		return
-	}
-	l.ahead = make(map[binnacle.NodeID]bool, len(r.Nodes))
-	for _, id := range r.Nodes {
-		l.ahead[id] = true
-	}
 }
 
 // Phase returns a node's offset within phaseSpan. It depends on the id alone, so that
@@ -113,75 +106,46 @@ func Phase(id binnacle.NodeID) float64 {
 	return float64(share*phaseSpan*1000>>32) / 1000
 }
 
-// Plan returns what node id of group g should do now. The caller must not change
-// what it points to.
-func (s *Service) Plan(id binnacle.NodeID, g binnacle.Group) api.Plan {
-	p, _ := s.TaggedPlan(id, g)
-	return p
-}
-
-// TaggedPlan is Plan, with the plan's ETag, which it takes time to make.
-func (s *Service) TaggedPlan(id binnacle.NodeID, g binnacle.Group) (p api.Plan, etag string) {
-	s.arrive(id, g)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := s.nodeLocked(id)
-	built := s.planLocked(id, n, n.group, s.lineLocked(n.group))
-	return built.plan, built.etag
-}
-
-// arrive records the group of a node. A node that changed its group could meet lower
+// register records the group of a node. A node that changed its group could meet lower
 // versions there: its order record is written first, so that its serial rises. If that
 // fails it stays with its old group for now.
-func (s *Service) arrive(id binnacle.NodeID, g binnacle.Group) {
-	s.mu.Lock()
-	n := s.nodeLocked(id)
+func (pl *planner) register(id binnacle.NodeID, g binnacle.Group) {
+	pl.db.mu.Lock()
+	n := pl.db.nodeLocked(id)
 	if n.group == "" {
 		n.group, n.ledger.Group, n.unstored = g, g, true
 	}
 	moved := n.group != g
-	s.mu.Unlock()
-	if !moved || !s.o.Store.Leads() {
+	pl.db.mu.Unlock()
+	if !moved || !pl.db.kv.Leads() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	err := s.order(ctx, id, func(o *orderRecord) { o.Group = g })
+	err := pl.db.commitOrder(ctx, id, func(o *orderRecord) { o.Group = g })
 	if err != nil {
-		s.log.Warn("a node's change of group could not be stored; its plan stays that of the old group", "node", id, "group", g, "err", err)
+		pl.log.Warn("a node's change of group could not be stored; its plan stays that of the old group", "node", id, "group", g, "err", err)
 	}
 }
 
-// order durably changes the orders of a node and wakes its poll.
-func (s *Service) order(ctx context.Context, id binnacle.NodeID, edit func(*orderRecord)) error {
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	return s.commit(ctx, "node "+string(id), func(c *change) error {
-		c.conds = append(c.conds, state.IfVersion(orderKey(id), s.nodeLocked(id).orderAt))
-		c.order(id, edit)
-		return nil
-	})
-}
-
-// GossipChanged says that the gossip plan may have changed. Run compares it and
-// wakes all polls if it did.
-func (s *Service) GossipChanged() {
+// markGossipChanged implements [Service.GossipChanged].
+func (pl *planner) markGossipChanged() {
 	select {
-	case s.gossip <- struct{}{}:
+	case pl.gossipChanged <- struct{}{}:
 	default: // Run is yet to look
 	}
 }
 
 // renewCommon gives all plans a new serial if something common changed.
-func (s *Service) renewCommon(ctx context.Context) error {
+func (pl *planner) renewCommon(ctx context.Context) error {
 	var gossip api.GossipPlan
-	if s.o.Gossip != nil {
-		gossip = s.o.Gossip.GossipPlan()
+	if pl.gossip != nil {
+		gossip = pl.gossip.GossipPlan()
 	}
 	var record commonRecord
-	if s.o.Managers != nil {
-		if record.Managers = s.o.Managers(); len(record.Managers) > 0 {
-			record.Gossip, record.Hurry = &gossip, s.hurry()
+	if pl.managers != nil {
+		if record.Managers = pl.managers(); len(record.Managers) > 0 {
+			record.Gossip, record.Hurry = &gossip, pl.phaseDivisor()
 		}
 	}
 	sum := sha256.Sum256(encode(struct {
@@ -191,50 +155,36 @@ func (s *Service) renewCommon(ctx context.Context) error {
 	}{gossip, exportInterval, phaseSpan / max(record.Hurry, 1), record.Managers}))
 	record.Hash = hex.EncodeToString(sum[:])
 
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	s.mu.Lock()
-	same, leads := s.common.record.Hash == record.Hash, s.o.Store.Leads()
-	if (same || !leads) && s.common.record.Gossip == nil {
-		s.common.gossip = gossip
-	}
-	s.mu.Unlock()
-	if same || !leads {
+	pl.db.writeMu.Lock()
+	defer pl.db.writeMu.Unlock()
+	return pl.db.commit(ctx, "the gossip plan", func(c *change) error {
+		if c.common.record.Hash == record.Hash || !pl.db.kv.Leads() {
+			if c.common.record.Gossip == nil {
+				c.common.gossip = gossip
+			}
+			return nil
+		}
+		c.bookkeeping = true
+		c.ops = append(c.ops, state.OpPut(keyCommon, encode(record)))
+		c.done = append(c.done, func(version int64) {
+			c.common.gossip = gossip
+			c.setCommonLocked(record, version)
+		})
 		return nil
-	}
-	version, err := s.write(ctx, nil, []state.Op{state.OpPut(keyCommon, encode(record))})
-	if err != nil {
-		return fmt.Errorf("store the new gossip plan: %w", err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.common.gossip = gossip
-	s.setCommonLocked(record, version)
-	return nil
+	})
 }
 
-// hurry returns the factor by which phases are shortened. It keeps the nodes of a
+// phaseDivisor returns the factor by which phases are shortened. It keeps the nodes of a
 // failed manager below about 500 new connections a second. It has few steps, since each
 // changes all plans.
-func (s *Service) hurry() float64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch n := len(s.nodes); {
+func (pl *planner) phaseDivisor() float64 {
+	pl.db.mu.Lock()
+	defer pl.db.mu.Unlock()
+	switch n := len(pl.db.nodes); {
 	case n <= 1000:
 		return 20
 	case n <= 4000:
 		return 5
 	}
 	return 1
-}
-
-// setCommonLocked replaces what all plans share, and wakes all polls.
-func (s *Service) setCommonLocked(r commonRecord, version int64) {
-	s.common.record, s.common.version = r, version
-	if r.Gossip != nil {
-		s.common.gossip = *r.Gossip
-	}
-	for _, n := range s.nodes {
-		s.wakeLocked(n)
-	}
 }

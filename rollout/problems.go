@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
 // problem makes the error that a caller of the API sees.
@@ -23,3 +24,25 @@ func conflict(detail string, args ...any) *api.Problem {
 func invalid(detail string, args ...any) *api.Problem {
 	return problem(http.StatusUnprocessableEntity, "Not valid", detail, args...)
 }
+
+func tooLarge(bytes int) error {
+	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
+		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, blob.MaxBytes)
+}
+
+// refusal is the problem of a configuration with faults.
+func refusal(faults []api.Fault) *api.Problem {
+	first := faults[0].Message
+	if faults[0].Line > 0 {
+		first = fmt.Sprintf("line %d, column %d: %s", faults[0].Line, faults[0].Column, first)
+	}
+	detail := "the configuration has a fault: " + first
+	if len(faults) > 1 {
+		detail = fmt.Sprintf("the configuration has %s, the first: %s", count(len(faults), "fault"), first)
+	}
+	return &api.Problem{Title: "Configuration refused", Status: http.StatusUnprocessableEntity, Detail: detail, Faults: faults}
+}
+
+// ErrForgotten is returned instead of a plan if the node was forgotten during the
+// watch. It can be given to the node as it is.
+var ErrForgotten error = problem(http.StatusUnauthorized, "Unknown node", "the node was forgotten while it waited: enroll it again with a valid token")

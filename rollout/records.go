@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -11,6 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout/blob"
+	"github.com/binnacle-project/binnacle/rollout/gate"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // Keys in the state. Configurations are kept by their own hash (package blob).
@@ -24,22 +25,25 @@ import (
 //	rollout/orders/<node>            orderRecord
 //	rollout/ledgers/<node>           ledgerRecord
 const (
-	keyAll        = "rollout/"
-	keyCommon     = "rollout/common"
-	keyGroups     = "rollout/groups/"
-	keyDesired    = "rollout/desired/"
-	keySteps      = "rollout/steps/"
-	keyRevisions  = "rollout/revisions/"
-	keyRollouts   = "rollout/rollouts/"
-	keyOrders     = "rollout/orders/"
-	keyLedgers    = "rollout/ledgers/"
-	formatKrakenD = "krakend"
+	keyAll       = "rollout/"
+	keyCommon    = "rollout/common"
+	keyGroups    = "rollout/groups/"
+	keyDesired   = "rollout/desired/"
+	keySteps     = "rollout/steps/"
+	keyRevisions = "rollout/revisions/"
+	keyRollouts  = "rollout/rollouts/"
+	keyOrders    = "rollout/orders/"
+	keyLedgers   = "rollout/ledgers/"
 )
 
-func groupKey(g binnacle.Group) string   { return keyGroups + string(g) }
+func groupKey(g binnacle.Group) string { return keyGroups + string(g) }
+
 func desiredKey(g binnacle.Group) string { return keyDesired + string(g) }
-func stepsKey(g binnacle.Group) string   { return keySteps + string(g) }
+
+func stepsKey(g binnacle.Group) string { return keySteps + string(g) }
+
 func orderKey(id binnacle.NodeID) string { return keyOrders + string(id) }
+
 func ledgerKey(id binnacle.NodeID) string {
 	return keyLedgers + string(id)
 }
@@ -62,6 +66,13 @@ type commonRecord struct {
 	// Hurry divides the phases: a small fleet may move to another manager at once.
 	Hurry float64 `json:"hurry,omitempty"`
 }
+
+// Formats of a group's configurations.
+const (
+	formatKrakenD = "krakend"
+	// formatOpaque is for supervised programs, which validate their own configurations.
+	formatOpaque = "opaque"
+)
 
 type groupRecord struct {
 	Format string `json:"format"`
@@ -105,6 +116,76 @@ type revisionRecord struct {
 	SourceBlob blob.Ref `json:"source_blob,omitzero"`
 }
 
+type rolloutRecord struct {
+	api.Rollout
+	SHA256   string `json:"sha256"`
+	Rollback bool   `json:"rollback,omitempty"`
+	// GathersUntil is set for a rollout of edits (gather.go). It begins no earlier.
+	GathersUntil time.Time `json:"gathers_until,omitzero"`
+	// Before is the order by which the group ran From.
+	Before uint64 `json:"before,omitempty"`
+	// Stale has the time of failed attempts with the same revision from before
+	// the rollout.
+	Stale map[binnacle.NodeID]time.Time `json:"stale,omitempty"`
+	// Crashes is how often the worker of a node had crashed when the node got the
+	// revision, in steps. Lost says why nodes that got the revision do not run it any
+	// more.
+	Crashes map[binnacle.NodeID]uint64 `json:"crashes,omitempty"`
+	Lost    map[binnacle.NodeID]string `json:"lost,omitempty"`
+	// Gate is what the gate of the step remembers, Baseline what served before
+	// it. Neither is changed, only replaced.
+	Gate     *gate.State       `json:"gate,omitempty"`
+	Baseline *measure.Baseline `json:"baseline,omitempty"`
+	// Restart is the one under way, of strategy "restart", and Restarted are the
+	// nodes that had theirs.
+	Restart   *nodeRestart `json:"turn,omitempty"`
+	Restarted []restarted  `json:"restarted,omitempty"`
+}
+
+func (r rolloutRecord) clone() rolloutRecord {
+	r.Confirmed = slices.Clone(r.Confirmed)
+	r.Pending = slices.Clone(r.Pending)
+	r.Refused = maps.Clone(r.Refused)
+	r.Steps = slices.Clone(r.Steps) // what they hold is replaced, never changed
+	r.Returned = slices.Clone(r.Returned)
+	r.Stale = maps.Clone(r.Stale)
+	r.Crashes = maps.Clone(r.Crashes)
+	r.Lost = maps.Clone(r.Lost)
+	return r
+}
+
+// nodeRestart is the restart of one node of the group.
+type nodeRestart struct {
+	Node  binnacle.NodeID `json:"node"`
+	Stage stage           `json:"stage"`
+	// Since is the begin of the stage.
+	Since time.Time `json:"since"`
+	// Order is the id of the restart order.
+	Order string `json:"order"`
+	// Drained says that the node was drained before, and stays so.
+	Drained bool `json:"drained,omitempty"`
+	// Served is how many requests the node had served by the last check, and
+	// Still since when that has not changed.
+	Served float64   `json:"served,omitempty"`
+	Still  time.Time `json:"still,omitzero"`
+}
+
+// stage is how far a node is with its restart.
+type stage string
+
+const (
+	stageDrain   stage = "drain"   // told to drain, has not reported that it does
+	stageIdle    stage = "idle"    // drains, may have requests in flight
+	stageRestart stage = "restart" // told to restart
+	stageReady   stage = "ready"   // restarted, is to take traffic again
+)
+
+// restarted is a node that was restarted.
+type restarted struct {
+	Node binnacle.NodeID `json:"node"`
+	At   time.Time       `json:"at"`
+}
+
 // orderRecord holds the orders for a single node.
 type orderRecord struct {
 	// Group is set when the node changed its group: the record is then the
@@ -120,6 +201,17 @@ type orderRecord struct {
 	GivenUp *givenUp `json:"given_up,omitempty"`
 }
 
+// givenUp records a revision that a node gave up, and its replacement. It applies until
+// the group gets a new order.
+type givenUp struct {
+	Order   uint64        `json:"order"`
+	SHA256  string        `json:"sha256"`
+	Instead desiredRecord `json:"instead"`
+}
+
+// maxErrorBytes limits the stored length of an error reported by a node.
+const maxErrorBytes = 2048
+
 type ledgerRecord struct {
 	Group       binnacle.Group   `json:"group"`
 	Reported    time.Time        `json:"reported,omitzero"`
@@ -133,6 +225,15 @@ type ledgerRecord struct {
 	Restarts    bool             `json:"restarts,omitempty"`
 }
 
+// runs reports whether a ledger says that its node runs what it should. A node
+// that never applied anything runs its own file.
+func runs(l ledgerRecord, want desiredRecord) bool {
+	if want.Number == 0 {
+		return l.Applied == nil || l.Applied.Number == 0
+	}
+	return l.Applied != nil && l.Applied.SHA256 == want.SHA256
+}
+
 // encode marshals a record, which cannot fail.
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
@@ -142,6 +243,4 @@ func encode(v any) []byte {
 	return b
 }
 
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
-	return slices.Sorted(maps.Keys(m))
-}
+func now() time.Time { return time.Now().UTC() }

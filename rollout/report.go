@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -19,23 +20,27 @@ const (
 	reportGiveUp = time.Hour
 )
 
-// report writes the reports of rollouts that have ended.
-func (w *watcher) report(ctx context.Context) {
-	s, at := w.s, now()
-	s.mu.Lock()
+// reporter adds a comparison of the traffic before and after to rollouts that have ended.
+type reporter struct {
+	db        *store
+	telemetry Telemetry
+	log       *slog.Logger
+}
+
+// writeDue writes the reports of rollouts that have ended.
+func (rp *reporter) writeDue(ctx context.Context) {
+	at := now()
+	rp.db.mu.Lock()
 	var due []*rollout
-	for _, r := range s.rollouts {
+	for _, r := range rp.db.rollouts {
 		if _, to, ok := reportWindow(r.rec.Rollout); ok && r.rec.Report == nil && at.Sub(to) >= reportSettle && at.Sub(to) < reportGiveUp {
 			due = append(due, r)
 		}
-		if r.rec.State.Ended() {
-			delete(w.readers, r.number)
-		}
 	}
-	s.mu.Unlock()
+	rp.db.mu.Unlock()
 	for _, r := range due {
-		if err := s.writeReport(ctx, r); err != nil && ctx.Err() == nil {
-			s.log.Warn("the report of a rollout could not be written yet", "rollout", rolloutID(r.number), "err", err)
+		if err := rp.writeReport(ctx, r); err != nil && ctx.Err() == nil {
+			rp.log.Warn("the report of a rollout could not be written yet", "rollout", rolloutID(r.number), "err", err)
 			return // again with the next tick
 		}
 	}
@@ -67,20 +72,20 @@ func reportWindow(r api.Rollout) (from, to time.Time, ok bool) {
 }
 
 // writeReport makes a report and stores it with its rollout.
-func (s *Service) writeReport(ctx context.Context, r *rollout) error {
+func (rp *reporter) writeReport(ctx context.Context, r *rollout) error {
 	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
-	s.mu.Lock()
+	rp.db.mu.Lock()
 	ro := r.rec.clone().Rollout
-	s.mu.Unlock()
+	rp.db.mu.Unlock()
 	from, to, _ := reportWindow(ro)
-	rep, err := measure.Report(ctx, s.o.Telemetry, ro, from, to)
+	rep, err := measure.Report(ctx, rp.telemetry, ro, from, to)
 	if err != nil {
 		return err
 	}
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	return s.commit(ctx, r.name(), func(c *change) error {
+	rp.db.writeMu.Lock()
+	defer rp.db.writeMu.Unlock()
+	return rp.db.commit(ctx, r.name(), func(c *change) error {
 		out := c.editRollout(r, func(rec *rolloutRecord) { rec.Report = &rep })
 		c.record(events.RolloutReport, out, "manager", fmt.Sprintf("before %s; after %s", summaryLine(rep.All.Before), summaryLine(rep.All.After)))
 		return nil

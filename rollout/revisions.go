@@ -3,228 +3,88 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
+	"encoding/json"
 	"fmt"
-	"net/http"
+	"log/slog"
 	"slices"
+
+	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/rollout/blob"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/rollout/validate"
 )
 
-// CreateRevision validates a configuration and makes it the current revision of group g.
-// The same bytes again give the revision that they are already. No node is
-// touched.
-//
-// A configuration with faults gives an *api.Problem that lists all of them. A
-// dry run stores nothing and answers with revision number 0, or with the
-// revision that these bytes are already.
-func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.NewRevision) (api.CreatedRevision, error) {
-	if err := binnacle.CheckName("group", string(g)); err != nil {
-		return api.CreatedRevision{}, invalid("%v", err)
-	}
-	if err := s.checkNewGroup(g, r); err != nil {
-		return api.CreatedRevision{}, err
-	}
-	d, err := s.newDraft(g, r)
-	if err != nil {
-		return api.CreatedRevision{}, err
-	}
-	old := s.findRevision(g, d.SHA256)
-	if old != nil {
-		d.Warnings, d.warnings = old.Warnings, old.Warnings
-	} else if err := s.validate(ctx, d, r.DryRun); err != nil {
-		return api.CreatedRevision{}, err
-	}
-	created := api.CreatedRevision{Revision: d.Revision}
-	if !r.DryRun {
-		created, err = s.push(ctx, d)
-	} else if old != nil {
-		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
-	}
-	created.Warnings = d.warnings
-	return created, err
+// revisionStore holds each group's history of revisions, with their configurations and
+// sources. This file reads them, and push.go adds to them.
+type revisionStore struct {
+	db        *store
+	fleet     *fleet
+	blobs     *blob.Store
+	validator *validate.Validator
+	cluster   binnacle.ClusterID
+	key       ed25519.PrivateKey // signs revisions
+	keep      int                // the length of each history
+	log       *slog.Logger
+
+	created, refused *metrics.Counter
+	validation       *metrics.Histogram
 }
 
-// push makes d the current revision: a new one, or the one that has its bytes.
-func (s *Service) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	if old := s.findRevision(d.Group, d.SHA256); old != nil {
-		rev, err := s.pushAgain(ctx, old, d)
-		return api.CreatedRevision{Revision: rev, Existing: true}, err
-	}
-	rev, err := s.storeRevision(ctx, d, nil)
-	return api.CreatedRevision{Revision: rev}, err
-}
-
-// pushAgain makes old the current revision again. It takes the source of d, whose
-// comments or templates may have changed without changing the configuration. It
-// keeps its commit unless they did. A push without a source removes nothing.
-// The caller holds s.changes.
-func (s *Service) pushAgain(ctx context.Context, old *revisionData, d *draft) (api.Revision, error) {
-	g, record := d.Group, old.revisionRecord
-	source, err := s.putSource(ctx, d)
-	if err != nil {
-		return api.Revision{}, err
-	}
-	if d.source != nil && source != record.SourceBlob {
-		record.Source, record.SourceBlob, record.Commit, record.CommitURL = d.Source, source, d.Commit, d.CommitURL
-	} else if source == record.SourceBlob && record.Commit == "" {
-		record.Commit, record.CommitURL = d.Commit, d.CommitURL
-	}
-	err = s.commit(ctx, "group "+string(g), func(c *change) error {
-		c.editGroup(g, func(group *groupRecord) { group.Current, group.Pushed = old.Number, old.Number })
-		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit {
-			c.put(revisionKey(g, old.Number), old.version, record, func(version int64) {
-				l := s.lineLocked(g)
-				if i := slices.Index(l.revisions, old); i >= 0 {
-					l.revisions[i] = &revisionData{record, version}
-				}
-			})
-		}
-		return nil
-	})
-	if err == nil {
-		s.dropBlobs(ctx, old)
-	}
-	return record.Revision, err
-}
-
-// refusal is the problem of a configuration with faults.
-func refusal(faults []api.Fault) *api.Problem {
-	first := faults[0].Message
-	if faults[0].Line > 0 {
-		first = fmt.Sprintf("line %d, column %d: %s", faults[0].Line, faults[0].Column, first)
-	}
-	detail := "the configuration has a fault: " + first
-	if len(faults) > 1 {
-		detail = fmt.Sprintf("the configuration has %s, the first: %s", count(len(faults), "fault"), first)
-	}
-	return &api.Problem{Title: "Configuration refused", Status: http.StatusUnprocessableEntity, Detail: detail, Faults: faults}
-}
-
-// storeRevision gives d its number and makes it the current revision. The bytes
-// are stored first, so that no revision is ever without them. with, unless nil,
-// adds to the same transaction. The caller holds s.changes.
-func (s *Service) storeRevision(ctx context.Context, d *draft, with func(*change, binnacle.Revision)) (api.Revision, error) {
-	g, rev := d.Group, d.Revision
-	ref, err := s.blobs.Put(ctx, d.config)
-	if err != nil {
-		return api.Revision{}, err
-	}
-	source, err := s.putSource(ctx, d)
-	if err != nil {
-		return api.Revision{}, err
-	}
-	var old []*revisionData
-	err = s.commit(ctx, "group "+string(g), func(c *change) error {
-		l := s.lineLocked(g)
-		group := l.group
-		if group.Last > 0 && group.Format != d.format {
-			return conflict("group %s got its first revision at the same time, of format %s: push again", g, group.Format)
-		}
-		group.Format = d.format
-		group.Last++
-		group.Current = group.Last
-		if d.Parent == 0 { // only an edit comes with a parent
-			group.Pushed = group.Last
-		}
-		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, l.desired.Number)
-		if rev.Parent == 0 && len(l.revisions) > 0 {
-			rev.Parent = l.revisions[len(l.revisions)-1].Number
-		}
-		old = s.beyondHistoryLocked(g, l)
-		for _, r := range old {
-			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
-		}
-		record := revisionRecord{Revision: rev, Signature: api.SignRevision(s.o.Key, s.o.Cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source}
-		c.put(groupKey(g), l.version, group, func(version int64) { l.group, l.version = group, version })
-		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
-			l.revisions = slices.DeleteFunc(l.revisions, func(r *revisionData) bool { return slices.Contains(old, r) })
-			l.revisions = append(l.revisions, &revisionData{record, version})
-		})
-		c.events = append(c.events, api.Event{
-			Kind: events.RevisionCreated, Group: g, Actor: rev.Author,
-			Message: fmt.Sprintf("revision %d (%.12s), %d bytes", rev.Number, rev.SHA256, rev.Bytes),
-			Data:    encode(rev.RevisionRef),
-		})
-		if with != nil {
-			with(c, rev.Number)
-		}
-		return nil
-	})
-	if err != nil {
-		return api.Revision{}, err
-	}
-	s.dropBlobs(ctx, old...)
-	s.m.created.Inc()
-	return rev, nil
-}
-
-// beyondHistoryLocked returns the revisions that the history has no room for
-// once one more is in it: the oldest that nothing refers to.
-func (s *Service) beyondHistoryLocked(g binnacle.Group, l *line) []*revisionData {
-	excess := len(l.revisions) + 1 - s.o.KeepRevisions
-	if excess <= 0 {
-		return nil
-	}
-	inUse := map[binnacle.Revision]bool{l.desired.Number: true}
-	for _, r := range s.rollouts {
-		if r.rec.Group == g {
-			inUse[r.rec.From], inUse[r.rec.To] = true, true
-		}
-	}
-	var old []*revisionData
-	for _, r := range l.revisions {
-		if len(old) < min(excess, 100) && !inUse[r.Number] {
-			old = append(old, r)
-		}
-	}
-	return old
-}
-
-// dropBlobs removes the bytes of dropped revisions, unless another revision has
-// the same. What fails stays behind and harms nobody.
-func (s *Service) dropBlobs(ctx context.Context, old ...*revisionData) {
-	for _, r := range old {
-		for _, ref := range []blob.Ref{r.Blob, r.SourceBlob} {
-			if ref.Chunks == 0 || s.blobInUse(ref) {
-				continue
-			}
-			if err := s.blobs.Delete(context.WithoutCancel(ctx), ref); err != nil {
-				s.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
-			}
-		}
+func newRevisionStore(db *store, f *fleet, o Options, log *slog.Logger) *revisionStore {
+	return &revisionStore{
+		db:         db,
+		fleet:      f,
+		blobs:      blob.NewStore(o.Store, o.Metrics),
+		validator:  validate.New(o.GatewayBinary),
+		cluster:    o.Cluster,
+		key:        o.Key,
+		keep:       o.KeepRevisions,
+		log:        log,
+		created:    o.Metrics.NewCounter(`binnacle_revisions_created_total`),
+		refused:    o.Metrics.NewCounter(`binnacle_revisions_refused_total`),
+		validation: o.Metrics.NewHistogram(`binnacle_revision_validation_seconds`),
 	}
 }
 
-func (s *Service) blobInUse(ref blob.Ref) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, l := range s.lines {
-		if slices.ContainsFunc(l.revisions, func(r *revisionData) bool { return r.Blob == ref || r.SourceBlob == ref }) {
-			return true
-		}
+// currentNumber implements [Service.Current].
+func (rs *revisionStore) currentNumber(g binnacle.Group) binnacle.Revision {
+	rs.db.mu.Lock()
+	defer rs.db.mu.Unlock()
+	if grp := rs.db.groups[g]; grp != nil {
+		return grp.current()
 	}
-	return false
+	return 0
 }
 
-// findRevision returns a revision of the group with this hash, or nil. Edits that
+func (rs *revisionStore) byNumber(g binnacle.Group, n binnacle.Revision) (*storedRevision, error) {
+	rs.db.mu.Lock()
+	r, missing := rs.db.revisionLocked(g, n), error(nil)
+	if r == nil {
+		missing = rs.db.noRevisionLocked(g, n)
+	}
+	rs.db.mu.Unlock()
+	if missing != nil {
+		return nil, cmp.Or(rs.fleet.checkGroup(g), missing)
+	}
+	return r, nil
+}
+
+// byHash returns a revision of the group with this hash, or nil. Edits that
 // undo others make several: it is the desired one then, else the newest.
-func (s *Service) findRevision(g binnacle.Group, sha string) *revisionData {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.lines[g]
-	if l == nil {
+func (rs *revisionStore) byHash(g binnacle.Group, sha string) *storedRevision {
+	rs.db.mu.Lock()
+	defer rs.db.mu.Unlock()
+	grp := rs.db.groups[g]
+	if grp == nil {
 		return nil
 	}
-	if l.desired.SHA256 == sha {
-		return s.revisionLocked(g, l.desired.Number)
+	if grp.desired.SHA256 == sha {
+		return rs.db.revisionLocked(g, grp.desired.Number)
 	}
-	for _, r := range slices.Backward(l.revisions) {
+	for _, r := range slices.Backward(grp.revisions) {
 		if r.SHA256 == sha {
 			return r
 		}
@@ -232,93 +92,60 @@ func (s *Service) findRevision(g binnacle.Group, sha string) *revisionData {
 	return nil
 }
 
-// Revisions returns the history of a group, newest last.
-func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revision, error) {
-	if err := cmp.Or(ctx.Err(), s.CheckGroup(g)); err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out := []api.Revision{}
-	if l := s.lines[g]; l != nil {
-		for _, r := range l.revisions {
-			out = append(out, r.Revision)
-		}
-	}
-	return out, nil
-}
-
-// Revision returns one revision with its configuration, byte for byte as it was
-// pushed. One that does not exist is an *api.Problem.
-func (s *Service) Revision(ctx context.Context, g binnacle.Group, n binnacle.Revision) (api.Revision, []byte, error) {
-	r, err := s.revision(g, n)
+// read implements [Service.Revision].
+func (rs *revisionStore) read(ctx context.Context, g binnacle.Group, n binnacle.Revision) (api.Revision, []byte, error) {
+	r, err := rs.byNumber(g, n)
 	if err != nil {
 		return api.Revision{}, nil, err
 	}
-	config, err := s.readBlob(ctx, r, r.Blob)
+	config, err := rs.readBlob(ctx, r, r.Blob)
 	return r.Revision, config, err
 }
 
-func (s *Service) revision(g binnacle.Group, n binnacle.Revision) (*revisionData, error) {
-	s.mu.Lock()
-	r, missing := s.revisionLocked(g, n), error(nil)
-	if r == nil {
-		missing = s.noRevisionLocked(g, n)
-	}
-	s.mu.Unlock()
-	if missing != nil {
-		return nil, cmp.Or(s.CheckGroup(g), missing)
-	}
-	return r, nil
+// Document is a revision with its content.
+type Document struct {
+	api.Revision
+	// Config is what nodes get.
+	Config []byte
+	// Text is the YAML or TOML that was written. For all other revisions it is Config.
+	Text []byte
+	// Sources is nil unless the revision was rendered from templates.
+	Sources *api.Sources
+
+	source []byte // as stored
 }
 
-// readBlob returns the configuration or the source of r.
-func (s *Service) readBlob(ctx context.Context, r *revisionData, ref blob.Ref) ([]byte, error) {
-	data, err := s.blobs.Get(ctx, ref)
+// document implements [Service.Document].
+func (rs *revisionStore) document(ctx context.Context, g binnacle.Group, n binnacle.Revision) (Document, error) {
+	if n = cmp.Or(n, rs.currentNumber(g)); n == 0 {
+		return Document{}, cmp.Or(rs.fleet.checkGroup(g), error(notFound("group %s has no revision yet: its nodes run their own files; `binnacle config push` makes the first", g)))
+	}
+	r, err := rs.byNumber(g, n)
 	if err != nil {
-		return nil, fmt.Errorf("revision %d of group %s: %w", r.Number, r.Group, err)
+		return Document{}, err
 	}
-	return data, nil
+	d := Document{Revision: r.Revision}
+	d.Config, err = rs.readBlob(ctx, r, r.Blob)
+	if d.Text = d.Config; err != nil || r.Source == "" {
+		return d, err
+	}
+	if d.source, err = rs.readBlob(ctx, r, r.SourceBlob); err != nil {
+		return d, err
+	}
+	if r.Source != api.SourceTemplate {
+		d.Text = d.source
+	} else if err := json.Unmarshal(d.source, &d.Sources); err != nil {
+		return d, fmt.Errorf("decode the sources of revision %d of group %s: %w", n, g, err)
+	}
+	return d, nil
 }
 
-// noRevisionLocked is the error for a revision that does not exist. It names those
-// that do.
-func (s *Service) noRevisionLocked(g binnacle.Group, n binnacle.Revision) *api.Problem {
-	l := s.lineLocked(g)
-	switch have := len(l.revisions); {
-	case n == 0:
-		return notFound("revision 0 of group %s is each node's own file, which the manager does not know", g)
-	case have == 0:
-		return notFound("group %s has no revision %d, nor any other: `binnacle config push` makes the first", g, n)
-	case have == 1:
-		return notFound("group %s has no revision %d: it has %d alone", g, n, l.revisions[0].Number)
-	default:
-		return notFound("group %s has no revision %d: it has %d to %d", g, n, l.revisions[0].Number, l.revisions[have-1].Number)
-	}
-}
-
-// revisionLocked returns a revision of a group, or nil. It is never changed.
-func (s *Service) revisionLocked(g binnacle.Group, n binnacle.Revision) *revisionData {
-	l := s.lines[g]
-	if l == nil {
-		return nil
-	}
-	i, ok := slices.BinarySearchFunc(l.revisions, n, func(r *revisionData, n binnacle.Revision) int { return int(int64(r.Number) - int64(n)) })
-	if !ok {
-		return nil
-	}
-	return l.revisions[i]
-}
-
-// Config returns the gzip-compressed bytes of a configuration by its hash, and
-// the groups that it is a revision of: a node of another group must not get it.
-// The bytes are shared: nobody may change them. An unknown hash is an
-// *api.Problem.
-func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
-	var found *revisionData
-	s.mu.Lock()
-	for _, g := range sortedKeys(s.lines) {
-		for _, r := range s.lines[g].revisions {
+// gzipped implements [Service.Config].
+func (rs *revisionStore) gzipped(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
+	var found *storedRevision
+	rs.db.mu.Lock()
+	for _, g := range sortedKeys(rs.db.groups) {
+		for _, r := range rs.db.groups[g].revisions {
 			if r.SHA256 == sha {
 				found = r
 				groups = append(groups, g)
@@ -326,13 +153,22 @@ func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, group
 			}
 		}
 	}
-	s.mu.Unlock()
+	rs.db.mu.Unlock()
 	if found == nil {
 		return nil, nil, notFound("no revision has the hash %.80q", sha)
 	}
-	gzipped, err = s.blobs.Gzipped(ctx, found.Blob)
+	gzipped, err = rs.blobs.Gzipped(ctx, found.Blob)
 	if err != nil {
 		return nil, nil, fmt.Errorf("configuration %.12s: %w", sha, err)
 	}
 	return gzipped, groups, nil
+}
+
+// readBlob returns the configuration or the source of r.
+func (rs *revisionStore) readBlob(ctx context.Context, r *storedRevision, ref blob.Ref) ([]byte, error) {
+	data, err := rs.blobs.Get(ctx, ref)
+	if err != nil {
+		return nil, fmt.Errorf("revision %d of group %s: %w", r.Number, r.Group, err)
+	}
+	return data, nil
 }

@@ -7,12 +7,12 @@ import (
 )
 
 func TestRollbackTarget(t *testing.T) {
-	done := func(from, to binnacle.Revision) past { return past{From: from, To: to, Completed: true} }
-	back := func(from, to binnacle.Revision) past {
-		return past{From: from, To: to, Completed: true, Rollback: true}
+	done := func(from, to binnacle.Revision) pastRollout { return pastRollout{From: from, To: to, Completed: true} }
+	back := func(from, to binnacle.Revision) pastRollout {
+		return pastRollout{From: from, To: to, Completed: true, Rollback: true}
 	}
-	failed := func(from, to binnacle.Revision) past { return past{From: from, To: to} }
-	f := func(desired, want binnacle.Revision, history ...past) {
+	failed := func(from, to binnacle.Revision) pastRollout { return pastRollout{From: from, To: to} }
+	f := func(desired, want binnacle.Revision, history ...pastRollout) {
 		t.Helper()
 		if got := rollbackTarget(history, desired); got != want {
 			t.Errorf("rollbackTarget(%v, %d): got %d; want %d", history, desired, got, want)

@@ -1,13 +1,3 @@
-// Package rollout decides which configuration each node should run, and follows
-// what they do about it: revisions and their validation, rollouts in steps and
-// the gates between them, rolling restarts, the plan of each node, and the ledger
-// of how far it has come.
-//
-// It leaves to others who the nodes are (membership), how plans reach them (the
-// manager's node API) and where their telemetry is kept (telemetry). Decisions
-// are pure functions: each strategy has a file with its view, what comes next, and
-// the acting on it (strategy_*.go). What they rest on is durable before they are
-// taken, and all changes are made by commit. Only the manager imports it.
 package rollout
 
 import (
@@ -16,161 +6,30 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/rollout/blob"
-	"github.com/binnacle-project/binnacle/rollout/measure"
-	"github.com/binnacle-project/binnacle/rollout/validate"
-	"github.com/binnacle-project/binnacle/state"
 )
 
-// Nodes is the part of the membership that rollouts need.
-type Nodes interface {
-	// InGroup returns the nodes of the group that are alive now. The caller
-	// owns the slice.
-	InGroup(binnacle.Group) []binnacle.NodeID
-}
-
-// Labels provides the labels that operators gave a node, such as its zone.
-type Labels interface {
-	Labels(binnacle.NodeID) map[string]string
-}
-
-// Bakes writes the roll-ups of a group more often while it is in a bake.
-type Bakes interface {
-	SetBake(g binnacle.Group, on bool)
-}
-
-// GossipPlans gives the gossip part of every plan.
-type GossipPlans interface {
-	GossipPlan() api.GossipPlan
-}
-
-// Telemetry evaluates PromQL. Gates, diffs and reports read the roll-ups through it.
-type Telemetry = measure.Telemetry
-
-// Sources is an optional interface of a Telemetry that spans several stores.
-type Sources = measure.Sources
-
-// Options configure a Service. All but GatewayBinary, Gossip, Log and Metrics must be
-// set.
-type Options struct {
-	Store   *state.Store
-	Events  *events.Log
-	Cluster binnacle.ClusterID
-	// Key signs revisions: the cluster key.
-	Key ed25519.PrivateKey
-	// GatewayBinary is run as "check" for the dry build. Empty means that
-	// revisions are made without one, with a warning that says so.
-	GatewayBinary string
-	Nodes         Nodes
-	// Labels may be nil: steps are then not spread over zones.
-	Labels Labels
-	// Telemetry may be nil: gates are then inconclusive and ask.
-	Telemetry Telemetry
-	// Bakes may be nil. It is told which groups are in a rollout in steps.
-	Bakes Bakes
-	// Gossip may be nil: plans then carry no keys and no seeds.
-	Gossip GossipPlans
-	// Managers returns the node addresses of a manager group, for plans. It may be nil.
-	Managers func() []string
-	// KeepRevisions is the length of each group's history; 0 means 200. What
-	// is desired, or is or was the other end of a kept rollout, stays beyond it.
-	KeepRevisions int
-	Log           *slog.Logger
-	// Metrics receives binnacle_rollout_* and others; nil means a private set.
-	Metrics *metrics.Set
-}
-
-// ErrForgotten is returned instead of a plan if the node was forgotten during the
-// watch. It can be given to the node as it is.
-var ErrForgotten error = problem(http.StatusUnauthorized, "Unknown node", "the node was forgotten while it waited: enroll it again with a valid token")
-
 // Service manages revisions, rollouts and the plans of nodes. It is safe for concurrent
-// use. Revisions, rollouts and orders are kept in the state and in memory: reads and
-// polls never touch the state.
+// use. Its records are cached in memory, so polls never read the state.
 type Service struct {
-	o         Options
-	log       *slog.Logger
-	m         serviceMetrics
-	blobs     *blob.Store
-	validator *validate.Validator
-
-	// edits lets one edit at a time read, validate and store. It is taken before changes.
-	edits sync.Mutex
-	// changes orders all writes of groups, revisions and rollouts. It is held
-	// over writes to the state, so no poll and no report ever takes it.
-	changes  sync.Mutex
-	follower *state.Follower
-	// own has the versions of this service's writes that the follower is yet to pass, and
-	// loaded is the newest version that load has read. changes guards both.
-	own    []int64
-	loaded int64
-
-	mu       sync.Mutex // guards what follows; never held over a write
-	lines    map[binnacle.Group]*line
-	nodes    map[binnacle.NodeID]*node
-	rollouts []*rollout // by id
-	common   common
-	// unobserved says that ledgers may hold answers that the rollouts have not seen.
-	unobserved bool
-
-	baking map[binnacle.Group]bool // what Bakes was told; Run's alone
-
-	kick   chan struct{} // a rollout may have moved on
-	gossip chan struct{} // the gossip plan may have changed
-}
-
-// line is the configuration line of a group.
-type line struct {
-	group     groupRecord
-	version   int64 // of the group's record; 0: none
-	desired   desiredRecord
-	desiredAt int64 // version of the desired record; 0: none
-	steps     stepsRecord
-	stepsAt   int64                    // version of the steps record; 0: none
-	ahead     map[binnacle.NodeID]bool // the nodes of steps
-	revisions []*revisionData          // by number
-}
-
-type revisionData struct {
-	revisionRecord
-	version int64
-}
-
-// common is what all plans share.
-type common struct {
-	record  commonRecord
-	version int64
-	gossip  api.GossipPlan
-}
-
-// node is what the service knows of one node.
-type node struct {
-	group    binnacle.Group // empty until its first poll or report
-	name     string         // empty until its first report to this manager
-	order    orderRecord
-	orderAt  int64 // version of the order record; 0: none
-	watches  []*PlanWatch
-	gone     bool // forgotten
-	ledger   ledgerRecord
-	heard    bool // it reported to this manager; else the ledger may be a second old
-	unstored bool // the ledger is newer than the state
-	drift    drift
-	plan     builtPlan
-}
-
-type serviceMetrics struct {
-	created, refused, reports, ledgerWrites, wakes, planBuilds *metrics.Counter
-	waiters                                                    *metrics.Gauge
-	validation                                                 *metrics.Histogram
+	log        *slog.Logger
+	db         *store
+	fleet      *fleet
+	revisions  *revisionStore
+	differ     *differ
+	editor     *editor
+	planner    *planner
+	ledgers    *ledgerKeeper
+	controller *controller
+	repairer   *repairer
+	bakes      *bakeNotifier
+	evaluator  *evaluator
+	reporter   *reporter
 }
 
 // Open reads all that is kept in the state. Running rollouts go on with Run.
@@ -187,99 +46,125 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	if o.KeepRevisions <= 0 {
 		o.KeepRevisions = 200
 	}
-	s := &Service{
-		o:         o,
-		follower:  o.Store.Follow(keyAll),
-		log:       o.Log.With("component", "rollout"),
-		blobs:     blob.NewStore(o.Store, o.Metrics),
-		validator: validate.New(o.GatewayBinary),
-		lines:     make(map[binnacle.Group]*line),
-		nodes:     make(map[binnacle.NodeID]*node),
-		baking:    make(map[binnacle.Group]bool),
-		kick:      make(chan struct{}, 1),
-		gossip:    make(chan struct{}, 1),
-		m: serviceMetrics{
-			created:      o.Metrics.NewCounter(`binnacle_revisions_created_total`),
-			refused:      o.Metrics.NewCounter(`binnacle_revisions_refused_total`),
-			reports:      o.Metrics.NewCounter(`binnacle_node_reports_total`),
-			ledgerWrites: o.Metrics.NewCounter(`binnacle_ledger_writes_total`),
-			wakes:        o.Metrics.NewCounter(`binnacle_plan_wakes_total`),
-			planBuilds:   o.Metrics.NewCounter(`binnacle_plan_builds_total`),
-			waiters:      o.Metrics.NewGauge(`binnacle_plan_waiters`, nil),
-			validation:   o.Metrics.NewHistogram(`binnacle_revision_validation_seconds`),
-		},
-	}
+	log := o.Log.With("component", "rollout")
+	db := newStore(o, log)
+	s := &Service{log: log, db: db, fleet: &fleet{db: db, nodes: o.Nodes, labels: o.Labels}}
+	s.revisions = newRevisionStore(db, s.fleet, o, log)
+	s.differ = &differ{db: db, fleet: s.fleet, revisions: s.revisions, telemetry: o.Telemetry, log: log}
+	s.editor = &editor{db: db, revisions: s.revisions, differ: s.differ}
+	s.planner = newPlanner(db, o, log)
+	s.ledgers = newLedgerKeeper(db, s.fleet, s.planner, o.Metrics)
+	s.controller = newController(db, s.fleet, s.ledgers, o.Telemetry, log)
+	s.repairer = &repairer{db: db, fleet: s.fleet, log: log}
+	s.bakes = &bakeNotifier{db: db, target: o.Bakes, baking: make(map[binnacle.Group]bool)}
+	s.evaluator = &evaluator{db: db, fleet: s.fleet, strategyOf: s.controller.strategyOf, telemetry: o.Telemetry, log: log}
+	s.reporter = &reporter{db: db, telemetry: o.Telemetry, log: log}
 	o.Metrics.NewGauge(`binnacle_rollouts_running`, func() float64 {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.db.mu.Lock()
+		defer s.db.mu.Unlock()
 		n := 0
-		for _, r := range s.rollouts {
+		for _, r := range s.db.rollouts {
 			if r.active() {
 				n++
 			}
 		}
 		return float64(n)
 	})
-	if err := s.load(ctx); err != nil {
+	if err := s.db.load(ctx); err != nil {
 		return nil, fmt.Errorf("open rollouts: %w", err)
 	}
-	if err := s.renewCommon(ctx); err != nil {
+	if err := s.planner.renewCommon(ctx); err != nil {
 		return nil, fmt.Errorf("open rollouts: %w", err)
 	}
 	return s, nil
 }
 
-// lineLocked returns the line of a group, which may have no record yet.
-func (s *Service) lineLocked(g binnacle.Group) *line {
-	l := s.lines[g]
-	if l == nil {
-		l = &line{group: groupRecord{Format: formatKrakenD}}
-		s.lines[g] = l
+// flushEvery is how often Run stores ledgers and checks for missing nodes.
+const flushEvery = time.Second
+
+// Run moves rollouts on, stores ledgers and follows the gossip plan until ctx
+// ends; what is in memory then is stored before it returns. In a manager group only the
+// leader decides and stores. The others follow its writes.
+func (s *Service) Run(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { s.runGates(ctx) })
+	background.Go(func() { s.db.follower.Run(ctx, s.db.follow) })
+	tick := time.NewTicker(flushEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			if !s.db.kv.Leads() {
+				return nil
+			}
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+			defer cancel()
+			s.evaluator.markUnstored()
+			s.controller.reconcile(last)
+			if err := s.ledgers.flush(last); s.db.kv.Leads() {
+				return err
+			}
+			return nil // the next leader has the same reports
+		case <-s.db.kick:
+			select {
+			case <-ctx.Done():
+			case <-time.After(s.controller.debounceTime()):
+			}
+			if s.db.kv.Leads() {
+				s.controller.reconcile(ctx)
+				s.repairer.withdrawGivenUp(ctx, now())
+			}
+		case <-s.planner.gossipChanged:
+			if err := s.planner.renewCommon(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("the new gossip plan reaches no node yet", "err", err)
+				s.planner.markGossipChanged() // again with the next tick, at the latest
+				wait(ctx, flushEvery)
+			}
+		case <-tick.C:
+			s.bakes.notify()
+			if !s.db.kv.Leads() {
+				continue
+			}
+			if s.planner.managers != nil {
+				s.planner.markGossipChanged() // also for what changed while another manager led
+			}
+			s.controller.trackGone(now())
+			s.controller.reconcile(ctx)
+			s.repairer.withdrawGivenUp(ctx, now())
+			s.repairer.retryDrifted(ctx, now())
+			if err := s.ledgers.flush(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("ledgers are in memory only, for now", "err", err)
+			}
+		}
 	}
-	return l
 }
 
-// nodeLocked returns the entry of a node and makes it if needed.
-func (s *Service) nodeLocked(id binnacle.NodeID) *node {
-	n := s.nodes[id]
-	if n == nil {
-		n = &node{}
-		s.nodes[id] = n
+// runGates evaluates all bakes until ctx ends, and writes the reports of ended rollouts.
+func (s *Service) runGates(ctx context.Context) {
+	if s.evaluator.telemetry == nil {
+		return
 	}
-	return n
+	tick := time.NewTicker(evaluationInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if !s.db.kv.Leads() {
+			s.evaluator.reset()
+			continue
+		}
+		s.evaluator.evaluateAll(ctx)
+		s.reporter.writeDue(ctx)
+	}
 }
 
-// recordEvent appends an event. What it tells of has happened and is durable, so a
-// failure is logged and not returned.
-func (s *Service) recordEvent(ctx context.Context, e api.Event) {
-	if _, err := s.o.Events.Append(context.WithoutCancel(ctx), e); err != nil {
-		s.log.Warn("an event could not be stored", "kind", e.Kind, "message", e.Message, "err", err)
+func wait(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }
-
-// Groups returns all groups by name, the default one always among them, without
-// Activity and Nodes.
-func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	names := s.groupNames()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out := make([]api.Group, 0, len(names))
-	for _, g := range names {
-		l := s.lineLocked(g)
-		out = append(out, api.Group{
-			Name:       g,
-			Format:     l.group.Format,
-			Desired:    l.desired.Number,
-			Current:    l.current(),
-			Git:        l.group.Git,
-			RollbackTo: s.rollbackToLocked(g),
-			Revisions:  len(l.revisions),
-		})
-	}
-	return out, nil
-}
-
-func now() time.Time { return time.Now().UTC() }

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -10,6 +11,36 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
+
+// allStrategy gives the revision to all nodes at once.
+type allStrategy struct {
+	db        *store
+	telemetry Telemetry // may be nil
+	// steps takes over if nodes restart to apply a revision. Otherwise none would serve.
+	steps strategy
+}
+
+func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
+	message := describeStart(r.rec, len(alive))
+	if c.anyRestartsLocked(alive) {
+		pace := "one after the other"
+		r.rec.Strategy, r.rec.MaxUnavailable = StrategySteps, 1
+		if r.rec.Rollback { // faster, because the running revision is bad
+			pace, r.rec.MaxUnavailable = "a quarter at a time", 0
+		}
+		r.rec.Steps = []api.RolloutStep{{NewStep: api.NewStep{Percent: 100}, State: api.StepWaiting}}
+		_, err := s.steps.begin(c, r, alive)
+		return message + ", " + pace + ": they restart for it", err
+	}
+	target, err := c.targetLocked(r, alive)
+	if err != nil {
+		return "", err
+	}
+	target.Fine = s.telemetry != nil
+	r.rec.Pending = slices.Clone(alive) // observe modifies it
+	c.setGroup(r.rec.Group, target, stepsRecord{})
+	return message, nil
+}
 
 // allView is the input for deciding the next state of an all-at-once rollout.
 type allView struct {
@@ -73,77 +104,35 @@ func (v allView) next() decision {
 	return decision{State: api.RolloutCompleted, Reason: left}
 }
 
-// waitsForProof is the reason of a rollout that waits until its nodes have served. It
-// has no numbers: each change of it is written.
-const waitsForProof = "the nodes have the revision; the rollout completes when they have served with it for 10 seconds"
-
-// unprovenLocked returns the confirmed nodes on which the revision is not yet the last
-// good one. That takes ten seconds of good probes, with or without traffic.
-func (s *Service) unprovenLocked(r *rollout, at time.Time) []binnacle.NodeID {
-	var out []binnacle.NodeID
-	away := r.away(at)
-	for _, id := range r.rec.Confirmed {
-		if n := s.nodes[id]; !away[id] && n != nil && (n.ledger.LastGood == nil || n.ledger.LastGood.SHA256 != r.rec.SHA256) {
-			out = append(out, id)
-		}
-	}
-	return out
-}
-
-func (s *Service) allViewLocked(r *rollout, at time.Time) allView {
+func (s *allStrategy) viewLocked(r *rollout, at time.Time) allView {
 	return allView{Confirmed: len(r.rec.Confirmed), Refused: r.rec.Refused, Pending: r.rec.Pending, Lost: r.rec.Lost,
-		Unproven: len(s.unprovenLocked(r, at)), Away: r.away(at)}
+		Unproven: len(s.db.unprovenLocked(r, at)), Away: r.away(at)}
 }
 
-// enoughToFail is the number of requests needed to conclude that a revision fails most
-// requests.
-const enoughToFail = 20
-
-// failing checks whether the error rate since an all-at-once rollout began exceeds both
-// one half and twice the rate of the minute before. It is no gate, which needs other
-// nodes to compare with: it finds what answers nothing but errors.
-func (s *Service) failing(ctx context.Context, ro api.Rollout, at time.Time) string {
-	if s.o.Telemetry == nil {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	some := measure.Sample(ro.Confirmed)
-	after, err := measure.Tally(ctx, s.o.Telemetry, measure.Cohort{Group: ro.Group, Revision: ro.To, Nodes: some}, ro.Started, at)
-	if err != nil || after.Requests < enoughToFail || after.Errors <= after.Requests/2 {
-		return ""
-	}
-	before, err := measure.Tally(ctx, s.o.Telemetry, measure.Cohort{Group: ro.Group, Revision: ro.From, Nodes: some}, ro.Started.Add(-time.Minute), ro.Started)
-	if err != nil || before.Requests > 0 && after.Errors/after.Requests <= 2*before.Errors/before.Requests {
-		return ""
-	}
-	return fmt.Sprintf("%.0f of %.0f requests failed with revision %d", after.Errors, after.Requests, ro.To)
-}
-
-// advanceAll advances an all-at-once rollout. The caller holds s.changes.
-func (s *Service) advanceAll(ctx context.Context, r *rollout, at time.Time) error {
-	s.mu.Lock()
-	ro, completes := r.rec.clone().Rollout, s.allViewLocked(r, at).next().State == api.RolloutCompleted
-	s.mu.Unlock()
+// advance advances an all-at-once rollout. The caller holds db.writeMu.
+func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
+	s.db.mu.Lock()
+	ro, completes := r.rec.clone().Rollout, s.viewLocked(r, at).next().State == api.RolloutCompleted
+	s.db.mu.Unlock()
 	failing := ""
 	if completes {
 		failing = s.failing(ctx, ro, at)
 	}
-	return s.commit(ctx, r.name(), func(c *change) error {
-		v := s.allViewLocked(r, at)
+	return s.db.commit(ctx, r.name(), func(c *change) error {
+		v := s.viewLocked(r, at)
 		v.Failing = failing
 		d := v.next()
-		d.Reason = s.namedLocked(d.Reason)
+		d.Reason = c.withNamesLocked(d.Reason)
 		if !r.unstored && d.State == r.rec.State && d.Reason == r.rec.Reason {
 			return nil
 		}
-		desired := s.lineLocked(r.rec.Group).desired
+		desired := c.groupLocked(r.rec.Group).desired
 		switch {
 		case d.State.Ended() && !d.Back && desired.Fine:
 			desired.Fine = false
 			c.setGroup(r.rec.Group, desired, stepsRecord{})
 		case d.Back:
-			back, err := s.beforeLocked(r)
+			back, err := c.previousLocked(r)
 			if err != nil {
 				d.Reason += "; " + err.Error()
 			} else {
@@ -169,4 +158,29 @@ func (s *Service) advanceAll(ctx context.Context, r *rollout, at time.Time) erro
 		}
 		return nil
 	})
+}
+
+// enoughToFail is the number of requests needed to conclude that a revision fails most
+// requests.
+const enoughToFail = 20
+
+// failing checks whether the error rate since an all-at-once rollout began exceeds both
+// one half and twice the rate of the minute before. It is no gate, which needs other
+// nodes to compare with: it finds what answers nothing but errors.
+func (s *allStrategy) failing(ctx context.Context, ro api.Rollout, at time.Time) string {
+	if s.telemetry == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	some := measure.Sample(ro.Confirmed)
+	after, err := measure.Tally(ctx, s.telemetry, measure.Cohort{Group: ro.Group, Revision: ro.To, Nodes: some}, ro.Started, at)
+	if err != nil || after.Requests < enoughToFail || after.Errors <= after.Requests/2 {
+		return ""
+	}
+	before, err := measure.Tally(ctx, s.telemetry, measure.Cohort{Group: ro.Group, Revision: ro.From, Nodes: some}, ro.Started.Add(-time.Minute), ro.Started)
+	if err != nil || before.Requests > 0 && after.Errors/after.Requests <= 2*before.Errors/before.Requests {
+		return ""
+	}
+	return fmt.Sprintf("%.0f of %.0f requests failed with revision %d", after.Errors, after.Requests, ro.To)
 }

@@ -15,10 +15,22 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
-// A rolling restart goes through the nodes of a group. Each drains, is idle or
-// was given long enough, restarts, serves what it should, takes traffic again,
-// and then the next one drains. A crash, an order that failed or a gate that
-// finds a restarted node worse than the rest ends it.
+// restartStrategy restarts the nodes of a group one at a time. Each node drains,
+// restarts and takes traffic again before the next one drains. The rollout fails if a
+// worker crashes, an order fails, or the gate finds a restarted node worse than the rest.
+type restartStrategy struct {
+	db        *store
+	fleet     *fleet
+	telemetry Telemetry // may be nil
+}
+
+func (s *restartStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
+	desired := c.groupLocked(r.rec.Group).desired
+	desired.Fine = true
+	r.rec.To, r.rec.SHA256 = desired.Number, desired.SHA256
+	c.setGroup(r.rec.Group, desired, stepsRecord{})
+	return "rolling restart of " + count(len(alive), "node"), nil
+}
 
 const (
 	// idleFor is how long no request may have come until a node counts as
@@ -31,49 +43,17 @@ const (
 	stageWithin = 2 * time.Minute
 )
 
-// stage is how far a node is with its restart.
-type stage string
-
-const (
-	stageDrain   stage = "drain"   // told to drain, has not reported that it does
-	stageIdle    stage = "idle"    // drains, may have requests in flight
-	stageRestart stage = "restart" // told to restart
-	stageReady   stage = "ready"   // restarted, is to take traffic again
-)
-
-// nodeRestart is the restart of one node of the group.
-type nodeRestart struct {
-	Node  binnacle.NodeID `json:"node"`
-	Stage stage           `json:"stage"`
-	// Since is the begin of the stage.
-	Since time.Time `json:"since"`
-	// Order is the id of the restart order.
-	Order string `json:"order"`
-	// Drained says that the node was drained before, and stays so.
-	Drained bool `json:"drained,omitempty"`
-	// Served is how many requests the node had served by the last check, and
-	// Still since when that has not changed.
-	Served float64   `json:"served,omitempty"`
-	Still  time.Time `json:"still,omitzero"`
-}
-
-// restarted is a node that was restarted.
-type restarted struct {
-	Node binnacle.NodeID `json:"node"`
-	At   time.Time       `json:"at"`
-}
-
 // restartView is all that the next stage of a node's restart depends on.
 type restartView struct {
 	Now     time.Time
 	Restart nodeRestart
 	// Alive says that the node polls; the rest is its own account.
-	Alive    bool
-	Draining bool
-	Serving  bool
-	Done     string // the last restart order carried out
-	Right    bool   // it runs what it should
-	Error    string // of the last attempt with what it should run
+	Alive       bool
+	Draining    bool
+	Serving     bool
+	Done        string // the last restart order carried out
+	RunsDesired bool   // it runs what it should
+	Error       string // of the last attempt with what it should run
 }
 
 // next returns the stage that follows, with done for the end of the restart, or
@@ -100,68 +80,49 @@ func (v restartView) next() (next stage, done bool, failed string) {
 		if strings.HasPrefix(v.Error, "restart order "+t.Order) {
 			return t.Stage, false, v.Error
 		}
-		if v.Right && v.Serving {
+		if v.RunsDesired && v.Serving {
 			return stageReady, false, ""
 		}
 	case stageReady:
-		return stageReady, v.Alive && v.Serving && v.Right && v.Draining == t.Drained, ""
+		return stageReady, v.Alive && v.Serving && v.RunsDesired && v.Draining == t.Drained, ""
 	}
 	return t.Stage, false, ""
 }
 
-// RestartGroup restarts the nodes of a group one after the other. What is under
-// way in the group comes first: the restart waits for it.
-func (s *Service) RestartGroup(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
-	if err := s.CheckGroup(g); err != nil {
-		return api.Rollout{}, err
-	}
-	s.changes.Lock()
-	defer s.changes.Unlock()
-	return s.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, Strategy: StrategyRestart, Author: author}}, true)
-}
-
-// advanceRestart moves a rolling restart on. The caller holds s.changes.
-func (s *Service) advanceRestart(ctx context.Context, r *rollout, at time.Time) error {
-	alive := s.candidates(r.rec.Group)
-	s.mu.Lock()
+// advance moves a rolling restart on. The caller holds db.writeMu.
+func (s *restartStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
+	alive := s.fleet.candidates(r.rec.Group)
+	s.db.mu.Lock()
 	current := r.rec.Restart
-	s.mu.Unlock()
+	s.db.mu.Unlock()
 	if current != nil {
 		observed := *current
-		s.countServed(ctx, r.rec.Group, &observed, at)
+		s.trackIdle(ctx, r.rec.Group, &observed, at)
 		current = &observed
 	}
-	return s.commit(ctx, r.name(), func(c *change) error {
+	return s.db.commit(ctx, r.name(), func(c *change) error {
 		switch {
 		case len(r.rec.Lost) > 0:
 			id := firstKey(r.rec.Lost)
-			c.endRestart(r, fmt.Sprintf("node %s: %s", id, r.rec.Lost[id]), at)
+			s.end(c, r, fmt.Sprintf("node %s: %s", id, r.rec.Lost[id]), at)
 		case current != nil:
-			c.advanceNode(r, *current, alive, at)
+			s.advanceNode(c, r, *current, alive, at)
 		case r.rec.State != api.RolloutPaused:
-			c.restartNext(r, alive, at)
+			s.restartNext(c, r, alive, at)
 		}
 		return nil
 	})
 }
 
 // restartNext begins with the next node, or ends the rolling restart.
-func (c *change) restartNext(r *rollout, alive []candidate, at time.Time) {
-	done := setOf(r.rec.Confirmed)
-	var have, free []candidate
-	for _, c := range alive {
-		if done[c.ID] {
-			have = append(have, c)
-		} else {
-			free = append(free, c)
-		}
-	}
+func (s *restartStrategy) restartNext(c *change, r *rollout, alive []candidate, at time.Time) {
+	have, free := partition(alive, setOf(r.rec.Confirmed))
 	next := choose(have, free, 1)
 	if len(next) == 0 {
-		c.endRestart(r, "", at)
+		s.end(c, r, "", at)
 		return
 	}
-	n := c.s.nodeLocked(next[0])
+	n := c.nodeLocked(next[0])
 	t := &nodeRestart{Node: next[0], Stage: stageDrain, Since: at, Order: newRestartOrder(), Drained: n.order.Drain}
 	crashes := n.ledger.Crashes
 	c.editRollout(r, func(rec *rolloutRecord) {
@@ -171,24 +132,24 @@ func (c *change) restartNext(r *rollout, alive []candidate, at time.Time) {
 			rec.Crashes = make(map[binnacle.NodeID]uint64)
 		}
 		rec.Crashes[t.Node] = crashes
-		rec.Reason = c.s.namedLocked(string(t.Node) + " drains")
+		rec.Reason = c.withNamesLocked(string(t.Node) + " drains")
 	})
-	c.order(t.Node, func(o *orderRecord) { o.Drain = true })
+	c.editOrder(t.Node, func(o *orderRecord) { o.Drain = true })
 }
 
 func newRestartOrder() string { return "restart-" + strings.ToLower(rand.Text()[:12]) }
 
 // advanceNode checks how far a node is with its restart, and gives the order of
 // the next stage.
-func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at time.Time) {
-	n := c.s.nodeLocked(t.Node)
-	want, _ := c.s.lineLocked(r.rec.Group).wanted(t.Node, n)
+func (s *restartStrategy) advanceNode(c *change, r *rollout, t nodeRestart, alive []candidate, at time.Time) {
+	n := c.nodeLocked(t.Node)
+	want, _ := c.groupLocked(r.rec.Group).desiredFor(t.Node, n)
 	l := n.ledger
 	if l.Crashes > r.rec.Crashes[t.Node] {
-		c.endRestart(r, fmt.Sprintf("node %s: its worker crashed", t.Node), at)
+		s.end(c, r, fmt.Sprintf("node %s: its worker crashed", t.Node), at)
 		return
 	}
-	v := restartView{Now: at, Restart: t, Draining: l.Draining, Serving: l.Serving, Done: l.RestartDone, Right: runs(l, want),
+	v := restartView{Now: at, Restart: t, Draining: l.Draining, Serving: l.Serving, Done: l.RestartDone, RunsDesired: runs(l, want),
 		Alive: slices.ContainsFunc(alive, func(c candidate) bool { return c.ID == t.Node })}
 	if l.Attempted != nil {
 		v.Error = l.Attempted.Error
@@ -196,7 +157,7 @@ func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at ti
 	next, done, failed := v.next()
 	switch {
 	case failed != "":
-		c.endRestart(r, fmt.Sprintf("node %s: %s", t.Node, failed), at)
+		s.end(c, r, fmt.Sprintf("node %s: %s", t.Node, failed), at)
 	case done:
 		c.editRollout(r, func(rec *rolloutRecord) {
 			rec.Confirmed = insertSorted(rec.Confirmed, t.Node)
@@ -205,7 +166,7 @@ func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at ti
 			rec.Restarted = append(slices.Clone(rec.Restarted), restarted{t.Node, at})
 		})
 	default:
-		c.orderStage(t, next)
+		s.orderStage(c, t, next)
 		if next == t.Stage {
 			r.rec.Restart = &t // what was counted need not outlive the manager
 			return
@@ -213,28 +174,28 @@ func (c *change) advanceNode(r *rollout, t nodeRestart, alive []candidate, at ti
 		t.Stage, t.Since = next, at
 		c.editRollout(r, func(rec *rolloutRecord) {
 			rec.Restart = &t
-			rec.Reason = c.s.namedLocked(fmt.Sprintf("%s: %s", t.Node, t.Stage))
+			rec.Reason = c.withNamesLocked(fmt.Sprintf("%s: %s", t.Node, t.Stage))
 		})
 	}
 }
 
 // orderStage gives a node the order for a stage, unless it already has it.
-func (c *change) orderStage(t nodeRestart, next stage) {
-	o := c.s.nodeLocked(t.Node).order
+func (s *restartStrategy) orderStage(c *change, t nodeRestart, next stage) {
+	o := c.nodeLocked(t.Node).order
 	switch {
 	case (next == stageDrain || next == stageIdle) && !o.Drain:
-		c.order(t.Node, func(o *orderRecord) { o.Drain = true })
+		c.editOrder(t.Node, func(o *orderRecord) { o.Drain = true })
 	case next == stageRestart && o.Restart != t.Order:
-		c.order(t.Node, func(o *orderRecord) { o.Restart = t.Order })
+		c.editOrder(t.Node, func(o *orderRecord) { o.Restart = t.Order })
 	case next == stageReady && o.Drain != t.Drained:
-		c.order(t.Node, func(o *orderRecord) { o.Drain = t.Drained })
+		c.editOrder(t.Node, func(o *orderRecord) { o.Drain = t.Drained })
 	}
 }
 
-// endRestart ends a rolling restart, for a reason or because all is done.
-func (c *change) endRestart(r *rollout, failed string, at time.Time) {
-	failed = c.s.namedLocked(failed)
-	desired := c.s.lineLocked(r.rec.Group).desired
+// end ends a rolling restart, for a reason or because all is done.
+func (s *restartStrategy) end(c *change, r *rollout, failed string, at time.Time) {
+	failed = c.withNamesLocked(failed)
+	desired := c.groupLocked(r.rec.Group).desired
 	desired.Fine = false
 	c.setGroup(r.rec.Group, desired, stepsRecord{})
 	c.endNodeRestart(r.rec.Restart)
@@ -252,23 +213,15 @@ func (c *change) endRestart(r *rollout, failed string, at time.Time) {
 	}
 }
 
-// endNodeRestart lets the node of an interrupted restart, if there is one, take
-// traffic again.
-func (c *change) endNodeRestart(t *nodeRestart) {
-	if t != nil && !t.Drained {
-		c.order(t.Node, func(o *orderRecord) { o.Drain = false })
-	}
-}
-
-// countServed tracks how long the node has been without requests. Without telemetry
+// trackIdle tracks how long the node has been without requests. Without telemetry
 // nobody knows, and a drain takes all of its time.
-func (s *Service) countServed(ctx context.Context, g binnacle.Group, t *nodeRestart, at time.Time) {
-	if t.Stage != stageIdle || s.o.Telemetry == nil {
+func (s *restartStrategy) trackIdle(ctx context.Context, g binnacle.Group, t *nodeRestart, at time.Time) {
+	if t.Stage != stageIdle || s.telemetry == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	served, err := measure.NodeRequests(ctx, s.o.Telemetry, g, t.Node, at)
+	served, err := measure.NodeRequests(ctx, s.telemetry, g, t.Node, at)
 	if err != nil {
 		return
 	}
@@ -277,9 +230,9 @@ func (s *Service) countServed(ctx context.Context, g binnacle.Group, t *nodeRest
 	}
 }
 
-// questionOfRestart compares the node that was restarted last with the rest.
-func questionOfRestart(rec rolloutRecord, alive []binnacle.NodeID, at time.Time) (measure.Experiment, bool) {
-	if len(rec.Restarted) == 0 || rec.Gate == nil {
+// experimentLocked compares the node that was restarted last with the rest.
+func (s *restartStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.NodeID, at time.Time) (measure.Experiment, bool) {
+	if len(rec.Restarted) == 0 {
 		return measure.Experiment{}, false
 	}
 	last := rec.Restarted[len(rec.Restarted)-1]
@@ -294,4 +247,28 @@ func questionOfRestart(rec rolloutRecord, alive []binnacle.NodeID, at time.Time)
 		}
 	}
 	return q, len(q.Control.Nodes) > 0 && q.Control.Named()
+}
+
+func (s *restartStrategy) applyVerdictLocked(r *rollout, q measure.Experiment, v api.Verdict) bool {
+	if r.rec.Restart == nil || v.Result != api.VerdictFail {
+		return false
+	}
+	if r.rec.Lost == nil {
+		r.rec.Lost = make(map[binnacle.NodeID]string)
+	}
+	for _, id := range q.Canary.Nodes {
+		r.rec.Lost[id] = "after its restart it is worse than the rest: " + v.Reason
+	}
+	return true
+}
+
+// gateUnavailableLocked does nothing, because a restart never waits for a verdict.
+func (s *restartStrategy) gateUnavailableLocked(*rollout, error) {}
+
+// endNodeRestart lets the node of an interrupted restart, if there is one, take
+// traffic again.
+func (c *change) endNodeRestart(t *nodeRestart) {
+	if t != nil && !t.Drained {
+		c.editOrder(t.Node, func(o *orderRecord) { o.Drain = false })
+	}
 }

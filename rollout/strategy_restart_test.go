@@ -22,13 +22,13 @@ func TestNextOfRestart(t *testing.T) {
 		{"is not idle", restartView{Restart: nodeRestart{Stage: stageIdle, Since: since(20 * time.Second), Still: since(time.Second)}}, stageIdle, false, ""},
 		{"is idle", restartView{Restart: nodeRestart{Stage: stageIdle, Since: since(20 * time.Second), Still: since(5 * time.Second)}}, stageRestart, false, ""},
 		{"never idle", restartView{Restart: nodeRestart{Stage: stageIdle, Since: since(30 * time.Second)}}, stageRestart, false, ""},
-		{"restarts", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "p", Right: true, Serving: true}, stageRestart, false, ""},
+		{"restarts", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "p", RunsDesired: true, Serving: true}, stageRestart, false, ""},
 		{"restarted, and runs something else", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "o", Serving: true}, stageRestart, false, ""},
-		{"restarted", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "o", Right: true, Serving: true}, stageReady, false, ""},
+		{"restarted", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "o", RunsDesired: true, Serving: true}, stageReady, false, ""},
 		{"could not", restartView{Restart: nodeRestart{Stage: stageRestart, Since: since(0), Order: "o"}, Done: "o", Error: "restart order o: no memory"}, stageRestart, false, "no memory"},
-		{"still drains", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0)}, Alive: true, Right: true, Serving: true, Draining: true}, stageReady, false, ""},
-		{"ready", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0)}, Alive: true, Right: true, Serving: true}, stageReady, true, ""},
-		{"ready, drained by an operator", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0), Drained: true}, Alive: true, Right: true, Serving: true, Draining: true}, stageReady, true, ""},
+		{"still drains", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0)}, Alive: true, RunsDesired: true, Serving: true, Draining: true}, stageReady, false, ""},
+		{"ready", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0)}, Alive: true, RunsDesired: true, Serving: true}, stageReady, true, ""},
+		{"ready, drained by an operator", restartView{Restart: nodeRestart{Stage: stageReady, Since: since(0), Drained: true}, Alive: true, RunsDesired: true, Serving: true, Draining: true}, stageReady, true, ""},
 	} {
 		tc.v.Now = at
 		next, done, failed := tc.v.next()

@@ -5,13 +5,34 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/rollout/gate"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
+
+// stepsStrategy gives the revision to more nodes in each step. A step bakes while a gate
+// compares its nodes with the rest. Any failure rolls all of them back.
+type stepsStrategy struct {
+	db    *store
+	fleet *fleet
+}
+
+func (s *stepsStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
+	target, err := c.targetLocked(r, alive)
+	if err != nil {
+		return "", err
+	}
+	desired := c.groupLocked(r.rec.Group).desired
+	desired.Fine = true
+	r.rec.Crashes = make(map[binnacle.NodeID]uint64)
+	c.setGroup(r.rec.Group, desired, stepsRecord{Rollout: r.rec.ID, desiredRecord: target})
+	return describeStart(r.rec, len(alive)) + " in " + count(len(r.rec.Steps), "step"), nil
+}
 
 // maxExtension is by how many times its length a bake is extended, at most,
 // before an operator is asked.
@@ -79,14 +100,7 @@ func (v stepsView) next() move {
 
 // rolling assigns nodes until the step has enough of them and all have answered.
 func (v stepsView) rolling(s api.RolloutStep) move {
-	var have, free []candidate
-	for _, c := range v.Alive {
-		if v.Assigned[c.ID] {
-			have = append(have, c)
-		} else {
-			free = append(free, c)
-		}
-	}
+	have, free := partition(v.Alive, v.Assigned)
 	waiting := 0
 	for id := range v.Pending {
 		if !v.Away[id] {
@@ -99,11 +113,11 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	}
 	// Nodes that have the revision and are gone count, too: what may have killed
 	// one does not go on to the next.
-	missing := wanted(s.NewStep, last, len(v.Alive)) - len(v.Assigned)
+	missing := stepSize(s.NewStep, last, len(v.Alive)) - len(v.Assigned)
 	if last {
 		missing = len(free)
 	}
-	if n := min(missing, atOnce(v.MaxUnavailable, len(v.Alive))-waiting); n > 0 {
+	if n := min(missing, maxPending(v.MaxUnavailable, len(v.Alive))-waiting); n > 0 {
 		return move{Kind: moveAssign, Nodes: choose(have, free, n)}
 	}
 	confirmed := 0
@@ -168,13 +182,13 @@ func (v stepsView) passed() move {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// stepsViewLocked collects what the next move depends on.
-func (s *Service) stepsViewLocked(r *rollout, alive []candidate, at time.Time) stepsView {
+// viewLocked collects what the next move depends on.
+func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, at time.Time) stepsView {
 	rec := r.rec.clone()
 	v := stepsView{
 		Now: at, Paused: rec.State == api.RolloutPaused, Steps: rec.Steps, Step: rec.Step, MaxUnavailable: rec.MaxUnavailable,
-		Alive: alive, Assigned: setOf(s.lineLocked(rec.Group).steps.Nodes), Confirmed: setOf(rec.Confirmed), Pending: setOf(rec.Pending),
-		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Unproven: len(s.unprovenLocked(r, at)),
+		Alive: alive, Assigned: setOf(s.db.groupLocked(rec.Group).steps.Nodes), Confirmed: setOf(rec.Confirmed), Pending: setOf(rec.Pending),
+		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Unproven: len(s.db.unprovenLocked(r, at)),
 	}
 	if !rec.Rollback { // which goes on: what it came from is worse
 		maps.Copy(v.Failed, rec.Refused)
@@ -183,18 +197,22 @@ func (s *Service) stepsViewLocked(r *rollout, alive []candidate, at time.Time) s
 	return v
 }
 
-// advanceSteps makes the next move of a rollout in steps. The caller holds
-// s.changes.
-func (s *Service) advanceSteps(ctx context.Context, r *rollout, at time.Time) error {
-	alive := s.candidates(r.rec.Group)
-	return s.commit(ctx, r.name(), func(c *change) error {
-		m := s.stepsViewLocked(r, alive, at).next()
-		m.Reason = s.namedLocked(m.Reason)
+// advance makes the next move of a rollout in steps. The caller holds
+// db.writeMu.
+func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
+	alive := s.fleet.candidates(r.rec.Group)
+	return s.db.commit(ctx, r.name(), func(c *change) error {
+		if r.rec.State == api.RolloutRollingBack {
+			s.advanceRollback(c, r, at)
+			return nil
+		}
+		m := s.viewLocked(r, alive, at).next()
+		m.Reason = c.withNamesLocked(m.Reason)
 		switch m.Kind {
 		case moveAssign:
-			c.assign(r, m.Nodes, at)
+			s.assign(c, r, m.Nodes, at)
 		case moveBake:
-			c.bake(r, alive, at)
+			s.bake(c, r, alive, at)
 		case moveAsk:
 			out := c.editRollout(r, func(rec *rolloutRecord) {
 				rec.Steps[rec.Step].State, rec.Reason = api.StepAsking, m.Reason
@@ -206,11 +224,11 @@ func (s *Service) advanceSteps(ctx context.Context, r *rollout, at time.Time) er
 				rec.Step++
 				rec.Gate, rec.Baseline, rec.Reason = nil, nil, ""
 			})
-			c.recordVerdict(out, out.Step-1)
+			s.recordVerdict(c, out, out.Step-1)
 		case moveComplete:
-			return c.complete(r, at)
+			return s.complete(c, r, at)
 		case moveRollBack:
-			return c.rollBack(r, m.Reason, at)
+			return s.rollBack(c, r, m.Reason, at)
 		default:
 			reason := m.Reason
 			if r.rec.State == api.RolloutPaused {
@@ -225,13 +243,12 @@ func (s *Service) advanceSteps(ctx context.Context, r *rollout, at time.Time) er
 }
 
 // assign gives the revision to more nodes of the step.
-func (c *change) assign(r *rollout, ids []binnacle.NodeID, at time.Time) {
-	s := c.s
-	ahead := s.lineLocked(r.rec.Group).steps
+func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at time.Time) {
+	ahead := c.groupLocked(r.rec.Group).steps
 	ahead.Nodes = slices.Concat(ahead.Nodes, ids)
 	crashes := make(map[binnacle.NodeID]uint64)
 	for _, id := range ids {
-		if n := s.nodeLocked(id); n.heard {
+		if n := c.nodeLocked(id); n.reported {
 			crashes[id] = n.ledger.Crashes
 		}
 	}
@@ -254,9 +271,9 @@ func (c *change) assign(r *rollout, ids []binnacle.NodeID, at time.Time) {
 	c.setAhead(r.rec.Group, ahead)
 	c.done = append(c.done, func(int64) {
 		for _, id := range ids {
-			s.wakeLocked(s.nodeLocked(id))
+			c.wakeLocked(c.nodeLocked(id))
 		}
-		s.observeAllLocked(r)
+		c.observeAllLocked(r)
 	})
 	if begins {
 		c.record(events.RolloutStep, out, "manager", fmt.Sprintf("step %d of %d: revision %d goes to %s", out.Step+1, len(out.Steps), out.To, listOf(ids)))
@@ -264,8 +281,8 @@ func (c *change) assign(r *rollout, ids []binnacle.NodeID, at time.Time) {
 }
 
 // bake begins to watch the nodes of the step.
-func (c *change) bake(r *rollout, alive []candidate, at time.Time) {
-	ahead := c.s.lineLocked(r.rec.Group).ahead
+func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.Time) {
+	ahead := c.groupLocked(r.rec.Group).ahead
 	before := !slices.ContainsFunc(alive, func(c candidate) bool { return !ahead[c.ID] })
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].BakeStarted = api.StepBaking, at
@@ -281,10 +298,10 @@ func (c *change) bake(r *rollout, alive []candidate, at time.Time) {
 }
 
 // complete makes the revision that of the whole group.
-func (c *change) complete(r *rollout, at time.Time) error {
-	rev := c.s.revisionLocked(r.rec.Group, r.rec.To)
+func (s *stepsStrategy) complete(c *change, r *rollout, at time.Time) error {
+	rev := c.revisionLocked(r.rec.Group, r.rec.To)
 	if rev == nil {
-		return fmt.Errorf("complete rollout %s: %w", rolloutID(r.number), c.s.noRevisionLocked(r.rec.Group, r.rec.To))
+		return fmt.Errorf("complete rollout %s: %w", rolloutID(r.number), c.noRevisionLocked(r.rec.Group, r.rec.To))
 	}
 	c.setGroup(r.rec.Group, desiredRecord{RevisionRef: rev.RevisionRef, Signature: rev.Signature, Since: at, Order: r.number}, stepsRecord{})
 	out := c.editRollout(r, func(rec *rolloutRecord) {
@@ -292,10 +309,10 @@ func (c *change) complete(r *rollout, at time.Time) error {
 		rec.State, rec.Ended, rec.Gate, rec.Baseline, rec.Reason = api.RolloutCompleted, at, nil, nil, ""
 		if len(rec.Refused) > 0 { // of a rollback
 			id := firstKey(rec.Refused)
-			rec.State, rec.Reason = api.RolloutFailed, c.s.namedLocked(fmt.Sprintf("node %s%s: %s; the other nodes have revision %d", id, andMore(len(rec.Refused)-1), rec.Refused[id], rec.To))
+			rec.State, rec.Reason = api.RolloutFailed, c.withNamesLocked(fmt.Sprintf("node %s%s: %s; the other nodes have revision %d", id, andMore(len(rec.Refused)-1), rec.Refused[id], rec.To))
 		}
 	})
-	c.recordVerdict(out, out.Step)
+	s.recordVerdict(c, out, out.Step)
 	if out.State == api.RolloutFailed {
 		c.record(events.RolloutFailed, out, "manager", out.Reason)
 		return nil
@@ -305,7 +322,7 @@ func (c *change) complete(r *rollout, at time.Time) error {
 }
 
 // recordVerdict records how a step ended, if a gate checked it.
-func (c *change) recordVerdict(r api.Rollout, i int) {
+func (s *stepsStrategy) recordVerdict(c *change, r api.Rollout, i int) {
 	step := r.Steps[i]
 	if step.PromotedBy != "" || step.Verdict == nil { // a promotion was recorded when it happened
 		return
@@ -316,4 +333,138 @@ func (c *change) recordVerdict(r api.Rollout, i int) {
 	}
 	c.events = append(c.events, api.Event{Kind: events.RolloutVerdict, Group: r.Group, Actor: "manager",
 		Message: fmt.Sprintf("%s: step %d of %d: %s: %s", r.ID, i+1, len(r.Steps), short.Result, short.Reason), Data: encode(short)})
+}
+
+// rollBack takes the revision of a rollout in steps away from all nodes that
+// have it.
+func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.Time) error {
+	desired, err := c.originLocked(r)
+	if err != nil {
+		return err
+	}
+	desired.Since = at
+	c.setGroup(r.rec.Group, desired, s.stillAheadLocked(r))
+	out := c.editRollout(r, func(rec *rolloutRecord) {
+		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepFailed, at
+		rec.State, rec.Gate, rec.Baseline, rec.Reason = api.RolloutRollingBack, nil, nil, reason
+	})
+	s.recordVerdict(c, out, out.Step)
+	c.record(events.RolloutRollingBack, out, "manager", fmt.Sprintf("back to revision %d: %s", out.From, reason))
+	return nil
+}
+
+// stillAheadLocked returns the nodes that keep the revision of a failed rollout for
+// now. There are some where nodes stop what serves for each change: a quarter goes
+// back at a time.
+func (s *stepsStrategy) stillAheadLocked(r *rollout) stepsRecord {
+	ahead := s.db.groupLocked(r.rec.Group).steps
+	var have []binnacle.NodeID // the others run what they ran before
+	for _, id := range ahead.Nodes {
+		if runs(s.db.nodeLocked(id).ledger, ahead.desiredRecord) {
+			have = append(have, id)
+		}
+	}
+	n := maxPending(0, len(r.targets()))
+	if len(have) <= n || !s.db.anyRestartsLocked(have) {
+		return stepsRecord{}
+	}
+	ahead.Nodes = have[n:]
+	return ahead
+}
+
+// rollbackWithin is how long nodes may take to go back before a failed rollout
+// ends without them. They go back when they can.
+const rollbackWithin = 10 * time.Minute
+
+// advanceRollback ends a failed rollout once its nodes have confirmed the rollback.
+func (s *stepsStrategy) advanceRollback(c *change, r *rollout, at time.Time) {
+	var back, missing []binnacle.NodeID
+	grp, away := c.groupLocked(r.rec.Group), r.away(at)
+	for _, id := range slices.Sorted(maps.Keys(r.targets())) {
+		n := c.nodeLocked(id)
+		if grp.ahead[id] {
+			continue // its turn comes
+		}
+		if want, _ := grp.desiredFor(id, n); runs(n.ledger, want) {
+			back = append(back, id)
+		} else if !away[id] {
+			missing = append(missing, id)
+		}
+	}
+	late := at.Sub(r.rec.Steps[r.rec.Step].Ended) >= rollbackWithin
+	if (len(missing) > 0 || len(grp.ahead) > 0) && !late {
+		if len(missing) == 0 {
+			c.setAhead(r.rec.Group, s.stillAheadLocked(r))
+			c.done = append(c.done, func(int64) { c.wakeGroupLocked(r.rec.Group) })
+		}
+		if !slices.Equal(back, r.rec.Returned) {
+			c.editRollout(r, func(rec *rolloutRecord) { rec.Returned = back })
+		}
+		return
+	}
+	if len(grp.ahead) > 0 {
+		c.setAhead(r.rec.Group, stepsRecord{})
+		c.done = append(c.done, func(int64) { c.wakeGroupLocked(r.rec.Group) })
+	}
+	out := c.editRollout(r, func(rec *rolloutRecord) {
+		rec.Returned, rec.State, rec.Ended = back, api.RolloutFailed, at
+		if len(missing) > 0 {
+			rec.Reason += c.withNamesLocked("; not back yet: " + listOf(missing))
+		}
+	})
+	c.record(events.RolloutFailed, out, "manager", fmt.Sprintf("%s; %s %s back on revision %d", out.Reason, count(len(back), "node"), are(len(back)), out.From))
+}
+
+// experimentLocked compares the nodes that are ahead with the rest of the group.
+func (s *stepsStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.NodeID, at time.Time) (measure.Experiment, bool) {
+	step := rec.Steps[rec.Step]
+	if step.State != api.StepBaking && step.State != api.StepAsking {
+		return measure.Experiment{}, false
+	}
+	q := measure.Experiment{
+		Canary:  measure.Cohort{Group: rec.Group, Revision: rec.To},
+		Control: measure.Cohort{Group: rec.Group, Revision: rec.From},
+		From:    step.BakeStarted, At: at, Before: rec.Gate.Before,
+		Baseline:   measure.Cohort{Group: rec.Group, Revision: rec.From},
+		BaselineTo: rec.Started,
+	}
+	if q.Before {
+		// The nodes of the step alone, and their minutes just before it.
+		q.Canary.Nodes = slices.Sorted(slices.Values(step.Added))
+		q.Baseline.Nodes = q.Canary.Nodes
+		q.BaselineTo = step.Started
+	} else {
+		ahead := s.db.groupLocked(rec.Group).ahead
+		q.Canary.Nodes = sortedKeys(ahead)
+		for _, id := range alive {
+			if !ahead[id] {
+				q.Control.Nodes = append(q.Control.Nodes, id)
+			}
+		}
+	}
+	q.BaselineFrom = q.BaselineTo.Add(-measure.BaselineFor)
+	return q, true
+}
+
+func (s *stepsStrategy) applyVerdictLocked(r *rollout, _ measure.Experiment, v api.Verdict) bool {
+	last := r.rec.Steps[r.rec.Step].Verdict
+	r.setVerdict(v)
+	return last == nil || last.Result != v.Result
+}
+
+// gateUnavailableLocked makes the verdict inconclusive, so that the step cannot pass on
+// an old one.
+func (s *stepsStrategy) gateUnavailableLocked(r *rollout, cause error) {
+	v := api.Verdict{At: now()}
+	if last := r.rec.Steps[r.rec.Step].Verdict; last != nil {
+		v = *last
+	}
+	// A look joins the errors of its queries, which all say the same.
+	reason, _, _ := strings.Cut("the telemetry cannot be read: "+cause.Error(), "\n")
+	if v.Result == api.VerdictFail || v.Reason == reason {
+		return
+	}
+	v.Result, v.Reason = api.VerdictInconclusive, reason
+	r.setVerdict(v)
+	r.unstored = true
 }

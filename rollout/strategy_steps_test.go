@@ -149,11 +149,11 @@ func TestStepsProperties(t *testing.T) {
 						waiting++
 					}
 				}
-				if most := atOnce(v.MaxUnavailable, len(v.Alive)); waiting+len(m.Nodes) > most {
+				if most := maxPending(v.MaxUnavailable, len(v.Alive)); waiting+len(m.Nodes) > most {
 					t.Fatalf("%d wait and %v are told; want %d at once", waiting, m.Nodes, most)
 				}
-				if v.Step < len(v.Steps)-1 && len(v.Assigned)+len(m.Nodes) > wanted(s.NewStep, false, n) {
-					t.Fatalf("step %d: %d told and %v more; want %d", v.Step, len(v.Assigned), m.Nodes, wanted(s.NewStep, false, n))
+				if v.Step < len(v.Steps)-1 && len(v.Assigned)+len(m.Nodes) > stepSize(s.NewStep, false, n) {
+					t.Fatalf("step %d: %d told and %v more; want %d", v.Step, len(v.Assigned), m.Nodes, stepSize(s.NewStep, false, n))
 				}
 				s.State = api.StepRolling
 				for _, id := range m.Nodes {

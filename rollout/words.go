@@ -2,24 +2,10 @@ package rollout
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
 )
-
-// nodeIDs matches the ids that the membership gives.
-var nodeIDs = regexp.MustCompile(`\bn-[0-9a-f]{12}\b`)
-
-// namedLocked replaces the ids of nodes in a text for people by their names.
-func (s *Service) namedLocked(text string) string {
-	return nodeIDs.ReplaceAllStringFunc(text, func(id string) string {
-		if n := s.nodes[binnacle.NodeID(id)]; n != nil && n.name != "" {
-			return n.name
-		}
-		return id
-	})
-}
 
 // count says how many, as in "1 node" and "2 nodes".
 func count(n int, what string) string {
@@ -65,4 +51,29 @@ func listOf[T ~string](ids []T) string {
 		parts = append(parts, string(id))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// crashed describes a worker crash caused by a revision, whether the node counted a
+// crash or gave the revision up.
+func crashed(rev binnacle.Revision) string {
+	return fmt.Sprintf("its worker crashed with revision %d", rev)
+}
+
+// crashes describes the worker crashes of any number of nodes.
+func crashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
+	switch len(ids) {
+	case 0:
+		return fmt.Sprintf("no node is left with revision %d: their workers crashed", rev)
+	case 1:
+		return fmt.Sprintf("node %s: %s", ids[0], crashed(rev))
+	}
+	return fmt.Sprintf("nodes %s: their workers crashed with revision %d", listOf(ids), rev)
+}
+
+// goesBack describes the rollback target after a failure.
+func goesBack(to binnacle.Revision) string {
+	if to == 0 {
+		return "the nodes go back to their own files"
+	}
+	return fmt.Sprintf("the group goes back to revision %d", to)
 }

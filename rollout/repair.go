@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -15,28 +16,46 @@ const (
 	// takes a second, a new worker a few.
 	driftAfter = 30 * time.Second
 	// The first retry comes with the drift, the next ones after twice the pause
-	// each, up to retryMost.
+	// each, up to retryMax.
 	retryFirst = time.Minute
-	retryMost  = time.Hour
+	retryMax   = time.Hour
 )
 
-// drift tracks a node that does not run its desired revision. It is not kept: a manager
-// that starts anew sees it again.
-type drift struct {
-	sha      string // of what it should run
-	since    time.Time
-	reported bool
-	tries    int
-	retryAt  time.Time
+// repairer handles nodes that do not run their desired revision outside of a rollout.
+type repairer struct {
+	db    *store
+	fleet *fleet
+	log   *slog.Logger
+}
+
+// withdrawGivenUp finds nodes that gave up their group's revision.
+func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
+	rp.db.mu.Lock()
+	groups := make(map[binnacle.Group]bool)
+	for id, n := range rp.db.nodes {
+		if grp := rp.db.groups[n.group]; grp != nil && (grp.exempts(n) || rp.db.gaveUpLocked(grp, id, n)) {
+			groups[n.group] = true
+		}
+	}
+	rp.db.mu.Unlock()
+	for _, g := range sortedKeys(groups) {
+		alive := rp.fleet.alive(g)
+		rp.db.writeMu.Lock()
+		err := rp.db.commit(ctx, "group "+string(g), func(c *change) error { c.dropGivenUp(g, alive, at); return nil })
+		rp.db.writeMu.Unlock()
+		if err != nil && ctx.Err() == nil {
+			rp.log.Warn("a revision that nodes gave up is still that of their group", "group", g, "err", err)
+		}
+	}
 }
 
 // retryPause is the time from try n, counted from 1, to the next.
-func retryPause(n int) time.Duration { return min(retryFirst<<min(n-1, 10), retryMost) }
+func retryPause(n int) time.Duration { return min(retryFirst<<min(n-1, 10), retryMax) }
 
-// repair finds drifted nodes, reports them, and asks them to retry with backoff. It
+// retryDrifted finds drifted nodes, reports them, and asks them to retry with backoff. It
 // leaves alone who is told by a rollout that is under way, for that decides itself what
 // a refusal means, and who is away.
-func (s *Service) repair(ctx context.Context, at time.Time) {
+func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 	type found struct {
 		id      binnacle.NodeID
 		group   binnacle.Group
@@ -44,30 +63,30 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 		settled bool
 		retry   bool
 	}
-	s.mu.Lock()
+	rp.db.mu.Lock()
 	groups := make(map[binnacle.Group]bool)
-	for g, l := range s.lines {
-		groups[g] = l.desired.Number > 0 || l.desiredAt != 0
+	for g, grp := range rp.db.groups {
+		groups[g] = grp.desired.Number > 0 || grp.desiredVersion != 0
 	}
-	s.mu.Unlock()
+	rp.db.mu.Unlock()
 	var all []found
 	for g, has := range groups {
-		if !has || !s.anyAdrift(g) {
+		if !has || !rp.anyDrifted(g) {
 			continue
 		}
-		alive := s.o.Nodes.InGroup(g) // asked without our lock: it is another's code
-		s.mu.Lock()
-		l := s.lineLocked(g)
+		alive := rp.fleet.alive(g) // asked without our lock: it is another's code
+		rp.db.mu.Lock()
+		grp := rp.db.groupLocked(g)
 		busy := map[binnacle.NodeID]struct{}{}
-		if r := s.runningLocked(g); r != nil {
+		if r := rp.db.activeLocked(g); r != nil {
 			busy = r.targets()
 		}
 		for _, id := range alive {
-			n := s.nodes[id]
+			n := rp.db.nodes[id]
 			if n == nil || n.ledger.Reported.IsZero() {
 				continue
 			}
-			want, _ := l.wanted(id, n)
+			want, _ := grp.desiredFor(id, n)
 			_, isBusy := busy[id]
 			switch d := n.drift; {
 			case runs(n.ledger, want):
@@ -75,7 +94,7 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 					all = append(all, found{id: id, group: g, settled: true, message: fmt.Sprintf("runs revision %d again, as it should", want.Number)})
 				}
 				n.drift = drift{}
-			case isBusy, s.gaveUpLocked(l, id, n):
+			case isBusy, rp.db.gaveUpLocked(grp, id, n):
 				n.drift = drift{}
 			case d.since.IsZero() || d.sha != want.SHA256:
 				n.drift = drift{sha: want.SHA256, since: at}
@@ -91,7 +110,7 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 				all = append(all, f)
 			}
 		}
-		s.mu.Unlock()
+		rp.db.mu.Unlock()
 	}
 	for _, f := range all {
 		if f.message != "" {
@@ -99,28 +118,28 @@ func (s *Service) repair(ctx context.Context, at time.Time) {
 			if f.settled {
 				kind = events.NodeSettled
 			}
-			s.recordEvent(ctx, api.Event{Kind: kind, Group: f.group, Node: f.id, Actor: "manager", Message: f.message})
+			rp.db.recordEvent(ctx, api.Event{Kind: kind, Group: f.group, Node: f.id, Actor: "manager", Message: f.message})
 		}
 		if f.retry {
-			if err := s.order(ctx, f.id, func(o *orderRecord) { o.Retries++ }); err != nil && ctx.Err() == nil {
-				s.log.Warn("a node that drifted could not be asked to try again", "node", f.id, "err", err)
+			if err := rp.db.commitOrder(ctx, f.id, func(o *orderRecord) { o.Retries++ }); err != nil && ctx.Err() == nil {
+				rp.log.Warn("a node that drifted could not be asked to try again", "node", f.id, "err", err)
 			}
 		}
 	}
 }
 
-// anyAdrift reports whether any node of the group, alive or not, has drifted or is
+// anyDrifted reports whether any node of the group, alive or not, has drifted or is
 // still marked as drifted. It is no more than a look at each, and spares the membership
 // the question who is alive, once a second.
-func (s *Service) anyAdrift(g binnacle.Group) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.lineLocked(g)
-	for id, n := range s.nodes {
+func (rp *repairer) anyDrifted(g binnacle.Group) bool {
+	rp.db.mu.Lock()
+	defer rp.db.mu.Unlock()
+	grp := rp.db.groupLocked(g)
+	for id, n := range rp.db.nodes {
 		if n.group != g || n.ledger.Reported.IsZero() {
 			continue
 		}
-		if want, _ := l.wanted(id, n); n.drift != (drift{}) || !runs(n.ledger, want) {
+		if want, _ := grp.desiredFor(id, n); n.drift != (drift{}) || !runs(n.ledger, want) {
 			return true
 		}
 	}

@@ -2,15 +2,78 @@ package rollout
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
+
+// Strategies of a rollout.
+const (
+	// StrategyAll tells all nodes of the group at once.
+	StrategyAll = "all"
+	// StrategySteps goes in steps with gates between them.
+	StrategySteps = "steps"
+	// StrategyRestart restarts the nodes of the group one after the other.
+	StrategyRestart = "restart"
+)
+
+// What happens to a rollout under way when another one is started.
+const (
+	// WhenBusySupersede ends it.
+	WhenBusySupersede = "supersede"
+	// WhenBusyQueue waits for its end.
+	WhenBusyQueue = "queue"
+)
+
+const (
+	// keepRollouts bounds the rollouts kept, over all groups.
+	keepRollouts = 500
+	// awayAfter is how long a node that should confirm may be gone before a
+	// rollout goes on without it. It gets the revision when it is back.
+	awayAfter = time.Minute
+)
+
+// rollout is one rollout in memory. The service's mu guards it.
+type rollout struct {
+	number  uint64
+	rec     rolloutRecord
+	version int64
+	// unstored: rec has answers that the state does not have yet.
+	unstored bool
+	// gone says since when a pending node is not alive. It is not kept: after a
+	// restart the time begins anew.
+	gone map[binnacle.NodeID]time.Time
+}
+
+func rolloutID(number uint64) string { return "r" + strconv.FormatUint(number, 10) }
+
+// name is the rollout in errors. It needs no lock.
+func (r *rollout) name() string { return "rollout " + rolloutID(r.number) }
+
+// active reports whether the rollout has begun and not ended.
+func (r *rollout) active() bool {
+	return !r.rec.State.Ended() && r.rec.State != api.RolloutQueued
+}
+
+// away says which nodes have been gone for awayAfter.
+func (r *rollout) away(at time.Time) map[binnacle.NodeID]bool {
+	away := make(map[binnacle.NodeID]bool, len(r.gone))
+	for id, since := range r.gone {
+		away[id] = at.Sub(since) >= awayAfter
+	}
+	return away
+}
+
+// setVerdict replaces the verdict of the current step.
+func (r *rollout) setVerdict(v api.Verdict) {
+	r.rec.Steps = slices.Clone(r.rec.Steps) // a clone that is being encoded may share it
+	r.rec.Steps[r.rec.Step].Verdict = &v
+}
 
 // answer is what one node's ledger says about a rollout to a revision.
 type answer uint8
@@ -45,35 +108,6 @@ func (r *rollout) targets() map[binnacle.NodeID]struct{} {
 	return out
 }
 
-// observeLocked applies a node's new ledger to the running rollout of its group. It
-// returns the text of an event if the node refused just now.
-func (s *Service) observeLocked(id binnacle.NodeID, n *node) string {
-	if n.ledger.Attempted.GivenUp() {
-		s.wakeRun() // also when the rollout has ended
-	}
-	r := s.runningLocked(n.group)
-	if r == nil {
-		return ""
-	}
-	if r.rec.State == api.RolloutRollingBack || r.rec.Strategy == StrategyRestart {
-		s.wakeRun() // Run looks at ledgers itself
-		return ""
-	}
-	was := r.failure(id)
-	if !r.observe(id, n) {
-		return ""
-	}
-	s.wakeRun()
-	switch is := r.failure(id); {
-	case is == "" || was != "":
-		return ""
-	case r.rec.Lost[id] != "":
-		return fmt.Sprintf("%s: %s", r.rec.ID, is)
-	default:
-		return fmt.Sprintf("%s: revision %d was refused: %s", r.rec.ID, r.rec.To, is)
-	}
-}
-
 // failure says why a node does not run the revision, or is empty.
 func (r *rollout) failure(id binnacle.NodeID) string {
 	return cmp.Or(r.rec.Lost[id], r.rec.Refused[id])
@@ -89,7 +123,7 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 		return false
 	}
 	is := answerOf(r.rec.SHA256, n.ledger.Attempted, n.ledger.Applied, r.rec.Stale[id])
-	if r.lost(id, n, is, isConfirmed) {
+	if r.markLost(id, n, is, isConfirmed) {
 		return true
 	}
 	switch {
@@ -133,12 +167,12 @@ func (r *rollout) refusal(a *api.LedgerEntry) string {
 	return a.Summary()
 }
 
-// lost records why an assigned node fails to run the revision: its worker crashed, or
+// markLost records why an assigned node fails to run the revision: its worker crashed, or
 // it left the revision. It reports whether that is news.
-func (r *rollout) lost(id binnacle.NodeID, n *node, is answer, isConfirmed bool) bool {
+func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed bool) bool {
 	why := ""
 	switch before, counted := r.rec.Crashes[id]; {
-	case r.rec.Strategy != StrategySteps || !n.heard || counted && n.ledger.Crashes == before:
+	case r.rec.Strategy != StrategySteps || !n.reported || counted && n.ledger.Crashes == before:
 	case !counted || n.ledger.Crashes < before || is == pending:
 		// The count begins here: this manager knew none, it is another agent, which
 		// counts anew, or what ran before crashed.
@@ -164,32 +198,6 @@ func (r *rollout) lost(id binnacle.NodeID, n *node, is answer, isConfirmed bool)
 	r.rec.Lost[id] = why
 	r.unstored = true
 	return true
-}
-
-// observeAllLocked classifies all nodes of a rollout again.
-func (s *Service) observeAllLocked(r *rollout) {
-	for id := range r.targets() {
-		if n := s.nodes[id]; n != nil {
-			r.observe(id, n)
-		}
-	}
-}
-
-func firstKey(m map[binnacle.NodeID]string) binnacle.NodeID {
-	return slices.Min(slices.Collect(maps.Keys(m)))
-}
-
-func setOf(ids []binnacle.NodeID) map[binnacle.NodeID]bool {
-	out := make(map[binnacle.NodeID]bool, len(ids))
-	for _, id := range ids {
-		out[id] = true
-	}
-	return out
-}
-
-func insertSorted(ids []binnacle.NodeID, id binnacle.NodeID) []binnacle.NodeID {
-	i, _ := slices.BinarySearch(ids, id)
-	return slices.Insert(ids, i, id)
 }
 
 // forget takes a node out of those that have to confirm.

@@ -9,45 +9,69 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
+// fleet knows which groups exist and which nodes are alive. Its methods call the
+// membership, so callers must not hold db.mu.
+type fleet struct {
+	db     *store
+	nodes  Nodes
+	labels Labels // may be nil
+}
+
+// alive returns the live nodes of a group. The caller owns the slice.
+func (f *fleet) alive(g binnacle.Group) []binnacle.NodeID { return f.nodes.InGroup(g) }
+
+// nodeName returns the name of a node, or "" if it is unknown.
+func (f *fleet) nodeName(id binnacle.NodeID) string {
+	if names, ok := f.nodes.(Names); ok {
+		return names.NodeName(id)
+	}
+	return ""
+}
+
+// candidates returns the nodes of a group that are alive. It calls other packages:
+// not under db.mu.
+func (f *fleet) candidates(g binnacle.Group) []candidate {
+	ids := f.alive(g)
+	slices.Sort(ids)
+	out := make([]candidate, len(ids))
+	for i, id := range ids {
+		out[i].ID = id
+		if f.labels != nil {
+			out[i].Zone = zoneOf(f.labels.Labels(id))
+		}
+	}
+	return out
+}
+
 // A group exists when it is the default one, has a revision, or is named by a node or
 // by whoever lets nodes in (Names). A first revision makes a group only where
 // its pusher shows that a new one is meant: a mistyped name makes none.
 
-// Names is an optional interface of Options.Nodes that provides node and group names.
-type Names interface {
-	// NodeName returns the name of a node, or nothing.
-	NodeName(binnacle.NodeID) string
-	// GroupNames returns groups that no node may have polled for yet, such as those
-	// of join tokens, in any order, some perhaps twice.
-	GroupNames() []binnacle.Group
-}
-
-// groupNames returns all groups by name. It calls other packages: not under s.mu.
-func (s *Service) groupNames() []binnacle.Group {
+// groupNames returns all groups by name. It calls other packages: not under db.mu.
+func (f *fleet) groupNames() []binnacle.Group {
 	names := map[binnacle.Group]bool{binnacle.DefaultGroup: true}
-	if more, ok := s.o.Nodes.(Names); ok {
+	if more, ok := f.nodes.(Names); ok {
 		for _, g := range more.GroupNames() {
 			names[g] = true
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for g, l := range s.lines {
-		if l.group.Last > 0 {
+	f.db.mu.Lock()
+	defer f.db.mu.Unlock()
+	for g, grp := range f.db.groups {
+		if grp.rec.Last > 0 {
 			names[g] = true
 		}
 	}
-	for _, n := range s.nodes {
+	for _, n := range f.db.nodes {
 		names[n.group] = true
 	}
 	delete(names, "") // of nodes that have not said theirs
 	return sortedKeys(names)
 }
 
-// CheckGroup returns an *api.Problem if there is no group g. It names those that
-// there are.
-func (s *Service) CheckGroup(g binnacle.Group) error {
-	names := s.groupNames()
+// checkGroup implements [Service.CheckGroup].
+func (f *fleet) checkGroup(g binnacle.Group) error {
+	names := f.groupNames()
 	if slices.Contains(names, g) {
 		return nil
 	}
@@ -57,8 +81,8 @@ func (s *Service) CheckGroup(g binnacle.Group) error {
 // checkNewGroup checks that group g exists or may be created. A first revision creates
 // it if it states the format, which is fixed from then on, or if the configuration
 // names the group.
-func (s *Service) checkNewGroup(g binnacle.Group, r api.NewRevision) error {
-	err := s.CheckGroup(g)
+func (f *fleet) checkNewGroup(g binnacle.Group, r api.NewRevision) error {
+	err := f.checkGroup(g)
 	if err == nil || r.Format != "" || groupIn(r.Config) == g {
 		return nil
 	}

@@ -1,0 +1,236 @@
+package rollout
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+// controller queues and begins rollouts, and has their strategies advance them. A group
+// has at most one active rollout.
+type controller struct {
+	db      *store
+	fleet   *fleet
+	ledgers *ledgerKeeper
+	log     *slog.Logger
+
+	all            strategy
+	steps, restart gatedStrategy
+}
+
+func newController(db *store, f *fleet, ledgers *ledgerKeeper, t Telemetry, log *slog.Logger) *controller {
+	ct := &controller{db: db, fleet: f, ledgers: ledgers, log: log}
+	ct.steps = &stepsStrategy{db: db, fleet: f}
+	ct.all = &allStrategy{db: db, telemetry: t, steps: ct.steps}
+	ct.restart = &restartStrategy{db: db, fleet: f, telemetry: t}
+	return ct
+}
+
+func (ct *controller) strategyOf(name string) strategy {
+	switch name {
+	case StrategySteps:
+		return ct.steps
+	case StrategyRestart:
+		return ct.restart
+	}
+	return ct.all
+}
+
+// checkRollout returns the record of what r asks for, with its defaults.
+func (ct *controller) checkRollout(g binnacle.Group, r api.NewRollout, author string) (rolloutRecord, error) {
+	var steps []api.NewStep
+	switch r.Strategy {
+	case "":
+		r.Strategy = StrategyAll
+	case StrategyAll:
+	case StrategySteps:
+		var err error
+		if steps, err = checkSteps(r.Steps); err != nil {
+			return rolloutRecord{}, err
+		}
+		if len(r.Steps) == 0 {
+			steps = dropEmptySteps(steps, len(ct.fleet.alive(g)))
+		}
+	default:
+		return rolloutRecord{}, invalid(`strategy %.40q is none: use "all" or "steps"`, r.Strategy)
+	}
+	if r.Strategy != StrategySteps && len(r.Steps) > 0 {
+		return rolloutRecord{}, invalid(`steps go with the strategy "steps", not with %q`, r.Strategy)
+	}
+	if r.MaxUnavailable < 0 {
+		return rolloutRecord{}, invalid("max_unavailable is a number of nodes, not %d", r.MaxUnavailable)
+	}
+	if r.WhenBusy != "" && r.WhenBusy != WhenBusySupersede && r.WhenBusy != WhenBusyQueue {
+		return rolloutRecord{}, invalid(`when_busy %.40q is none: use "supersede" or "queue"`, r.WhenBusy)
+	}
+	rec := rolloutRecord{Rollout: api.Rollout{
+		Group: g, To: r.Revision, Strategy: r.Strategy, Author: author, MaxUnavailable: r.MaxUnavailable,
+	}}
+	for _, step := range steps {
+		rec.Steps = append(rec.Steps, api.RolloutStep{NewStep: step, State: api.StepWaiting})
+	}
+	return rec, nil
+}
+
+// submit starts a new rollout or, if queue is set, queues it behind the active one. rec
+// has what was asked for. The caller holds db.writeMu.
+func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool) (out api.Rollout, err error) {
+	g := rec.Group
+	alive := ct.fleet.alive(g)
+	err = ct.db.commit(ctx, "group "+string(g), func(c *change) error {
+		if c.revisionLocked(g, rec.To) == nil && rec.Strategy != StrategyRestart {
+			return c.noRevisionLocked(g, rec.To)
+		}
+		running := c.activeLocked(g)
+		if running != nil && running.rec.State != api.RolloutRollingBack && running.rec.Strategy == rec.Strategy &&
+			(running.rec.To == rec.To || rec.Strategy == StrategyRestart) {
+			out = running.rec.clone().Rollout
+			return nil
+		}
+		r := c.newRolloutLocked(rec)
+		behind := running
+		if q := c.queuedLocked(g); len(q) > 0 { // they begin any moment, if nobody is under way
+			behind = q[len(q)-1]
+		}
+		if queue && behind != nil {
+			out = c.editRollout(r, func(rec *rolloutRecord) {
+				rec.State, rec.Reason = api.RolloutQueued, "waits for the end of "+rolloutID(behind.number)
+			})
+			c.record(events.RolloutQueued, out, out.Author, out.Reason)
+			return nil
+		}
+		out, err = ct.begin(c, r, alive)
+		return err
+	})
+	return out, err
+}
+
+// begin activates a new or queued rollout, superseding the group's active one. alive
+// are the nodes of the group.
+func (ct *controller) begin(c *change, r *rollout, alive []binnacle.NodeID) (api.Rollout, error) {
+	g := r.rec.Group
+	slices.Sort(alive)
+	begun := &rollout{number: r.number, rec: r.rec.clone()}
+	rec, desired := &begun.rec, c.groupLocked(g).desired
+	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
+	message, err := ct.strategyOf(rec.Strategy).begin(c, begun, alive)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	c.observeAllLocked(begun)
+
+	if running := c.activeLocked(g); running != nil {
+		c.endNodeRestart(running.rec.Restart)
+		ended := c.editRollout(running, func(old *rolloutRecord) {
+			old.State, old.Ended, old.Reason, old.Gate = api.RolloutSuperseded, rec.Started, "superseded by "+rec.ID, nil
+		})
+		c.record(events.RolloutSuperseded, ended, rec.Author, ended.Reason)
+	}
+	c.dropRollouts()
+	out := c.editRollout(r, func(r *rolloutRecord) { *r = begun.rec.clone() })
+	c.done = append(c.done, func(int64) { c.observeAllLocked(r) }) // reports that came during the write
+
+	c.record(events.RolloutStarted, out, rec.Author, message)
+	return out, nil
+}
+
+// reconcile stores what nodes answered and makes each rollout's next move. The move
+// is made from what is stored, so that a restart finds the reason for it.
+func (ct *controller) reconcile(ctx context.Context) {
+	ct.db.writeMu.Lock()
+	defer ct.db.writeMu.Unlock()
+	ct.ledgers.observeMissed(ctx)
+	ct.db.mu.Lock()
+	var under []*rollout
+	for _, r := range ct.db.rollouts {
+		if !r.rec.State.Ended() {
+			under = append(under, r)
+		}
+	}
+	ct.db.mu.Unlock()
+	for _, r := range under {
+		if err := ct.advanceRollout(ctx, r, now()); err != nil && ctx.Err() == nil {
+			ct.log.Warn("a rollout stands still", "rollout", rolloutID(r.number), "err", err)
+		}
+	}
+}
+
+// advanceRollout is advance for one rollout. The caller holds db.writeMu, so that
+// nobody else ends it meanwhile.
+func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Time) error {
+	ct.db.mu.Lock()
+	st, strategy, g := r.rec.State, r.rec.Strategy, r.rec.Group
+	queued := st == api.RolloutQueued
+	free := queued && ct.db.activeLocked(g) == nil && ct.db.queuedLocked(g)[0] == r && !at.Before(r.rec.GathersUntil)
+	ct.db.mu.Unlock()
+	switch {
+	case queued && !free, st.Ended(): // the failure of one rollout ends those that gathered behind it
+		return nil
+	case queued:
+		alive := ct.fleet.alive(g)
+		return ct.db.commit(ctx, "group "+string(g), func(c *change) error {
+			_, err := ct.begin(c, r, alive)
+			return err
+		})
+	}
+	return ct.strategyOf(strategy).advance(ctx, r, at)
+}
+
+// Answers are debounced, because each write of a rollout's record lists all its nodes.
+// With 10,000 nodes the delay is 0.4 s.
+const (
+	debounceBase    = 20 * time.Millisecond
+	debouncePerNode = 40 * time.Microsecond
+)
+
+// debounceTime is how long answers are gathered.
+func (ct *controller) debounceTime() time.Duration {
+	ct.db.mu.Lock()
+	defer ct.db.mu.Unlock()
+	nodes := 0
+	for _, r := range ct.db.rollouts {
+		if r.active() {
+			nodes += len(r.rec.Pending) + len(r.rec.Confirmed)
+		}
+	}
+	return debounceBase + time.Duration(nodes)*debouncePerNode
+}
+
+// trackGone records, for active rollouts, when each missing node disappeared.
+func (ct *controller) trackGone(now time.Time) {
+	ct.db.mu.Lock()
+	groups := make(map[binnacle.Group]map[binnacle.NodeID]bool)
+	for _, r := range ct.db.rollouts {
+		if r.active() {
+			groups[r.rec.Group] = nil
+		}
+	}
+	ct.db.mu.Unlock()
+	for g := range groups { // asked without our lock: it is another's code
+		groups[g] = setOf(ct.fleet.alive(g))
+	}
+	ct.db.mu.Lock()
+	defer ct.db.mu.Unlock()
+	for _, r := range ct.db.rollouts {
+		alive, asked := groups[r.rec.Group]
+		if !asked || !r.active() {
+			continue
+		}
+		gone := make(map[binnacle.NodeID]time.Time)
+		for id := range r.targets() {
+			if alive[id] {
+				continue
+			}
+			gone[id] = now
+			if since, ok := r.gone[id]; ok {
+				gone[id] = since
+			}
+		}
+		r.gone = gone
+	}
+}

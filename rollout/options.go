@@ -1,0 +1,81 @@
+package rollout
+
+import (
+	"crypto/ed25519"
+	"log/slog"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/measure"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// Nodes is the part of the membership that rollouts need.
+type Nodes interface {
+	// InGroup returns the nodes of the group that are alive now. The caller
+	// owns the slice.
+	InGroup(binnacle.Group) []binnacle.NodeID
+}
+
+// Names is an optional interface of Options.Nodes that provides node and group names.
+type Names interface {
+	// NodeName returns the name of a node, or nothing.
+	NodeName(binnacle.NodeID) string
+	// GroupNames returns groups that no node may have polled for yet, such as those
+	// of join tokens, in any order, some perhaps twice.
+	GroupNames() []binnacle.Group
+}
+
+// Labels provides the labels that operators gave a node, such as its zone.
+type Labels interface {
+	Labels(binnacle.NodeID) map[string]string
+}
+
+// Bakes writes the roll-ups of a group more often while it is in a bake.
+type Bakes interface {
+	SetBake(g binnacle.Group, on bool)
+}
+
+// GossipPlans gives the gossip part of every plan.
+type GossipPlans interface {
+	GossipPlan() api.GossipPlan
+}
+
+// Telemetry evaluates PromQL. Gates, diffs and reports read the roll-ups through it.
+type Telemetry = measure.Telemetry
+
+// Sources is an optional interface of a Telemetry that spans several stores.
+type Sources = measure.Sources
+
+// Options configure a Service. All but GatewayBinary, Gossip, Log and Metrics must be
+// set.
+type Options struct {
+	Store   *state.Store
+	Events  *events.Log
+	Cluster binnacle.ClusterID
+	// Key signs revisions: the cluster key.
+	Key ed25519.PrivateKey
+	// GatewayBinary is run as "check" for the dry build. Empty means that
+	// revisions are made without one, with a warning that says so.
+	GatewayBinary string
+	Nodes         Nodes
+	// Labels may be nil: steps are then not spread over zones.
+	Labels Labels
+	// Telemetry may be nil: gates are then inconclusive and ask.
+	Telemetry Telemetry
+	// Bakes may be nil. It is told which groups are in a rollout in steps.
+	Bakes Bakes
+	// Gossip may be nil: plans then carry no keys and no seeds.
+	Gossip GossipPlans
+	// Managers returns the node addresses of a manager group, for plans. It may be nil.
+	Managers func() []string
+	// KeepRevisions is the length of each group's history; 0 means 200. What
+	// is desired, or is or was the other end of a kept rollout, stays beyond it.
+	KeepRevisions int
+	Log           *slog.Logger
+	// Metrics receives binnacle_rollout_* and others; nil means a private set.
+	Metrics *metrics.Set
+}

@@ -1,0 +1,280 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/rollout/blob"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// create implements [Service.CreateRevision].
+func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.NewRevision) (api.CreatedRevision, error) {
+	if err := binnacle.CheckName("group", string(g)); err != nil {
+		return api.CreatedRevision{}, invalid("%v", err)
+	}
+	if err := rs.fleet.checkNewGroup(g, r); err != nil {
+		return api.CreatedRevision{}, err
+	}
+	format, err := rs.formatFor(g, r.Format)
+	if err != nil {
+		return api.CreatedRevision{}, err
+	}
+	d, err := newDraft(g, format, r)
+	if err != nil {
+		return api.CreatedRevision{}, err
+	}
+	old := rs.byHash(g, d.SHA256)
+	if old != nil {
+		d.Warnings, d.warnings = old.Warnings, old.Warnings
+	} else if err := rs.validate(ctx, d, r.DryRun); err != nil {
+		return api.CreatedRevision{}, err
+	}
+	created := api.CreatedRevision{Revision: d.Revision}
+	if !r.DryRun {
+		created, err = rs.push(ctx, d)
+	} else if old != nil {
+		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
+	}
+	created.Warnings = d.warnings
+	return created, err
+}
+
+// formatFor returns the format of a new revision of group g. The first revision
+// of a group settles it; asked, if not empty, must be that one.
+func (rs *revisionStore) formatFor(g binnacle.Group, asked string) (string, error) {
+	switch asked {
+	case "", formatKrakenD, formatOpaque:
+	default:
+		return "", invalid("format %.40q is none: want %s, or %s for supervised programs", asked, formatKrakenD, formatOpaque)
+	}
+	rs.db.mu.Lock()
+	defer rs.db.mu.Unlock()
+	grp := rs.db.groups[g]
+	switch {
+	case grp == nil || grp.rec.Last == 0:
+		if asked == "" {
+			return formatKrakenD, nil
+		}
+		return asked, nil
+	case asked != "" && asked != grp.rec.Format:
+		return "", conflict("group %s is of format %s since its first revision, not %s: use another group", g, grp.rec.Format, asked)
+	}
+	return grp.rec.Format, nil
+}
+
+// render turns templates into a configuration. Faults in them are an *api.Problem.
+func (rs *revisionStore) render(ctx context.Context, sources api.Sources) ([]byte, error) {
+	if err := checkSources(sources); err != nil {
+		return nil, err
+	}
+	text, faults, err := rs.validator.Render(ctx, encode(sources))
+	if err != nil {
+		return nil, fmt.Errorf("render the sources: %w", err)
+	}
+	if len(faults) > 0 {
+		return nil, refusal(faults)
+	}
+	return text, nil
+}
+
+// validate notes the warnings of d, or returns an *api.Problem with all its faults.
+// A dry run is neither counted nor recorded as a refusal: the editor makes one
+// whenever its user pauses.
+func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (err error) {
+	start := time.Now()
+	var faults []api.Fault
+	if d.format == formatOpaque {
+		faults, d.warnings = checkOpaque(d.config)
+	} else {
+		faults, d.warnings, err = rs.validator.Check(ctx, d.text)
+	}
+	rs.validation.UpdateDuration(start)
+	if err != nil {
+		return fmt.Errorf("validate the configuration: %w", err)
+	}
+	if d.Source == api.SourceTemplate { // lines of the rendered text would mislead
+		for _, list := range [][]api.Fault{faults, d.warnings} {
+			for i := range list {
+				list[i].Line, list[i].Column = 0, 0
+			}
+		}
+	}
+	d.Warnings = krakendfile.Public(d.warnings) // revisions are for all to see
+	if len(faults) == 0 {
+		return nil
+	}
+	p := refusal(faults)
+	p.Warnings = d.warnings
+	if !dryRun {
+		rs.refused.Inc()
+		rs.db.recordEvent(ctx, api.Event{Kind: events.RevisionRefused, Group: d.Group, Actor: d.Author, Message: p.Detail, Data: encode(krakendfile.Public(faults[:min(len(faults), 20)]))})
+	}
+	return p
+}
+
+// push makes d the current revision: a new one, or the one that has its bytes.
+func (rs *revisionStore) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
+	rs.db.writeMu.Lock()
+	defer rs.db.writeMu.Unlock()
+	if old := rs.byHash(d.Group, d.SHA256); old != nil {
+		rev, err := rs.pushAgain(ctx, old, d)
+		return api.CreatedRevision{Revision: rev, Existing: true}, err
+	}
+	rev, err := rs.add(ctx, d, nil)
+	return api.CreatedRevision{Revision: rev}, err
+}
+
+// pushAgain makes old the current revision again. It takes the source of d, whose
+// comments or templates may have changed without changing the configuration. It
+// keeps its commit unless they did. A push without a source removes nothing.
+// The caller holds db.writeMu.
+func (rs *revisionStore) pushAgain(ctx context.Context, old *storedRevision, d *draft) (api.Revision, error) {
+	g, record := d.Group, old.revisionRecord
+	source, err := rs.putSource(ctx, d)
+	if err != nil {
+		return api.Revision{}, err
+	}
+	if d.source != nil && source != record.SourceBlob {
+		record.Source, record.SourceBlob, record.Commit, record.CommitURL = d.Source, source, d.Commit, d.CommitURL
+	} else if source == record.SourceBlob && record.Commit == "" {
+		record.Commit, record.CommitURL = d.Commit, d.CommitURL
+	}
+	err = rs.db.commit(ctx, "group "+string(g), func(c *change) error {
+		c.editGroup(g, func(group *groupRecord) { group.Current, group.Pushed = old.Number, old.Number })
+		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit {
+			c.put(revisionKey(g, old.Number), old.version, record, func(version int64) {
+				grp := c.groupLocked(g)
+				if i := slices.Index(grp.revisions, old); i >= 0 {
+					grp.revisions[i] = &storedRevision{record, version}
+				}
+			})
+		}
+		return nil
+	})
+	if err == nil {
+		rs.dropBlobs(ctx, old)
+	}
+	return record.Revision, err
+}
+
+// add gives d its number and makes it the current revision. The bytes
+// are stored first, so that no revision is ever without them. with, unless nil,
+// adds to the same transaction. The caller holds db.writeMu.
+func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, binnacle.Revision)) (api.Revision, error) {
+	g, rev := d.Group, d.Revision
+	ref, err := rs.blobs.Put(ctx, d.config)
+	if err != nil {
+		return api.Revision{}, err
+	}
+	source, err := rs.putSource(ctx, d)
+	if err != nil {
+		return api.Revision{}, err
+	}
+	var old []*storedRevision
+	err = rs.db.commit(ctx, "group "+string(g), func(c *change) error {
+		grp := c.groupLocked(g)
+		group := grp.rec
+		if group.Last > 0 && group.Format != d.format {
+			return conflict("group %s got its first revision at the same time, of format %s: push again", g, group.Format)
+		}
+		group.Format = d.format
+		group.Last++
+		group.Current = group.Last
+		if d.Parent == 0 { // only an edit comes with a parent
+			group.Pushed = group.Last
+		}
+		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, grp.desired.Number)
+		if rev.Parent == 0 && len(grp.revisions) > 0 {
+			rev.Parent = grp.revisions[len(grp.revisions)-1].Number
+		}
+		old = rs.beyondHistoryLocked(g, grp)
+		for _, r := range old {
+			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
+		}
+		record := revisionRecord{Revision: rev, Signature: api.SignRevision(rs.key, rs.cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source}
+		c.put(groupKey(g), grp.version, group, func(version int64) { grp.rec, grp.version = group, version })
+		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
+			grp.revisions = slices.DeleteFunc(grp.revisions, func(r *storedRevision) bool { return slices.Contains(old, r) })
+			grp.revisions = append(grp.revisions, &storedRevision{record, version})
+		})
+		c.events = append(c.events, api.Event{
+			Kind: events.RevisionCreated, Group: g, Actor: rev.Author,
+			Message: fmt.Sprintf("revision %d (%.12s), %d bytes", rev.Number, rev.SHA256, rev.Bytes),
+			Data:    encode(rev.RevisionRef),
+		})
+		if with != nil {
+			with(c, rev.Number)
+		}
+		return nil
+	})
+	if err != nil {
+		return api.Revision{}, err
+	}
+	rs.dropBlobs(ctx, old...)
+	rs.created.Inc()
+	return rev, nil
+}
+
+// putSource stores the source of d, if it has one.
+func (rs *revisionStore) putSource(ctx context.Context, d *draft) (blob.Ref, error) {
+	if d.source == nil {
+		return blob.Ref{}, nil
+	}
+	return rs.blobs.Put(ctx, d.source)
+}
+
+// beyondHistoryLocked returns the revisions that the history has no room for
+// once one more is in it: the oldest that nothing refers to.
+func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState) []*storedRevision {
+	excess := len(grp.revisions) + 1 - rs.keep
+	if excess <= 0 {
+		return nil
+	}
+	inUse := map[binnacle.Revision]bool{grp.desired.Number: true}
+	for _, r := range rs.db.rollouts {
+		if r.rec.Group == g {
+			inUse[r.rec.From], inUse[r.rec.To] = true, true
+		}
+	}
+	var old []*storedRevision
+	for _, r := range grp.revisions {
+		if len(old) < min(excess, 100) && !inUse[r.Number] {
+			old = append(old, r)
+		}
+	}
+	return old
+}
+
+// dropBlobs removes the bytes of dropped revisions, unless another revision has
+// the same. What fails stays behind and harms nobody.
+func (rs *revisionStore) dropBlobs(ctx context.Context, old ...*storedRevision) {
+	for _, r := range old {
+		for _, ref := range []blob.Ref{r.Blob, r.SourceBlob} {
+			if ref.Chunks == 0 || rs.blobInUse(ref) {
+				continue
+			}
+			if err := rs.blobs.Delete(context.WithoutCancel(ctx), ref); err != nil {
+				rs.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
+			}
+		}
+	}
+}
+
+func (rs *revisionStore) blobInUse(ref blob.Ref) bool {
+	rs.db.mu.Lock()
+	defer rs.db.mu.Unlock()
+	for _, grp := range rs.db.groups {
+		if slices.ContainsFunc(grp.revisions, func(r *storedRevision) bool { return r.Blob == ref || r.SourceBlob == ref }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,65 @@
+package rollout
+
+import (
+	"context"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// Groups returns all groups by name, the default one always among them, without
+// Activity and Nodes.
+func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	names := s.fleet.groupNames()
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	out := make([]api.Group, 0, len(names))
+	for _, g := range names {
+		grp := s.db.groupLocked(g)
+		out = append(out, api.Group{
+			Name:       g,
+			Format:     grp.rec.Format,
+			Desired:    grp.desired.Number,
+			Current:    grp.current(),
+			Git:        grp.rec.Git,
+			RollbackTo: s.db.rollbackToLocked(g),
+			Revisions:  len(grp.revisions),
+		})
+	}
+	return out, nil
+}
+
+// CheckGroup returns an *api.Problem if there is no group g. It names those that
+// there are.
+func (s *Service) CheckGroup(g binnacle.Group) error {
+	return s.fleet.checkGroup(g)
+}
+
+// GroupRevision returns the revision that a new node of group g would get. During a
+// rollout in steps that is the one before it. The number is 0 if there is none.
+func (s *Service) GroupRevision(g binnacle.Group) api.RevisionRef {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return s.db.groupLocked(g).desired.RevisionRef
+}
+
+// SetGit marks group g as managed in git at a web address: it then takes pushes
+// and refuses edits. An empty address removes the mark. It returns the one before.
+func (s *Service) SetGit(ctx context.Context, g binnacle.Group, address string) (before string, err error) {
+	if err := s.fleet.checkGroup(g); err != nil {
+		return "", err
+	}
+	if err := checkLink(address); err != nil {
+		return "", err
+	}
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	err = s.db.commit(ctx, "group "+string(g), func(c *change) error {
+		c.editGroup(g, func(group *groupRecord) { before, group.Git = group.Git, address })
+		return nil
+	})
+	return before, err
+}

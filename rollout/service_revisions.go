@@ -1,0 +1,89 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// CreateRevision validates a configuration and makes it the current revision of group g.
+// The same bytes again give the revision that they are already. No node is
+// touched.
+//
+// A configuration with faults gives an *api.Problem that lists all of them. A
+// dry run stores nothing and answers with revision number 0, or with the
+// revision that these bytes are already.
+func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.NewRevision) (api.CreatedRevision, error) {
+	return s.revisions.create(ctx, g, r)
+}
+
+// Edit validates a change of the current revision of group g, and makes the result
+// a new revision, also if an older one has the same bytes. Edits take effect one
+// after the other, each on the result of the one before. The revision and its
+// rollout are stored together.
+func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edited, error) {
+	var asked *rolloutRecord
+	if e.Rollout != nil {
+		rec, err := s.controller.checkRollout(g, *e.Rollout, e.Author)
+		if err != nil {
+			return api.Edited{}, err
+		}
+		asked = &rec
+	}
+	return s.editor.apply(ctx, g, e, asked)
+}
+
+// Revisions returns the history of a group, newest last.
+func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revision, error) {
+	if err := cmp.Or(ctx.Err(), s.fleet.checkGroup(g)); err != nil {
+		return nil, err
+	}
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	out := []api.Revision{}
+	if grp := s.db.groups[g]; grp != nil {
+		for _, r := range grp.revisions {
+			out = append(out, r.Revision)
+		}
+	}
+	return out, nil
+}
+
+// Revision returns one revision with its configuration, byte for byte as it was
+// pushed. One that does not exist is an *api.Problem.
+func (s *Service) Revision(ctx context.Context, g binnacle.Group, n binnacle.Revision) (api.Revision, []byte, error) {
+	return s.revisions.read(ctx, g, n)
+}
+
+// Current returns the number of the current revision of group g, or 0.
+func (s *Service) Current(g binnacle.Group) binnacle.Revision {
+	return s.revisions.currentNumber(g)
+}
+
+// Document returns revision n of group g, or the current one if n is 0.
+func (s *Service) Document(ctx context.Context, g binnacle.Group, n binnacle.Revision) (Document, error) {
+	return s.revisions.document(ctx, g, n)
+}
+
+// Config returns the gzip-compressed bytes of a configuration by its hash, and
+// the groups that it is a revision of: a node of another group must not get it.
+// The bytes are shared: nobody may change them. An unknown hash is an
+// *api.Problem.
+func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
+	return s.revisions.gzipped(ctx, sha)
+}
+
+// Diff compares two revisions of a group, with the traffic of the endpoints that
+// differ. A from of 0 means what the group should run, a to of 0 its newest
+// revision.
+func (s *Service) Diff(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (api.Diff, error) {
+	return s.differ.between(ctx, g, from, to)
+}
+
+// DiffConfig compares what the group should run with a configuration, which need
+// be no revision.
+func (s *Service) DiffConfig(ctx context.Context, g binnacle.Group, raw []byte) (api.Diff, error) {
+	return s.differ.withDesired(ctx, g, raw)
+}

@@ -1,0 +1,200 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+// StartRollout moves group g to a revision, and returns the rollout that begins
+// with it. It is durable when StartRollout returns, and the nodes' polls are
+// awake. A rollout of the group that is under way to the same revision in the
+// same way is returned; another one is superseded, or waited for, as r says.
+func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewRollout, author string) (api.Rollout, error) {
+	if err := s.fleet.checkGroup(g); err != nil {
+		return api.Rollout{}, err
+	}
+	rec, err := s.controller.checkRollout(g, r, author)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	return s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
+}
+
+// RestartGroup restarts the nodes of a group one after the other. What is under
+// way in the group comes first: the restart waits for it.
+func (s *Service) RestartGroup(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
+	if err := s.fleet.checkGroup(g); err != nil {
+		return api.Rollout{}, err
+	}
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, Strategy: StrategyRestart, Author: author}}, true)
+}
+
+// Rollback moves group g back to the newest revision that completed a rollout
+// and neither failed nor was rolled back since. A rollout in steps that is under way is aborted
+// instead: the group has not left its revision yet.
+func (s *Service) Rollback(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
+	if err := s.fleet.checkGroup(g); err != nil {
+		return api.Rollout{}, err
+	}
+	s.db.mu.Lock()
+	running := s.db.activeLocked(g)
+	inSteps := running != nil && running.rec.Strategy != StrategyAll
+	s.db.mu.Unlock()
+	if inSteps {
+		return s.Abort(ctx, rolloutID(running.number), author)
+	}
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	s.db.mu.Lock()
+	to := s.db.rollbackToLocked(g)
+	s.db.mu.Unlock()
+	if to == 0 {
+		return api.Rollout{}, conflict("group %s has no earlier revision that completed a rollout: start a rollout to the revision you want", g)
+	}
+	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: to, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
+}
+
+// Abort ends a rollout that is under way and sets the group back to what it came
+// from. A queued one just ends.
+func (s *Service) Abort(ctx context.Context, id, actor string) (out api.Rollout, err error) {
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	err = s.db.commit(ctx, "rollout "+id, func(c *change) error {
+		r := c.rolloutLocked(id)
+		switch {
+		case r == nil:
+			return c.noRolloutLocked(id)
+		case r.rec.State.Ended() || r.rec.State == api.RolloutRollingBack:
+			return conflict("rollout %s is %s and cannot be aborted: use a rollback", id, r.rec.State)
+		case r.rec.State == api.RolloutQueued:
+			out = c.editRollout(r, func(rec *rolloutRecord) {
+				rec.State, rec.Ended, rec.Reason = api.RolloutAborted, now(), "aborted by "+actor+" before it began"
+			})
+			return nil
+		}
+		desired, err := c.originLocked(r)
+		if err != nil {
+			return err
+		}
+		c.setGroup(r.rec.Group, desired, stepsRecord{})
+		c.endNodeRestart(r.rec.Restart)
+		out = c.editRollout(r, func(rec *rolloutRecord) {
+			rec.State, rec.Ended, rec.Gate = api.RolloutAborted, desired.Since, nil
+			rec.Reason = fmt.Sprintf("aborted by %s; the group goes back to revision %d", actor, rec.From)
+			if rec.Strategy == StrategyRestart {
+				rec.Reason = "aborted by " + actor
+			}
+		})
+		c.record(events.RolloutAborted, out, actor, out.Reason)
+		return nil
+	})
+	return out, err
+}
+
+// Pause suspends a rollout until Resume. What nodes were given stays, and a gate that
+// fails still rolls back.
+func (s *Service) Pause(ctx context.Context, id, actor string) (api.Rollout, error) {
+	return s.applyCommand(ctx, id, "paused", events.RolloutPaused, actor, func(rec *rolloutRecord) error {
+		if rec.State != api.RolloutRunning || rec.Strategy == StrategyAll {
+			return conflict("rollout %s is %s, with strategy %q: only a running one in steps, or a restart, can be paused", id, rec.State, rec.Strategy)
+		}
+		rec.State, rec.Reason = api.RolloutPaused, "paused by "+actor
+		return nil
+	})
+}
+
+// Resume lets a paused rollout go on.
+func (s *Service) Resume(ctx context.Context, id, actor string) (api.Rollout, error) {
+	return s.applyCommand(ctx, id, "resumed", events.RolloutResumed, actor, func(rec *rolloutRecord) error {
+		if rec.State != api.RolloutPaused {
+			return conflict("rollout %s is %s, and not paused", id, rec.State)
+		}
+		rec.State, rec.Reason = api.RolloutRunning, ""
+		return nil
+	})
+}
+
+// Promote lets the step under way pass without its gate, as soon as its nodes
+// have confirmed. A gate that has failed cannot be passed so.
+func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, error) {
+	return s.applyCommand(ctx, id, "promoted", events.RolloutPromoted, actor, func(rec *rolloutRecord) error {
+		if rec.Strategy != StrategySteps || rec.State != api.RolloutRunning && rec.State != api.RolloutPaused {
+			return conflict("rollout %s is %s, with strategy %q: only one in steps that is under way can be promoted", id, rec.State, rec.Strategy)
+		}
+		rec.Steps[rec.Step].PromotedBy = actor
+		if rec.State == api.RolloutPaused {
+			rec.State, rec.Reason = api.RolloutRunning, ""
+		}
+		return nil
+	})
+}
+
+// applyCommand applies an operator's command to a rollout. edit refuses before it changes
+// anything.
+func (s *Service) applyCommand(ctx context.Context, id, what, kind, actor string, edit func(*rolloutRecord) error) (out api.Rollout, err error) {
+	s.db.writeMu.Lock()
+	defer s.db.writeMu.Unlock()
+	err = s.db.commit(ctx, "rollout "+id, func(c *change) error {
+		r := c.rolloutLocked(id)
+		if r == nil {
+			return c.noRolloutLocked(id)
+		}
+		try := r.rec.clone()
+		if err := edit(&try); err != nil {
+			return err
+		}
+		out = c.editRollout(r, func(rec *rolloutRecord) { _ = edit(rec) }) // nobody else changes the state meanwhile
+		c.record(kind, out, actor, what+" by "+actor)
+		return nil
+	})
+	return out, err
+}
+
+// Rollouts returns all rollouts kept, newest last.
+func (s *Service) Rollouts(ctx context.Context) ([]api.Rollout, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	out := make([]api.Rollout, 0, len(s.db.rollouts))
+	for _, r := range s.db.rollouts {
+		out = append(out, r.rec.clone().Rollout)
+	}
+	return out, nil
+}
+
+// Running returns the rollouts that are under way or queued, newest last.
+func (s *Service) Running() []api.Rollout {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	out := []api.Rollout{}
+	for _, r := range s.db.rollouts {
+		if !r.rec.State.Ended() {
+			out = append(out, r.rec.clone().Rollout)
+		}
+	}
+	return out
+}
+
+// Rollout returns one rollout. One that does not exist is an *api.Problem.
+func (s *Service) Rollout(ctx context.Context, id string) (api.Rollout, error) {
+	if err := ctx.Err(); err != nil {
+		return api.Rollout{}, err
+	}
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	r := s.db.rolloutLocked(id)
+	if r == nil {
+		return api.Rollout{}, s.db.noRolloutLocked(id)
+	}
+	return r.rec.clone().Rollout, nil
+}

@@ -1,0 +1,168 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// store keeps memory and the control state in sync. This manager's writes go through
+// commit, and those of other managers arrive through follow.
+type store struct {
+	memory
+	kv       *state.Store
+	follower *state.Follower
+	events   *events.Log
+	log      *slog.Logger
+	kick     chan struct{} // a rollout may be able to advance
+
+	// writeMu serializes writes and guards what follows. It is locked before mu. It is
+	// held during I/O, so ordinary polls and reports do not use it.
+	writeMu sync.Mutex
+	own     []int64 // versions of our own writes that follow has yet to skip
+	loaded  int64   // the newest version that load has read
+}
+
+func newStore(o Options, log *slog.Logger) *store {
+	return &store{
+		memory: memory{
+			wakes:  o.Metrics.NewCounter(`binnacle_plan_wakes_total`),
+			groups: make(map[binnacle.Group]*groupState),
+			nodes:  make(map[binnacle.NodeID]*node),
+		},
+		kv:       o.Store,
+		follower: o.Store.Follow(keyAll),
+		events:   o.Events,
+		log:      log,
+		kick:     make(chan struct{}, 1),
+	}
+}
+
+// commit is the one way in which groups, revisions, rollouts and orders change.
+// prepare says what to write while the service is locked; the state then stores
+// all of it or nothing; and only what is durable becomes visible, is recorded as
+// events, and may be the reason for the next move. A change without writes is
+// none. what names the object for errors, such as "group edge". The caller holds
+// db.writeMu, so that nobody else changes the same records meanwhile. Reports of
+// nodes go on.
+func (db *store) commit(ctx context.Context, what string, prepare func(*change) error) error {
+	c := &change{memory: &db.memory}
+	db.mu.Lock()
+	err := prepare(c)
+	for _, id := range sortedKeys(c.orders) {
+		c.ops = append(c.ops, state.OpPut(orderKey(id), encode(c.orders[id])))
+	}
+	db.mu.Unlock()
+	if err == nil && len(c.ops) == 0 {
+		return nil
+	}
+	var version int64
+	if err == nil {
+		version, err = db.kv.TxnVersion(ctx, c.conds, c.ops)
+		if errors.Is(err, state.ErrConflict) {
+			err = conflict("another manager changed %s at the same time: try again", what)
+		} else if err != nil {
+			err = fmt.Errorf("store the change of %s: %w", what, err)
+		}
+	}
+	db.mu.Lock()
+	if err != nil {
+		for _, f := range c.undo {
+			f()
+		}
+		db.mu.Unlock()
+		return err
+	}
+	for _, f := range c.done {
+		f(version)
+	}
+	db.mu.Unlock()
+	db.own = append(db.own, version)
+	if !c.bookkeeping {
+		db.wakeRun()
+	}
+	for _, e := range c.events {
+		db.recordEvent(ctx, e)
+	}
+	return nil
+}
+
+// commitOrder durably changes the orders of a node and wakes its poll.
+func (db *store) commitOrder(ctx context.Context, id binnacle.NodeID, edit func(*orderRecord)) error {
+	db.writeMu.Lock()
+	defer db.writeMu.Unlock()
+	return db.commit(ctx, "node "+string(id), func(c *change) error {
+		c.conds = append(c.conds, state.IfVersion(orderKey(id), db.nodeLocked(id).orderVersion))
+		c.editOrder(id, edit)
+		return nil
+	})
+}
+
+// recordEvent appends an event. What it tells of has happened and is durable, so a
+// failure is logged and not returned.
+func (db *store) recordEvent(ctx context.Context, e api.Event) {
+	if _, err := db.events.Append(context.WithoutCancel(ctx), e); err != nil {
+		db.log.Warn("an event could not be stored", "kind", e.Kind, "message", e.Message, "err", err)
+	}
+}
+
+// wakeRun makes Run look at the rollouts.
+func (db *store) wakeRun() {
+	select {
+	case db.kick <- struct{}{}:
+	default:
+	}
+}
+
+// follow applies what other managers wrote. A batch becomes visible as a whole.
+func (db *store) follow(ctx context.Context, batch []state.Change) error {
+	db.writeMu.Lock()
+	defer db.writeMu.Unlock()
+	if batch[0].Resync {
+		return db.load(ctx)
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	for _, c := range batch {
+		i, own := slices.BinarySearch(db.own, c.Version)
+		if db.own = db.own[i:]; own || c.Version <= db.loaded {
+			continue
+		}
+		if err := db.applyLocked(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// load makes memory equal to the state. The caller holds db.writeMu, or is Open.
+func (db *store) load(ctx context.Context) error {
+	kvs, err := db.kv.ListFrom(ctx, keyAll, keyCommon) // the blobs sort before it
+	if err != nil {
+		return err
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	gone := db.deletableLocked()
+	for _, kv := range kvs {
+		delete(gone, kv.Key)
+		db.loaded = max(db.loaded, kv.Version)
+		if err := db.applyLocked(state.Change{KV: kv}); err != nil {
+			return err
+		}
+	}
+	for key := range gone {
+		if err := db.applyLocked(state.Change{KV: state.KV{Key: key}, Deleted: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
