@@ -36,7 +36,6 @@ type Agent struct {
 	managers   *managers
 	lease      *leaseHolder
 	relay      *relay.Relay
-	launcher   *launcher
 	reporter   *reporter
 	gossip     *gossiper
 	supervisor *supervisor
@@ -85,13 +84,6 @@ func New(o Options) (_ *Agent, err error) {
 	}
 	a := &Agent{opts: o, redactor: new(redactor), join: joinWaiting, started: time.Now()}
 	a.log = a.redactor.logTo(o.Log).With("component", "agent")
-	var own []byte
-	if o.Program == nil {
-		if own, err = a.readOwn(); err != nil {
-			return nil, err
-		}
-	}
-
 	if a.state, err = openState(o.StateDir, a.log); err != nil {
 		return nil, err
 	}
@@ -108,42 +100,52 @@ func New(o Options) (_ *Agent, err error) {
 		Pause:   a.exportPause,
 		Metrics: o.Metrics, Log: a.log,
 	})
-	a.launcher = &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
-		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.permissionsOf}
 	a.reporter = newReporter(a)
 	a.gossip = newGossiper(a)
 	a.peer = &peer{a: a, wake: make(chan struct{}, 1)}
 	a.supervisor = newSupervisor(a)
-	if o.Program == nil {
-		a.supervisor.runner = &workerRunner{launcher: a.launcher, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor, log: a.supervisor.log}
-	} else {
-		r := &programRunner{allow: o.Allow, redactor: a.redactor, drainTimeout: o.DrainTimeout, log: a.supervisor.log}
-		if r.program, own, err = program.New(*o.Program, program.Host{
-			ConfigFile: o.ConfigFile, State: a.state, Dir: a.state.dir, Relay: a.relay, Output: o.WorkerCommand, Log: a.log, DieWithParent: o.DieWithParent,
-		}); err != nil {
-			return nil, err
-		}
-		a.trafficPort.Store(int32(r.port()))
-		a.supervisor.runner = r
+	newRunner := a.newWorkerRunner
+	if o.Program != nil {
+		newRunner = a.newProgramRunner
 	}
-	a.supervisor.own = own
+	r, own, err := newRunner()
+	if err != nil {
+		return nil, err
+	}
+	a.supervisor.runner, a.supervisor.own = r, ownConfig(own)
 	a.lease.changed = a.leaseChanged
 	return a, a.loadState()
 }
 
-// readOwn reads the own file of a node with our own worker.
-func (a *Agent) readOwn() ([]byte, error) {
-	own, err := a.opts.ReadFile(a.opts.ConfigFile)
+// newWorkerRunner returns the runner of our own worker, and the node's own file.
+func (a *Agent) newWorkerRunner() (runner, []byte, error) {
+	o := a.opts
+	own, err := o.ReadFile(o.ConfigFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the node's own file: %w", err)
+		return nil, nil, fmt.Errorf("read the node's own file: %w", err)
 	}
 	settings, err := engine.SettingsOf(own)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", a.opts.ConfigFile, err)
+		return nil, nil, fmt.Errorf("%s: %w", o.ConfigFile, err)
 	}
 	a.listenIP = settings.ListenIP
 	a.trafficPort.Store(int32(settings.Port))
-	return own, nil
+	l := &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
+		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.permissionsOf}
+	return &workerRunner{launcher: l, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor, log: a.supervisor.log}, own, nil
+}
+
+// newProgramRunner returns the runner of Options.Program, and the node's own file.
+func (a *Agent) newProgramRunner() (runner, []byte, error) {
+	o := a.opts
+	p, own, err := program.New(*o.Program, program.Host{
+		ConfigFile: o.ConfigFile, State: a.state, Dir: a.state.dir, Relay: a.relay, Output: o.WorkerCommand, Log: a.log, DieWithParent: o.DieWithParent,
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	a.trafficPort.Store(int32(p.Port()))
+	return &programRunner{program: p, allow: o.Allow, redactor: a.redactor, drainTimeout: o.DrainTimeout, log: a.supervisor.log}, own, nil
 }
 
 // loadState reads the files of earlier runs. A damaged file is logged, moved aside and

@@ -9,20 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/gateway/engine"
 )
-
-// running is a configuration that is prepared for the worker, with its history there.
-type running struct {
-	ref        api.RevisionRef // number 0: the node's own file
-	raw        []byte          // as pushed, or as in the file
-	effective  []byte          // merged and resolved
-	overridden []string
-	settings   engine.ServerSettings
-	applied    time.Time
-	crashes    []time.Time // of workers, while this ran
-	served     served
-}
 
 // refusal remembers a revision that failed, so that it is not tried again
 // before a new plan or a new own file.
@@ -35,7 +22,7 @@ type refusal struct {
 // reconcileRevision brings the worker to the plan's revision, if it is not there and
 // this plan did not already fail.
 func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *identity) {
-	want := api.RevisionRef{SHA256: hashOf(s.own)}
+	want := s.own.ref
 	if p.Revision != nil && p.Revision.Number != 0 {
 		want = p.Revision.RevisionRef
 	}
@@ -46,14 +33,14 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 	if s.refused == (refusal{want, p.Epoch, p.Serial}) || s.ledger.stoppedFor(p) || time.Now().Before(s.retryAt) {
 		return
 	}
-	raw := s.own
+	c := s.own
 	if want.Number != 0 {
 		if err := api.VerifyRevision(id.clusterKey, id.Cluster, id.Group, *p.Revision); err != nil {
 			s.refuse(want, p, err)
 			return
 		}
 		var err error
-		if raw, err = s.fetch(ctx, want); err != nil {
+		if c, err = s.fetch(ctx, want); err != nil {
 			if ctx.Err() != nil {
 				return
 			}
@@ -66,20 +53,20 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 		}
 	}
 	s.retryAt, s.retries = time.Time{}, 0
-	s.attempt(ctx, want, raw, p)
+	s.attempt(ctx, c, p)
 }
 
 // attempt applies the revision that p wants and records the outcome in the ledger.
-func (s *supervisor) attempt(ctx context.Context, want api.RevisionRef, raw []byte, p api.Plan) {
-	if s.ledger.killsNode(want, p) {
-		s.refuse(want, p, fmt.Errorf("%s %d times while it ran this revision, each time before it had served for %v", api.NodeEnded, s.ledger.Unproven.Starts, s.a.opts.ServedAfter))
+func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
+	if s.ledger.killsNode(c.ref, p) {
+		s.refuse(c.ref, p, fmt.Errorf("%s %d times while it ran this revision, each time before it had served for %v", api.NodeEnded, s.ledger.Unproven.Starts, s.a.opts.ServedAfter))
 		return
 	}
-	s.ledger.attempt(want, time.Now().UTC())
-	s.ledger.start(want, p)
+	s.ledger.attempt(c.ref, time.Now().UTC())
+	s.ledger.start(c.ref, p)
 	s.saveLedger()
 	s.report()
-	if err := s.apply(ctx, want, raw, false); err != nil {
+	if err := s.apply(ctx, c, false); err != nil {
 		s.ledger.Unproven = nil
 		if ctx.Err() != nil {
 			return // stopping, which is not the revision's fault
@@ -87,10 +74,10 @@ func (s *supervisor) attempt(ctx context.Context, want api.RevisionRef, raw []by
 		if stopped := new(stoppedForError); errors.As(err, &stopped) {
 			s.ledger.StoppedFor = p.Revision
 		}
-		s.refuse(want, p, err)
+		s.refuse(c.ref, p, err)
 		return
 	}
-	s.log.Info("applied", "revision", want.Number, "sha256", want.SHA256)
+	s.log.Info("applied", "revision", c.ref.Number, "sha256", c.ref.SHA256)
 	s.a.metric(`binnacle_agent_applies_total{result="ok"}`).Inc()
 	s.a.state.pruneConfigs(s.needed())
 }
@@ -116,36 +103,45 @@ func (s *supervisor) needed() map[string]bool {
 	return keep
 }
 
+// load returns a configuration that is on this node. Number 0 is its own file.
+func (s *supervisor) load(ref api.RevisionRef) (config, error) {
+	if ref.Number == 0 {
+		return s.own, nil
+	}
+	raw, err := s.a.state.loadConfig(ref.SHA256)
+	return config{ref, raw}, err
+}
+
 // fetch returns the bytes of a revision from disk or from the manager, verified by
 // their hash.
-func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) ([]byte, error) {
-	if raw, err := s.a.state.loadConfig(ref.SHA256); err == nil {
-		return raw, nil
+func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, error) {
+	if stored, err := s.load(ref); err == nil {
+		return stored, nil
 	}
 	c := s.a.managers.client()
 	if c == nil {
-		return nil, errors.New("the node is no member of a cluster yet")
+		return config{}, errors.New("the node is no member of a cluster yet")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	raw, err := c.Config(ctx, ref.SHA256)
 	if err != nil {
-		return nil, err
+		return config{}, err
 	}
 	if got := hashOf(raw); got != ref.SHA256 {
-		return nil, fmt.Errorf("the manager sent %d bytes with hash %s for configuration %s", len(raw), got, ref.SHA256)
+		return config{}, fmt.Errorf("the manager sent %d bytes with hash %s for configuration %s", len(raw), got, ref.SHA256)
 	}
 	if err := s.a.state.saveConfig(ref.SHA256, raw); err != nil {
 		s.log.Error("a configuration could not be kept on disk; it runs, but a restart without a manager will not find it", "err", err)
 	}
-	return raw, nil
+	return config{ref, raw}, nil
 }
 
-// apply makes raw serve. It swaps inside the running process if it can, and starts a
+// apply makes c serve. It swaps inside the running process if it can, and starts a
 // new one otherwise or if renew is set. On error the previous configuration keeps
 // serving, or the next revive starts it again.
-func (s *supervisor) apply(ctx context.Context, ref api.RevisionRef, raw []byte, renew bool) error {
-	next, err := s.runner.prepare(s.own, ref, raw)
+func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
+	next, err := s.runner.prepare(s.own.raw, c)
 	if err != nil {
 		return err
 	}
@@ -155,13 +151,13 @@ func (s *supervisor) apply(ctx context.Context, ref api.RevisionRef, raw []byte,
 		return err
 	}
 	if s.worker != nil && !renew {
-		err := s.worker.Apply(actx, ref, next.effective)
+		err := s.worker.Apply(actx, c.ref, next.effective)
 		switch {
 		case err == nil:
 			s.recordApplied(next)
 			return nil
 		case control.HasCode(err, control.CodeRestart):
-			s.log.Info("this revision takes a new process", "revision", ref.Number, "why", err)
+			s.log.Info("this revision takes a new process", "revision", c.ref.Number, "why", err)
 		case errors.Is(err, control.ErrClosed):
 			return s.diedApplying(err)
 		default:
@@ -194,7 +190,7 @@ func (s *supervisor) diedApplying(err error) error {
 }
 
 // recordApplied records and reports that next serves now.
-func (s *supervisor) recordApplied(next *running) {
+func (s *supervisor) recordApplied(next *prepared) {
 	now := time.Now()
 	next.applied = now
 	s.run = next

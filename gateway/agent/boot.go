@@ -4,26 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/binnacle-project/binnacle/api"
 )
 
 // boot starts the first worker without a manager. It tries the last good
 // configuration, the one before it, and then the node's own file.
 func (s *supervisor) boot(ctx context.Context) error {
-	direct, replaced, err := s.runner.takeOver(ctx, s.own)
+	direct, replaced, err := s.runner.takeOver(ctx, s.own.raw)
 	if err != nil {
 		return err
 	}
 	s.worker = direct
 	var errs []error
 	for _, ref := range s.ledger.bootOrder() {
-		ref, raw, err := s.bytesOf(ref)
+		c, err := s.load(ref)
 		if err == nil {
-			err = s.apply(ctx, ref, raw, false)
+			err = s.apply(ctx, c, false)
 		}
 		if err == nil {
-			s.log.Info("serving", "revision", ref.Number, "sha256", ref.SHA256, "address", s.a.advertised())
+			s.log.Info("serving", "revision", ref.Number, "sha256", c.ref.SHA256, "address", s.a.advertised())
 			break
 		}
 		if ctx.Err() != nil {
@@ -42,16 +40,6 @@ func (s *supervisor) boot(ctx context.Context) error {
 	return nil
 }
 
-// bytesOf returns the bytes of a configuration on this node. A zero ref is the
-// own file, and comes back with its hash.
-func (s *supervisor) bytesOf(ref api.RevisionRef) (api.RevisionRef, []byte, error) {
-	if ref.Number == 0 {
-		return api.RevisionRef{SHA256: hashOf(s.own)}, s.own, nil
-	}
-	raw, err := s.a.state.loadConfig(ref.SHA256)
-	return ref, raw, err
-}
-
 // reread reloads the node's own file. A faulty file changes nothing.
 func (s *supervisor) reread(ctx context.Context) {
 	if s.run == nil {
@@ -68,18 +56,17 @@ func (s *supervisor) reread(ctx context.Context) {
 		return
 	}
 	before := s.own
-	s.own = own
-	ref, raw := s.run.ref, s.run.raw
-	if ref.Number == 0 {
-		ref, raw = api.RevisionRef{SHA256: hashOf(own)}, own
-	}
-	if ref.Number != 0 && !renew {
+	s.own = ownConfig(own)
+	c := s.run.config
+	if c.ref.Number == 0 {
+		c = s.own
+	} else if !renew {
 		s.runner.keepOwn(own)
 		s.log.Warn("the configuration file was changed by hand while a revision runs; it was put back, and the change is the node's own file for the time without a revision",
-			"file", file, "revision", ref.Number)
+			"file", file, "revision", c.ref.Number)
 		return
 	}
-	if err := s.apply(ctx, ref, raw, renew); err != nil {
+	if err := s.apply(ctx, c, renew); err != nil {
 		s.own = before
 		s.log.Error("the node's own file cannot be run; the one read before goes on", "file", file, "err", err)
 		return

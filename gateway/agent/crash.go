@@ -74,17 +74,17 @@ func (s *supervisor) fallBack(cause error) {
 		s.refused = refusal{ref: bad.ref, epoch: p.Epoch, serial: p.Serial}
 	}
 	for _, ref := range s.ledger.bootOrder() {
-		ref, raw, err := s.bytesOf(ref)
+		c, err := s.load(ref)
 		if err != nil {
 			s.log.Warn("a configuration to fall back to cannot be read", "revision", ref.Number, "err", err)
 			continue
 		}
-		if ref == bad.ref {
+		if c.ref == bad.ref {
 			continue
 		}
 		s.log.Warn("falling back to a configuration that served before", "from", bad.ref.Number, "to", ref.Number)
 		s.a.metric("binnacle_agent_fallbacks_total").Inc()
-		s.run = &running{ref: ref, raw: raw, applied: time.Now()}
+		s.run = &prepared{config: c, applied: time.Now()}
 		s.startAt = time.Now()
 		s.saveLedger()
 		return

@@ -11,7 +11,7 @@
 //   - talking to managers: poll, longpoll, report, selftelemetry
 //   - choosing a manager: managers, link, scout
 //   - starting from a peer: bootstrap (the new node), peer (the one that serves it)
-//   - supervising: supervisor, boot, apply, replace, crash, probe, orders, upgrade
+//   - supervising: supervisor, config, boot, apply, replace, crash, probe, orders, upgrade
 //   - starting processes: runner, workerrunner, programrunner, launcher, leftbehind
 //   - protecting the machine: permissions, redactor
 //   - on disk: state, ledger

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -82,7 +83,7 @@ func (a *Agent) stillKnown(ctx context.Context, id *identity) bool {
 
 // enrollOnce tries each manager once and returns the first answer; of several
 // failures it returns a refusal rather than silence.
-func (a *Agent) enrollOnce(ctx context.Context, key ed25519Key) (*identity, api.EnrollResponse, error) {
+func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identity, api.EnrollResponse, error) {
 	tok, err := a.token()
 	if err != nil {
 		return nil, api.EnrollResponse{}, err
@@ -110,7 +111,7 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519Key) (*identity, api.
 	return nil, api.EnrollResponse{}, failed
 }
 
-func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollRequest, key ed25519Key) (*identity, api.EnrollResponse, error) {
+func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollRequest, key ed25519.PrivateKey) (*identity, api.EnrollResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	resp, err := c.Enroll(ctx, req)

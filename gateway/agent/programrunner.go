@@ -2,11 +2,9 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -30,24 +28,24 @@ func (r *programRunner) takeOver(context.Context, []byte) (direct *process.Proce
 }
 
 // prepare fills in the references of a revision; the own file stays as it is.
-func (r *programRunner) prepare(_ []byte, ref api.RevisionRef, raw []byte) (*running, error) {
-	effective := raw
-	if ref.Number != 0 {
-		lookup, filled := r.redactor.recordingLookup(r.allow)
-		defer filled()
-		var err error
-		if effective, err = r.program.Fill(raw, lookup); err != nil {
-			return nil, err
-		}
+func (r *programRunner) prepare(_ []byte, c config) (*prepared, error) {
+	if c.ref.Number == 0 {
+		return &prepared{config: c, effective: c.raw}, nil
 	}
-	return &running{ref: ref, raw: raw, effective: effective}, nil
+	lookup, filled := r.redactor.recordingLookup(r.allow)
+	defer filled()
+	effective, err := r.program.Fill(c.raw, lookup)
+	if err != nil {
+		return nil, err
+	}
+	return &prepared{config: c, effective: effective}, nil
 }
 
-func (r *programRunner) check(ctx context.Context, next *running) error {
+func (r *programRunner) check(ctx context.Context, next *prepared) error {
 	return r.program.Check(ctx, next.effective)
 }
 
-func (r *programRunner) launch(_ context.Context, next, current *running, old *process.Process, _ orders) (*process.Process, func(bool), error) {
+func (r *programRunner) launch(_ context.Context, next, current *prepared, old *process.Process, _ orders) (*process.Process, func(bool), error) {
 	settle := func(serves bool) {
 		if serves || current == nil || current.ref == next.ref {
 			return
@@ -64,7 +62,7 @@ func (r *programRunner) launch(_ context.Context, next, current *running, old *p
 	return p, settle, nil
 }
 
-func (r *programRunner) reread(current *running) ([]byte, bool, error) {
+func (r *programRunner) reread(current *prepared) ([]byte, bool, error) {
 	b, changed, err := r.program.Reread(current.effective)
 	if err == nil && !changed {
 		err = errSame
@@ -86,9 +84,8 @@ func (r *programRunner) restarts() bool { return r.program.Reload == "" }
 
 func (r *programRunner) patience() int { return maxUnhealthy }
 
+func (r *programRunner) shutdownWait(*prepared) time.Duration { return 0 }
+
 func (r *programRunner) port() int { return r.program.Port() }
 
 func (r *programRunner) close() { r.program.Close() }
-
-// errSame is returned by reread when the file holds what the agent wrote.
-var errSame = errors.New("the file holds what the agent wrote")

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -12,7 +13,7 @@ import (
 // replace starts a process for next. The old one drains afterwards, or stops first if
 // the two cannot run side by side. On error the old one keeps serving, or the next
 // revive restarts it.
-func (s *supervisor) replace(ctx context.Context, next *running) error {
+func (s *supervisor) replace(ctx context.Context, next *prepared) error {
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	old := s.worker
@@ -73,7 +74,7 @@ func (e *stoppedForError) Error() string {
 func (e *stoppedForError) Unwrap() error { return e.error }
 
 // activate applies next in a new process, and kills the process if that fails.
-func (s *supervisor) activate(ctx context.Context, p *process.Process, next *running, o *orders) error {
+func (s *supervisor) activate(ctx context.Context, p *process.Process, next *prepared, o *orders) error {
 	if o.limit != nil { // before it serves
 		if err := p.SetLimit(ctx, o.limit); err != nil {
 			s.log.Warn("a new worker did not take the fallback rate", "err", err)
@@ -101,7 +102,7 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *run
 // counted.
 func (s *supervisor) respawn(ctx context.Context) error {
 	run := s.run
-	next, err := s.runner.prepare(s.own, run.ref, run.raw)
+	next, err := s.runner.prepare(s.own.raw, run.config)
 	if err != nil {
 		return err
 	}
@@ -127,10 +128,10 @@ func (s *supervisor) retire(p *process.Process) {
 // drainLimit is how long a worker may finish what it has in flight: what the
 // configuration says (max_shutdown_wait_time), else the default.
 func (s *supervisor) drainLimit() time.Duration {
-	if s.run != nil && s.run.settings.MaxShutdownWait > 0 {
-		return s.run.settings.MaxShutdownWait
+	if s.run == nil {
+		return s.a.opts.DrainTimeout
 	}
-	return s.a.opts.DrainTimeout
+	return cmp.Or(s.runner.shutdownWait(s.run), s.a.opts.DrainTimeout)
 }
 
 // restart carries out a restart order: a new process with the same

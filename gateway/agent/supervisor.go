@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/ed25519"
 	"log/slog"
 	"sync"
 	"time"
@@ -13,9 +12,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// ed25519Key shortens signatures.
-type ed25519Key = ed25519.PrivateKey
-
 // supervisor owns the serving process and the ledger, and reconciles them with the
 // plan. It works in the goroutine of loop; other goroutines only call wakeUp.
 type supervisor struct {
@@ -25,10 +21,10 @@ type supervisor struct {
 	hup  chan struct{} // the node's own file may have changed
 
 	runner    runner
-	own       []byte           // the node's own file as last read
+	own       config           // the node's own file as last read
 	worker    *process.Process // what serves: our worker or a program; nil between two lives
 	killed    *process.Process // died of a configuration that it was given, not of what ran
-	run       *running         // nil before the first configuration serves
+	run       *prepared        // nil before the first configuration serves
 	ledger    ledger
 	away      bool           // a program is restarted: no new traffic, please
 	ordered   orders         // what the worker was told beside configurations

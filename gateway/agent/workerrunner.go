@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
@@ -84,37 +83,38 @@ func (r *workerRunner) adopt(ctx context.Context, workers []*process.Process, se
 	}
 }
 
-// prepare merges raw with the node's own file and resolves references.
-func (r *workerRunner) prepare(own []byte, ref api.RevisionRef, raw []byte) (*running, error) {
-	next := &running{ref: ref, raw: raw}
-	merged := raw
+// prepare merges c with the node's own file and resolves references. It leaves parsing
+// to the worker: the agent needs the settings only to start or stop a process.
+func (r *workerRunner) prepare(own []byte, c config) (*prepared, error) {
+	next := &prepared{config: c}
+	merged := c.raw
 	var err error
-	if ref.Number != 0 {
-		if merged, next.overridden, err = krakendfile.Merge(own, raw); err != nil {
+	if c.ref.Number != 0 {
+		if merged, next.overridden, err = krakendfile.Merge(own, c.raw); err != nil {
 			return nil, fmt.Errorf("join the revision with the node's own file: %w", err)
 		}
 	}
 	lookup, filled := r.redactor.recordingLookup(r.allow)
 	defer filled()
 	if next.effective, err = krakendfile.ResolveBy(merged, lookup); err != nil {
-		return nil, fmt.Errorf("fill in the node's own redactor: %w", err)
-	}
-	if next.settings, err = engine.SettingsOf(next.effective); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("fill in the node's own values: %w", err)
 	}
 	return next, nil
 }
 
 // check leaves it to the worker, which builds all of it before it switches.
-func (r *workerRunner) check(context.Context, *running) error { return nil }
+func (r *workerRunner) check(context.Context, *prepared) error { return nil }
 
 // launch starts a worker on the listening socket, or on a new one if next asks
 // for another address.
-func (r *workerRunner) launch(ctx context.Context, next, _ *running, _ *process.Process, o orders) (*process.Process, func(bool), error) {
-	ln, addr := r.listener, next.settings.Addr()
-	if addr != r.addr && next.settings.Port != 0 && !sameAddr(r.listener.Addr(), next.settings) {
-		var err error
-		if ln, err = listen(next.settings, r.file); err != nil {
+func (r *workerRunner) launch(ctx context.Context, next, _ *prepared, _ *process.Process, o orders) (*process.Process, func(bool), error) {
+	settings, err := engine.SettingsOf(next.effective)
+	if err != nil {
+		return nil, nil, err
+	}
+	ln, addr := r.listener, settings.Addr()
+	if addr != r.addr && settings.Port != 0 && !sameAddr(r.listener.Addr(), settings) {
+		if ln, err = listen(settings, r.file); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -143,7 +143,7 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *running, _ *process.
 
 // reread asks for a new worker in any case: the files that the configuration
 // names, such as certificates, may have changed.
-func (r *workerRunner) reread(*running) ([]byte, bool, error) {
+func (r *workerRunner) reread(*prepared) ([]byte, bool, error) {
 	b, err := r.readFile(r.file)
 	if err == nil {
 		_, err = engine.SettingsOf(b)
@@ -169,6 +169,14 @@ func (r *workerRunner) sideBySide() bool { return true }
 func (r *workerRunner) restarts() bool { return false }
 
 func (r *workerRunner) patience() int { return 0 }
+
+func (r *workerRunner) shutdownWait(c *prepared) time.Duration {
+	settings, err := engine.SettingsOf(c.effective)
+	if err != nil { // a fallback that has not been started yet
+		return 0
+	}
+	return max(settings.MaxShutdownWait, 0)
+}
 
 func (r *workerRunner) port() int {
 	if r.listener != nil {

@@ -1,0 +1,27 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// config is a revision as it was pushed, or the node's own file.
+type config struct {
+	ref api.RevisionRef // number 0 is the node's own file
+	raw []byte
+}
+
+// ownConfig returns the config for the content of the node's own file.
+func ownConfig(raw []byte) config { return config{api.RevisionRef{SHA256: hashOf(raw)}, raw} }
+
+// prepared is a config that is ready to serve on this node, with its history here.
+type prepared struct {
+	config
+	effective  []byte   // merged with the own file, and with references resolved
+	overridden []string // keys of the revision that the own file overrides
+
+	applied time.Time
+	crashes []time.Time // of workers that ran it
+	served  served
+}
