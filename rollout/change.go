@@ -8,17 +8,17 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// change collects the writes of one transaction and the resulting updates to memory.
-// Its methods are for the function given to commit.
+// change collects the writes of one transaction and the resulting updates to memory. It
+// is valid only inside store.commit.
 type change struct {
 	*memory // locked
 	conds   []state.Cond
 	ops     []state.Op
 	orders  map[binnacle.NodeID]*orderRecord
-	done    []func(version int64) // the writes are durable
-	undo    []func()              // they failed
-	events  []api.Event           // to be recorded then
-	// desired is what setGroup was last given.
+	done    []func(version int64) // run once the writes are durable
+	undo    []func()              // run if the change fails
+	events  []api.Event           // recorded once the writes are durable
+	// desired is the record that setGroup wrote, or nil.
 	desired *desiredRecord
 	// bookkeeping marks a change that gives no rollout a reason to advance.
 	bookkeeping bool
@@ -49,10 +49,10 @@ func (c *change) editGroup(g binnacle.Group, edit func(*groupRecord)) {
 	}
 }
 
-// editRollout changes the record of a rollout and returns what is stored. edit is
-// called twice: on the copy that is stored, and, when it is durable, on the record
-// in memory, which keeps the answers of nodes that came during the write. Of a
-// rollout that has ended the copy stays.
+// editRollout changes the record of a rollout and returns what is stored. edit is called
+// twice: first on a copy to store, and after the write on the record in memory. That
+// preserves answers that arrived during the write. If the rollout has ended, the stored
+// copy replaces the record in memory.
 func (c *change) editRollout(r *rollout, edit func(*rolloutRecord)) api.Rollout {
 	rec := r.rec.clone()
 	edit(&rec)
@@ -84,9 +84,9 @@ func (c *change) dropRollouts() {
 	})
 }
 
-// setGroup sets the desired revision of group g. The nodes listed in ahead run its
-// revision instead. An ahead without a rollout means that there are none. It wakes the
-// polls of the group.
+// setGroup sets the desired revision of group g. The nodes listed in ahead run the
+// revision of ahead instead; the zero value lists none. The polls of the group are
+// woken.
 func (c *change) setGroup(g binnacle.Group, desired desiredRecord, ahead stepsRecord) {
 	grp := c.groupLocked(g)
 	c.desired = &desired
@@ -97,8 +97,8 @@ func (c *change) setGroup(g binnacle.Group, desired desiredRecord, ahead stepsRe
 	c.setAhead(g, ahead)
 }
 
-// setAhead replaces the nodes that are ahead of their group. Whoever calls it
-// alone wakes them.
+// setAhead replaces the nodes that are ahead of their group. It does not wake their
+// polls.
 func (c *change) setAhead(g binnacle.Group, ahead stepsRecord) {
 	grp := c.groupLocked(g)
 	if ahead.Rollout != "" {

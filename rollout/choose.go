@@ -40,10 +40,9 @@ func partition(all []candidate, chosen map[binnacle.NodeID]bool) (have, free []c
 }
 
 // choose returns the next n nodes of free, in the order in which they get the revision.
-// It spreads over zones: each choice is of a zone that has the smallest share of its
-// nodes in have and among those chosen, and of the larger zone among equals, so that
-// the first canary stands where most nodes are. Within a zone the smallest id is first:
-// the choice is the same each time.
+// Each one comes from the zone with the smallest share of chosen nodes, including those
+// in have. Ties go to the larger zone, so the first canary runs where most nodes do.
+// Within a zone the smallest id wins, so the result is deterministic.
 func choose(have, free []candidate, n int) []binnacle.NodeID {
 	type zone struct {
 		name       string

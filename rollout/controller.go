@@ -94,7 +94,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 		}
 		r := c.newRolloutLocked(rec)
 		behind := running
-		if q := c.queuedLocked(g); len(q) > 0 { // they begin any moment, if nobody is under way
+		if q := c.queuedLocked(g); len(q) > 0 { // the queue can be non-empty without an active rollout
 			behind = q[len(q)-1]
 		}
 		if queue && behind != nil {
@@ -139,8 +139,8 @@ func (ct *controller) begin(c *change, r *rollout, alive []binnacle.NodeID) (api
 	return out, nil
 }
 
-// reconcile stores what nodes answered and makes each rollout's next move. The move
-// is made from what is stored, so that a restart finds the reason for it.
+// reconcile commits the next move of each rollout, together with the answers that led to
+// it.
 func (ct *controller) reconcile(ctx context.Context) {
 	ct.db.writeMu.Lock()
 	defer ct.db.writeMu.Unlock()
@@ -160,8 +160,8 @@ func (ct *controller) reconcile(ctx context.Context) {
 	}
 }
 
-// advanceRollout is advance for one rollout. The caller holds db.writeMu, so that
-// nobody else ends it meanwhile.
+// advanceRollout begins a queued rollout if it is due, or advances an active one. The
+// caller holds db.writeMu.
 func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Time) error {
 	ct.db.mu.Lock()
 	st, strategy, g := r.rec.State, r.rec.Strategy, r.rec.Group
@@ -169,7 +169,7 @@ func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Ti
 	free := queued && ct.db.activeLocked(g) == nil && ct.db.queuedLocked(g)[0] == r && !at.Before(r.rec.GathersUntil)
 	ct.db.mu.Unlock()
 	switch {
-	case queued && !free, st.Ended(): // the failure of one rollout ends those that gathered behind it
+	case queued && !free, st.Ended(): // the failure of an earlier rollout may have just ended it
 		return nil
 	case queued:
 		alive := ct.fleet.alive(g)
@@ -188,7 +188,7 @@ const (
 	debouncePerNode = 40 * time.Microsecond
 )
 
-// debounceTime is how long answers are gathered.
+// debounceTime returns how long to collect answers before reconciling.
 func (ct *controller) debounceTime() time.Duration {
 	ct.db.mu.Lock()
 	defer ct.db.mu.Unlock()
@@ -211,7 +211,7 @@ func (ct *controller) trackGone(now time.Time) {
 		}
 	}
 	ct.db.mu.Unlock()
-	for g := range groups { // asked without our lock: it is another's code
+	for g := range groups {
 		groups[g] = setOf(ct.fleet.alive(g))
 	}
 	ct.db.mu.Lock()

@@ -9,10 +9,10 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// The current revision of a group is the one that the next edit changes. It is the
-// last one that was pushed or edited, so edits build on each other before any is
-// rolled out. When the group goes back, the current revision goes back with it:
-// the next edit must not ship again what was taken back.
+// The current revision of a group is the one that the next edit changes. It is the last
+// one that was pushed or edited, so edits build on each other before any is rolled out.
+// A rollback also resets the current revision, so that the next edit does not ship the
+// bad change again.
 
 // moveCurrent updates the current revision when a rollout moves from the state was to
 // the state of rec.
@@ -42,9 +42,9 @@ func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 	}
 }
 
-// keepsEdits reports whether a rollout that begins leaves the current revision
-// alone. It does if it repeats what the group runs or is on the way to the current
-// revision, unless it takes a later revision away from nodes.
+// keepsEdits reports whether a rollout that begins leaves the current revision alone.
+// That holds if its target is the running revision, or lies between that and the current
+// one. It does not hold if the rollout removes a later revision from nodes.
 func (c *change) keepsEdits(rec rolloutRecord) bool {
 	old := c.activeLocked(rec.Group)
 	if rec.Rollback || old != nil && old.rec.State != api.RolloutRollingBack && old.rec.To > rec.To {

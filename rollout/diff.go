@@ -62,15 +62,15 @@ func (df *differ) withDesired(ctx context.Context, g binnacle.Group, raw []byte)
 	}
 	df.db.mu.Unlock()
 	if format == formatKrakenD {
-		if source, err := krakendfile.NewSource("", raw); err == nil { // else it is compared by lines
+		if source, err := krakendfile.NewSource("", raw); err == nil { // otherwise it is compared by line
 			raw = source.JSON
 		}
 	}
 	return df.compare(ctx, g, from, 0, raw)
 }
 
-// compare compares revision from of a group with raw. A from of 0 is each node's
-// own file: all of raw is new then.
+// compare compares revision from of a group with raw. If from is 0, the nodes run their
+// own files, and all of raw counts as added.
 func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnacle.Revision, raw []byte) (api.Diff, error) {
 	at := now()
 	d := api.Diff{Group: g, From: from, To: to, TrafficFrom: at.Add(-trafficFor), TrafficTo: at}
@@ -85,7 +85,7 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 	}
 	var fault error
 	if d.Endpoints, d.Service, fault = configdiff.JSON(old, raw); fault != nil {
-		// Not JSON, as of a group of another format: by lines.
+		// One side is not JSON, so compare by line.
 		d.Endpoints, d.Service = []api.EndpointDiff{}, []api.FieldDiff{}
 		d.Lines = configdiff.Lines(string(old), string(raw))
 		return d, nil

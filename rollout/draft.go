@@ -13,18 +13,19 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
-// draft is a pushed or edited configuration that is no revision yet.
+// draft is a pushed or edited configuration that is not a revision yet.
 type draft struct {
 	api.Revision // without a number
 	format       string
-	text         []byte // as it came: faults name its lines
+	text         []byte // as submitted; faults refer to its lines
 	config       []byte // what nodes get
 	source       []byte // YAML, TOML, or api.Sources as JSON; nil if there is none
-	// warnings have their details, which those of the revision lack.
+	// warnings include details, unlike the public ones in Revision.
 	warnings []api.Fault
 }
 
-// newDraft checks all of r but the configuration's content.
+// newDraft checks a request and converts it to a draft. It does not validate the
+// configuration.
 func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error) {
 	if len(r.Config) > blob.MaxBytes {
 		return nil, tooLarge(len(r.Config))
@@ -38,8 +39,8 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 	d := &draft{format: format, text: r.Config, config: r.Config, Revision: api.Revision{
 		Group: g, Author: r.Author, Message: r.Message, Created: now(), Commit: r.Commit, CommitURL: r.CommitURL,
 	}}
-	if format == formatKrakenD { // nodes take JSON, whatever was written
-		if source, err := krakendfile.NewSource("", r.Config); err == nil { // else validation says so
+	if format == formatKrakenD { // nodes always get JSON
+		if source, err := krakendfile.NewSource("", r.Config); err == nil { // validate reports the error
 			d.config = source.JSON
 		}
 		if text, language := krakendfile.Written(r.Config); language != "json" {
@@ -67,8 +68,8 @@ func checkSources(sources api.Sources) error {
 	return nil
 }
 
-// checkOpaque refuses an empty configuration, which no program can run. All else is for
-// the check command of each node.
+// checkOpaque refuses an empty configuration, which no program can run. Each node's
+// check command validates the rest.
 func checkOpaque(raw []byte) (faults, warnings []api.Fault) {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return []api.Fault{{Stage: krakendfile.StageParse, Message: "the configuration is empty"}}, nil
@@ -76,7 +77,7 @@ func checkOpaque(raw []byte) (faults, warnings []api.Fault) {
 	return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the group is of format opaque: only the nodes' own check commands judge this configuration"}}
 }
 
-// commitName takes hashes, tags and what git describe prints.
+// commitName matches hashes, tags and what git describe prints.
 var commitName = regexp.MustCompile(`^[\w.+/@-]{0,128}$`)
 
 func checkCommit(commit, address string) error {
@@ -89,8 +90,8 @@ func checkCommit(commit, address string) error {
 	return checkLink(address)
 }
 
-// checkLink takes nothing, or what the page can link to. The error does not quote
-// the address: that of a repository often holds a token.
+// checkLink accepts an empty string or a web address that the page can link to. The
+// error does not quote the address, which may contain a token.
 func checkLink(address string) error {
 	u, err := url.Parse(address)
 	if address == "" || err == nil && len(address) <= 2048 && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil {

@@ -22,7 +22,7 @@ type Edit struct {
 	DryRun bool
 	// Diff compares the result with what the group should run.
 	Diff bool
-	// Rollout says how the result gets to the nodes. nil touches none.
+	// Rollout says how the result gets to the nodes. If it is nil, no node changes.
 	Rollout *api.NewRollout
 }
 
@@ -105,7 +105,7 @@ func (ed *editor) editedDraft(ctx context.Context, current Document, e Edit) (*d
 	return d, err
 }
 
-// storeEdit stores d and the rollout that was asked for, and notes both in out.
+// storeEdit stores d and the rollout that was asked for, and sets both in out.
 func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, asked *rolloutRecord, out *api.Edited) (err error) {
 	ed.db.writeMu.Lock()
 	defer ed.db.writeMu.Unlock()
@@ -127,7 +127,8 @@ func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, ask
 	return err
 }
 
-// checkEditable says why no edit can build on d now.
+// checkEditable returns an error if the group is managed in git, or if d is no longer
+// its current revision.
 func (ed *editor) checkEditable(d Document) error {
 	ed.db.mu.Lock()
 	defer ed.db.mu.Unlock()
@@ -148,8 +149,9 @@ const (
 	editsGatherFor = time.Minute
 )
 
-// gather returns the rollout that brings revision to to the group, or nil if the
-// group has it and nothing is under way. asked says how.
+// gather queues a rollout to the given revision, or retargets the queued one, and
+// returns it. It returns nil if the group already runs the revision and has no rollout.
+// asked provides the strategy.
 func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *api.Rollout {
 	at := now()
 	desired := c.groupLocked(asked.Group).desired.Number

@@ -12,12 +12,13 @@ import (
 )
 
 const (
-	// evaluationInterval is the time between two runs of a gate: that of exports and
-	// roll-ups in a bake.
+	// evaluationInterval is the time between two runs of a gate. It equals the interval of
+	// exports and roll-ups in a bake.
 	evaluationInterval = fineInterval * time.Second
 	// evaluationTimeout bounds one run of a gate.
 	evaluationTimeout = 20 * time.Second
-	// storeGateEvery is how often an inconclusive gate's memory is stored.
+	// storeGateEvery is how often a gate's state is stored while its result does not
+	// change.
 	storeGateEvery = 10 * time.Second
 )
 

@@ -28,8 +28,7 @@ func (f *fleet) nodeName(id binnacle.NodeID) string {
 	return ""
 }
 
-// candidates returns the nodes of a group that are alive. It calls other packages:
-// not under db.mu.
+// candidates returns the nodes of a group that are alive.
 func (f *fleet) candidates(g binnacle.Group) []candidate {
 	ids := f.alive(g)
 	slices.Sort(ids)
@@ -43,11 +42,11 @@ func (f *fleet) candidates(g binnacle.Group) []candidate {
 	return out
 }
 
-// A group exists when it is the default one, has a revision, or is named by a node or
-// by whoever lets nodes in (Names). A first revision makes a group only where
-// its pusher shows that a new one is meant: a mistyped name makes none.
+// A group exists if it is the default group, has a revision, or is named by a node or a
+// join token (see Names). A push creates a group only if it clearly asks to, so that a
+// typo creates none.
 
-// groupNames returns all groups by name. It calls other packages: not under db.mu.
+// groupNames returns all groups by name.
 func (f *fleet) groupNames() []binnacle.Group {
 	names := map[binnacle.Group]bool{binnacle.DefaultGroup: true}
 	if more, ok := f.nodes.(Names); ok {
@@ -65,7 +64,7 @@ func (f *fleet) groupNames() []binnacle.Group {
 	for _, n := range f.db.nodes {
 		names[n.group] = true
 	}
-	delete(names, "") // of nodes that have not said theirs
+	delete(names, "") // nodes whose group is unknown
 	return sortedKeys(names)
 }
 
@@ -91,8 +90,7 @@ func (f *fleet) checkNewGroup(g binnacle.Group, r api.NewRevision) error {
 	return p
 }
 
-// groupIn returns the group that the cluster block of a configuration names, or
-// nothing.
+// groupIn returns the group that the cluster block of a configuration names, or "".
 func groupIn(config []byte) binnacle.Group {
 	var c struct {
 		Extra map[string]json.RawMessage `json:"extra_config"`

@@ -10,15 +10,15 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// A revision that ends the workers of a node again and again is given up by that
-// node, which goes back by itself to what served before. While the rollout is under
-// way, that fails it (strategy_*.go). This file has what follows when it has ended:
-// the rollout counts as failed from then on, and nobody gets the revision again until
-// somebody orders it.
+// A node gives up a revision that repeatedly crashes its worker, and falls back on its
+// own. During a rollout the strategy handles that. This file handles it afterwards: the
+// rollout is marked as failed, and the revision is withdrawn until an operator orders it
+// again.
 
-// probationPeriod is the period in which one node giving up a revision rolls the whole group
-// back. It starts when the rollout ends, or when another node gives the revision up.
-// Later the other nodes keep it: it has served them well, and one node may be ill.
+// probationPeriod is the period in which one node giving up a revision rolls the whole
+// group back. It starts when the rollout ends, or when another node gives the revision
+// up. After that the other nodes keep the revision, because the fault is more likely in
+// that one node.
 const probationPeriod = 10 * time.Minute
 
 // gaveUpLocked reports whether node n has given up its group's revision while its plan
@@ -32,7 +32,7 @@ func (m *memory) gaveUpLocked(grp *groupState, id binnacle.NodeID, n *node) bool
 	if r := m.rolloutByOrderLocked(n.group, want); r != nil {
 		stale = r.rec.Stale[id]
 		if !r.rec.State.Ended() {
-			return false // its strategy sees to it
+			return false // its strategy handles it
 		}
 	}
 	return answerOf(want.SHA256, n.ledger.Attempted, n.ledger.Applied, stale) == refused
@@ -54,7 +54,7 @@ func (m *memory) rolloutByOrderLocked(g binnacle.Group, desired desiredRecord) *
 // the group, or only those nodes.
 func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.Time) {
 	grp := c.groupLocked(g)
-	var gave []binnacle.NodeID // just now
+	var gave []binnacle.NodeID // nodes that have newly given it up
 	kept, before := false, false
 	for _, id := range slices.Sorted(slices.Values(alive)) {
 		switch n := c.nodes[id]; {
@@ -95,8 +95,8 @@ func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.
 	c.record(events.RolloutFailed, out, "manager", reason)
 }
 
-// pinToFallback pins a node to the revision that it fell back to. Where that is its own
-// file, it gets what the group ran before.
+// pinToFallback pins a node to the revision that it fell back to. If that is its own
+// file, it gets the group's previous revision.
 func (c *change) pinToFallback(id binnacle.NodeID, grp *groupState, before desiredRecord) {
 	n := c.nodeLocked(id)
 	instead := desiredRecord{Since: grp.desired.Since}

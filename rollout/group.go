@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// groupState is the configuration line of a group.
+// groupState holds the records of one group with their versions.
 type groupState struct {
 	rec            groupRecord
 	version        int64 // of the group's record; 0: none
@@ -28,8 +28,8 @@ func (grp *groupState) current() binnacle.Revision {
 	return cmp.Or(grp.rec.Current, grp.desired.Number, grp.rec.Last)
 }
 
-// desiredFor returns what node n of the line should run, and the version of the steps
-// record if the node is ahead.
+// desiredFor returns what node n should run, and the version of the steps record if the
+// node is ahead.
 func (grp *groupState) desiredFor(id binnacle.NodeID, n *node) (desiredRecord, int64) {
 	if grp.ahead[id] {
 		return grp.steps.desiredRecord, grp.stepsVersion
@@ -40,7 +40,7 @@ func (grp *groupState) desiredFor(id binnacle.NodeID, n *node) (desiredRecord, i
 	return grp.desired, 0
 }
 
-// exempts reports whether node n is exempt from the line's revision because it gave it
+// exempts reports whether node n is exempt from the group's revision because it gave it
 // up.
 func (grp *groupState) exempts(n *node) bool {
 	g := n.order.GivenUp

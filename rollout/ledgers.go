@@ -102,14 +102,14 @@ func copyEntry(e *api.LedgerEntry) *api.LedgerEntry {
 // returns the text of an event if the node refused just now.
 func (k *ledgerKeeper) observeLocked(id binnacle.NodeID, n *node) string {
 	if n.ledger.Attempted.GivenUp() {
-		k.db.wakeRun() // also when the rollout has ended
+		k.db.wakeRun() // even if the rollout has ended
 	}
 	r := k.db.activeLocked(n.group)
 	if r == nil {
 		return ""
 	}
 	if r.rec.State == api.RolloutRollingBack || r.rec.Strategy == StrategyRestart {
-		k.db.wakeRun() // Run looks at ledgers itself
+		k.db.wakeRun() // the strategy reads the ledgers directly
 		return ""
 	}
 	was := r.failure(id)
@@ -127,8 +127,8 @@ func (k *ledgerKeeper) observeLocked(id binnacle.NodeID, n *node) string {
 	}
 }
 
-// observeMissed gives the rollouts the reports that came while another manager led,
-// or none did.
+// observeMissed applies the reports that arrived while this manager was not the leader
+// to the active rollouts.
 func (k *ledgerKeeper) observeMissed(ctx context.Context) {
 	var refusals []api.Event
 	k.db.mu.Lock()
@@ -155,7 +155,7 @@ func refusalEvent(g binnacle.Group, id binnacle.NodeID, message string) api.Even
 
 // flush stores the ledgers that changed, many at a time.
 func (k *ledgerKeeper) flush(ctx context.Context) error {
-	k.db.writeMu.Lock() // against Forget, which must have the last word
+	k.db.writeMu.Lock() // so that a forgotten node's ledger is not written back
 	defer k.db.writeMu.Unlock()
 	type entry struct {
 		n     *node

@@ -34,7 +34,7 @@ type common struct {
 	gossip  api.GossipPlan
 }
 
-// groupLocked returns the line of a group, which may have no record yet.
+// groupLocked returns the state of a group, and creates an empty one if needed.
 func (m *memory) groupLocked(g binnacle.Group) *groupState {
 	grp := m.groups[g]
 	if grp == nil {
@@ -54,7 +54,7 @@ func (m *memory) nodeLocked(id binnacle.NodeID) *node {
 	return n
 }
 
-// revisionLocked returns a revision of a group, or nil. It is never changed.
+// revisionLocked returns a revision of a group, or nil. The result is immutable.
 func (m *memory) revisionLocked(g binnacle.Group, n binnacle.Revision) *storedRevision {
 	grp := m.groups[g]
 	if grp == nil {
@@ -67,8 +67,8 @@ func (m *memory) revisionLocked(g binnacle.Group, n binnacle.Revision) *storedRe
 	return grp.revisions[i]
 }
 
-// noRevisionLocked is the error for a revision that does not exist. It names those
-// that do.
+// noRevisionLocked is the error for a revision that does not exist. It lists the
+// existing ones.
 func (m *memory) noRevisionLocked(g binnacle.Group, n binnacle.Revision) *api.Problem {
 	grp := m.groupLocked(g)
 	switch have := len(grp.revisions); {
@@ -107,8 +107,7 @@ func (m *memory) noRolloutLocked(id string) *api.Problem {
 	return notFound("there is no rollout %.40q: the newest %s %s", id, are(len(have)), listOf(have))
 }
 
-// activeLocked returns the group's rollout that is under way, or nil. There is
-// one at most.
+// activeLocked returns the group's active rollout, or nil.
 func (m *memory) activeLocked(g binnacle.Group) *rollout {
 	for _, r := range slices.Backward(m.rollouts) {
 		if r.rec.Group == g && r.active() {

@@ -16,16 +16,16 @@ type node struct {
 	watches      []*PlanWatch
 	gone         bool // forgotten
 	ledger       ledgerRecord
-	reported     bool // it reported to this manager; else the ledger may be a second old
+	reported     bool // to this manager; otherwise the ledger may be a second old
 	unstored     bool // the ledger is newer than the state
 	drift        drift
 	plan         builtPlan
 }
 
-// drift tracks a node that does not run its desired revision. It is not kept: a manager
-// that starts anew sees it again.
+// drift tracks a node that does not run its desired revision. It is not stored, because
+// a restarted manager detects it again.
 type drift struct {
-	sha      string // of what it should run
+	sha      string // of the desired revision
 	since    time.Time
 	reported bool
 	tries    int

@@ -22,10 +22,10 @@ type Nodes interface {
 
 // Names is an optional interface of Options.Nodes that provides node and group names.
 type Names interface {
-	// NodeName returns the name of a node, or nothing.
+	// NodeName returns the name of a node, or "".
 	NodeName(binnacle.NodeID) string
-	// GroupNames returns groups that no node may have polled for yet, such as those
-	// of join tokens, in any order, some perhaps twice.
+	// GroupNames returns groups that no node may have polled for yet, such as those of
+	// join tokens, in any order and possibly with duplicates.
 	GroupNames() []binnacle.Group
 }
 
@@ -50,8 +50,7 @@ type Telemetry = measure.Telemetry
 // Sources is an optional interface of a Telemetry that spans several stores.
 type Sources = measure.Sources
 
-// Options configure a Service. All but GatewayBinary, Gossip, Log and Metrics must be
-// set.
+// Options configure a Service. Store, Events, Cluster, Key and Nodes are required.
 type Options struct {
 	Store   *state.Store
 	Events  *events.Log
@@ -64,7 +63,7 @@ type Options struct {
 	Nodes         Nodes
 	// Labels may be nil: steps are then not spread over zones.
 	Labels Labels
-	// Telemetry may be nil: gates are then inconclusive and ask.
+	// Telemetry may be nil: gates are then inconclusive, and an operator must decide.
 	Telemetry Telemetry
 	// Bakes may be nil. It is told which groups are in a rollout in steps.
 	Bakes Bakes
@@ -72,8 +71,8 @@ type Options struct {
 	Gossip GossipPlans
 	// Managers returns the node addresses of a manager group, for plans. It may be nil.
 	Managers func() []string
-	// KeepRevisions is the length of each group's history; 0 means 200. What
-	// is desired, or is or was the other end of a kept rollout, stays beyond it.
+	// KeepRevisions is the length of each group's history; 0 means 200. Revisions that are
+	// desired, or that a kept rollout refers to, are never dropped.
 	KeepRevisions int
 	Log           *slog.Logger
 	// Metrics receives binnacle_rollout_* and others; nil means a private set.

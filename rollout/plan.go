@@ -25,12 +25,10 @@ const (
 	phaseSpan = 30
 )
 
-// A plan is made of what is kept in the state: what is common to all, what the
-// group should run, which of its nodes are ahead in a rollout in steps, and the
-// orders to the one node. Its serial is the highest of their versions; that of the
-// steps counts for the nodes ahead alone. Any change writes one of them, and a new
-// version is higher than all versions before: so serials rise with each change,
-// survive a restart, and need no write per node when a group moves.
+// A plan is built from four records: the common one, the group's desired revision, the
+// steps record (only for nodes that are ahead), and the node's orders. Its serial is the
+// highest of their versions, and versions rise with every write. So serials always rise,
+// survive a restart, and need no write per node when a group changes.
 
 // planner builds the plans of nodes, and maintains the part that all plans share.
 type planner struct {
@@ -66,8 +64,7 @@ func (pl *planner) planFor(id binnacle.NodeID, g binnacle.Group) (p api.Plan, et
 	return built.plan, built.etag
 }
 
-// planLocked returns the plan of a node of the line's group. It is made anew
-// only when one of its inputs changed.
+// planLocked returns a node's plan. It rebuilds the plan only if an input has changed.
 func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp *groupState) *builtPlan {
 	want, steps := grp.desiredFor(id, n)
 	from := planInputs{g, pl.db.common.version, grp.desiredVersion, steps, n.orderVersion}
@@ -106,9 +103,9 @@ func Phase(id binnacle.NodeID) float64 {
 	return float64(share*phaseSpan*1000>>32) / 1000
 }
 
-// register records the group of a node. A node that changed its group could meet lower
-// versions there: its order record is written first, so that its serial rises. If that
-// fails it stays with its old group for now.
+// register records the group of a node. If the node has changed groups, the new group's
+// records may have lower versions. So its order record is written to raise its serial.
+// If that fails, the node stays in its old group for now.
 func (pl *planner) register(id binnacle.NodeID, g binnacle.Group) {
 	pl.db.mu.Lock()
 	n := pl.db.nodeLocked(id)
@@ -132,7 +129,7 @@ func (pl *planner) register(id binnacle.NodeID, g binnacle.Group) {
 func (pl *planner) markGossipChanged() {
 	select {
 	case pl.gossipChanged <- struct{}{}:
-	default: // Run is yet to look
+	default: // a signal is already pending
 	}
 }
 

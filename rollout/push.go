@@ -47,8 +47,8 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 	return created, err
 }
 
-// formatFor returns the format of a new revision of group g. The first revision
-// of a group settles it; asked, if not empty, must be that one.
+// formatFor returns the format of a new revision of group g. A group's first revision
+// fixes its format, and asked must then be empty or match it.
 func (rs *revisionStore) formatFor(g binnacle.Group, asked string) (string, error) {
 	switch asked {
 	case "", formatKrakenD, formatOpaque:
@@ -85,9 +85,9 @@ func (rs *revisionStore) render(ctx context.Context, sources api.Sources) ([]byt
 	return text, nil
 }
 
-// validate notes the warnings of d, or returns an *api.Problem with all its faults.
-// A dry run is neither counted nor recorded as a refusal: the editor makes one
-// whenever its user pauses.
+// validate sets the warnings of d, or returns an *api.Problem with all its faults. A dry
+// run is neither counted nor recorded as a refusal: the editor makes one whenever its
+// user pauses.
 func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (err error) {
 	start := time.Now()
 	var faults []api.Fault
@@ -107,7 +107,7 @@ func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (e
 			}
 		}
 	}
-	d.Warnings = krakendfile.Public(d.warnings) // revisions are for all to see
+	d.Warnings = krakendfile.Public(d.warnings) // every role can read revisions
 	if len(faults) == 0 {
 		return nil
 	}
@@ -132,10 +132,9 @@ func (rs *revisionStore) push(ctx context.Context, d *draft) (api.CreatedRevisio
 	return api.CreatedRevision{Revision: rev}, err
 }
 
-// pushAgain makes old the current revision again. It takes the source of d, whose
-// comments or templates may have changed without changing the configuration. It
-// keeps its commit unless they did. A push without a source removes nothing.
-// The caller holds db.writeMu.
+// pushAgain makes old the current revision again. It adopts the source and commit of d
+// if the source differs, as when only comments have changed. A push without a source
+// keeps the stored one. The caller holds db.writeMu.
 func (rs *revisionStore) pushAgain(ctx context.Context, old *storedRevision, d *draft) (api.Revision, error) {
 	g, record := d.Group, old.revisionRecord
 	source, err := rs.putSource(ctx, d)
@@ -231,8 +230,8 @@ func (rs *revisionStore) putSource(ctx context.Context, d *draft) (blob.Ref, err
 	return rs.blobs.Put(ctx, d.source)
 }
 
-// beyondHistoryLocked returns the revisions that the history has no room for
-// once one more is in it: the oldest that nothing refers to.
+// beyondHistoryLocked returns the oldest unreferenced revisions that must go to make
+// room for a new one.
 func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState) []*storedRevision {
 	excess := len(grp.revisions) + 1 - rs.keep
 	if excess <= 0 {
@@ -253,8 +252,8 @@ func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState) 
 	return old
 }
 
-// dropBlobs removes the bytes of dropped revisions, unless another revision has
-// the same. What fails stays behind and harms nobody.
+// dropBlobs removes the bytes of dropped revisions, unless another revision shares them.
+// A failure only wastes space.
 func (rs *revisionStore) dropBlobs(ctx context.Context, old ...*storedRevision) {
 	for _, r := range old {
 		for _, ref := range []blob.Ref{r.Blob, r.SourceBlob} {

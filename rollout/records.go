@@ -57,7 +57,7 @@ func rolloutKey(number uint64) string { return fmt.Sprintf("%s%010d", keyRollout
 // commonRecord is a version marker. It is written whenever data changes that all plans
 // include but that is stored elsewhere.
 type commonRecord struct {
-	// Hash is over all such things.
+	// Hash covers all of that data.
 	Hash string `json:"hash"`
 	// Managers and Gossip are set in a manager group, where every manager must make
 	// the same plan from the same records.
@@ -92,11 +92,11 @@ type desiredRecord struct {
 	api.RevisionRef
 	Signature string    `json:"signature,omitempty"`
 	Since     time.Time `json:"since"`
-	// Order is the number of the rollout by which somebody ordered the revision. It
-	// stays when the group goes back to it from another one.
+	// Order is the number of the rollout that ordered the revision. It is restored when a
+	// later rollout is undone.
 	Order uint64 `json:"order,omitempty"`
-	// Fine has the group's nodes export every two seconds: a rollout is under way that
-	// looks at their telemetry.
+	// Fine makes the group's nodes export every two seconds, while a rollout reads their
+	// telemetry.
 	Fine bool `json:"fine,omitempty"`
 }
 
@@ -120,24 +120,24 @@ type rolloutRecord struct {
 	api.Rollout
 	SHA256   string `json:"sha256"`
 	Rollback bool   `json:"rollback,omitempty"`
-	// GathersUntil is set for a rollout of edits (gather.go). It begins no earlier.
+	// GathersUntil is set for a rollout of edits (edit.go). It is the earliest time to
+	// begin.
 	GathersUntil time.Time `json:"gathers_until,omitzero"`
-	// Before is the order by which the group ran From.
+	// Before is the Order of the group's desired record when the rollout began.
 	Before uint64 `json:"before,omitempty"`
 	// Stale has the time of failed attempts with the same revision from before
 	// the rollout.
 	Stale map[binnacle.NodeID]time.Time `json:"stale,omitempty"`
-	// Crashes is how often the worker of a node had crashed when the node got the
-	// revision, in steps. Lost says why nodes that got the revision do not run it any
-	// more.
+	// Crashes holds each node's crash count from when it got the revision. Lost holds the
+	// reason for each node that got the revision and no longer runs it.
 	Crashes map[binnacle.NodeID]uint64 `json:"crashes,omitempty"`
 	Lost    map[binnacle.NodeID]string `json:"lost,omitempty"`
-	// Gate is what the gate of the step remembers, Baseline what served before
-	// it. Neither is changed, only replaced.
+	// Gate is the state of the current gate, and Baseline the traffic before the step.
+	// Both are replaced, never modified.
 	Gate     *gate.State       `json:"gate,omitempty"`
 	Baseline *measure.Baseline `json:"baseline,omitempty"`
-	// Restart is the one under way, of strategy "restart", and Restarted are the
-	// nodes that had theirs.
+	// Restart is the node that a rolling restart is working on. Restarted lists the
+	// finished ones.
 	Restart   *nodeRestart `json:"turn,omitempty"`
 	Restarted []restarted  `json:"restarted,omitempty"`
 }
@@ -146,7 +146,7 @@ func (r rolloutRecord) clone() rolloutRecord {
 	r.Confirmed = slices.Clone(r.Confirmed)
 	r.Pending = slices.Clone(r.Pending)
 	r.Refused = maps.Clone(r.Refused)
-	r.Steps = slices.Clone(r.Steps) // what they hold is replaced, never changed
+	r.Steps = slices.Clone(r.Steps) // a shallow copy is enough: their contents are immutable
 	r.Returned = slices.Clone(r.Returned)
 	r.Stale = maps.Clone(r.Stale)
 	r.Crashes = maps.Clone(r.Crashes)
@@ -158,26 +158,26 @@ func (r rolloutRecord) clone() rolloutRecord {
 type nodeRestart struct {
 	Node  binnacle.NodeID `json:"node"`
 	Stage stage           `json:"stage"`
-	// Since is the begin of the stage.
+	// Since is the start of the stage.
 	Since time.Time `json:"since"`
 	// Order is the id of the restart order.
 	Order string `json:"order"`
-	// Drained says that the node was drained before, and stays so.
+	// Drained is set if the node was already drained. It stays drained afterwards.
 	Drained bool `json:"drained,omitempty"`
-	// Served is how many requests the node had served by the last check, and
-	// Still since when that has not changed.
+	// Served is the node's request count at the last check, and Still the time when it
+	// last changed.
 	Served float64   `json:"served,omitempty"`
 	Still  time.Time `json:"still,omitzero"`
 }
 
-// stage is how far a node is with its restart.
+// stage is a phase of one node's restart.
 type stage string
 
 const (
-	stageDrain   stage = "drain"   // told to drain, has not reported that it does
+	stageDrain   stage = "drain"   // ordered to drain, not confirmed yet
 	stageIdle    stage = "idle"    // drains, may have requests in flight
 	stageRestart stage = "restart" // told to restart
-	stageReady   stage = "ready"   // restarted, is to take traffic again
+	stageReady   stage = "ready"   // restarted, and ordered to take traffic again
 )
 
 // restarted is a node that was restarted.
@@ -188,14 +188,13 @@ type restarted struct {
 
 // orderRecord holds the orders for a single node.
 type orderRecord struct {
-	// Group is set when the node changed its group: the record is then the
-	// reason for a higher serial.
+	// Group is set when the node changes groups. The write raises its plan's serial.
 	Group binnacle.Group `json:"group,omitempty"`
 	Drain bool           `json:"drain,omitempty"`
 	// Restart is the id of the newest restart order.
 	Restart string `json:"restart,omitempty"`
-	// Retries counts how often the node was asked to try again what it should
-	// run: the record is then the reason for a higher serial.
+	// Retries counts the orders to retry the desired revision. Each write raises the
+	// plan's serial.
 	Retries int `json:"retries,omitempty"`
 	// GivenUp is the revision that the node gave up while its group kept it.
 	GivenUp *givenUp `json:"given_up,omitempty"`

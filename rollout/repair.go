@@ -15,8 +15,8 @@ const (
 	// driftAfter is how long a node may take to run what it should. An apply
 	// takes a second, a new worker a few.
 	driftAfter = 30 * time.Second
-	// The first retry comes with the drift, the next ones after twice the pause
-	// each, up to retryMax.
+	// The first retry is ordered when the drift is detected. The pause then doubles from
+	// retryFirst up to retryMax.
 	retryFirst = time.Minute
 	retryMax   = time.Hour
 )
@@ -28,7 +28,8 @@ type repairer struct {
 	log   *slog.Logger
 }
 
-// withdrawGivenUp finds nodes that gave up their group's revision.
+// withdrawGivenUp withdraws the revisions that nodes have given up after their rollout
+// ended.
 func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
 	rp.db.mu.Lock()
 	groups := make(map[binnacle.Group]bool)
@@ -52,9 +53,9 @@ func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
 // retryPause is the time from try n, counted from 1, to the next.
 func retryPause(n int) time.Duration { return min(retryFirst<<min(n-1, 10), retryMax) }
 
-// retryDrifted finds drifted nodes, reports them, and asks them to retry with backoff. It
-// leaves alone who is told by a rollout that is under way, for that decides itself what
-// a refusal means, and who is away.
+// retryDrifted finds drifted nodes, reports them, and asks them to retry with backoff.
+// It skips nodes that are not alive, and the targets of an active rollout, which handles
+// their refusals itself.
 func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 	type found struct {
 		id      binnacle.NodeID
@@ -74,7 +75,7 @@ func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 		if !has || !rp.anyDrifted(g) {
 			continue
 		}
-		alive := rp.fleet.alive(g) // asked without our lock: it is another's code
+		alive := rp.fleet.alive(g)
 		rp.db.mu.Lock()
 		grp := rp.db.groupLocked(g)
 		busy := map[binnacle.NodeID]struct{}{}
@@ -129,8 +130,8 @@ func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 }
 
 // anyDrifted reports whether any node of the group, alive or not, has drifted or is
-// still marked as drifted. It is no more than a look at each, and spares the membership
-// the question who is alive, once a second.
+// still marked as drifted. It is cheap, and usually saves asking the membership for the
+// live nodes every second.
 func (rp *repairer) anyDrifted(g binnacle.Group) bool {
 	rp.db.mu.Lock()
 	defer rp.db.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// applyLocked takes one stored record, or its deletion, into memory.
+// applyLocked applies one stored record, or its deletion, to memory.
 func (m *memory) applyLocked(c state.Change) error {
 	_, name, _ := strings.Cut(strings.TrimPrefix(c.Key, keyAll), "/")
 	g, id := binnacle.Group(name), binnacle.NodeID(name)
@@ -47,7 +47,7 @@ func (m *memory) applyLocked(c state.Change) error {
 			m.wakeLocked(n)
 		})
 	case kind == keyLedgers:
-		if n := m.nodeLocked(id); !n.reported { // else memory has the report itself
+		if n := m.nodeLocked(id); !n.reported { // otherwise memory is newer
 			return ifNewer(c, 0, func(r ledgerRecord, _ int64) { n.ledger, n.group = r, cmp.Or(n.group, r.Group) })
 		}
 	}

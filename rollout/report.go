@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// reportAfter is how long after a rollout to all at once its report looks.
+	// reportAfter is the length of the window after a rollout that had no bake.
 	reportAfter = 2 * time.Minute
-	// reportSettle is the time that the last telemetry of a window may take.
+	// reportSettle is how long to wait for the last telemetry of a window.
 	reportSettle = 10 * time.Second
-	// reportGiveUp is when a report that could not be made is left.
+	// reportGiveUp is how long a failing report is retried.
 	reportGiveUp = time.Hour
 )
 
@@ -46,9 +46,9 @@ func (rp *reporter) writeDue(ctx context.Context) {
 	}
 }
 
-// reportWindow returns the minutes after a rollout that its report looks at, with
-// ok false for a rollout that has none. Of a rollout that failed it is the time
-// in which some nodes had the revision.
+// reportWindow returns the window in which a report measures the new revision. ok is
+// false if the rollout gets no report. For a failed rollout, the window is the time in
+// which nodes had the revision.
 func reportWindow(r api.Rollout) (from, to time.Time, ok bool) {
 	if r.Strategy == StrategyRestart || r.From == r.To || r.Ended.IsZero() {
 		return from, to, false
@@ -60,7 +60,7 @@ func reportWindow(r api.Rollout) (from, to time.Time, ok bool) {
 		return from, to, false
 	case r.Strategy == StrategySteps:
 		from = r.Steps[len(r.Steps)-1].BakeStarted
-		for i := len(r.Steps) - 1; from.IsZero() && i > 0; i-- { // the last step had nobody left
+		for i := len(r.Steps) - 1; from.IsZero() && i > 0; i-- { // skip steps without a bake
 			from = r.Steps[i-1].BakeStarted
 		}
 		if from.IsZero() || r.Ended.Sub(from) < reportSettle {

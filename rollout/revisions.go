@@ -72,8 +72,8 @@ func (rs *revisionStore) byNumber(g binnacle.Group, n binnacle.Revision) (*store
 	return r, nil
 }
 
-// byHash returns a revision of the group with this hash, or nil. Edits that
-// undo others make several: it is the desired one then, else the newest.
+// byHash returns a revision of the group with this hash, or nil. If several have it, the
+// desired one is preferred, and then the newest.
 func (rs *revisionStore) byHash(g binnacle.Group, sha string) *storedRevision {
 	rs.db.mu.Lock()
 	defer rs.db.mu.Unlock()

@@ -58,8 +58,8 @@ func (m *memory) originLocked(r *rollout) (desiredRecord, error) {
 	return desired, nil
 }
 
-// previousLocked returns the revision that the group ran before the rollout's target. A
-// rollout may have gone to the revision that was there already.
+// previousLocked returns the revision that the group ran before the rollout's target. It
+// skips rollouts that did not change the revision.
 func (m *memory) previousLocked(r *rollout) (desiredRecord, error) {
 	for r.rec.From == r.rec.To {
 		older := m.rolloutLocked(rolloutID(r.rec.Before))

@@ -14,7 +14,7 @@ import (
 
 // Strategies of a rollout.
 const (
-	// StrategyAll tells all nodes of the group at once.
+	// StrategyAll updates all nodes of the group at once.
 	StrategyAll = "all"
 	// StrategySteps goes in steps with gates between them.
 	StrategySteps = "steps"
@@ -38,21 +38,21 @@ const (
 	awayAfter = time.Minute
 )
 
-// rollout is one rollout in memory. The service's mu guards it.
+// rollout is one rollout in memory. memory.mu guards it.
 type rollout struct {
 	number  uint64
 	rec     rolloutRecord
 	version int64
-	// unstored: rec has answers that the state does not have yet.
+	// unstored is set if rec has changes that are not stored yet.
 	unstored bool
-	// gone says since when a pending node is not alive. It is not kept: after a
-	// restart the time begins anew.
+	// gone holds the time at which each missing target disappeared. It is not stored, so
+	// the times start over after a restart.
 	gone map[binnacle.NodeID]time.Time
 }
 
 func rolloutID(number uint64) string { return "r" + strconv.FormatUint(number, 10) }
 
-// name is the rollout in errors. It needs no lock.
+// name identifies the rollout in errors. It needs no lock.
 func (r *rollout) name() string { return "rollout " + rolloutID(r.number) }
 
 // active reports whether the rollout has begun and not ended.
@@ -60,7 +60,7 @@ func (r *rollout) active() bool {
 	return !r.rec.State.Ended() && r.rec.State != api.RolloutQueued
 }
 
-// away says which nodes have been gone for awayAfter.
+// away reports which nodes have been gone for awayAfter.
 func (r *rollout) away(at time.Time) map[binnacle.NodeID]bool {
 	away := make(map[binnacle.NodeID]bool, len(r.gone))
 	for id, since := range r.gone {
@@ -84,9 +84,8 @@ const (
 	refused
 )
 
-// answerOf derives a node's answer to a rollout from its ledger. stale is the time of
-// the attempt that the ledger showed when the rollout began, if that was a failure with
-// the same revision: it is no answer to this rollout.
+// answerOf derives a node's answer to a rollout from its ledger. stale is the time of a
+// failed attempt at the same revision before the rollout began, which does not count.
 func answerOf(sha string, attempted, applied *api.LedgerEntry, stale time.Time) answer {
 	switch {
 	case applied != nil && applied.SHA256 == sha:
@@ -129,8 +128,7 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 	switch {
 	case is == confirmed && isConfirmed, is == pending && isPending,
 		is == refused && isRefused && message == r.refusal(n.ledger.Attempted),
-		// It was confirmed. That it runs something else by now is drift, which
-		// its ledger shows.
+		// A confirmation is final. If the node runs something else now, that is drift.
 		isConfirmed:
 		return false
 	}
@@ -155,8 +153,8 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 	return true
 }
 
-// refusal is the line that says why a node refused the revision. All of what it
-// reported is in its ledger.
+// refusal returns a one-line reason why a node refused the revision. Its ledger has the
+// full text.
 func (r *rollout) refusal(a *api.LedgerEntry) string {
 	if a.GivenUp() {
 		return crashed(r.rec.To)
@@ -167,15 +165,15 @@ func (r *rollout) refusal(a *api.LedgerEntry) string {
 	return a.Summary()
 }
 
-// markLost records why an assigned node fails to run the revision: its worker crashed, or
-// it left the revision. It reports whether that is news.
+// markLost records why an assigned node fails to run the revision: its worker crashed,
+// or it left the revision. It reports whether the record changed.
 func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed bool) bool {
 	why := ""
 	switch before, counted := r.rec.Crashes[id]; {
 	case r.rec.Strategy != StrategySteps || !n.reported || counted && n.ledger.Crashes == before:
 	case !counted || n.ledger.Crashes < before || is == pending:
-		// The count begins here: this manager knew none, it is another agent, which
-		// counts anew, or what ran before crashed.
+		// Start counting anew: there is no earlier count, the agent has restarted, or the
+		// crash happened on the previous revision.
 		if r.rec.Crashes == nil {
 			r.rec.Crashes = make(map[binnacle.NodeID]uint64)
 		}
@@ -200,7 +198,7 @@ func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed b
 	return true
 }
 
-// forget takes a node out of those that have to confirm.
+// forget removes a node from the rollout's targets.
 func (r *rollout) forget(id binnacle.NodeID) {
 	is := func(have binnacle.NodeID) bool { return have == id }
 	before := len(r.rec.Pending) + len(r.rec.Confirmed) + len(r.rec.Refused)

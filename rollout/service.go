@@ -32,7 +32,7 @@ type Service struct {
 	reporter   *reporter
 }
 
-// Open reads all that is kept in the state. Running rollouts go on with Run.
+// Open loads all records from the state. Run then resumes the active rollouts.
 func Open(ctx context.Context, o Options) (*Service, error) {
 	if o.Store == nil || o.Events == nil || o.Nodes == nil || len(o.Key) != ed25519.PrivateKeySize {
 		return nil, errors.New("open rollouts: Options needs Store, Events, Nodes and Key")
@@ -82,9 +82,9 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 // flushEvery is how often Run stores ledgers and checks for missing nodes.
 const flushEvery = time.Second
 
-// Run moves rollouts on, stores ledgers and follows the gossip plan until ctx
-// ends; what is in memory then is stored before it returns. In a manager group only the
-// leader decides and stores. The others follow its writes.
+// Run advances rollouts, stores ledgers and follows the gossip plan until ctx ends. It
+// stores pending changes before it returns. In a manager group only the leader decides
+// and stores. The others follow its writes.
 func (s *Service) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -118,7 +118,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-s.planner.gossipChanged:
 			if err := s.planner.renewCommon(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("the new gossip plan reaches no node yet", "err", err)
-				s.planner.markGossipChanged() // again with the next tick, at the latest
+				s.planner.markGossipChanged() // retry after a pause
 				wait(ctx, flushEvery)
 			}
 		case <-tick.C:
@@ -127,7 +127,7 @@ func (s *Service) Run(ctx context.Context) error {
 				continue
 			}
 			if s.planner.managers != nil {
-				s.planner.markGossipChanged() // also for what changed while another manager led
+				s.planner.markGossipChanged() // catches changes made under another leader
 			}
 			s.controller.trackGone(now())
 			s.controller.reconcile(ctx)

@@ -32,22 +32,22 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 	return out, nil
 }
 
-// CheckGroup returns an *api.Problem if there is no group g. It names those that
-// there are.
+// CheckGroup returns an *api.Problem if there is no group g. The error lists the
+// existing groups.
 func (s *Service) CheckGroup(g binnacle.Group) error {
 	return s.fleet.checkGroup(g)
 }
 
 // GroupRevision returns the revision that a new node of group g would get. During a
-// rollout in steps that is the one before it. The number is 0 if there is none.
+// rollout in steps, that is the old revision. The number is 0 if there is none.
 func (s *Service) GroupRevision(g binnacle.Group) api.RevisionRef {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	return s.db.groupLocked(g).desired.RevisionRef
 }
 
-// SetGit marks group g as managed in git at a web address: it then takes pushes
-// and refuses edits. An empty address removes the mark. It returns the one before.
+// SetGit marks group g as managed in git at a web address: it then accepts pushes and
+// refuses edits. An empty address removes the mark. It returns the previous address.
 func (s *Service) SetGit(ctx context.Context, g binnacle.Group, address string) (before string, err error) {
 	if err := s.fleet.checkGroup(g); err != nil {
 		return "", err

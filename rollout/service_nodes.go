@@ -17,33 +17,34 @@ func (s *Service) Plan(id binnacle.NodeID, g binnacle.Group) api.Plan {
 	return p
 }
 
-// TaggedPlan is Plan, with the plan's ETag, which it takes time to make.
+// TaggedPlan is like Plan, and also returns the plan's cached ETag.
 func (s *Service) TaggedPlan(id binnacle.NodeID, g binnacle.Group) (p api.Plan, etag string) {
 	return s.planner.planFor(id, g)
 }
 
 // WatchPlan calls changed whenever the plan of node id of group g may have changed,
-// until Stop. changed is called with the service locked: it must return at once,
-// and not call the service. What changed before is not told: look at ETag first.
+// until Stop. changed is called with the service locked: it must return at once, and not
+// call the service. Earlier changes are not signaled, so check ETag after WatchPlan
+// returns.
 func (s *Service) WatchPlan(id binnacle.NodeID, g binnacle.Group, changed func()) *PlanWatch {
 	return s.planner.watch(id, g, changed)
 }
 
-// GossipChanged says that the gossip plan may have changed. Run compares it and
-// wakes all polls if it did.
+// GossipChanged signals that the gossip plan may have changed. Run compares it and wakes
+// all polls if it did.
 func (s *Service) GossipChanged() {
 	s.planner.markGossipChanged()
 }
 
-// Report records a node's status. Its ledger is in memory at once and in the state
-// within a second or two; what it means to a running rollout is durable before anything
-// follows from it.
+// Report records a node's status. Its ledger changes in memory at once, and is stored
+// within two seconds. A rollout stores the node's answer together with any decision
+// based on it.
 func (s *Service) Report(ctx context.Context, id binnacle.NodeID, g binnacle.Group, st api.Status) error {
 	return s.ledgers.update(ctx, id, g, st)
 }
 
-// Ledger returns how far a node has come, or nil for a node that never polled.
-// The caller owns it.
+// Ledger returns a node's desired, attempted, applied and last good revisions, or nil
+// for a node that never polled. The caller owns it.
 func (s *Service) Ledger(id binnacle.NodeID) *api.Ledger {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
@@ -64,8 +65,7 @@ func (s *Service) Ledger(id binnacle.NodeID) *api.Ledger {
 	return l
 }
 
-// Drain tells a node to stop taking traffic, or to take it again. Saying what
-// it was told before is no change.
+// Drain tells a node to stop taking traffic, or to take it again. It is idempotent.
 func (s *Service) Drain(ctx context.Context, id binnacle.NodeID, on bool, actor string) error {
 	s.db.mu.Lock()
 	n := s.db.nodes[id]
@@ -110,9 +110,9 @@ func (s *Service) Restart(ctx context.Context, id binnacle.NodeID, actor string)
 	return orderID, nil
 }
 
-// Forget drops all that is kept of a node. Who watches its plan
-// hears ErrForgotten, and no rollout waits for it. The error says that records stay
-// behind in the state, which harms nobody.
+// Forget deletes all records of a node. Its plan watches return ErrForgotten, and
+// rollouts stop waiting for it. After an error, harmless records may remain in the
+// state.
 func (s *Service) Forget(id binnacle.NodeID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), flushEvery*5)
 	defer cancel()

@@ -9,20 +9,19 @@ import (
 )
 
 // CreateRevision validates a configuration and makes it the current revision of group g.
-// The same bytes again give the revision that they are already. No node is
-// touched.
+// Pushing the same bytes again returns the existing revision. No node changes.
 //
-// A configuration with faults gives an *api.Problem that lists all of them. A
-// dry run stores nothing and answers with revision number 0, or with the
-// revision that these bytes are already.
+// A configuration with faults gives an *api.Problem that lists all of them. A dry run
+// stores nothing and returns revision number 0, or the existing revision with these
+// bytes.
 func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.NewRevision) (api.CreatedRevision, error) {
 	return s.revisions.create(ctx, g, r)
 }
 
-// Edit validates a change of the current revision of group g, and makes the result
-// a new revision, also if an older one has the same bytes. Edits take effect one
-// after the other, each on the result of the one before. The revision and its
-// rollout are stored together.
+// Edit validates a change of the current revision of group g, and makes the result a new
+// revision, even if an older one has the same bytes. Edits take effect one after the
+// other, each on the result of the one before. The revision and its rollout are stored
+// together.
 func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edited, error) {
 	var asked *rolloutRecord
 	if e.Rollout != nil {
@@ -51,8 +50,8 @@ func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revisi
 	return out, nil
 }
 
-// Revision returns one revision with its configuration, byte for byte as it was
-// pushed. One that does not exist is an *api.Problem.
+// Revision returns one revision with its configuration, byte for byte as it was pushed.
+// If it does not exist, the error is an *api.Problem.
 func (s *Service) Revision(ctx context.Context, g binnacle.Group, n binnacle.Revision) (api.Revision, []byte, error) {
 	return s.revisions.read(ctx, g, n)
 }
@@ -67,10 +66,9 @@ func (s *Service) Document(ctx context.Context, g binnacle.Group, n binnacle.Rev
 	return s.revisions.document(ctx, g, n)
 }
 
-// Config returns the gzip-compressed bytes of a configuration by its hash, and
-// the groups that it is a revision of: a node of another group must not get it.
-// The bytes are shared: nobody may change them. An unknown hash is an
-// *api.Problem.
+// Config returns the gzip-compressed bytes of a configuration by its hash, and the
+// groups that have it as a revision. Nodes of other groups must not get it. Callers must
+// not modify the bytes. An unknown hash is an *api.Problem.
 func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
 	return s.revisions.gzipped(ctx, sha)
 }
@@ -82,8 +80,8 @@ func (s *Service) Diff(ctx context.Context, g binnacle.Group, from, to binnacle.
 	return s.differ.between(ctx, g, from, to)
 }
 
-// DiffConfig compares what the group should run with a configuration, which need
-// be no revision.
+// DiffConfig compares what the group should run with a configuration, which does not
+// have to be a revision.
 func (s *Service) DiffConfig(ctx context.Context, g binnacle.Group, raw []byte) (api.Diff, error) {
 	return s.differ.withDesired(ctx, g, raw)
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// StartRollout moves group g to a revision, and returns the rollout that begins
-// with it. It is durable when StartRollout returns, and the nodes' polls are
-// awake. A rollout of the group that is under way to the same revision in the
-// same way is returned; another one is superseded, or waited for, as r says.
+// StartRollout starts a rollout of a revision to group g. When it returns, the rollout
+// is durable and the nodes' polls have been woken. If the active rollout has the same
+// revision and strategy, it is returned instead. Any other is superseded or waited for,
+// according to r.WhenBusy.
 func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewRollout, author string) (api.Rollout, error) {
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
@@ -26,8 +26,8 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	return s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
 }
 
-// RestartGroup restarts the nodes of a group one after the other. What is under
-// way in the group comes first: the restart waits for it.
+// RestartGroup restarts the nodes of a group one after the other. It waits for the
+// group's active and queued rollouts.
 func (s *Service) RestartGroup(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
@@ -62,8 +62,8 @@ func (s *Service) Rollback(ctx context.Context, g binnacle.Group, author string)
 	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: to, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
 }
 
-// Abort ends a rollout that is under way and sets the group back to what it came
-// from. A queued one just ends.
+// Abort ends a rollout that is under way and returns the group to its previous revision.
+// A queued one just ends.
 func (s *Service) Abort(ctx context.Context, id, actor string) (out api.Rollout, err error) {
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
@@ -99,7 +99,7 @@ func (s *Service) Abort(ctx context.Context, id, actor string) (out api.Rollout,
 	return out, err
 }
 
-// Pause suspends a rollout until Resume. What nodes were given stays, and a gate that
+// Pause suspends a rollout until Resume. Nodes keep their revisions, and a gate that
 // fails still rolls back.
 func (s *Service) Pause(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "paused", events.RolloutPaused, actor, func(rec *rolloutRecord) error {
@@ -122,8 +122,8 @@ func (s *Service) Resume(ctx context.Context, id, actor string) (api.Rollout, er
 	})
 }
 
-// Promote lets the step under way pass without its gate, as soon as its nodes
-// have confirmed. A gate that has failed cannot be passed so.
+// Promote lets the step under way pass without its gate, as soon as its nodes have
+// confirmed. It cannot override a failed gate.
 func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "promoted", events.RolloutPromoted, actor, func(rec *rolloutRecord) error {
 		if rec.Strategy != StrategySteps || rec.State != api.RolloutRunning && rec.State != api.RolloutPaused {
@@ -137,8 +137,8 @@ func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, e
 	})
 }
 
-// applyCommand applies an operator's command to a rollout. edit refuses before it changes
-// anything.
+// applyCommand applies an operator's command to a rollout. If edit returns an error,
+// nothing changes.
 func (s *Service) applyCommand(ctx context.Context, id, what, kind, actor string, edit func(*rolloutRecord) error) (out api.Rollout, err error) {
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
@@ -151,7 +151,7 @@ func (s *Service) applyCommand(ctx context.Context, id, what, kind, actor string
 		if err := edit(&try); err != nil {
 			return err
 		}
-		out = c.editRollout(r, func(rec *rolloutRecord) { _ = edit(rec) }) // nobody else changes the state meanwhile
+		out = c.editRollout(r, func(rec *rolloutRecord) { _ = edit(rec) }) // it succeeded on the copy
 		c.record(kind, out, actor, what+" by "+actor)
 		return nil
 	})
@@ -185,7 +185,7 @@ func (s *Service) Running() []api.Rollout {
 	return out
 }
 
-// Rollout returns one rollout. One that does not exist is an *api.Problem.
+// Rollout returns one rollout. If it does not exist, the error is an *api.Problem.
 func (s *Service) Rollout(ctx context.Context, id string) (api.Rollout, error) {
 	if err := ctx.Err(); err != nil {
 		return api.Rollout{}, err

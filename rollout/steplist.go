@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// stepSize is how many of group's nodes have the revision at the end of a step: at
-// least one, and all in the last.
+// stepSize returns how many nodes of a group have the revision after a step: at least
+// one, and all after the last step.
 func stepSize(s api.NewStep, last bool, group int) int {
 	switch {
 	case last:
@@ -28,8 +28,8 @@ func maxPending(maxUnavailable, group int) int {
 	return max(1, (group+3)/4)
 }
 
-// defaultBake is the bake of each default step, in seconds: at 500 requests per
-// second 60,000 of them.
+// defaultBake is the bake of each default step, in seconds. That is 60,000 requests at
+// 500 per second.
 const defaultBake = 120
 
 // defaultSteps are one canary, then 10 %, half and all.
@@ -59,9 +59,9 @@ const (
 	maxBake  = 7 * 24 * 3600
 )
 
-// checkSteps completes and checks the steps of a new rollout. Those that reach
-// no further than the one before, as 10 % of five nodes after one node, stay in
-// the list; nextStep passes over them.
+// checkSteps completes and checks the steps of a new rollout. A step that adds no nodes,
+// such as 10 % of five nodes after one node, stays in the list and passes without a
+// bake.
 func checkSteps(steps []api.NewStep) ([]api.NewStep, error) {
 	if len(steps) == 0 {
 		return defaultSteps(), nil

@@ -46,13 +46,11 @@ func newStore(o Options, log *slog.Logger) *store {
 	}
 }
 
-// commit is the one way in which groups, revisions, rollouts and orders change.
-// prepare says what to write while the service is locked; the state then stores
-// all of it or nothing; and only what is durable becomes visible, is recorded as
-// events, and may be the reason for the next move. A change without writes is
-// none. what names the object for errors, such as "group edge". The caller holds
-// db.writeMu, so that nobody else changes the same records meanwhile. Reports of
-// nodes go on.
+// commit is the only way to write or delete a record. It calls prepare with db.mu held,
+// and stores the collected writes in one transaction. Only then does it update memory
+// and record the events. A change without writes has no effect. what names the object in
+// errors, such as "group edge". The caller holds db.writeMu; nodes can still poll and
+// report during the write.
 func (db *store) commit(ctx context.Context, what string, prepare func(*change) error) error {
 	c := &change{memory: &db.memory}
 	db.mu.Lock()
@@ -106,15 +104,15 @@ func (db *store) commitOrder(ctx context.Context, id binnacle.NodeID, edit func(
 	})
 }
 
-// recordEvent appends an event. What it tells of has happened and is durable, so a
-// failure is logged and not returned.
+// recordEvent appends an event. The change behind it is already durable, so a failure is
+// only logged.
 func (db *store) recordEvent(ctx context.Context, e api.Event) {
 	if _, err := db.events.Append(context.WithoutCancel(ctx), e); err != nil {
 		db.log.Warn("an event could not be stored", "kind", e.Kind, "message", e.Message, "err", err)
 	}
 }
 
-// wakeRun makes Run look at the rollouts.
+// wakeRun makes Run reconcile the rollouts.
 func (db *store) wakeRun() {
 	select {
 	case db.kick <- struct{}{}:
@@ -122,7 +120,8 @@ func (db *store) wakeRun() {
 	}
 }
 
-// follow applies what other managers wrote. A batch becomes visible as a whole.
+// follow applies what other managers wrote. A batch becomes visible as a whole. It also
+// applies our own writes that reported an error but succeeded.
 func (db *store) follow(ctx context.Context, batch []state.Change) error {
 	db.writeMu.Lock()
 	defer db.writeMu.Unlock()

@@ -69,7 +69,7 @@ func (m *memory) staleFailuresLocked(ids []binnacle.NodeID, sha string) map[binn
 }
 
 // anyRestartsLocked reports whether any of the nodes must restart its gateway to apply a
-// revision. All at once would leave nobody to serve.
+// revision.
 func (m *memory) anyRestartsLocked(ids []binnacle.NodeID) bool {
 	return slices.ContainsFunc(ids, func(id binnacle.NodeID) bool {
 		n := m.nodes[id]
@@ -78,7 +78,7 @@ func (m *memory) anyRestartsLocked(ids []binnacle.NodeID) bool {
 }
 
 // waitsForProof is the reason of a rollout that waits until its nodes have served. It
-// has no numbers: each change of it is written.
+// counts no nodes, because each change of a reason is a write.
 const waitsForProof = "the nodes have the revision; the rollout completes when they have served with it for 10 seconds"
 
 // unprovenLocked returns the confirmed nodes on which the revision is not yet the last

@@ -49,27 +49,26 @@ type allView struct {
 	Pending   []binnacle.NodeID
 	// Lost are nodes that gave the revision up, with the reason.
 	Lost map[binnacle.NodeID]string
-	// Unproven counts confirmed nodes that have not served with the revision for
-	// long enough yet, but for those in Away.
+	// Unproven counts confirmed nodes that have not served with the revision for long
+	// enough yet, except those in Away.
 	Unproven int
-	// Failing says that most requests fail with the revision; it is looked up when
-	// nothing else keeps the rollout from completing.
+	// Failing describes the errors if most requests fail with the revision. It is checked
+	// only when the rollout would otherwise complete.
 	Failing string
 	// Away are nodes that have been gone for awayAfter.
 	Away map[binnacle.NodeID]bool
 }
 
-// decision is where a rollout stands, and why. With Back the group goes back to what
-// it came from.
+// decision is a rollout's next state and its reason. If Back is set, the group returns
+// to its previous revision.
 type decision struct {
 	State  api.RolloutState
 	Reason string
 	Back   bool
 }
 
-// next decides the rollout's next state from the nodes' answers. Every node was told at
-// once, and the rollout ends when each has answered, and served for a while if it took
-// the revision.
+// next decides the rollout's next state from the nodes' answers. The rollout ends when
+// every node has refused the revision or served with it for a while.
 func (v allView) next() decision {
 	if len(v.Lost) > 0 {
 		id := firstKey(v.Lost)
@@ -94,7 +93,7 @@ func (v allView) next() decision {
 		}
 		return decision{State: api.RolloutFailed, Reason: reason}
 	case away > 0 && v.Confirmed == 0:
-		// Nobody has shown that the revision works: wait for somebody.
+		// Wait until a live node has shown that the revision works.
 		return decision{State: api.RolloutRunning, Reason: left}
 	case v.Unproven > 0:
 		return decision{State: api.RolloutRunning, Reason: waitsForProof}
@@ -165,8 +164,8 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 const enoughToFail = 20
 
 // failing checks whether the error rate since an all-at-once rollout began exceeds both
-// one half and twice the rate of the minute before. It is no gate, which needs other
-// nodes to compare with: it finds what answers nothing but errors.
+// one half and twice the rate of the minute before. If so, it returns a description. It
+// catches only gross failures, because there is no control to compare with.
 func (s *allStrategy) failing(ctx context.Context, ro api.Rollout, at time.Time) string {
 	if s.telemetry == nil {
 		return ""

@@ -33,13 +33,13 @@ func (s *restartStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) 
 }
 
 const (
-	// idleFor is how long no request may have come until a node counts as
-	// idle: that covers two exports.
+	// idleFor is how long a node must go without requests to count as idle. It covers two
+	// exports.
 	idleFor = 5 * time.Second
 	// drainWithin is how long a node may take to become idle. Its worker
 	// finishes what it has in flight in any case.
 	drainWithin = 30 * time.Second
-	// stageWithin bounds what a node has to do by itself.
+	// stageWithin is the timeout of each stage.
 	stageWithin = 2 * time.Minute
 )
 
@@ -47,17 +47,16 @@ const (
 type restartView struct {
 	Now     time.Time
 	Restart nodeRestart
-	// Alive says that the node polls; the rest is its own account.
+	// Alive is set if the node polls. The fields below it come from its ledger.
 	Alive       bool
 	Draining    bool
 	Serving     bool
 	Done        string // the last restart order carried out
-	RunsDesired bool   // it runs what it should
-	Error       string // of the last attempt with what it should run
+	RunsDesired bool
+	Error       string // of the last attempt
 }
 
-// next returns the stage that follows, with done for the end of the restart, or
-// why it failed.
+// next returns the next stage, whether the restart is done, and the reason if it failed.
 func (v restartView) next() (next stage, done bool, failed string) {
 	t := v.Restart
 	if v.Now.Sub(t.Since) > stageWithin {
@@ -168,7 +167,7 @@ func (s *restartStrategy) advanceNode(c *change, r *rollout, t nodeRestart, aliv
 	default:
 		s.orderStage(c, t, next)
 		if next == t.Stage {
-			r.rec.Restart = &t // what was counted need not outlive the manager
+			r.rec.Restart = &t // the request count need not be stored
 			return
 		}
 		t.Stage, t.Since = next, at
@@ -192,7 +191,7 @@ func (s *restartStrategy) orderStage(c *change, t nodeRestart, next stage) {
 	}
 }
 
-// end ends a rolling restart, for a reason or because all is done.
+// end completes a rolling restart, or fails it if a reason is given.
 func (s *restartStrategy) end(c *change, r *rollout, failed string, at time.Time) {
 	failed = c.withNamesLocked(failed)
 	desired := c.groupLocked(r.rec.Group).desired
@@ -213,8 +212,8 @@ func (s *restartStrategy) end(c *change, r *rollout, failed string, at time.Time
 	}
 }
 
-// trackIdle tracks how long the node has been without requests. Without telemetry
-// nobody knows, and a drain takes all of its time.
+// trackIdle tracks how long the node has been without requests. Without telemetry, every
+// drain lasts drainWithin.
 func (s *restartStrategy) trackIdle(ctx context.Context, g binnacle.Group, t *nodeRestart, at time.Time) {
 	if t.Stage != stageIdle || s.telemetry == nil {
 		return

@@ -34,8 +34,8 @@ func (s *stepsStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (s
 	return describeStart(r.rec, len(alive)) + " in " + count(len(r.rec.Steps), "step"), nil
 }
 
-// maxExtension is by how many times its length a bake is extended, at most,
-// before an operator is asked.
+// maxExtension is how many extra bake periods an inconclusive gate gets before an
+// operator is asked.
 const maxExtension = 3
 
 // stepsView is all that the next move of a rollout in steps depends on.
@@ -48,8 +48,8 @@ type stepsView struct {
 	MaxUnavailable int
 	// Alive are the group's nodes that are alive.
 	Alive []candidate
-	// Assigned have been given the revision, in whichever step: Confirmed and
-	// Pending ones and those who refused or crashed, with the reason.
+	// Assigned are the nodes that got the revision in any step. They are Confirmed,
+	// Pending or Failed. Failed holds the reason for a refusal or crash.
 	Assigned  map[binnacle.NodeID]bool
 	Confirmed map[binnacle.NodeID]bool
 	Pending   map[binnacle.NodeID]bool
@@ -77,15 +77,15 @@ const (
 	moveRollBack
 )
 
-// move is what follows, and why.
+// move is the next action of a rollout in steps, with its reason.
 type move struct {
 	Kind   moveKind
 	Nodes  []binnacle.NodeID
 	Reason string
 }
 
-// next decides the next move. A failure comes first, also while the rollout is
-// paused; a step advances only over nodes that have confirmed.
+// next decides the next move. A failure takes precedence, even while the rollout is
+// paused. A step advances only after its nodes have confirmed.
 func (v stepsView) next() move {
 	if len(v.Failed) > 0 {
 		id := firstKey(v.Failed)
@@ -111,8 +111,8 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	if v.Paused {
 		return move{}
 	}
-	// Nodes that have the revision and are gone count, too: what may have killed
-	// one does not go on to the next.
+	// Assigned nodes that are gone still count. The revision may have killed them, so they
+	// are not replaced.
 	missing := stepSize(s.NewStep, last, len(v.Alive)) - len(v.Assigned)
 	if last {
 		missing = len(free)
@@ -132,13 +132,12 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	case missing > 0: // more may be assigned in a moment
 		return move{}
 	case confirmed == 0:
-		// Nobody has shown that the revision works: wait for somebody.
+		// Wait until a live node has shown that the revision works.
 		return move{Reason: "no node that has the revision is alive: waiting for one"}
 	case s.Bake == 0 || s.PromotedBy != "":
 		return v.passed()
 	case len(s.Added) == 0:
-		// It wanted no more nodes than the step before had: there is nothing new
-		// to watch.
+		// The step added no nodes, so there is nothing new to measure.
 		return v.passed()
 	}
 	return move{Kind: moveBake}
@@ -190,7 +189,7 @@ func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, at time.Time) 
 		Alive: alive, Assigned: setOf(s.db.groupLocked(rec.Group).steps.Nodes), Confirmed: setOf(rec.Confirmed), Pending: setOf(rec.Pending),
 		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Unproven: len(s.db.unprovenLocked(r, at)),
 	}
-	if !rec.Rollback { // which goes on: what it came from is worse
+	if !rec.Rollback { // a rollback continues despite failures
 		maps.Copy(v.Failed, rec.Refused)
 		maps.Copy(v.Failed, rec.Lost)
 	}
@@ -280,7 +279,7 @@ func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at 
 	}
 }
 
-// bake begins to watch the nodes of the step.
+// bake starts the step's bake with a new gate.
 func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.Time) {
 	ahead := c.groupLocked(r.rec.Group).ahead
 	before := !slices.ContainsFunc(alive, func(c candidate) bool { return !ahead[c.ID] })
@@ -307,7 +306,7 @@ func (s *stepsStrategy) complete(c *change, r *rollout, at time.Time) error {
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepPassed, at
 		rec.State, rec.Ended, rec.Gate, rec.Baseline, rec.Reason = api.RolloutCompleted, at, nil, nil, ""
-		if len(rec.Refused) > 0 { // of a rollback
+		if len(rec.Refused) > 0 { // only a rollback gets this far with refusals
 			id := firstKey(rec.Refused)
 			rec.State, rec.Reason = api.RolloutFailed, c.withNamesLocked(fmt.Sprintf("node %s%s: %s; the other nodes have revision %d", id, andMore(len(rec.Refused)-1), rec.Refused[id], rec.To))
 		}
@@ -328,7 +327,7 @@ func (s *stepsStrategy) recordVerdict(c *change, r api.Rollout, i int) {
 		return
 	}
 	short := *step.Verdict
-	if len(encode(short)) > events.MaxEventBytes/2 { // all of it stands in the rollout
+	if len(encode(short)) > events.MaxEventBytes/2 { // the rollout keeps the full verdict
 		short.Comparisons = nil
 	}
 	c.events = append(c.events, api.Event{Kind: events.RolloutVerdict, Group: r.Group, Actor: "manager",
@@ -353,12 +352,12 @@ func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.T
 	return nil
 }
 
-// stillAheadLocked returns the nodes that keep the revision of a failed rollout for
-// now. There are some where nodes stop what serves for each change: a quarter goes
-// back at a time.
+// stillAheadLocked returns the nodes that keep the revision of a failed rollout for now.
+// If nodes restart to change revisions, only a quarter of them roll back at a time.
+// Otherwise none keep it.
 func (s *stepsStrategy) stillAheadLocked(r *rollout) stepsRecord {
 	ahead := s.db.groupLocked(r.rec.Group).steps
-	var have []binnacle.NodeID // the others run what they ran before
+	var have []binnacle.NodeID // the others never applied it
 	for _, id := range ahead.Nodes {
 		if runs(s.db.nodeLocked(id).ledger, ahead.desiredRecord) {
 			have = append(have, id)
@@ -383,7 +382,7 @@ func (s *stepsStrategy) advanceRollback(c *change, r *rollout, at time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(r.targets())) {
 		n := c.nodeLocked(id)
 		if grp.ahead[id] {
-			continue // its turn comes
+			continue // it rolls back in a later batch
 		}
 		if want, _ := grp.desiredFor(id, n); runs(n.ledger, want) {
 			back = append(back, id)
@@ -429,7 +428,7 @@ func (s *stepsStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.Nod
 		BaselineTo: rec.Started,
 	}
 	if q.Before {
-		// The nodes of the step alone, and their minutes just before it.
+		// No other nodes are left, so compare the step's nodes with their own past.
 		q.Canary.Nodes = slices.Sorted(slices.Values(step.Added))
 		q.Baseline.Nodes = q.Canary.Nodes
 		q.BaselineTo = step.Started
@@ -459,7 +458,7 @@ func (s *stepsStrategy) gateUnavailableLocked(r *rollout, cause error) {
 	if last := r.rec.Steps[r.rec.Step].Verdict; last != nil {
 		v = *last
 	}
-	// A look joins the errors of its queries, which all say the same.
+	// The error has one line for each failed query, and the first is enough.
 	reason, _, _ := strings.Cut("the telemetry cannot be read: "+cause.Error(), "\n")
 	if v.Result == api.VerdictFail || v.Reason == reason {
 		return

@@ -37,7 +37,7 @@ func (w *PlanWatch) ETag() (string, error) {
 	return pl.planLocked(w.id, w.n, w.n.group, pl.db.groupLocked(w.n.group)).etag, nil
 }
 
-// Stop ends the watch. It is to be called once.
+// Stop ends the watch. Call it only once.
 func (w *PlanWatch) Stop() {
 	pl := w.planner
 	pl.db.mu.Lock()

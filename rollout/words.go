@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// count says how many, as in "1 node" and "2 nodes".
+// count formats a number with its noun, as in "1 node" and "2 nodes".
 func count(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -15,7 +15,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// have is "has" or "have", as it goes with count.
+// have returns "has" or "have" to agree with n.
 func have(n int) string {
 	if n == 1 {
 		return "has"
@@ -23,7 +23,7 @@ func have(n int) string {
 	return "have"
 }
 
-// are is "is" or "are".
+// are returns "is" or "are" to agree with n.
 func are(n int) string {
 	if n == 1 {
 		return "is"
@@ -31,7 +31,7 @@ func are(n int) string {
 	return "are"
 }
 
-// andMore says how many nodes there are beside the one that is named.
+// andMore returns a suffix such as " (and 2 more nodes)", or "" for 0.
 func andMore(n int) string {
 	if n == 0 {
 		return ""
@@ -39,7 +39,7 @@ func andMore(n int) string {
 	return fmt.Sprintf(" (and %s)", count(n, "more node"))
 }
 
-// listOf names nodes or others, and counts those of a long list.
+// listOf joins the first five names, and counts the rest.
 func listOf[T ~string](ids []T) string {
 	const most = 5
 	parts := make([]string, 0, most+1)

@@ -21,13 +21,12 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// Configurations are kept compressed, in chunks, below the hash of their
-// compressed bytes:
+// Chunks are stored under the hash of the compressed bytes:
 //
 //	rollout/blobs/<sha256 of the compressed bytes>/<n>    chunk n
 //
-// That of the configuration itself would not do: two versions of a compressor
-// give different bytes for it, and chunks of both must not mix.
+// The hash of the plain bytes would be ambiguous. Two versions of a compressor can
+// produce different chunks from them, and these must not mix.
 const (
 	keyBlobs = "rollout/blobs/"
 	// chunkBytes leaves room for the key in a value of the largest size.
@@ -47,8 +46,8 @@ type Ref struct {
 
 func (r Ref) key(chunk int) string { return fmt.Sprintf("%s%s/%04d", keyBlobs, r.SHA256, chunk) }
 
-// Store stores compressed configurations and keeps those in use in memory: a
-// thousand nodes that ask for one cost a single read.
+// Store holds compressed configurations and caches recently used ones. Concurrent
+// requests for the same one share a single read. It is safe for concurrent use.
 type Store struct {
 	store        *state.Store
 	flight       singleflight.Group
@@ -76,8 +75,7 @@ func NewStore(store *state.Store, set *metrics.Set) *Store {
 	}
 }
 
-// Put compresses and stores config. Doing it twice is harmless: a chunk's key
-// says its content.
+// Put compresses and stores config. It is idempotent.
 func (b *Store) Put(ctx context.Context, config []byte) (Ref, error) {
 	data := compress(config)
 	sum := sha256.Sum256(data)
@@ -93,7 +91,7 @@ func (b *Store) Put(ctx context.Context, config []byte) (Ref, error) {
 	return ref, nil
 }
 
-// Gzipped returns the compressed bytes, shared by all callers: nobody may change
+// Gzipped returns the compressed bytes. They are shared, so callers must not modify
 // them.
 func (b *Store) Gzipped(ctx context.Context, ref Ref) ([]byte, error) {
 	if data := b.cached(ref.SHA256); data != nil {
@@ -102,7 +100,7 @@ func (b *Store) Gzipped(ctx context.Context, ref Ref) ([]byte, error) {
 	}
 	b.misses.Inc()
 	data, err, _ := b.flight.Do(ref.SHA256, func() (any, error) {
-		// One caller's end must not be the others'.
+		// Canceling one caller must not fail the others.
 		data, err := b.read(context.WithoutCancel(ctx), ref)
 		if err == nil {
 			b.addToCache(ref.SHA256, data)

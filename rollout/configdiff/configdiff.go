@@ -176,8 +176,8 @@ func limitFields(fields []api.FieldDiff) []api.FieldDiff {
 	return append(fields[:maxDiffFields:maxDiffFields], api.FieldDiff{Path: fmt.Sprintf("… and %d more", more)})
 }
 
-// Lines compares texts by lines: what both begin and end with is left out
-// but for three lines.
+// Lines compares two texts by line. It returns one hunk from the first difference to the
+// last, with three lines of context.
 func Lines(before, after string) string {
 	a, b := strings.Split(before, "\n"), strings.Split(after, "\n")
 	head := 0

@@ -11,18 +11,16 @@ import (
 )
 
 const (
-	// maxNamedNodes bounds the nodes that a query names. Larger cohorts are told
-	// apart by revision alone, and their client errors by status on the first
-	// of their nodes.
+	// maxNamedNodes bounds the nodes that a query names. Larger cohorts are selected by
+	// revision alone, and their status codes come from a sample of their nodes.
 	maxNamedNodes = 64
-	// lookback is how far back a series may have rested before a window and
-	// still be known at its begin.
+	// lookback is how far to search for the last value of a series before a window.
 	lookback = time.Hour
 
 	labelMethod = "http_request_method"
 	labelRoute  = "http_route"
-	// rawServer has the status of each answer, which roll-ups have not. Under
-	// this name it is a counter, however histograms are stored.
+	// rawServer has the status code, which roll-ups lack. Under this name it is a counter,
+	// however histograms are stored.
 	rawServer   = "http_server_request_duration_seconds_count"
 	labelStatus = "http_response_status_code"
 )
@@ -31,7 +29,7 @@ const (
 type Cohort struct {
 	Group    binnacle.Group
 	Revision binnacle.Revision
-	Nodes    []binnacle.NodeID // all of the revision if there are too many, or none
+	Nodes    []binnacle.NodeID // none, or too many, selects all nodes of the revision
 }
 
 // Named reports whether queries select the cohort by its nodes, not only by revision.
@@ -78,8 +76,8 @@ func alternatives(ids []binnacle.NodeID) string {
 	return strings.Join(parts, "|")
 }
 
-// increaseQuery is PromQL for what a cumulative series gained from a moment to
-// the time of the query, exactly, where increase() would extrapolate.
+// increaseQuery is PromQL for the exact increase between from and to, where increase()
+// would extrapolate. A zero to means the time of the query.
 func increaseQuery(by, selector string, from, to time.Time) string {
 	end := selector
 	if !to.IsZero() {

@@ -13,17 +13,16 @@ const BaselineFor = 10 * time.Minute
 // Experiment describes the cohorts and windows that a gate reads from telemetry.
 type Experiment struct {
 	Canary, Control Cohort
-	// From is the begin of the bake, At the time of the look.
+	// From is the start of the bake, and At the time of this evaluation.
 	From, At time.Time
-	// Baseline is who served before the step, and from when on, up to
-	// BaselineTo.
+	// Baseline is the cohort that served before the step, from BaselineFrom to BaselineTo.
 	Baseline     Cohort
 	BaselineFrom time.Time
 	BaselineTo   time.Time
-	// Before says that the baseline is the control.
+	// Before is set if the baseline serves as the control.
 	Before bool
-	// ByNode says that both sides run the same revision: roll-ups by endpoint,
-	// which know no nodes, do not tell them apart.
+	// ByNode is set if both cohorts run the same revision. Endpoints are not compared
+	// then, because their roll-ups have no node label.
 	ByNode bool
 }
 
@@ -31,11 +30,11 @@ type Experiment struct {
 type Baseline struct {
 	All       gate.Tally            `json:"all"`
 	Endpoints map[string]gate.Tally `json:"endpoints,omitempty"`
-	// Spells are the worst ones, the shortest first; only where the baseline is
-	// the control.
+	// Spells holds the peak error rates, shortest window first. It is set only if the
+	// baseline is the control.
 	Spells []gate.Spell `json:"spells,omitempty"`
-	// History is of the hours before, and Own the share of errors that the canary's
-	// own nodes had all the time; only where other nodes are the control.
+	// History covers the hours before the rollout. Own is the error rate that the canary's
+	// nodes had throughout them. Both are set only if other nodes are the control.
 	History *gate.History `json:"history,omitempty"`
 	Own     float64       `json:"own,omitempty"`
 }

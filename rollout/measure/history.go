@@ -19,8 +19,8 @@ func servedQuery(selector string, window time.Duration) string {
 }
 
 // history reads the whole group's traffic on a cohort's revision in the hours before a
-// rollout, which began at to. Revisions that others had by then are not in it, such as
-// one that was rolled back.
+// rollout, which began at to. It excludes other revisions, such as one that was rolled
+// back.
 func (r *Reader) history(ctx context.Context, s Cohort, to time.Time) (*gate.History, error) {
 	s.Nodes = nil
 	h := &gate.History{From: to.Add(-gate.HistoryFor), To: to, Query: servedQuery(s.longRange(), gate.SpellFor)}
@@ -32,7 +32,7 @@ func (r *Reader) history(ctx context.Context, s Cohort, to time.Time) (*gate.His
 	for _, series := range m {
 		bad := series.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String()
 		for _, p := range series.Floats {
-			c, n := windows[p.T], math.Round(p.F) // increase() makes up for the edges
+			c, n := windows[p.T], math.Round(p.F) // increase() extrapolates to fractions
 			if c.Requests += n; bad {
 				c.Bad += n
 			}
@@ -47,7 +47,7 @@ func (r *Reader) history(ctx context.Context, s Cohort, to time.Time) (*gate.His
 	return h, nil
 }
 
-// parts reads what a cohort served in the hours before, part by part.
+// parts reads a cohort's history in gate.OwnParts equal periods.
 func (r *Reader) parts(ctx context.Context, s Cohort, to time.Time) ([]gate.Counts, error) {
 	const part = gate.HistoryFor / gate.OwnParts
 	m, err := r.t.QueryRange(ctx, servedQuery(s.longRange(), part), to.Add(part-gate.HistoryFor), to, part)

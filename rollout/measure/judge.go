@@ -23,8 +23,8 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 		return api.Verdict{}, nil, err
 	}
 	if _, ok := g.Slow[""]; !ok && !q.Before && l.All.Control.Requests >= gate.EnoughRequests {
-		// Nothing was served before: what slow means is taken from the control
-		// so far, and latency compared from here on.
+		// The baseline had too little traffic. Derive the latency thresholds from the
+		// control so far, and compare latency from now on.
 		slow, err := r.thresholds(ctx, q.Control, q.At.Sub(q.From), q.At)
 		if err != nil {
 			return api.Verdict{}, nil, err
@@ -68,7 +68,7 @@ func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[
 		b.Own, err = r.ownErrorRate(ctx, own, q.BaselineTo)
 	}
 	if b.All.Requests < gate.EnoughRequests {
-		delete(slow, "") // a quantile of a handful says little
+		delete(slow, "") // too few requests for a quantile
 	}
 	for name := range slow {
 		if name != "" && b.Endpoints[name].Requests < gate.EnoughRequests {

@@ -15,7 +15,7 @@ import (
 var peakWindows = [...]time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute}
 
 // peakErrorQuery is PromQL for the highest share of errors in any window as long as
-// length, over the time before the query, by the labels in by, if any.
+// length, within the period over. by is an optional grouping clause.
 func peakErrorQuery(by, selector string, length, over time.Duration) string {
 	served := func(more string) string {
 		return fmt.Sprintf(`sum %s(histogram_count(increase(%s,%s[%s])))`, by, selector[:len(selector)-1], more+"}", promDuration(length))

@@ -28,14 +28,14 @@ type Sources interface {
 	Source(from time.Time) queryFunc
 }
 
-// Reader reads the increase of series since a given time. It keeps what they were then,
-// which no longer changes, and their newest value, for a series that ends still counts.
-// It is for one gate and one goroutine.
+// Reader reads the increase of series since a given time. It caches their initial
+// values, and their latest ones so that series that end still count. Use one Reader for
+// each bake. It is not safe for concurrent use.
 type Reader struct {
 	t       Telemetry
-	series  map[string]map[string]*seriesWindow // by selector and moment, then by labels
+	series  map[string]map[string]*seriesWindow // by start time and selector, then by labels
 	readAt  map[string]time.Time                // the end of the last read, keyed like series
-	sources map[int64]queryFunc                 // by moment
+	sources map[int64]queryFunc                 // by start time
 }
 
 type seriesWindow struct {
@@ -97,8 +97,8 @@ func (r *Reader) since(ctx context.Context, selector string, from, at time.Time)
 	return all, nil
 }
 
-// increase returns the increase of one measure of a series. A series that fell began
-// anew.
+// increase returns the increase of one measure of a series. A decrease counts as a
+// counter reset.
 func (g *seriesWindow) increase(measure func(promql.Sample) float64) float64 {
 	before, after := measure(g.begin), measure(g.end)
 	if after < before {

@@ -10,20 +10,19 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
-// Beside what a cohort answers, a gate looks at what answering costs its nodes: CPU
-// and memory of their gateway processes. These are plain thresholds, not tests:
-// there is no model of how the CPU of two equal processes differs. They are large,
-// and must have been exceeded all the time, against the most that the control had:
-// of the 1 % of a gate they are given nothing, and take nothing that was ever seen.
+// A gate also compares the CPU and memory of the gateway processes. These checks are
+// fixed thresholds, because there is no statistical model of how equal processes differ.
+// The canary's minimum must far exceed the control's maximum. No false failure has been
+// observed, so they get no share of the gate's 1 % budget.
 const (
 	// saturatedFor is how long the excess has to last.
 	saturatedFor = 30 * time.Second
-	// cpuOver is over how long CPU is averaged, long enough for exports every
-	// two seconds, and short enough for a burst to end within saturatedFor.
+	// cpuOver is the window for averaging CPU. It is long enough for exports every two
+	// seconds, and short enough for a burst to end within saturatedFor.
 	cpuOver = 10 * time.Second
-	// saturatedFactor is how many times the control's cost is too much, and
-	// cpuPlus (cores) and memoryPlus (bytes) what it must be more at least: a node
-	// that is nearly idle doubles its CPU with next to nothing.
+	// saturatedFactor is the multiple of the control's usage that fails. cpuPlus (cores)
+	// and memoryPlus (bytes) are absolute margins, because a nearly idle node easily
+	// doubles its usage.
 	saturatedFactor = 2
 	cpuPlus         = 0.25
 	memoryPlus      = 256 << 20
@@ -36,14 +35,14 @@ const (
 )
 
 // usage is one resource measure of both cohorts, averaged over their nodes. Canary is
-// the least of the last saturatedFor, Control the most.
+// the minimum over the last saturatedFor, and Control the maximum.
 type usage struct {
 	What            string
 	Canary, Control float64
 }
 
-// limit returns the value above which the canary fails. CPU is held against the
-// traffic: a canary that serves more requests than a node of the control may cost more.
+// limit returns the value above which the canary fails. The CPU limit grows if a canary
+// node serves more requests than a control node.
 func (s usage) limit(traffic float64) float64 {
 	if s.What == whatCPU {
 		return saturatedFactor*s.Control*max(traffic, 1) + cpuPlus
@@ -51,8 +50,8 @@ func (s usage) limit(traffic float64) float64 {
 	return max(saturatedFactor*s.Control, s.Control+memoryPlus)
 }
 
-// judge compares both cohorts. traffic is the requests of one canary node for one of a
-// control node.
+// judge compares both cohorts. traffic is the ratio of their requests per node, canary
+// to control.
 func (s usage) judge(traffic float64) api.Saturation {
 	out := api.Saturation{What: s.What, Canary: s.Canary, Control: s.Control, Limit: s.limit(traffic), Result: api.VerdictPass}
 	if out.Canary > out.Limit {
@@ -61,7 +60,7 @@ func (s usage) judge(traffic float64) api.Saturation {
 	return out
 }
 
-// describeSaturation says a failure in words.
+// describeSaturation describes a failed check.
 func describeSaturation(s api.Saturation) string {
 	if s.What == whatCPU {
 		return fmt.Sprintf("a node of the canary uses %.2f cores at least, all the last %v; one of the control %.2f at most", s.Canary, saturatedFor, s.Control)
@@ -124,7 +123,7 @@ func (r *Reader) saturation(ctx context.Context, q Experiment, l gate.Look) ([]a
 	return out, nil
 }
 
-// scalar is the answer of a query that gives one number at most.
+// scalar runs a query that returns at most one number, and reports whether there is one.
 func (r *Reader) scalar(ctx context.Context, query string, at time.Time) (float64, bool, error) {
 	v, err := r.t.Query(ctx, query, at)
 	if err != nil || len(v) != 1 || v[0].H != nil {

@@ -43,7 +43,7 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 		t := out[name]
 		t.Requests += x.F
 		if x.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String() {
-			t.ErrorRatio += x.F // a count, until all are in
+			t.ErrorRatio += x.F // a count until it is divided below
 		}
 		out[name] = t
 	}
@@ -54,7 +54,7 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 		}
 		out[name] = t
 	}
-	// The steps of the window are five minutes apart, and the newest may be as old.
+	// The subquery can miss the last five minutes, so a second query covers the present.
 	seen := `timestamp(histogram_count(sum by (%s) (rate(%s[%s]))) > 0)`
 	for _, expr := range []string{
 		fmt.Sprintf(`max_over_time((`+seen+`)[%s:5m])`, by, selector, "5m", window),

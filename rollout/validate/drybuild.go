@@ -18,21 +18,20 @@ const (
 	// buildWithin bounds a dry build. Configurations of thousands of endpoints
 	// take two seconds on a slow machine.
 	buildWithin = 20 * time.Second
-	// buildMemory bounds its heap: GOMEMLIMIT makes the collector try hard
-	// first, and a quarter more ends the process where the system can do that.
+	// buildMemory is its GOMEMLIMIT. Where the system supports it, the process is ended at
+	// a quarter more.
 	buildMemory = 768 << 20
 	// buildOutput bounds what is read of its output.
 	buildOutput = 1 << 20
-	// buildStderr is how much of the end of its errors is shown.
+	// buildStderr is how many trailing bytes of its standard error are shown.
 	buildStderr = 2 << 10
 )
 
-// dryBuild has the gateway judge the configuration and build all of it, as a node
-// would, without a port, in a process of its own: what panics, runs away or calls
-// home in there must not touch the manager. The text goes through a pipe, so that
-// it is never in a file.
+// dryBuild has the gateway check and build the configuration as a node would, without
+// listening. It runs in a child process, so that a panic or a runaway build cannot harm
+// the manager. The text is piped in and never written to a file.
 //
-// err says that the attempt failed for reasons that are not the configuration's.
+// err reports failures that are not the configuration's fault.
 func dryBuild(ctx context.Context, binary string, text []byte) (faults, warnings []api.Fault, err error) {
 	said, err := job{"build", []string{"check", "--revision", "--format", "report"}, buildOutput}.run(ctx, binary, text)
 	return said.Faults, said.Warnings, err
@@ -51,14 +50,15 @@ type report struct {
 	Config           []byte // of a rendering
 }
 
-// run gives text to the job. A job that is ended or crashes is a fault of text.
+// run pipes text to the job. If the job is killed or crashes, that counts as a fault of
+// the text.
 func (j job) run(ctx context.Context, binary string, text []byte) (said report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, buildWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, j.args...)
 	cmd.Dir = "/"
 	cmd.Stdin = bytes.NewReader(text)
-	// Nothing of the manager's environment: a configuration can read it.
+	// Do not inherit the manager's environment, because a configuration can read it.
 	cmd.Env = []string{"HOME=/", "TZ=UTC", "PATH=/usr/bin:/bin", fmt.Sprintf("GOMEMLIMIT=%d", buildMemory), "GOMAXPROCS=2"}
 	cmd.WaitDelay = 2 * time.Second
 	stdout, stderr := &headBuffer{max: j.maxOutput}, &tailBuffer{max: buildStderr}

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isolate gives the process a group of its own, which ends as a whole, and with
-// the manager. The system takes the thread that starts a process for its parent,
-// so the caller keeps its thread until it calls done.
+// isolate puts the process into its own group, which is killed as a whole, and makes it
+// die with the manager. Linux treats the starting thread as the parent, so the caller
+// stays on its thread until it calls done.
 func isolate(cmd *exec.Cmd) (done func()) {
 	runtime.LockOSThread()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -18,9 +18,9 @@ func isolate(cmd *exec.Cmd) (done func()) {
 	return runtime.UnlockOSThread
 }
 
-// limit bounds a process that has just begun. RLIMIT_DATA counts what can be
-// written to; the address space would not do, for Go reserves much more of it
-// than it uses. A process that has ended already needs no limit.
+// limit caps the memory of a process that has just started. It uses RLIMIT_DATA, because
+// Go reserves far more address space than it uses. A process that has already ended
+// needs no limit.
 func limit(pid int, bytes uint64) {
 	data := unix.Rlimit{Cur: bytes, Max: bytes}
 	_ = unix.Prlimit(pid, unix.RLIMIT_DATA, &data, nil)

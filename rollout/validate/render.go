@@ -10,8 +10,9 @@ import (
 // renderOutput has room for the 16 MiB that a template may render to, in base64.
 const renderOutput = 24 << 20
 
-// Render has the gateway render a flexible configuration, within the bounds of a
-// dry build. sources is an api.Sources as JSON. err is for what is not their fault.
+// Render has the gateway render a flexible configuration, within the bounds of a dry
+// build. sources is an api.Sources as JSON. err reports failures that are not their
+// fault.
 func (v *Validator) Render(ctx context.Context, sources []byte) (config []byte, faults []api.Fault, err error) {
 	if v.gateway == "" {
 		return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the manager needs binnacle-gateway to render templates: give it one with --gateway-binary"}}, nil

@@ -1,5 +1,5 @@
-// Package validate has the gateway's own program judge a configuration before any
-// node sees it, in a process that can harm nobody.
+// Package validate has the gateway's own program judge a configuration before any node
+// sees it, in a child process with limits on time and memory.
 package validate
 
 import (
@@ -15,18 +15,18 @@ type Validator struct {
 	builds  chan struct{} // held during a dry build: one may take a core and some 100 MB
 }
 
-// New returns a Validator that has the gateway's binary try builds. With an
-// empty name no build is tried, which each check then says.
+// New returns a Validator that has the gateway's binary try builds. With an empty name
+// no build is tried, and each check warns of that.
 func New(gatewayBinary string) *Validator {
 	return &Validator{gateway: gatewayBinary, builds: make(chan struct{}, 1)}
 }
 
-// Check lists what is wrong with a configuration, and what is only to be known.
-// text is as somebody wrote it. err is for what is not the configuration's fault.
+// Check returns the faults and warnings of a configuration in any supported format. err
+// reports failures that are not the configuration's fault.
 func (v *Validator) Check(ctx context.Context, text []byte) (faults, warnings []api.Fault, err error) {
 	source, err := krakendfile.NewSource("", text)
 	if err != nil {
-		return err.(*krakendfile.Error).Faults, nil, nil //nolint:errorlint // it returns no other
+		return err.(*krakendfile.Error).Faults, nil, nil //nolint:errorlint // its only type of error
 	}
 	if v.gateway == "" {
 		f := krakendfile.Read(source, krakendfile.ToCheck)
