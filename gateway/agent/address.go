@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// advertised is host:port under which others reach the node's traffic: what the
-// block says, else the listening address, else the address from which this
-// machine talks to its manager.
+// advertised returns the host:port at which others reach the gateway. The host is the
+// configured one, or the listening address, or the source address of connections to the
+// manager.
 func (a *Agent) advertised() string {
 	port := a.trafficPort.Load()
 	host, p, err := net.SplitHostPort(a.opts.Advertise)
@@ -33,8 +33,7 @@ func (a *Agent) advertisedHost() string {
 	return a.ownIP
 }
 
-// outboundIP asks the kernel which of our addresses it would talk to a manager
-// from. No packet is sent.
+// outboundIP returns the local address of the route to a manager. It sends no packet.
 func outboundIP(managers []string) string {
 	for _, m := range managers {
 		host, port, err := net.SplitHostPort(m)
@@ -53,8 +52,8 @@ func outboundIP(managers []string) string {
 	return "127.0.0.1"
 }
 
-// gossipHost is what gossip shall advertise: empty leaves it to the bind
-// address, if that is a definite one.
+// gossipHost returns the host that gossip advertises, or "" if it binds a specific
+// address.
 func (a *Agent) gossipHost() string {
 	if host, _, err := net.SplitHostPort(a.opts.Gossip); err == nil {
 		if ip, err := netip.ParseAddr(host); err == nil && !ip.IsUnspecified() {
@@ -82,7 +81,7 @@ func (a *Agent) gossipAdvertised() string {
 	return net.JoinHostPort(host, port)
 }
 
-// addr is where the running gossip is reached.
+// addr returns the address of the gossip session, if there is one.
 func (g *gossiper) addr() (string, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

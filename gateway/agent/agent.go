@@ -68,7 +68,7 @@ type workerView struct {
 	serving bool
 }
 
-// How far the node is with its cluster, as the status command shows it.
+// States of membership, as the status command shows them.
 const (
 	joinWaiting = "standalone" // not enrolled yet
 	joinMember  = "member"
@@ -76,8 +76,7 @@ const (
 	joinLeft    = "left"         // enrolled, but without a valid lease
 )
 
-// New opens the state folder and reads all that is kept there. It starts
-// nothing yet and undoes itself on error.
+// New opens the state folder and loads it. It starts nothing yet.
 func New(o Options) (_ *Agent, err error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("the @cluster block: %w", err)
@@ -131,7 +130,7 @@ func (a *Agent) newWorkerRunner() (runner, []byte, error) {
 	a.listenIP = settings.ListenIP
 	a.trafficPort.Store(int32(settings.Port))
 	l := &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
-		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, leave: a.permissionsOf}
+		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, permissions: a.permissionsOf}
 	return &workerRunner{launcher: l, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor, log: a.supervisor.log}, own, nil
 }
 
@@ -155,8 +154,8 @@ func (a *Agent) loadState() error {
 	if err != nil {
 		return err
 	}
-	// A token for another cluster means that the node shall go there. A token
-	// that cannot be read is of no interest to a member.
+	// A token for another cluster moves the node there. An enrolled node ignores a token
+	// that cannot be read.
 	var want binnacle.ClusterID
 	if tok, err := a.token(); err == nil {
 		if c, err := pki.ClusterOf(tok.Fingerprint); err == nil {
@@ -192,13 +191,12 @@ func (a *Agent) loadState() error {
 
 // setIdentity switches all requests to the certificate of id.
 func (a *Agent) setIdentity(id *identity) {
-	a.managers.use(transport(id.tls)) // first: whoever sees an identity has a link
+	a.managers.use(transport(id.tls)) // first, because an identity implies a link
 	a.identity.Store(id)
 }
 
-// Run serves until ctx ends, then drains, says good-bye and returns. An error
-// means that the node could not be started; nothing that the manager does makes
-// Run return one.
+// Run serves until ctx ends, then drains and leaves the cluster. It returns an error
+// only if the node could not start, and never because of a manager.
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.state.Close()
 	defer a.managers.close()
@@ -210,7 +208,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		return err
 	}
 	a.opts.Notify(PhaseReady)
-	// What follows outlives ctx until the worker has drained.
+	// The background tasks outlive ctx until the worker has drained.
 	bg, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -220,7 +218,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	} else {
 		defer os.Remove(a.state.path(socketAgent))
 		wg.Go(func() {
-			if err := control.ServeAt(bg, a.status, a.state.path(socketAgent), a.log, a.answer, nil); err != nil {
+			if err := control.ServeAt(bg, a.status, a.state.path(socketAgent), a.log, a.handleCall, nil); err != nil {
 				a.log.Warn("the status command does not work any more", "err", err)
 			}
 		})
@@ -250,7 +248,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.mu.Lock()
 	a.stopping = true
 	a.mu.Unlock()
-	stopReporter() // or an older status might be told after the last ones
+	stopReporter() // so that no older status follows the final ones
 	<-reporterDone
 	// Load balancers first: they stop sending while the worker still serves.
 	last := a.reporter.get()
@@ -271,7 +269,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	fcancel()
 	if !silent {
 		last.Serving, last.Leaving = false, true
-		a.reportAtStop(bg, last) //nolint:errcheck // it has told the log
+		a.reportAtStop(bg, last) //nolint:errcheck // it logs the error
 	}
 	a.gossip.end(true, true)
 	cancel()
@@ -315,7 +313,7 @@ func (a *Agent) runMembership(ctx context.Context) {
 				if ctx.Err() != nil {
 					return
 				}
-				// Not the manager but this node's own key or disk.
+				// The node's own key or disk is at fault.
 				a.log.Error("the node cannot enroll", "err", err)
 				a.setJoin(joinWaiting, err.Error())
 				if sleep(ctx, refusedCap) != nil {
@@ -324,8 +322,7 @@ func (a *Agent) runMembership(ctx context.Context) {
 				continue
 			}
 			if resp != nil {
-				// Nothing of another life counts: its plans had serials of
-				// their own.
+				// Drop the plan and lease of an earlier enrollment, whose serials are unrelated.
 				a.plan.Store(nil)
 				a.lease.drop()
 			}
@@ -345,7 +342,7 @@ func (a *Agent) runMembership(ctx context.Context) {
 		}
 		a.log.Warn("enrolling anew", "err", err)
 		a.setJoin(joinWaiting, err.Error())
-		// The disk keeps what it has until an enrollment replaces it.
+		// The identity stays on disk until an enrollment replaces it.
 		former = a.identity.Swap(nil)
 		a.gossip.end(false, false)
 	}
@@ -354,10 +351,10 @@ func (a *Agent) runMembership(ctx context.Context) {
 // Reload reads the node's own file again, as SIGHUP asks for.
 func (a *Agent) Reload() { signal(a.supervisor.hup) }
 
-// Addr returns the address of the traffic listener's settings, host:port.
+// Addr returns the advertised host:port of the gateway.
 func (a *Agent) Addr() string { return a.advertised() }
 
-// nodeID is empty while the node is no member.
+// nodeID returns the node's id, or "" if it is not enrolled.
 func (a *Agent) nodeID() binnacle.NodeID {
 	if id := a.identity.Load(); id != nil {
 		return id.NodeID
@@ -373,7 +370,7 @@ func (a *Agent) setJoin(state, detail string) {
 	a.join, a.joinDetail = state, detail
 }
 
-// setStatus takes the supervisor's newest status.
+// setStatus publishes the supervisor's newest status.
 func (a *Agent) setStatus(s api.Status, p *process.Process) {
 	v := workerView{serving: s.Serving}
 	if p != nil {

@@ -19,8 +19,8 @@ type refusal struct {
 	serial uint64
 }
 
-// reconcileRevision brings the worker to the plan's revision, if it is not there and
-// this plan did not already fail.
+// reconcileRevision applies the plan's revision, unless it already runs or has failed
+// under this plan.
 func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *identity) {
 	want := s.own.ref
 	if p.Revision != nil && p.Revision.Number != 0 {
@@ -62,8 +62,8 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 		s.refuse(c.ref, p, fmt.Errorf("%s %d times while it ran this revision, each time before it had served for %v", api.NodeEnded, s.ledger.Unproven.Starts, s.a.opts.ServedAfter))
 		return
 	}
-	s.ledger.attempt(c.ref, time.Now().UTC())
-	s.ledger.start(c.ref, p)
+	s.ledger.recordAttempt(c.ref, time.Now().UTC())
+	s.ledger.recordStart(c.ref, p)
 	s.saveLedger()
 	s.report()
 	if err := s.apply(ctx, c, false); err != nil {
@@ -79,20 +79,20 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 	}
 	s.log.Info("applied", "revision", c.ref.Number, "sha256", c.ref.SHA256)
 	s.a.metric(`binnacle_agent_applies_total{result="ok"}`).Inc()
-	s.a.state.pruneConfigs(s.needed())
+	s.a.state.pruneConfigs(s.configsInUse())
 }
 
 // refuse records that a desired revision cannot run. The current one keeps serving.
 func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 	s.log.Error("the desired revision cannot be run; what ran before runs on", "revision", ref.Number, "err", err)
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
-	s.ledger.refuse(ref, time.Now().UTC(), err.Error())
+	s.ledger.recordRefusal(ref, time.Now().UTC(), err.Error())
 	s.refused = refusal{ref, p.Epoch, p.Serial}
 	s.saveLedger()
 }
 
-// needed lists the configurations to keep on disk.
-func (s *supervisor) needed() map[string]bool {
+// configsInUse lists the configurations to keep on disk.
+func (s *supervisor) configsInUse() map[string]bool {
 	keep := map[string]bool{}
 	for _, e := range s.ledger.LastGood {
 		keep[e.SHA256] = true
@@ -137,9 +137,9 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, er
 	return config{ref, raw}, nil
 }
 
-// apply makes c serve. It swaps inside the running process if it can, and starts a
-// new one otherwise or if renew is set. On error the previous configuration keeps
-// serving, or the next revive starts it again.
+// apply makes c serve. It swaps inside the running process if it can, and starts a new
+// one otherwise or if renew is set. On error the previous configuration keeps serving,
+// or restartAfterCrash starts it again.
 func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
 	next, err := s.runner.prepare(s.own.raw, c)
 	if err != nil {
@@ -174,9 +174,9 @@ func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
 	return nil
 }
 
-// diedApplying finds out how a worker died while it took a configuration. The
-// loop then sees the exit and starts another with what ran before; the
-// configuration that killed it is not tried again.
+// diedApplying returns the error for a worker that died while applying a configuration.
+// The loop then sees the exit, and starts another worker with the previous
+// configuration. The fatal one is not retried.
 func (s *supervisor) diedApplying(err error) error {
 	select {
 	case <-s.worker.Exited():
@@ -195,10 +195,10 @@ func (s *supervisor) recordApplied(next *prepared) {
 	next.applied = now
 	s.run = next
 	s.healthy, s.unhealthy = true, 0
-	s.ledger.apply(next.ref, now.UTC())
+	s.ledger.recordApplied(next.ref, now.UTC())
 	if s.ledger.Attempted == nil || s.ledger.Attempted.RevisionRef != next.ref {
-		s.ledger.attempt(next.ref, now.UTC())
+		s.ledger.recordAttempt(next.ref, now.UTC())
 	}
-	s.report() // it serves already; a slow disk need not hold the news up
+	s.report() // first, so that a slow disk does not delay the report
 	s.saveLedger()
 }

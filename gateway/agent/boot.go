@@ -9,11 +9,11 @@ import (
 // boot starts the first worker without a manager. It tries the last good
 // configuration, the one before it, and then the node's own file.
 func (s *supervisor) boot(ctx context.Context) error {
-	direct, replaced, err := s.runner.takeOver(ctx, s.own.raw)
+	inherited, replaced, err := s.runner.takeOver(ctx, s.own.raw)
 	if err != nil {
 		return err
 	}
-	s.worker = direct
+	s.worker = inherited
 	var errs []error
 	for _, ref := range s.ledger.bootOrder() {
 		c, err := s.load(ref)
@@ -48,7 +48,7 @@ func (s *supervisor) reread(ctx context.Context) {
 	file := s.a.opts.ConfigFile
 	own, renew, err := s.runner.reread(s.run)
 	switch {
-	case errors.Is(err, errSame):
+	case errors.Is(err, errUnchanged):
 		s.log.Info("the node's own file is as it was; nothing changes", "file", file)
 		return
 	case err != nil:
@@ -61,7 +61,7 @@ func (s *supervisor) reread(ctx context.Context) {
 	if c.ref.Number == 0 {
 		c = s.own
 	} else if !renew {
-		s.runner.keepOwn(own)
+		s.runner.saveOwn(own)
 		s.log.Warn("the configuration file was changed by hand while a revision runs; it was put back, and the change is the node's own file for the time without a revision",
 			"file", file, "revision", c.ref.Number)
 		return
@@ -71,7 +71,7 @@ func (s *supervisor) reread(ctx context.Context) {
 		s.log.Error("the node's own file cannot be run; the one read before goes on", "file", file, "err", err)
 		return
 	}
-	s.runner.keepOwn(own)
+	s.runner.saveOwn(own)
 	s.refused = refusal{}
 	s.log.Info("the node's own file was read again", "file", file, "note", "a changed @cluster block counts from the next start of the agent")
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
 )
 
-// needsBootstrap reports whether the node is new and should ask its peers. It takes
-// one configuration from them in a run; everything after that is up to a manager.
+// needsBootstrap reports whether the node is new and should ask its peers. It accepts
+// only one configuration from them in each run. Later ones must come from a manager.
 func (a *Agent) needsBootstrap() bool {
 	applied := a.reporter.get().Applied
 	return len(a.opts.BootstrapPeers) > 0 && a.plan.Load() == nil && a.fromPeer.Load() == nil && applied != nil && applied.Number == 0

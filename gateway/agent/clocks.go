@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
-// processClocks counts from now on, as if the machine had just started: time
-// between two processes is then known from the wall clock alone.
+// processClocks returns clocks whose uptime starts now. Only the wall clock then
+// measures the time between two runs of the agent.
 func processClocks() func() licensing.Clocks {
 	start, boot := time.Now(), "process-"+rand.Text()
 	return func() licensing.Clocks {

@@ -10,9 +10,9 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
-// machineClocks reads the wall clock and the time since the machine started,
-// which goes on over restarts of the agent and while the machine is suspended.
-// Where the kernel does not tell them, the process's own clock must do.
+// machineClocks returns the wall clock and the machine's uptime, which continues across
+// agent restarts and suspends. It falls back to processClocks if the kernel provides no
+// uptime.
 func machineClocks() func() licensing.Clocks {
 	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	boot := strings.TrimSpace(string(b))

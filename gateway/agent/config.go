@@ -23,5 +23,5 @@ type prepared struct {
 
 	applied time.Time
 	crashes []time.Time // of workers that ran it
-	served  served
+	streak  probeStreak
 }

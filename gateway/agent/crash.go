@@ -9,14 +9,14 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// revive starts a worker with the current configuration after the last one died.
-func (s *supervisor) revive(ctx context.Context) {
+// restartAfterCrash starts a worker with the current configuration after the last one died.
+func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	run := s.run
 	err := s.respawn(ctx)
 	if err == nil {
 		s.log.Info("the worker is back", "worker_pid", s.worker.PID, "revision", run.ref.Number)
 		if s.ledger.Applied == nil || s.ledger.Applied.RevisionRef != run.ref {
-			s.ledger.apply(run.ref, time.Now().UTC()) // it fell back to this
+			s.ledger.recordApplied(run.ref, time.Now().UTC()) // it fell back to this
 			s.saveLedger()
 		}
 		return
@@ -26,18 +26,18 @@ func (s *supervisor) revive(ctx context.Context) {
 	}
 	s.log.Error("the worker could not be started again", "err", err)
 	run.crashes = append(run.crashes, time.Now())
-	if killsWorker(run.crashes, run.applied, time.Now()) {
+	if crashLooping(run.crashes, run.applied, time.Now()) {
 		s.fallBack(err)
 		return
 	}
 	s.startAt = time.Now().Add(max(restartDelay(run.crashes, time.Now()), retryBase))
 }
 
-// crashed handles the unexpected end of the worker.
-func (s *supervisor) crashed() {
+// handleCrash handles the unexpected end of the worker.
+func (s *supervisor) handleCrash() {
 	now := time.Now()
 	cause := s.worker.Cause()
-	if p := s.runner.patience(); p > 0 && s.unhealthy >= p {
+	if p := s.runner.failureThreshold(); p > 0 && s.unhealthy >= p {
 		cause = fmt.Errorf("it was ended because it did not answer at its health address %d times in a row", s.unhealthy)
 	}
 	s.unhealthy = 0
@@ -47,29 +47,28 @@ func (s *supervisor) crashed() {
 	s.log.Error("the worker died; starting another", "worker_pid", s.worker.PID, "revision", s.run.ref.Number, "err", cause)
 	s.a.metric("binnacle_agent_worker_crashes_total").Inc()
 	s.worker.Release()
-	innocent := s.killed == s.worker
+	whileApplying := s.killed == s.worker
 	s.worker, s.killed = nil, nil
-	s.run.served = served{}
-	if innocent {
+	s.run.streak = probeStreak{}
+	if whileApplying {
 		s.startAt = now
 		return
 	}
 	s.run.crashes = append(s.run.crashes, now)
-	if killsWorker(s.run.crashes, s.run.applied, now) {
+	if crashLooping(s.run.crashes, s.run.applied, now) {
 		s.fallBack(cause)
 		return
 	}
 	s.startAt = now.Add(restartDelay(s.run.crashes, now))
 }
 
-// fallBack leaves a configuration that kills workers for the last one that
-// served, or, failing that, the node's own file. The worker is started by the
-// next revive.
+// fallBack replaces a configuration that crashes workers with the last good one, or with
+// the node's own file. The next reconcile starts the worker.
 func (s *supervisor) fallBack(cause error) {
 	bad := s.run
 	s.ledger.Unproven = nil
 	s.ledger.dropLastGood(bad.ref)
-	s.ledger.refuse(bad.ref, time.Now().UTC(), api.WorkerDied+", which was taken back: "+cause.Error())
+	s.ledger.recordRefusal(bad.ref, time.Now().UTC(), api.WorkerDied+", which was taken back: "+cause.Error())
 	if p := s.a.plan.Load(); p != nil {
 		s.refused = refusal{ref: bad.ref, epoch: p.Epoch, serial: p.Serial}
 	}

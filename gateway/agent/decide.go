@@ -6,17 +6,17 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// verdict on a plan that came in.
-type verdict int
+// planOrder is the result of comparing a received plan with the current one.
+type planOrder int
 
 const (
-	planNew   verdict = iota // act on it
-	planSame                 // no change
-	planOlder                // refused: a manager that is behind, or an attack
+	planNew   planOrder = iota // act on it
+	planSame                   // no change
+	planOlder                  // refused: a manager that is behind, or an attack
 )
 
-// judgePlan compares a plan with the one held, nil for none.
-func judgePlan(held *api.Plan, got api.Plan) verdict {
+// comparePlans compares a plan with the one held, nil for none.
+func comparePlans(held *api.Plan, got api.Plan) planOrder {
 	switch {
 	case held == nil || got.Newer(*held):
 		return planNew
@@ -26,7 +26,7 @@ func judgePlan(held *api.Plan, got api.Plan) verdict {
 	return planSame
 }
 
-// What counts as a configuration that kills its worker.
+// Thresholds for detecting a crash loop.
 const (
 	crashesAfterApply = 2
 	crashAfterApply   = 60 * time.Second
@@ -34,12 +34,10 @@ const (
 	crashWindow       = 10 * time.Minute
 )
 
-// killsWorker decides whether a configuration must be left after its worker
-// died: crashes are the times at which it did while this configuration ran,
-// applied is when it was brought to serve.
-//
-// Source: DESIGN "Agent and worker".
-func killsWorker(crashes []time.Time, applied, now time.Time) bool {
+// crashLooping reports whether a configuration crashes its worker so often that the node
+// must fall back. crashes holds the times of its crashes, and applied the time when it
+// began to serve.
+func crashLooping(crashes []time.Time, applied, now time.Time) bool {
 	fresh, recent := 0, 0
 	for _, c := range crashes {
 		if c.Sub(applied) <= crashAfterApply {
@@ -67,21 +65,18 @@ func restartDelay(crashes []time.Time, now time.Time) time.Duration {
 	return min(500*time.Millisecond<<min(recent-2, 10), 10*time.Second)
 }
 
-// Periods of retries towards a manager.
+// Backoff for requests to a manager.
 const (
 	retryBase = 250 * time.Millisecond
-	// retryCap bounds both parts of a delay, so that a node is back within some
-	// thirty seconds of its manager's return, nearly all within fifteen. With
-	// half of it off at most, the nodes of a cluster come back at less than three
-	// times the rate of their polls at rest.
+	// retryCap bounds both the backoff and the phase. So nearly all nodes reconnect within
+	// 15 seconds of a manager's return, and all within about 30. With jitter, they retry
+	// at less than three times their normal polling rate.
 	retryCap = 15 * time.Second
 )
 
-// retryDelay is the pause before attempt n (0 is the first retry) towards a
-// manager that failed. It doubles to retryCap; rnd, from [0, 1), takes up to
-// half of it off, after the cap, so that the cap does not line nodes up. The
-// first retry also waits for the node's phase: all nodes see a manager go away
-// in the same moment, and must not come back in one.
+// retryDelay returns the backoff before retry n, counted from 0. It doubles up to
+// retryCap. rnd, in [0, 1), then subtracts up to half as jitter. The first retry also
+// waits for the node's phase, because all nodes notice an outage at the same moment.
 func retryDelay(n int, phase time.Duration, rnd float64) time.Duration {
 	d := min(retryBase<<min(n, 20), retryCap)
 	d -= time.Duration(rnd * float64(d) / 2)
@@ -91,14 +86,14 @@ func retryDelay(n int, phase time.Duration, rnd float64) time.Duration {
 	return d
 }
 
-// served tracks whether a configuration has served long enough to become last good.
-type served struct {
-	since time.Time // of the unbroken row of good probes; zero before the first
+// probeStreak tracks whether a configuration has served long enough to become last good.
+type probeStreak struct {
+	since time.Time // start of the current streak of good probes, or zero
 }
 
-// probe takes the outcome of one probe and reports whether the row has lasted
-// for need.
-func (s *served) probe(ok bool, now time.Time, need time.Duration) bool {
+// record adds the outcome of one probe, and reports whether the streak has lasted for
+// need.
+func (s *probeStreak) record(ok bool, now time.Time, need time.Duration) bool {
 	if !ok {
 		s.since = time.Time{}
 		return false

@@ -13,11 +13,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-func TestJudgePlan(t *testing.T) {
-	f := func(held *api.Plan, epoch, serial uint64, want verdict) {
+func TestComparePlans(t *testing.T) {
+	f := func(held *api.Plan, epoch, serial uint64, want planOrder) {
 		t.Helper()
-		if got := judgePlan(held, api.Plan{Epoch: epoch, Serial: serial}); got != want {
-			t.Errorf("judgePlan(%+v, %d.%d): got %v; want %v", held, epoch, serial, got, want)
+		if got := comparePlans(held, api.Plan{Epoch: epoch, Serial: serial}); got != want {
+			t.Errorf("comparePlans(%+v, %d.%d): got %v; want %v", held, epoch, serial, got, want)
 		}
 	}
 	f(nil, 1, 0, planNew)
@@ -29,7 +29,7 @@ func TestJudgePlan(t *testing.T) {
 	f(held, 3, 1, planNew) // restored from a backup
 }
 
-func TestKillsWorker(t *testing.T) {
+func TestCrashLooping(t *testing.T) {
 	t0 := time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 	f := func(name string, want bool, crashes ...time.Duration) {
 		t.Helper()
@@ -37,8 +37,8 @@ func TestKillsWorker(t *testing.T) {
 		for _, c := range crashes {
 			at = append(at, t0.Add(c))
 		}
-		if got := killsWorker(at, t0, at[len(at)-1]); got != want {
-			t.Errorf("%s: killsWorker(%v after the apply): got %v; want %v", name, crashes, got, want)
+		if got := crashLooping(at, t0, at[len(at)-1]); got != want {
+			t.Errorf("%s: crashLooping(%v after the apply): got %v; want %v", name, crashes, got, want)
 		}
 	}
 	f("one crash at once", false, time.Second)
@@ -100,14 +100,14 @@ func TestReturnAfterOutage(t *testing.T) {
 	const nodes, outage = 10_000, 10 * time.Minute
 	rnd := rand.New(rand.NewPCG(7, 7))
 	perSecond := map[time.Duration]int{}
-	back := time.Duration(0)
+	replacer := time.Duration(0)
 	for i := range nodes {
 		phase := time.Duration(i) * pollWait / nodes
 		at := time.Duration(0)
 		for n := 0; at < outage; n++ {
 			at += retryDelay(n, phase, rnd.Float64())
 		}
-		back = max(back, at-outage)
+		replacer = max(replacer, at-outage)
 		for ; at < outage+4*pollWait; at += pollWait { // each poll is answered 304
 			perSecond[(at-outage).Truncate(time.Second)]++
 		}
@@ -117,7 +117,7 @@ func TestReturnAfterOutage(t *testing.T) {
 		peak = max(peak, n)
 	}
 	rest := float64(nodes) / pollWait.Seconds()
-	t.Logf("all are back after %v; at most %d come in a second, %.2f times the %.0f of polls at rest", back, peak, float64(peak)/rest, rest)
+	t.Logf("all are back after %v; at most %d come in a second, %.2f times the %.0f of polls at rest", replacer, peak, float64(peak)/rest, rest)
 	if float64(peak) > 3*rest {
 		t.Errorf("%d polls in one second; want at most 3 times %.0f", peak, rest)
 	}
@@ -125,11 +125,11 @@ func TestReturnAfterOutage(t *testing.T) {
 
 func TestServedNeedsAnUnbrokenRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s served
+		var s probeStreak
 		for i := range 25 {
 			ok := i != 5
 			want := i == 16 || i > 16 // ten seconds after the probe at 6
-			if got := s.probe(ok, time.Now(), 10*time.Second); got != want {
+			if got := s.record(ok, time.Now(), 10*time.Second); got != want {
 				t.Errorf("probe %d: got %v; want %v", i, got, want)
 			}
 			time.Sleep(time.Second)
@@ -158,23 +158,23 @@ func TestLedger(t *testing.T) {
 		}
 	}
 	f("new node", 0)
-	l.good(own, now)
+	l.recordGood(own, now)
 	f("its own file served", 0)
-	l.good(ref(1), now)
+	l.recordGood(ref(1), now)
 	f("revision 1 served", 1, 0)
-	l.good(ref(2), now)
+	l.recordGood(ref(2), now)
 	f("revision 2 served", 2, 1, 0)
-	l.good(ref(3), now)
+	l.recordGood(ref(3), now)
 	f("two are kept", 3, 2, 0)
-	if l.good(ref(3), now) {
+	if l.recordGood(ref(3), now) {
 		t.Error("revision 3 again: got news")
 	}
 	l.dropLastGood(ref(3))
 	f("revision 3 crashed", 2, 0)
-	l.good(ref(3), now)
-	l.good(ref(2), now)
+	l.recordGood(ref(3), now)
+	l.recordGood(ref(2), now)
 	f("rolled back", 2, 3, 0)
-	l.good(own, now)
+	l.recordGood(own, now)
 	f("back to the own file", 0)
 }
 
@@ -189,15 +189,15 @@ func TestKillsNode(t *testing.T) {
 		}
 	}
 	f("never started", false)
-	l.start(ref, p)
+	l.recordStart(ref, p)
 	f("started once", false)
-	l.start(ref, p)
+	l.recordStart(ref, p)
 	f("started twice without a clean stop between", true)
 	p.Serial++
 	f("a new plan", false)
-	l.start(ref, p)
+	l.recordStart(ref, p)
 	f("started once under it", false)
-	l.start(ref, p)
-	l.good(ref, time.Now())
+	l.recordStart(ref, p)
+	l.recordGood(ref, time.Now())
 	f("served", false)
 }

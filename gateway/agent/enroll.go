@@ -16,9 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Pauses between tries to enroll after a refusal, as opposed to a manager that
-// does not answer: a freed seat or a new token should not wait for long, and a
-// wrong token must not knock all day.
+// Backoff after a manager refuses an enrollment. It is short enough to notice a free
+// seat or a new token soon, and long enough to limit the load from a wrong token.
 const (
 	refusedBase = 5 * time.Second
 	refusedCap  = 30 * time.Second
@@ -53,7 +52,7 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 			}
 		}
 		a.setJoin(joinWaiting, err.Error())
-		// The same news again and again is for the debug log.
+		// Repeated errors go to the debug log.
 		if err.Error() != last {
 			a.log.Warn("not a member of the cluster yet; serving standalone and asking again", "err", err)
 			last = err.Error()
@@ -81,8 +80,8 @@ func (a *Agent) stillKnown(ctx context.Context, id *identity) bool {
 	return err == nil
 }
 
-// enrollOnce tries each manager once and returns the first answer; of several
-// failures it returns a refusal rather than silence.
+// enrollOnce tries each manager once and returns the first success. If all fail, it
+// prefers a refusal to a connection error.
 func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identity, api.EnrollResponse, error) {
 	tok, err := a.token()
 	if err != nil {
@@ -104,7 +103,7 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identi
 		if err == nil {
 			return id, resp, nil
 		}
-		if failed == nil || merit(err) > merit(failed) {
+		if failed == nil || outcomeRank(err) > outcomeRank(failed) {
 			failed = err
 		}
 	}
@@ -129,8 +128,8 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 	return id, resp, a.state.saveIdentity(id)
 }
 
-// token reads the join token, again at each try: it may be put in place, or
-// replaced, while the node runs.
+// token reads the join token. It is not cached, because the file may appear or change
+// while the node runs.
 func (a *Agent) token() (membership.JoinToken, error) {
 	b, err := os.ReadFile(a.opts.TokenFile)
 	if err != nil {
@@ -143,8 +142,8 @@ func (a *Agent) token() (membership.JoinToken, error) {
 	return tok, nil
 }
 
-// renew asks for a new certificate once a third of its life is gone. A failure
-// costs nothing: an expired certificate of a registered key can be renewed.
+// renew asks for a new certificate once a third of its lifetime has passed. A failure is
+// harmless, because even an expired certificate of a registered key can be renewed.
 func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*identity, error) {
 	csr, err := pki.NewCSR(id.key)
 	if err != nil {
@@ -172,7 +171,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 // it was forgotten, and a valid token enrolls it again.
 func forgotten(err error) bool { return api.RefusedWith(err) == http.StatusUnauthorized }
 
-// sleep waits for d or ctx, whose end is the error.
+// sleep waits for d, or returns the error of ctx if that ends first.
 func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

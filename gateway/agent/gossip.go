@@ -21,7 +21,7 @@ type gossiper struct {
 
 	mu      sync.Mutex // guards what follows
 	session *gossip.Gossip
-	status  api.Status // the newest, to be told
+	status  api.Status // the newest
 	ended   bool       // the node stops: no further session
 }
 
@@ -51,7 +51,7 @@ func (g *gossiper) keyID() string {
 	return g.session.KeyID()
 }
 
-// members lists the others, nil without gossip.
+// members returns the other members, or nil without gossip.
 func (g *gossiper) members() []gossip.Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -61,8 +61,8 @@ func (g *gossiper) members() []gossip.Member {
 	return g.session.Members()
 }
 
-// run keeps the gossip in step with plan and status until ctx ends. It does not
-// leave: that is for the end of the shutdown.
+// run keeps the gossip in step with plan and status until ctx ends. The session stays
+// open until the end of the shutdown.
 func (g *gossiper) run(ctx context.Context) {
 	if g.off() {
 		return
@@ -106,7 +106,7 @@ func (g *gossiper) reconcile(ctx context.Context) error {
 			g.end(true, false)
 			g.a.supervisor.wakeUp() // the status says so
 		}
-		return nil // back with a lease, in a new session
+		return nil // a new lease starts a new session
 	}
 	if session == nil {
 		session, err := gossip.Start(ctx, gossip.Options{
@@ -126,7 +126,7 @@ func (g *gossiper) reconcile(ctx context.Context) error {
 			g.session = session
 		}
 		g.mu.Unlock()
-		if stale { // ended, or became another node, or lost its lease meanwhile
+		if stale { // the node stopped, enrolled anew or lost its lease meanwhile
 			return session.Close()
 		}
 		g.a.supervisor.wakeUp() // the status names the key and the address
@@ -191,5 +191,5 @@ func (g *gossiper) end(leave, final bool) {
 	}
 }
 
-// gossipLeaveTimeout bounds the good-bye.
+// gossipLeaveTimeout bounds the announcement that the node leaves.
 const gossipLeaveTimeout = 3 * time.Second

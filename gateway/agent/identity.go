@@ -67,14 +67,14 @@ func newIdentity(s savedIdentity, key ed25519.PrivateKey) (*identity, error) {
 	return id, nil
 }
 
-// checkNodeID keeps an id usable in paths and labels, whoever made it.
+// checkNodeID checks that an id is safe to use in paths and labels.
 func checkNodeID(id binnacle.NodeID) error { return binnacle.CheckName("node id", string(id)) }
 
 func (id *identity) keyFingerprint() string {
 	return pki.KeyFingerprint(id.key.Public().(ed25519.PublicKey))
 }
 
-// renewed returns id with what a renewal gave.
+// renewed returns a copy of id with the renewed certificates.
 func (id *identity) renewed(r api.RenewResponse) (*identity, error) {
 	s := id.savedIdentity
 	s.Certificate = r.Certificate
@@ -87,8 +87,8 @@ func (id *identity) renewed(r api.RenewResponse) (*identity, error) {
 	return newIdentity(s, id.key)
 }
 
-// loadKey returns the node's key, making it at the first start. It is kept
-// apart from the rest, so that a node that lost the rest gets its id back.
+// loadKey returns the node's key, and creates it at the first start. It has its own
+// file, so that a node that loses its identity file gets the same id back.
 func (s *stateDir) loadKey() (ed25519.PrivateKey, error) {
 	b, err := s.Load(fileKey)
 	if err == nil {
@@ -141,8 +141,8 @@ func (s *stateDir) saveIdentity(id *identity) error {
 	return s.saveJSON(fileIdentity, id.savedIdentity) // twice, see saveTwice
 }
 
-// transport returns a connection pool with tc, speaking HTTP/1.1: a long poll,
-// a report and an export are three connections, none behind the other.
+// transport returns an HTTP/1.1 transport. Polls, reports and exports use separate
+// connections, so none blocks another.
 func transport(tc *tls.Config) *http.Transport {
 	return &http.Transport{
 		TLSClientConfig:        tc,
@@ -152,6 +152,6 @@ func transport(tc *tls.Config) *http.Transport {
 		IdleConnTimeout:        2 * time.Minute,
 		ExpectContinueTimeout:  time.Second,
 		MaxResponseHeaderBytes: 64 << 10,
-		// No Proxy: the manager's address is meant as it is written.
+		// Proxy is unset, because managers are dialed directly.
 	}
 }

@@ -29,12 +29,12 @@ type launcher struct {
 	drainDelay    time.Duration
 	logFormat     string
 	logLevel      string
-	leave         func(api.RevisionRef) *control.Leave
+	permissions   func(api.RevisionRef) *control.Leave
 }
 
 const (
-	// readyTime is how long a new process may take to answer on its socket.
-	readyTime = 15 * time.Second
+	// readyTimeout is how long a new process may take to answer on its socket.
+	readyTimeout = 15 * time.Second
 	// maxCrashText is how much of a panic's text is reported.
 	maxCrashText = 2 << 10
 )
@@ -101,11 +101,11 @@ func (l *launcher) launch(ctx context.Context, listeners []net.Listener, interva
 		return nil, fmt.Errorf("start a worker (%s): %w", l.command[0], err)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, readyTime)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	client, err := control.Dial(ctx, l.state.dir, sock)
 	if err == nil {
-		p.Conductor = workerConductor{client, l.leave}
+		p.Conductor = workerConductor{client, l.permissions}
 		var st control.WorkerStatus
 		if err = client.Call(ctx, control.MethodStatus, nil, &st); err == nil {
 			l.log.Info("worker started", "worker_pid", p.PID, "instance", p.Instance)
@@ -154,22 +154,22 @@ func readCrash(path string) string {
 	if len(b) > maxCrashText {
 		b = b[:maxCrashText]
 		if i := bytes.LastIndexByte(b, '\n'); i >= 0 {
-			b = b[:i] // half a line may be half a secret, which nobody would know
+			b = b[:i] // the redactor would not recognize half a secret
 		}
 	}
 	return string(bytes.TrimSpace(bytes.ToValidUTF8(b, []byte("?"))))
 }
 
-// workerConductor directs a worker.
+// workerConductor controls a worker through its control socket.
 type workerConductor struct {
-	client *control.Client
-	leave  func(api.RevisionRef) *control.Leave // nil leaves everything free
+	client      *control.Client
+	permissions func(api.RevisionRef) *control.Leave // nil permits everything
 }
 
 func (c workerConductor) Apply(ctx context.Context, ref api.RevisionRef, effective []byte) error {
 	a := control.Apply{Ref: ref, Config: effective}
-	if c.leave != nil {
-		a.Leave = c.leave(ref)
+	if c.permissions != nil {
+		a.Leave = c.permissions(ref)
 	}
 	return c.client.Call(ctx, control.MethodApply, a, nil)
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
-// VerifyLease checks a lease for one node; licensing.VerifyLease is what it
-// must do.
+// VerifyLease checks a lease for one node. It must behave like licensing.VerifyLease.
 type VerifyLease func(token string, clusterKey ed25519.PublicKey, cluster binnacle.ClusterID, id binnacle.NodeID, keyFingerprint string) (licensing.Lease, error)
 
 // leaseHolder holds the newest verified lease, counts its remaining time, and notifies
@@ -29,17 +28,17 @@ type leaseHolder struct {
 	clocks func() licensing.Clocks
 	log    *slog.Logger
 	falls  *metrics.Counter
-	// changed is called, in no lock, when the standing has become another.
+	// changed is called without locks held when the standing changes.
 	changed func()
-	kick    chan struct{} // wakes run: a lease was taken or dropped
+	kick    chan struct{} // wakes run: a lease was accepted
 
 	mu     sync.Mutex // guards what follows
 	token  string
 	lease  *licensing.Lease
 	tenure licensing.Tenure
-	known  licensing.Standing // that was told last
+	known  licensing.Standing // as of the last notification
 	since  time.Time          // of known.State
-	fail   string             // why the last one was refused
+	fail   string             // why the last lease was refused
 }
 
 // savedLease is the lease file. A lease is worthless without the record of its used
@@ -73,7 +72,7 @@ func newLeaseHolder(state *stateDir, verify VerifyLease, set *metrics.Set, log *
 	return l
 }
 
-// standing says what the node may do by its lease now.
+// standing returns what the lease currently allows.
 func (l *leaseHolder) standing() licensing.Standing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,11 +87,11 @@ func (l *leaseHolder) standingLocked() licensing.Standing {
 // configurations and orders.
 func (l *leaseHolder) member() bool { return l.standing().Member() }
 
-// limit is the fallback rate that the worker is held to; nil is none.
+// limit returns the worker's fallback rate, or nil if it is unlimited.
 func (l *leaseHolder) limit() *float64 { return l.standing().Limit }
 
-// load takes up the lease of an earlier run. Whatever is wrong with the file:
-// the node is under the fallback rate until the next poll brings a lease.
+// load restores the stored lease. If the file is unusable, the fallback rate applies
+// until a poll brings a lease.
 func (l *leaseHolder) load(id *identity) {
 	var s savedLease
 	if err := l.state.loadJSON(fileLease, &s); err != nil {
@@ -144,7 +143,7 @@ func (l *leaseHolder) acceptLocked(token string, id *identity, epoch uint64) {
 	}
 	lease, err := l.check(token, id)
 	if err == nil && l.lease != nil && l.lease.ID == lease.ID && l.standingLocked().Member() {
-		return // the same once more
+		return // already held
 	}
 	held := l.standingLocked()
 	if err == nil {
@@ -265,7 +264,7 @@ func (l *leaseHolder) expires() time.Time {
 	return l.lease.Expires
 }
 
-// epoch is the newest that the node knows from its plan.
+// epoch returns the epoch of the current plan, or 0.
 func (a *Agent) epoch() uint64 {
 	if p := a.plan.Load(); p != nil {
 		return p.Epoch
@@ -289,6 +288,6 @@ func (l *leaseHolder) note() LeaseNote {
 		n.LeaseInfo = &api.LeaseInfo{Issued: l.lease.Issued, Expires: l.lease.Expires}
 		n.Plan, n.Features = l.lease.Plan, l.lease.Features
 	}
-	n.Note = noteOf(s)
+	n.Note = describeStanding(s)
 	return n
 }

@@ -11,8 +11,8 @@ import (
 // LeaseNote describes the node's lease.
 type LeaseNote struct {
 	*api.LeaseInfo
-	// State is none, valid, warning, fallen or restored, Since when it began
-	// (or the agent).
+	// State is none, valid, warning, fallen or restored. Since is when that state began,
+	// or when the agent started.
 	State string    `json:"state"`
 	Since time.Time `json:"since"`
 	// Left is what is left of the lease, in seconds.
@@ -21,14 +21,14 @@ type LeaseNote struct {
 	Features []string `json:"features,omitempty"`
 	// Limit is the fallback rate in force, in requests per second; null is none.
 	Limit *float64 `json:"limit"`
-	// Note says what follows from it.
+	// Note explains the consequences.
 	Note string `json:"note"`
 	// Refused says why the newest lease offered was not taken.
 	Refused string `json:"refused,omitempty"`
 }
 
-// noteOf says what a standing means, in one sentence.
-func noteOf(s licensing.Standing) string {
+// describeStanding says what a standing means, in one sentence.
+func describeStanding(s licensing.Standing) string {
 	switch s.State {
 	case licensing.LeaseNone:
 		return "no lease held: the free limits apply, " + rateText(s.Limit) + ", until a manager gives one"
@@ -49,7 +49,7 @@ func rateText(limit *float64) string {
 	return fmt.Sprintf("%g requests per second at most", *limit)
 }
 
-// daysText writes a time as people count it.
+// daysText formats a duration for people.
 func daysText(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= 2*day {

@@ -15,33 +15,32 @@ type ledger struct {
 	LastGood []api.LedgerEntry `json:"last_good,omitempty"`
 	// RestartDone is the id of the last restart order carried out.
 	RestartDone string `json:"restart_done,omitempty"`
-	// Unproven is what runs without having served long enough to be a last
-	// good one; it outlives the agent, which may die with its worker.
+	// Unproven is the running revision until it becomes last good. It is stored because
+	// the revision may kill the agent along with its worker.
 	Unproven *unproven `json:"unproven,omitempty"`
 	// StoppedFor is a revision for which a working program was stopped, and which
 	// then did not serve. Another try would cost traffic again.
 	StoppedFor *api.PlanRevision `json:"stopped_for,omitempty"`
 }
 
-// stoppedFor reports whether a try of what p wants would only stop a working program
-// again. Somebody has to order the revision again.
+// stoppedFor reports whether the revision of p has already interrupted a working program
+// and failed. It is retried only if an operator orders it again.
 func (l *ledger) stoppedFor(p api.Plan) bool {
 	return l.StoppedFor != nil && p.Revision != nil && l.StoppedFor.RevisionRef == p.Revision.RevisionRef && l.StoppedFor.Since.Equal(p.Revision.Since)
 }
 
-// unproven counts how often the node started on a configuration that has never
-// served for long. A clean stop counts as nothing.
+// unproven counts how often the node started on a configuration that has never served
+// for long. A clean stop resets the count.
 type unproven struct {
 	api.RevisionRef
-	// Epoch and Serial are of the plan that wanted it: a newer plan may try
-	// again.
+	// Epoch and Serial identify the plan that asked for it. A newer plan resets the count.
 	Epoch  uint64 `json:"epoch"`
 	Serial uint64 `json:"serial"`
 	Starts int    `json:"starts"`
 }
 
-// start notes that the node begins to run ref under the plan p.
-func (l *ledger) start(ref api.RevisionRef, p api.Plan) {
+// recordStart counts a start of ref under the plan p.
+func (l *ledger) recordStart(ref api.RevisionRef, p api.Plan) {
 	u := unproven{RevisionRef: ref, Epoch: p.Epoch, Serial: p.Serial, Starts: 1}
 	if o := l.Unproven; o != nil && o.RevisionRef == ref && o.Epoch == p.Epoch && o.Serial == p.Serial {
 		u.Starts = o.Starts + 1
@@ -56,28 +55,28 @@ func (l *ledger) killsNode(ref api.RevisionRef, p api.Plan) bool {
 	return u != nil && u.RevisionRef == ref && u.Epoch == p.Epoch && u.Serial == p.Serial && u.Starts >= crashesAfterApply
 }
 
-// keptGood is how many configurations that served are kept: one to go back to,
-// and one more should that one turn out to crash.
+// keptGood is the number of last good configurations to keep: a fallback, and a spare in
+// case that one crashes too.
 const keptGood = 2
 
-// attempt notes that ref is being tried.
-func (l *ledger) attempt(ref api.RevisionRef, at time.Time) {
+// recordAttempt records that ref is being tried.
+func (l *ledger) recordAttempt(ref api.RevisionRef, at time.Time) {
 	l.Attempted = &api.LedgerEntry{RevisionRef: ref, Time: at}
 }
 
-// refuse notes why ref did not come to serve, or did not go on to.
-func (l *ledger) refuse(ref api.RevisionRef, at time.Time, why string) {
+// recordRefusal records why ref failed to start or stopped serving.
+func (l *ledger) recordRefusal(ref api.RevisionRef, at time.Time, why string) {
 	l.Attempted = &api.LedgerEntry{RevisionRef: ref, Time: at, Error: why}
 }
 
-// apply notes that ref serves.
-func (l *ledger) apply(ref api.RevisionRef, at time.Time) {
+// recordApplied records that ref serves.
+func (l *ledger) recordApplied(ref api.RevisionRef, at time.Time) {
 	l.Applied = &api.LedgerEntry{RevisionRef: ref, Time: at}
 }
 
-// good records ref as the last good configuration, and reports whether that is a
+// recordGood records ref as the last good configuration, and reports whether that is a
 // change.
-func (l *ledger) good(ref api.RevisionRef, at time.Time) bool {
+func (l *ledger) recordGood(ref api.RevisionRef, at time.Time) bool {
 	l.Unproven = nil
 	if len(l.LastGood) > 0 && l.LastGood[0].RevisionRef == ref {
 		return false
@@ -112,9 +111,8 @@ func (l *ledger) lastGood() *api.LedgerEntry {
 	return &e
 }
 
-// bootOrder lists what to try at a start and after a fall-back: what served
-// last, what served before it, and the node's own file, each once. A zero ref
-// stands for the own file.
+// bootOrder lists the configurations to try at a start or a fallback: the last good
+// ones, newest first, and then the node's own file as a zero ref.
 func (l *ledger) bootOrder() []api.RevisionRef {
 	var order []api.RevisionRef
 	for _, e := range l.LastGood {

@@ -49,7 +49,7 @@ func leftBehind(ctx context.Context, s *stateDir, r *relay.Relay, known []*proce
 			continue
 		}
 		p := process.LeftBehind(st.PID, instance, st.Started, false)
-		p.Conductor = workerConductor{client: c} // it is only to drain
+		p.Conductor = workerConductor{client: c} // needs no permissions, because it only drains
 		if addr, ok := strings.CutPrefix(st.Relay, "http://"); ok {
 			if p.Relay, err = r.Open(addr, nil); err != nil {
 				log.Warn("the telemetry of a worker of an earlier agent is lost, as another program has its port", "worker_pid", p.PID, "err", err)
@@ -67,9 +67,9 @@ func leftBehind(ctx context.Context, s *stateDir, r *relay.Relay, known []*proce
 	return found
 }
 
-// adopt takes copies of the listening sockets of workers that were left behind,
+// copyListeners returns copies of the listening sockets of workers that were left behind,
 // so that none of the connections waiting in them is lost.
-func adopt(ctx context.Context, p *process.Process) ([]net.Listener, error) {
+func copyListeners(ctx context.Context, p *process.Process) ([]net.Listener, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	c, ok := p.Conductor.(workerConductor)

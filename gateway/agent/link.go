@@ -18,14 +18,15 @@ const (
 	// to a report or an export. It detects a paused process, whose kernel still
 	// answers keepalives. It outlasts the election of a leader.
 	answerTimeout = 8 * time.Second
-	// maxServerErrors in a row on one path make a node move. One may be back
-	// pressure; a manager with a full disk answers polls and refuses every export.
+	// maxServerErrors is the number of consecutive errors on one path after which a node
+	// changes managers. A single one may be back pressure. Paths count separately, because
+	// a manager with a full disk answers polls and refuses every export.
 	maxServerErrors = 3
 )
 
-// link is a node's use of one manager, from one move to the next. As a
-// RoundTripper it watches the requests that are not polls, since a held poll cannot
-// tell a silent manager from one without news.
+// link is the RoundTripper for the manager in use, until the node changes managers. It
+// detects failures from reports and exports, because a long poll cannot tell a silent
+// manager from an idle one.
 type link struct {
 	managers  *managers
 	addr      string
@@ -50,7 +51,7 @@ func (l *link) bind(ctx context.Context) (_ context.Context, release func()) {
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// RoundTrip sends req, and moves the node on if the manager fails it.
+// RoundTrip sends req, and switches to the next manager if this one fails.
 func (l *link) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, release := l.bind(req.Context())
 	// The time counts from the end of the request: a slow upload is not silence.
@@ -75,8 +76,8 @@ func (l *link) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// countServerErrors returns how many came in a row on path. Those of a manager
-// without quorum do not count: the node already looks for a better one.
+// countServerErrors returns the number of consecutive server errors on path. Errors of a
+// manager without quorum do not count: the node already looks for a better one.
 func (l *link) countServerErrors(path string, resp *http.Response) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,30 +18,28 @@ import (
 const (
 	// pollWait is how long the manager may hold an answer back.
 	pollWait = 30 * time.Second
-	// pollSlack is what network and manager may take beyond that before the
-	// connection counts as dead.
+	// pollSlack is the extra time allowed before the connection counts as dead.
 	pollSlack = 15 * time.Second
-	// pollSpacing bounds polls that are answered, or broken, without a wait.
+	// pollSpacing is the minimum interval between polls that bring no new plan.
 	pollSpacing = time.Second
 )
 
-// longPolls makes polls that last on the way to one manager. Proxies and load
-// balancers close connections on which nothing comes for a while, so the wait is
-// kept below that time.
+// longPolls sends long polls to one manager. It learns the idle timeout of any proxy on
+// the way, and keeps the wait below it.
 type longPolls struct {
-	path membership.Path
-	told time.Duration // the wait that was logged last
-	log  *slog.Logger
+	path   membership.Path
+	logged time.Duration // the wait that was logged last
+	log    *slog.Logger
 }
 
-// errPollBroken is returned for a poll that was held and then lost its connection.
-// It tells of no failure of the manager: the next poll can follow at once.
+// errPollBroken is returned for a poll that was held and then lost its connection. The
+// manager is not at fault, so the next poll can follow at once.
 var errPollBroken = errors.New("the connection of the poll was closed")
 
 // errSilent ends a request that nobody answers.
 var errSilent = errors.New("no answer came in time")
 
-// timedOut reports whether err stands for silence, not for a reset or a refusal.
+// timedOut reports whether err is a timeout, as opposed to a reset or a refusal.
 func timedOut(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Timeout() || errors.Is(err, errSilent) || errors.Is(err, context.DeadlineExceeded)
@@ -51,17 +49,17 @@ func timedOut(err error) bool {
 func (l *longPolls) ask(ctx context.Context, c *api.NodeClient, id binnacle.NodeID, p api.PlanPoll) (api.PlanAnswer, error) {
 	longest := cmp.Or(p.Wait, pollWait)
 	p.Wait = l.path.Wait(pollWait, time.Now())
-	if p.Wait < pollWait && (p.Wait-l.told).Abs() > pollSpacing {
+	if p.Wait < pollWait && (p.Wait-l.logged).Abs() > pollSpacing {
 		l.log.Info("something on the way to the manager closes idle connections; polls are shorter from now on", "manager", c.Addr(), "wait", p.Wait)
-		l.told = p.Wait
+		l.logged = p.Wait
 	}
 	p.Wait = min(p.Wait, longest)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silent := time.AfterFunc(p.Wait+pollSlack, func() { cancel(errSilent) })
 	defer silent.Stop()
-	// net/http asks again by itself when a connection that was used before breaks,
-	// so that one poll may be held several times.
+	// net/http retries when a reused connection breaks, so one poll may be held several
+	// times.
 	var began time.Time
 	ended := func(broken bool) (held time.Duration) {
 		now := time.Now()

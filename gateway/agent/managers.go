@@ -64,8 +64,8 @@ func newManagers(configured []string) *managers {
 	return &managers{configured: configured, ranked: distinct(configured)}
 }
 
-// learn takes the addresses of a plan. The manager in use stays in use.
-func (m *managers) learn(node binnacle.NodeID, planned []string) {
+// setPlanned ranks the managers of a new plan. The manager in use stays in use.
+func (m *managers) setPlanned(node binnacle.NodeID, planned []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ranked = rankManagers(node, planned, m.configured)
@@ -81,7 +81,7 @@ func (m *managers) ranking() []string {
 // several reports whether the node has another manager to move to.
 func (m *managers) several() bool { return len(m.ranking()) > 1 }
 
-// use makes all further requests over rt, which carries a new certificate.
+// use sends all further requests over rt, which carries a new certificate.
 func (m *managers) use(rt *http.Transport) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,7 +111,7 @@ func (m *managers) client() *api.NodeClient {
 	return api.NewNodeClient(l.addr, l)
 }
 
-// http is client for the relay, which builds its own requests.
+// http is like client, for the relay, which builds its own requests.
 func (m *managers) http() (http.RoundTripper, string) {
 	l := m.current()
 	if l == nil {
@@ -120,7 +120,8 @@ func (m *managers) http() (http.RoundTripper, string) {
 	return l, "https://" + l.addr
 }
 
-// clientOf returns a client of any manager. Its failures move nothing.
+// clientOf returns a client of any manager. Its failures do not change the manager in
+// use.
 func (m *managers) clientOf(addr string) *api.NodeClient {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -165,9 +166,9 @@ type reply struct {
 	err  error
 }
 
-// merit orders the outcomes of a request. A refusal of the node says more than a manager's own
-// trouble, and that says more than silence.
-func merit(err error) int {
+// outcomeRank ranks the outcomes of a request by how informative they are: success, a refusal,
+// a server error, and no answer.
+func outcomeRank(err error) int {
 	switch status := api.RefusedWith(err); {
 	case err == nil:
 		return 3
@@ -182,13 +183,13 @@ func merit(err error) int {
 // upToDate reports whether a manager answered and is not behind.
 func (r reply) upToDate() bool { return r.err == nil && !r.Behind }
 
-// headStart is how long a manager is asked alone before the next is asked as well.
-// It is what an address costs that drops packets. A shorter one would multiply the
+// headStart is how long a manager is asked alone before the next is asked as well. Each
+// address that drops packets costs that much time. A shorter one would multiply the
 // polls of a fleet whose managers are merely busy.
 const headStart = 2 * time.Second
 
-// bestReply asks addrs, of which there must be one, in order. It returns the first
-// reply that is up to date, or else the one with the most merit.
+// bestReply asks addrs in order; there must be at least one. It returns the first reply
+// that is up to date, or else the most informative one.
 //
 // Source: the staggered attempts of RFC 8305, section 5.
 func bestReply(ctx context.Context, addrs []string, ask func(context.Context, string) reply) reply {
@@ -211,7 +212,7 @@ func bestReply(ctx context.Context, addrs []string, ask func(context.Context, st
 			if r.upToDate() {
 				return r
 			}
-			if replied == 0 || merit(r.err) > merit(best.err) {
+			if replied == 0 || outcomeRank(r.err) > outcomeRank(best.err) {
 				best = r
 			}
 			replied++

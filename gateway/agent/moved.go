@@ -11,7 +11,7 @@ import (
 // Deprecated: use program.Options.
 type Program = program.Options
 
-// SignalNamed knows a signal by its name, with or without SIG.
+// SignalNamed looks up a signal by its name, with or without SIG.
 //
 // Deprecated: use program.SignalNamed.
 func SignalNamed(s string) (syscall.Signal, bool) { return program.SignalNamed(s) }

@@ -22,12 +22,12 @@ import (
 // members cannot reach each other.
 const GossipOff = "off"
 
-// Options say what an agent is to be. DefaultOptions has what is not asked
-// for; the others come from the @cluster block and the command line.
+// Options configure an agent. They come from DefaultOptions, the @cluster block and the
+// command line.
 type Options struct {
 	// ConfigFile is the node's own file, read at the start and on Reload.
 	ConfigFile string
-	// ReadFile reads it as JSON; nil takes it as it stands.
+	// ReadFile reads it as JSON; nil means os.ReadFile.
 	ReadFile func(path string) ([]byte, error)
 	// Managers are host:port of the node API of one manager group. The node
 	// enrolls there, and falls back to them when those of its plan do not answer.
@@ -40,8 +40,8 @@ type Options struct {
 	Name   string
 	Group  binnacle.Group
 	Labels map[string]string
-	// Advertise is host or host:port under which others reach this node; empty
-	// is found out.
+	// Advertise is host or host:port under which others reach this node; if empty, it is
+	// detected.
 	Advertise string
 	// StateDir holds identity, plan, lease and the last good configurations.
 	// No two agents may share it.
@@ -51,22 +51,23 @@ type Options struct {
 	// BootstrapListen is the bind address at which this node hands its group's
 	// configuration to new nodes while no manager answers. Empty is off.
 	BootstrapListen string
-	// BootstrapPeers are host:port of such nodes, for when this one is new.
+	// BootstrapPeers are host:port of such nodes. A new node asks them if no manager
+	// answers.
 	BootstrapPeers []string
 	// Allow says which environment variables and files revisions may use.
 	Allow krakendfile.AllowList
 	// LuaLibs lets revisions use the Lua functions that reach files and processes.
-	// Those that ran before a node could say so go on.
+	// Revisions that ran before this option existed are exempt.
 	LuaLibs bool
 
-	// Program, if not nil, is run and directed in the worker's place, and
-	// ConfigFile is its configuration, which the agent writes.
+	// Program, if not nil, is supervised instead of a worker, and ConfigFile is its
+	// configuration, which the agent writes.
 	Program *program.Options
 
-	// WorkerCommand starts a worker; what it must do is worker.Main.
+	// WorkerCommand starts a worker. The command must call worker.Main.
 	WorkerCommand []string
-	// DieWithParent ends workers with this process, whatever ends it. Without
-	// it a worker serves on and the next agent takes over its sockets.
+	// DieWithParent kills workers when this process ends for any reason. Otherwise a
+	// worker keeps serving, and the next agent takes over its sockets.
 	DieWithParent bool
 	// LogFormat and LogLevel are passed on to workers.
 	LogFormat string
@@ -75,35 +76,33 @@ type Options struct {
 	// ServedAfter is how long a configuration must answer its probes to become
 	// the last good one.
 	ServedAfter time.Duration
-	// DrainDelay bounds how long a node that was asked to stop serves on as
-	// before, having said that it is not ready: to the manager, on its health
-	// page and by Connection: close. Load balancers notice within it. It ends as
-	// soon as no request has come for a second; another program in a worker's
-	// place gets all of it. Longer makes each stop under load longer; 0 is for
-	// nodes behind nothing.
+	// DrainDelay is the longest time that a stopping node keeps serving, so that load
+	// balancers can notice. Meanwhile it reports that it is not ready: to the manager, on
+	// its health page and by Connection: close. The delay ends early after a second
+	// without requests, except for supervised programs. Use 0 if there is no load
+	// balancer.
 	DrainDelay time.Duration
 	// DrainTimeout bounds how long a worker finishes what it has in flight,
 	// after the delay.
 	DrainTimeout time.Duration
 	// QueueBytes bounds telemetry that waits for the manager in memory.
 	QueueBytes int64
-	// SpoolBytes bounds telemetry that waits on disk, in StateDir, while the
-	// manager is away. When it is full the oldest goes. Negative keeps none
-	// there: a longer outage then leaves a gap.
+	// SpoolBytes bounds telemetry that waits on disk, in StateDir, while the manager is
+	// away. When the spool is full, the oldest data is dropped. A negative value disables
+	// it, so that a long outage leaves a gap.
 	SpoolBytes int64
 
 	// VerifyLease checks leases; nil is licensing.VerifyLease.
 	VerifyLease VerifyLease
 
-	// Notify is told of the phases of the node's life, in their order; nil tells
-	// nobody.
+	// Notify is called at each change of phase. It may be nil.
 	Notify func(Phase)
 
 	Log     *slog.Logger
 	Metrics *metrics.Set
 }
 
-// Phase is how far a node is in its life, for who manages services.
+// Phase is a stage of the node's lifecycle, as reported to a service manager.
 type Phase int
 
 // The phases. PhaseReady comes at the start and after each PhaseReloading.
@@ -113,7 +112,7 @@ const (
 	PhaseStopping
 )
 
-// DefaultOptions is the one home of defaults.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Gossip:       fmt.Sprintf(":%d", binnacle.PortGossip),
@@ -125,7 +124,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// validate fills in what is empty and says what is wrong.
+// validate fills in defaults and checks the options.
 func (o *Options) validate() error {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -15,7 +15,7 @@ type orders struct {
 	limit    *float64
 }
 
-// interval is how often telemetry shall be exported.
+// interval returns the telemetry export interval.
 func (s *supervisor) interval() time.Duration {
 	if p := s.a.plan.Load(); p != nil && p.Telemetry.Interval > 0 {
 		return time.Duration(p.Telemetry.Interval * float64(time.Second))
@@ -23,11 +23,11 @@ func (s *supervisor) interval() time.Duration {
 	return defaultInterval
 }
 
-// defaultInterval is how often telemetry is exported when no plan says it.
+// defaultInterval is how often telemetry is exported if the plan does not set it.
 const defaultInterval = 10 * time.Second
 
-// sendOrders passes draining and the export interval on. What fails is tried again
-// at the next round of the loop.
+// sendOrders sends the drain order and the export interval to the worker. The next
+// reconcile retries any failure.
 func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
 	if s.worker == nil {
 		return
@@ -51,7 +51,7 @@ func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
 	}
 }
 
-// sendLimit passes the fallback rate on, or that there is none any more.
+// sendLimit sets or lifts the worker's fallback rate.
 func (s *supervisor) sendLimit(ctx context.Context) {
 	limit := s.a.lease.limit()
 	if s.worker == nil || sameRate(limit, s.ordered.limit) {

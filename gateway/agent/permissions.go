@@ -37,7 +37,7 @@ func (a *Agent) loadExempt() error {
 			a.exempt = append(a.exempt, e.SHA256)
 		}
 	}
-	for range 2 { // it is written once, and must have a version before it as well
+	for range 2 { // twice, so that it has a backup
 		if err := a.state.saveJSON(fileExempt, a.exempt); err != nil {
 			return fmt.Errorf("remember the revisions in use: %w", err)
 		}

@@ -74,7 +74,7 @@ type poller struct {
 	failures int                   // in a row
 }
 
-// request returns a poll that says what the node holds.
+// request returns a poll with the node's epoch and lease expiry.
 func (p *poller) request(etag string) api.PlanPoll {
 	return api.PlanPoll{ETag: etag, Epoch: p.a.epoch(), LeaseExpires: p.a.lease.expires()}
 }
@@ -84,18 +84,18 @@ func (p *poller) askNow(ctx context.Context, addr string) reply {
 	ctx, cancel := context.WithTimeout(ctx, shortPollTimeout)
 	defer cancel()
 	ans, err := p.a.managers.clientOf(addr).Plan(ctx, p.id.NodeID, p.request(""))
-	if ans.Plan != nil && judgePlan(p.a.plan.Load(), *ans.Plan) == planOlder {
+	if ans.Plan != nil && comparePlans(p.a.plan.Load(), *ans.Plan) == planOlder {
 		ans.Behind = true
 	}
 	return reply{ans, addr, err}
 }
 
-// follow takes a manager's first reply and then holds polls there. It returns when
-// one fails, or with the address at which to go on. The node moves by choice only
-// between two polls, because a manager takes a broken poll for a sign of death.
+// follow handles a manager's first reply and then long-polls it. It returns when a poll
+// fails, or with the address to use next. The node switches voluntarily only between
+// polls, because a manager treats a broken poll as a sign that the node died.
 func (p *poller) follow(ctx context.Context, l *link, first reply) (next string, err error) {
 	a := p.a
-	p.arrived(l.addr)
+	p.connected(l.addr)
 	ctx, release := l.bind(ctx)
 	defer release()
 	scout := newScout(l.addr, a.managers.ranking(), p.askNow)
@@ -131,8 +131,8 @@ func (p *poller) follow(ctx context.Context, l *link, first reply) (next string,
 	}
 }
 
-// arrived notes the first answer after a start, a failure or a move.
-func (p *poller) arrived(addr string) {
+// connected handles the first answer after a start, a failure or a move.
+func (p *poller) connected(addr string) {
 	a := p.a
 	switch {
 	case p.last != "" && p.last != addr:
@@ -151,7 +151,7 @@ func (p *poller) arrived(addr string) {
 }
 
 // handleAnswer acts on the lease and the plan of an answer.
-func (p *poller) handleAnswer(ans api.PlanAnswer) verdict {
+func (p *poller) handleAnswer(ans api.PlanAnswer) planOrder {
 	a := p.a
 	a.metric(`binnacle_agent_polls_total{result="ok"}`).Inc()
 	if ans.Behind {
@@ -228,8 +228,8 @@ func (a *Agent) exportPause(n int) time.Duration {
 }
 
 // acceptPlan judges a plan and passes a new one on.
-func (a *Agent) acceptPlan(p api.Plan) verdict {
-	v := judgePlan(a.plan.Load(), p)
+func (a *Agent) acceptPlan(p api.Plan) planOrder {
+	v := comparePlans(a.plan.Load(), p)
 	switch v {
 	case planOlder:
 		held := a.plan.Load()
@@ -242,7 +242,7 @@ func (a *Agent) acceptPlan(p api.Plan) verdict {
 			"epoch", p.Epoch, "serial", p.Serial, "held_epoch", held.Epoch, "held_serial", held.Serial)
 	case planNew:
 		if err := a.state.saveJSON(filePlan, p); err != nil {
-			// Acting on it is still right: the disk is needed for the next start.
+			// Apply it anyway. Only the next start needs the file.
 			a.log.Error("the plan could not be kept on disk; the next start will not know it", "err", err)
 		}
 		a.setPlan(&p)
@@ -256,7 +256,7 @@ func (a *Agent) acceptPlan(p api.Plan) verdict {
 
 func (a *Agent) setPlan(p *api.Plan) {
 	a.plan.Store(p)
-	a.managers.learn(a.nodeID(), p.Managers)
+	a.managers.setPlanned(a.nodeID(), p.Managers)
 }
 
 func planRevision(p api.Plan) uint64 {
@@ -266,7 +266,7 @@ func planRevision(p api.Plan) uint64 {
 	return uint64(p.Revision.Number)
 }
 
-// phase is the node's share of the time over which retries are spread.
+// phase returns the node's offset within the period over which retries are spread.
 func (a *Agent) phase() time.Duration {
 	if p := a.plan.Load(); p != nil {
 		return time.Duration(p.Poll.Phase * float64(time.Second))

@@ -24,7 +24,7 @@ func (s *supervisor) probe() {
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		defer cancel()
 		err := p.Probe(ctx)
-		s.probed <- probeResult{p, err == nil, err} // has room: one probe at a time
+		s.probed <- probeResult{p, err == nil, err} // never blocks, because one probe runs at a time
 	}()
 }
 
@@ -36,8 +36,8 @@ func (s *supervisor) recordProbe(r probeResult) {
 		return // of a worker that has been replaced meanwhile
 	}
 	s.healthy = r.ok
-	s.judgeHealth(r)
-	if !s.run.served.probe(r.ok, time.Now(), s.a.opts.ServedAfter) {
+	s.killIfUnhealthy(r)
+	if !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
 		return
 	}
 	if good := s.ledger.lastGood(); good != nil && good.RevisionRef == s.run.ref {
@@ -48,24 +48,24 @@ func (s *supervisor) recordProbe(r probeResult) {
 		return
 	}
 	if s.run.ref.Number != 0 {
-		// The bytes first: a ledger that names what is not there is of no use.
+		// Store the bytes before the ledger refers to them.
 		if err := s.a.state.saveConfig(s.run.ref.SHA256, s.run.raw); err != nil {
 			s.log.Error("the last good configuration could not be kept on disk", "err", err)
-			s.run.served = served{} // and try again
+			s.run.streak = probeStreak{} // and try again
 			return
 		}
 	}
-	s.ledger.good(s.run.ref, time.Now().UTC())
+	s.ledger.recordGood(s.run.ref, time.Now().UTC())
 	s.saveLedger()
-	s.a.state.pruneConfigs(s.needed())
+	s.a.state.pruneConfigs(s.configsInUse())
 	s.log.Info("this configuration has served and is the last good one now", "revision", s.run.ref.Number)
 }
 
-// judgeHealth kills a process that has failed too many health checks in a row. That
+// killIfUnhealthy kills a process that has failed too many health checks in a row. That
 // counts as a crash.
-func (s *supervisor) judgeHealth(r probeResult) {
-	patience := s.runner.patience()
-	if r.ok || patience == 0 {
+func (s *supervisor) killIfUnhealthy(r probeResult) {
+	failureThreshold := s.runner.failureThreshold()
+	if r.ok || failureThreshold == 0 {
 		s.unhealthy = 0
 		return
 	}
@@ -73,7 +73,7 @@ func (s *supervisor) judgeHealth(r probeResult) {
 	switch s.unhealthy {
 	case 1:
 		s.log.Warn("the program does not answer at its health address", "revision", s.run.ref.Number, "err", r.err)
-	case patience:
+	case failureThreshold:
 		s.log.Error("the program is ended: it does not answer at its health address", "times", s.unhealthy, "revision", s.run.ref.Number, "err", r.err)
 		r.worker.Kill()
 	}

@@ -10,11 +10,12 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// maxUnhealthy probes without an answer in a row, one a second, end a program.
+// maxUnhealthy is the number of consecutive failed probes, one a second, after which a
+// program is killed.
 const maxUnhealthy = 10
 
-// programRunner runs a program that is not ours. There is one process at a time,
-// which listens itself, and what it reads stands in a file.
+// programRunner runs a third-party program. It has one process at a time, which opens
+// its own port and reads its configuration from a file.
 type programRunner struct {
 	program      *program.Program
 	allow        krakendfile.AllowList
@@ -23,7 +24,7 @@ type programRunner struct {
 	log          *slog.Logger
 }
 
-func (r *programRunner) takeOver(context.Context, []byte) (direct *process.Process, replace []*process.Process, err error) {
+func (r *programRunner) takeOver(context.Context, []byte) (inherited *process.Process, replace []*process.Process, err error) {
 	return r.program.LeftBehind(), nil, nil
 }
 
@@ -46,7 +47,7 @@ func (r *programRunner) check(ctx context.Context, next *prepared) error {
 }
 
 func (r *programRunner) launch(_ context.Context, next, current *prepared, old *process.Process, _ orders) (*process.Process, func(bool), error) {
-	settle := func(serves bool) {
+	finish := func(serves bool) {
 		if serves || current == nil || current.ref == next.ref {
 			return
 		}
@@ -56,21 +57,21 @@ func (r *programRunner) launch(_ context.Context, next, current *prepared, old *
 	}
 	p, err := r.program.Launch(next.effective, old, r.drainTimeout)
 	if err != nil {
-		settle(false)
+		finish(false)
 		return nil, nil, err
 	}
-	return p, settle, nil
+	return p, finish, nil
 }
 
 func (r *programRunner) reread(current *prepared) ([]byte, bool, error) {
 	b, changed, err := r.program.Reread(current.effective)
 	if err == nil && !changed {
-		err = errSame
+		err = errUnchanged
 	}
 	return b, false, err
 }
 
-func (r *programRunner) keepOwn(own []byte) {
+func (r *programRunner) saveOwn(own []byte) {
 	if err := r.program.KeepOwn(own); err != nil {
 		r.log.Error("the node's own file could not be kept", "err", err)
 	}
@@ -82,7 +83,7 @@ func (r *programRunner) sideBySide() bool { return false }
 
 func (r *programRunner) restarts() bool { return r.program.Reload == "" }
 
-func (r *programRunner) patience() int { return maxUnhealthy }
+func (r *programRunner) failureThreshold() int { return maxUnhealthy }
 
 func (r *programRunner) shutdownWait(*prepared) time.Duration { return 0 }
 

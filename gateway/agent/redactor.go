@@ -20,9 +20,9 @@ import (
 // text that leaves the node, because they may be secrets. It is safe for concurrent
 // use.
 type redactor struct {
-	mu     sync.Mutex          // guards what follows
-	recent []map[string]string // value to reference, by configuration, newest first
-	back   *strings.Replacer   // nil without values
+	mu       sync.Mutex          // guards what follows
+	recent   []map[string]string // value to reference, by configuration, newest first
+	replacer *strings.Replacer   // nil without values
 }
 
 const (
@@ -77,11 +77,11 @@ func (v *redactor) remember(found map[string]string) {
 	}) {
 		pairs = append(pairs, form, forms[form])
 	}
-	v.back = strings.NewReplacer(pairs...)
+	v.replacer = strings.NewReplacer(pairs...)
 }
 
-// formsOf lists how errors write a value: whole or by lines, escaped or not, and of
-// an address also the user and the password alone.
+// formsOf lists the forms in which a value can appear in an error: whole or by line, and
+// plain or escaped. For a URL it adds the credentials.
 func formsOf(value string) []string {
 	parts := []string{value, strings.TrimRight(value, "/")}
 	if len(value) <= maxValueLines {
@@ -113,12 +113,12 @@ func formsOf(value string) []string {
 // redact returns text with references in the place of values.
 func (v *redactor) redact(text string) string {
 	v.mu.Lock()
-	back := v.back
+	replacer := v.replacer
 	v.mu.Unlock()
-	if back == nil {
+	if replacer == nil {
 		return text
 	}
-	return back.Replace(text)
+	return replacer.Replace(text)
 }
 
 // unredactedFields hold addresses, hashes and ids, which a value may equal by chance.

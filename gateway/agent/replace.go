@@ -12,21 +12,21 @@ import (
 
 // replace starts a process for next. The old one drains afterwards, or stops first if
 // the two cannot run side by side. On error the old one keeps serving, or the next
-// revive restarts it.
+// reconcile restarts it.
 func (s *supervisor) replace(ctx context.Context, next *prepared) error {
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
 	old := s.worker
 	if old != nil && !s.runner.sideBySide() {
 		s.drainBeforeRestart(ctx, old)
-		defer func() { s.away = false }()
+		defer func() { s.restarting = false }()
 	}
 	o := orders{interval: s.interval(), limit: s.a.lease.limit()}
-	p, settle, err := s.runner.launch(ctx, next, s.run, old, o)
+	p, finish, err := s.runner.launch(ctx, next, s.run, old, o)
 	if err == nil {
 		s.a.metric("binnacle_agent_worker_starts_total").Inc()
 		err = s.activate(ctx, p, next, &o)
-		settle(err == nil)
+		finish(err == nil)
 	}
 	if err != nil {
 		if old != nil && old.Stopping() {
@@ -44,13 +44,13 @@ func (s *supervisor) replace(ctx context.Context, next *prepared) error {
 	return nil
 }
 
-// drainBeforeRestart says that this node takes no new traffic, and gives load balancers the
-// drain delay to notice, before the one program that serves is stopped.
+// drainBeforeRestart reports that the node drains, and waits for the drain delay. Load
+// balancers can then turn away before the only process stops.
 func (s *supervisor) drainBeforeRestart(ctx context.Context, p *process.Process) {
 	if s.ordered.draining || s.a.opts.DrainDelay <= 0 {
 		return
 	}
-	s.away = true
+	s.restarting = true
 	s.report()
 	t := time.NewTimer(s.a.opts.DrainDelay)
 	defer t.Stop()
@@ -70,7 +70,7 @@ func (e *stoppedForError) Error() string {
 	return "the program was stopped for this, and did not come to serve: " + e.error.Error()
 }
 
-// Unwrap returns what failed.
+// Unwrap returns the cause.
 func (e *stoppedForError) Unwrap() error { return e.error }
 
 // activate applies next in a new process, and kills the process if that fails.
@@ -78,7 +78,7 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *pre
 	if o.limit != nil { // before it serves
 		if err := p.SetLimit(ctx, o.limit); err != nil {
 			s.log.Warn("a new worker did not take the fallback rate", "err", err)
-			o.limit = nil // and is told again
+			o.limit = nil // so that sendLimit retries
 		}
 	}
 	err := p.Apply(ctx, next.ref, next.effective)
@@ -125,8 +125,8 @@ func (s *supervisor) retire(p *process.Process) {
 	})
 }
 
-// drainLimit is how long a worker may finish what it has in flight: what the
-// configuration says (max_shutdown_wait_time), else the default.
+// drainLimit returns how long a worker may take to finish its requests: the
+// configuration's max_shutdown_wait_time, or else Options.DrainTimeout.
 func (s *supervisor) drainLimit() time.Duration {
 	if s.run == nil {
 		return s.a.opts.DrainTimeout
@@ -143,10 +143,9 @@ func (s *supervisor) restart(ctx context.Context, id string) {
 			return
 		}
 		s.log.Error("the ordered restart failed; the worker that ran runs on", "order", id, "err", err)
-		s.ledger.refuse(s.run.ref, time.Now().UTC(), "restart order "+id+": "+err.Error())
+		s.ledger.recordRefusal(s.run.ref, time.Now().UTC(), "restart order "+id+": "+err.Error())
 	}
-	// Also after a failure: an order is tried once, and the ledger says how it
-	// ended.
+	// An order is tried only once, even if it fails. The ledger has the error.
 	s.ledger.RestartDone = id
 	s.saveLedger()
 	s.report()

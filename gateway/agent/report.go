@@ -18,7 +18,7 @@ type reporter struct {
 	wake chan struct{}
 	// sending is held to send: a status must not arrive after a newer one.
 	sending chan struct{}
-	runID   string // tells this start of the agent from others
+	runID   string // identifies this run of the agent
 	count   uint64 // of reports sent; guarded by sending
 
 	mu     sync.Mutex // guards what follows
@@ -88,7 +88,7 @@ func (r *reporter) run(ctx context.Context) {
 			if failures == 0 {
 				r.a.log.Warn("the node's status was not taken; trying again", "err", err)
 			}
-			// The poll says when the manager is back; this is the slower way.
+			// The poller wakes us earlier if the manager comes back.
 			t := time.NewTimer(retryDelay(failures, r.a.phase(), rand.Float64()))
 			failures++
 			select {
@@ -125,7 +125,7 @@ func (r *reporter) send(ctx context.Context) error {
 	return c.PutNumberedStatus(ctx, id.NodeID, s, r.runID, r.count)
 }
 
-// signal wakes whoever waits on ch, which has room for one.
+// signal sends on ch without blocking. ch must have a buffer of one.
 func signal(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:

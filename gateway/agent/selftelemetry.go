@@ -29,11 +29,10 @@ const (
 	maxOwnSeries = 200
 )
 
-// ownProcess are the metrics of the agent's process that are worth their room.
+// ownProcess lists the process metrics that the agent exports.
 var ownProcess = []string{"go_goroutines", "process_cpu_seconds_total", "process_open_fds", "process_resident_memory_bytes"}
 
-// exportOwnMetrics exports the agent's own counters, on the way of the worker's
-// telemetry, until ctx ends.
+// exportOwnMetrics exports the agent's own counters through the relay until ctx ends.
 func (a *Agent) exportOwnMetrics(ctx context.Context) {
 	for {
 		if sleep(ctx, max(a.supervisor.interval(), ownInterval)) != nil {
@@ -43,7 +42,7 @@ func (a *Agent) exportOwnMetrics(ctx context.Context) {
 	}
 }
 
-// exportOwn exports once. A node that is no member has nobody to tell.
+// exportOwn exports once, if the node is enrolled.
 func (a *Agent) exportOwn() {
 	if a.identity.Load() == nil {
 		return

@@ -18,17 +18,16 @@ import (
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
-// stateDir keeps what a node knows over restarts. Each file is
+// stateDir is the node's persistent state. Each file is
 //
 //	binnacle-state v1 <name> <sha-256 of the body, hex>\n
 //	<body>
 //
-// written under another name, synced, renamed into place, and the folder
-// synced. The file before it stays as <name>.prev, so that a file that the
-// disk damaged (cut off at any byte, bits turned) costs one step back and never
-// a start. Damaged files are moved aside, never deleted.
+// and is replaced atomically. The previous version stays as <name>.prev, so a damaged
+// file loses one update and never prevents a start. Damaged files are moved aside, never
+// deleted.
 //
-// Configurations lie under configs/ by their hash, which proves them.
+// Configurations are stored under configs/, named and verified by their hash.
 type stateDir struct {
 	dir  string
 	log  *slog.Logger
@@ -54,12 +53,12 @@ const (
 // ErrInUse is returned when another agent works on the same folder.
 var ErrInUse = errors.New("another agent is using this folder")
 
-// openState opens dir, making it if need be, for this process alone.
+// openState creates dir if needed, and locks it.
 func openState(dir string, log *slog.Logger) (*stateDir, error) {
 	if err := os.MkdirAll(filepath.Join(dir, dirConfigs), 0o700); err != nil {
 		return nil, fmt.Errorf("state folder %s: %w; set state_dir in the @cluster block to a folder that this user may write", dir, err)
 	}
-	// Keys are in here, also if the folder was made by somebody else.
+	// The folder holds keys, so restrict it even if it already existed.
 	if err := os.Chmod(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state folder %s: %w", dir, err)
 	}
@@ -77,7 +76,7 @@ func openState(dir string, log *slog.Logger) (*stateDir, error) {
 	return &stateDir{dir: dir, log: log, lock: lock}, nil
 }
 
-// Close lets the next agent in.
+// Close releases the lock.
 func (s *stateDir) Close() error { return s.lock.Close() }
 
 func (s *stateDir) path(name string) string { return filepath.Join(s.dir, name) }
@@ -109,8 +108,7 @@ func (s *stateDir) Save(name string, body []byte) error {
 	if err := atomicfile.WriteSynced(path+".new", seal(name, body)); err != nil {
 		return fmt.Errorf("save %s: %w", path, err)
 	}
-	// The step from here to the second rename may stop anywhere: Load looks at
-	// both names.
+	// A crash between the two renames is safe, because Load tries all three names.
 	if err := os.Rename(path, path+".prev"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("save %s: %w", path, err)
 	}
@@ -120,9 +118,8 @@ func (s *stateDir) Save(name string, body []byte) error {
 	return nil
 }
 
-// Load returns the newest undamaged version of the file, or fs.ErrNotExist.
-// The versions are tried in the order of their age, also the .new that a stop
-// left before its rename: it is complete or does not verify.
+// Load returns the newest undamaged version of the file, or fs.ErrNotExist. It also
+// tries a .new file that a crash left behind, which verifies only if it is complete.
 func (s *stateDir) Load(name string) ([]byte, error) {
 	path := s.path(name)
 	for _, p := range []string{path, path + ".new", path + ".prev"} {
@@ -178,7 +175,7 @@ func (s *stateDir) loadJSON(name string, v any) error {
 	return nil
 }
 
-// remove takes the file and the version before it away.
+// remove deletes all versions of a file.
 func (s *stateDir) remove(name string) error {
 	var errs []error
 	for _, suffix := range []string{"", ".prev", ".new"} {
@@ -208,8 +205,7 @@ func (s *stateDir) saveConfig(sha string, raw []byte) error {
 	return nil
 }
 
-// loadConfig returns the bytes kept under sha. Damaged ones are as good as
-// none.
+// loadConfig returns the bytes kept under sha. It returns an error if they are damaged.
 func (s *stateDir) loadConfig(sha string) ([]byte, error) {
 	if !isHash(sha) {
 		return nil, fmt.Errorf("%q is no SHA-256: %w", sha, fs.ErrNotExist)
@@ -224,7 +220,7 @@ func (s *stateDir) loadConfig(sha string) ([]byte, error) {
 	return raw, nil
 }
 
-// pruneConfigs deletes all configurations but those.
+// pruneConfigs deletes all configurations except those in shas.
 func (s *stateDir) pruneConfigs(shas map[string]bool) {
 	entries, err := os.ReadDir(filepath.Join(s.dir, dirConfigs))
 	if err != nil {

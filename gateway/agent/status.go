@@ -15,8 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
-// NodeStatus is a node's status to its own operator, who may be cut off from
-// the manager: the answer to the status command.
+// NodeStatus is the output of the status command. It is available without a manager.
 type NodeStatus struct {
 	Version string    `json:"version"`
 	PID     int       `json:"pid"`
@@ -53,7 +52,7 @@ type NodeStatus struct {
 	Stopping bool `json:"stopping,omitempty"`
 }
 
-// WorkerInfo tells of the process that serves.
+// WorkerInfo describes the process that serves.
 type WorkerInfo struct {
 	PID     int       `json:"pid,omitempty"`
 	Started time.Time `json:"started,omitzero"`
@@ -61,7 +60,7 @@ type WorkerInfo struct {
 	Crashes uint64    `json:"crashes"`
 }
 
-// GossipInfo tells of the gossip.
+// GossipInfo describes the gossip session.
 type GossipInfo struct {
 	On      bool   `json:"on"`
 	Address string `json:"address,omitempty"`
@@ -82,7 +81,7 @@ type GossipPeer struct {
 	Since time.Time `json:"since"`
 }
 
-// peersOf shows members.
+// peersOf converts gossip members for the status command.
 func peersOf(members []gossip.Member) []GossipPeer {
 	var out []GossipPeer
 	for _, m := range members {
@@ -129,8 +128,8 @@ func (a *Agent) Status() NodeStatus {
 	return s
 }
 
-// answer serves the agent's own socket.
-func (a *Agent) answer(_ context.Context, method string, _ json.RawMessage) (any, []*os.File, error) {
+// handleCall serves the agent's own socket.
+func (a *Agent) handleCall(_ context.Context, method string, _ json.RawMessage) (any, []*os.File, error) {
 	if method != control.MethodNode {
 		return nil, nil, &control.Error{Method: method, Code: control.CodeUnknown, Message: fmt.Sprintf("an agent does not know the call %q", method)}
 	}

@@ -20,33 +20,33 @@ type supervisor struct {
 	wake chan struct{}
 	hup  chan struct{} // the node's own file may have changed
 
-	runner    runner
-	own       config           // the node's own file as last read
-	worker    *process.Process // what serves: our worker or a program; nil between two lives
-	killed    *process.Process // died of a configuration that it was given, not of what ran
-	run       *prepared        // nil before the first configuration serves
-	ledger    ledger
-	away      bool           // a program is restarted: no new traffic, please
-	ordered   orders         // what the worker was told beside configurations
-	refused   refusal        // the last desired revision that cannot be run
-	retryAt   time.Time      // when to try again to fetch, zero for no need
-	retries   int            // of the fetch
-	startAt   time.Time      // when to start a worker again
-	retiring  sync.WaitGroup // workers that drain
-	probeBusy bool
-	probed    chan probeResult
-	healthy   bool // the last probe was answered, or there was none yet
-	unhealthy int  // probes without an answer since
+	runner     runner
+	own        config           // the node's own file as last read
+	worker     *process.Process // our worker or a program; nil until it is (re)started
+	killed     *process.Process // died while applying, so the running configuration is not at fault
+	run        *prepared        // nil before the first configuration serves
+	ledger     ledger
+	restarting bool           // a program is restarting, so the node reports that it drains
+	ordered    orders         // as last accepted by the worker
+	refused    refusal        // the last desired revision that cannot be run
+	retryAt    time.Time      // of a failed fetch; zero if there is none
+	retries    int            // of the fetch
+	startAt    time.Time      // when to start a worker again
+	retiring   sync.WaitGroup // workers that drain
+	probeBusy  bool
+	probed     chan probeResult
+	healthy    bool // the last probe was answered, or there was none yet
+	unhealthy  int  // consecutive failed probes
 
 	triedFromPeer bool
 }
 
 const (
-	// applyTimeout bounds bringing one configuration to serve.
+	// applyTimeout bounds applying one configuration.
 	applyTimeout = 60 * time.Second
 	// callTimeout bounds the small calls to a worker.
 	callTimeout = 5 * time.Second
-	// probeInterval is the pause between two probes of what runs.
+	// probeInterval is the pause between two health probes.
 	probeInterval = time.Second
 )
 
@@ -54,10 +54,10 @@ func newSupervisor(a *Agent) *supervisor {
 	return &supervisor{a: a, log: a.log.With("part", "supervisor"), wake: make(chan struct{}, 1), hup: make(chan struct{}, 1), probed: make(chan probeResult, 1)}
 }
 
-// wakeUp makes the supervisor look at the plan again.
+// wakeUp makes the supervisor reconcile.
 func (s *supervisor) wakeUp() { signal(s.wake) }
 
-// loop supervises until ctx ends. The worker serves on then.
+// loop supervises until ctx ends. It leaves the worker running.
 func (s *supervisor) loop(ctx context.Context) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
@@ -73,7 +73,7 @@ func (s *supervisor) loop(ctx context.Context) {
 		case <-s.wake:
 		case <-timer.C:
 		case <-exited:
-			s.crashed()
+			s.handleCrash()
 		case <-s.hup:
 			s.a.opts.Notify(PhaseReloading)
 			s.reread(ctx)
@@ -103,14 +103,14 @@ func (s *supervisor) nextTry() time.Duration {
 	return max(d, 0)
 }
 
-// reconcile does what is due now: a worker if there is none, the desired revision,
-// a restart order, draining and the export interval.
+// reconcile starts a worker if there is none. It then applies the desired revision, any
+// restart order, the drain order and the export interval.
 func (s *supervisor) reconcile(ctx context.Context) {
 	if s.worker == nil {
 		if time.Now().Before(s.startAt) {
 			return
 		}
-		s.revive(ctx)
+		s.restartAfterCrash(ctx)
 	}
 	s.sendLimit(ctx)
 	p := s.a.plan.Load()
@@ -118,7 +118,7 @@ func (s *supervisor) reconcile(ctx context.Context) {
 		s.reconcileBootstrap(ctx)
 	}
 	if p == nil || s.worker == nil || !s.a.lease.member() {
-		return // without a lease nothing that the manager wants is done
+		return // without a lease, the plan is ignored
 	}
 	if id := s.a.identity.Load(); id != nil {
 		s.reconcileRevision(ctx, *p, id)
@@ -143,8 +143,8 @@ func (s *supervisor) report() {
 	}
 	st := api.Status{
 		Version: binnacle.Version, Address: s.a.advertised(), GossipAddress: s.a.gossipAdvertised(),
-		Serving:  s.worker != nil && s.run != nil && !s.worker.Gone() && (s.runner.patience() == 0 || s.healthy),
-		Draining: s.ordered.draining || s.away, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
+		Serving:  s.worker != nil && s.run != nil && !s.worker.Gone() && (s.runner.failureThreshold() == 0 || s.healthy),
+		Draining: s.ordered.draining || s.restarting, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
 		Attempted: s.ledger.Attempted, Applied: s.ledger.Applied, LastGood: s.ledger.lastGood(),
 		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(),
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(),
@@ -186,10 +186,10 @@ func (s *supervisor) drainBeforeStop(ctx context.Context) {
 	}
 }
 
-// stop ends the worker in order and waits for those that drain.
+// stop shuts the worker down gracefully, and waits for replaced workers to drain.
 func (s *supervisor) stop() error {
 	var err error
-	if s.ledger.Unproven != nil { // it was asked to stop, so it killed nothing
+	if s.ledger.Unproven != nil { // a clean stop does not count against the revision
 		s.ledger.Unproven = nil
 		s.saveLedger()
 	}

@@ -13,14 +13,15 @@ import (
 // but a copy grows for a while.
 const upgradeSettle = 3 * time.Second
 
-// programFile tells one version of a program's file from another.
+// programFile identifies one version of a binary.
 type programFile struct {
 	device, inode uint64
 	size          int64
 	modified      int64 // Unix nanoseconds
 }
 
-// programFileOf looks at the file of a command; zero if there is none.
+// programFileOf identifies a command's binary. It returns the zero value if there is
+// none.
 func programFileOf(command string) programFile {
 	path, err := exec.LookPath(command)
 	if err != nil {
@@ -39,13 +40,12 @@ func programFileOf(command string) programFile {
 
 // upgrade watches the program that workers are started from.
 type upgrade struct {
-	runs  programFile // what the worker was started from, or what failed to
-	seen  programFile // what stood there at the last look
+	runs  programFile // the version that was last started or tried
+	seen  programFile // the version on disk at the last check
 	since time.Time   // when it was first seen
 }
 
-// due reports whether the worker is to be replaced by one of the file as it is
-// now.
+// due reports whether the binary has changed and then stayed the same for upgradeSettle.
 func (u *upgrade) due(now programFile, at time.Time) bool {
 	if now != u.seen {
 		u.seen, u.since = now, at
@@ -53,8 +53,8 @@ func (u *upgrade) due(now programFile, at time.Time) bool {
 	return now != u.runs && now != programFile{} && at.Sub(u.since) >= upgradeSettle
 }
 
-// upgradeWorker starts the next worker when its program on disk is another one.
-// The agent itself stays what it is until its own restart.
+// upgradeWorker replaces the worker when its binary has changed. The agent itself is
+// upgraded only by a restart.
 func (s *supervisor) upgradeWorker(ctx context.Context) {
 	if s.worker == nil || s.run == nil || !s.runner.outdated(time.Now()) {
 		return

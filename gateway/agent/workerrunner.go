@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// workerRunner runs our own worker. It holds the listening socket, which workers
-// get copies of: the next one accepts beside the one before, which then drains.
+// workerRunner runs our own worker. It owns the listening socket and passes copies to
+// workers. So a new worker can accept connections while the old one drains.
 type workerRunner struct {
 	launcher *launcher
 	file     string // the node's own file
@@ -27,13 +27,13 @@ type workerRunner struct {
 	log      *slog.Logger
 
 	listener net.Listener
-	addr     string  // that the settings ask for, where listener is
-	upgrade  upgrade // of the program that workers are
+	addr     string  // the configured address of listener
+	upgrade  upgrade // watches the worker's binary
 }
 
 // takeOver takes over the sockets of workers left behind, or opens one. The
 // workers themselves are replaced.
-func (r *workerRunner) takeOver(ctx context.Context, own []byte) (direct *process.Process, replace []*process.Process, err error) {
+func (r *workerRunner) takeOver(ctx context.Context, own []byte) (inherited *process.Process, replace []*process.Process, err error) {
 	settings, err := engine.SettingsOf(own)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", r.file, err)
@@ -59,16 +59,16 @@ func (r *workerRunner) takeOver(ctx context.Context, own []byte) (direct *proces
 	return nil, replace, nil
 }
 
-// lostWorkerTimeout is how long a port in use may turn out to be that of this node's
-// own worker, whose control socket was removed with the rest of the state folder
-// and comes back.
+// lostWorkerTimeout is how long to wait for a port that is in use. This node's own
+// worker may hold it. If the state folder was emptied, that worker is found only after
+// it has recreated its control socket.
 const lostWorkerTimeout = 3 * control.KeepEvery
 
 // adopt takes over the socket at the address of the settings, if one of the workers
 // has it.
 func (r *workerRunner) adopt(ctx context.Context, workers []*process.Process, settings engine.ServerSettings) {
 	for _, p := range workers {
-		lns, err := adopt(ctx, p)
+		lns, err := copyListeners(ctx, p)
 		if err != nil {
 			r.log.Warn("the sockets of an earlier worker were not taken over", "err", err)
 			continue
@@ -102,7 +102,8 @@ func (r *workerRunner) prepare(own []byte, c config) (*prepared, error) {
 	return next, nil
 }
 
-// check leaves it to the worker, which builds all of it before it switches.
+// check does nothing, because the worker builds a configuration fully before it
+// switches.
 func (r *workerRunner) check(context.Context, *prepared) error { return nil }
 
 // launch starts a worker on the listening socket, or on a new one if next asks
@@ -118,8 +119,8 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *prepared, _ *process
 			return nil, nil, err
 		}
 	}
-	file := programFileOf(r.launcher.command[0]) // before: of two the older is known
-	settle := func(serves bool) {
+	file := programFileOf(r.launcher.command[0]) // before the start, so that a concurrent upgrade is noticed
+	finish := func(serves bool) {
 		switch {
 		case !serves && ln != r.listener:
 			ln.Close()
@@ -135,10 +136,10 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *prepared, _ *process
 	}
 	p, err := r.launcher.launch(ctx, []net.Listener{ln}, o.interval)
 	if err != nil {
-		settle(false)
+		finish(false)
 		return nil, nil, err
 	}
-	return p, settle, nil
+	return p, finish, nil
 }
 
 // reread asks for a new worker in any case: the files that the configuration
@@ -151,15 +152,15 @@ func (r *workerRunner) reread(*prepared) ([]byte, bool, error) {
 	return b, true, err
 }
 
-// keepOwn does nothing: the own file stays where it is.
-func (r *workerRunner) keepOwn([]byte) {}
+// saveOwn does nothing: the own file stays where it is.
+func (r *workerRunner) saveOwn([]byte) {}
 
 func (r *workerRunner) outdated(now time.Time) bool {
 	file := programFileOf(r.launcher.command[0])
 	if !r.upgrade.due(file, now) {
 		return false
 	}
-	r.upgrade.runs = file // also if it fails to: once is enough
+	r.upgrade.runs = file // try each version only once
 	r.log.Info("the program on disk has changed; a worker of the new one takes over", "file", r.launcher.command[0])
 	return true
 }
@@ -168,7 +169,7 @@ func (r *workerRunner) sideBySide() bool { return true }
 
 func (r *workerRunner) restarts() bool { return false }
 
-func (r *workerRunner) patience() int { return 0 }
+func (r *workerRunner) failureThreshold() int { return 0 }
 
 func (r *workerRunner) shutdownWait(c *prepared) time.Duration {
 	settings, err := engine.SettingsOf(c.effective)
@@ -193,8 +194,8 @@ func (r *workerRunner) close() {
 	}
 }
 
-// listen opens the socket for traffic that the settings ask for. Backlog and
-// all stay with this process for as long as it lives.
+// listen opens the socket for traffic that the settings ask for. The agent keeps it
+// open, so queued connections survive a change of worker.
 func listen(s engine.ServerSettings, file string) (net.Listener, error) {
 	ln, err := systemd.Listen(s.Addr())
 	if err == nil {
@@ -206,7 +207,7 @@ func listen(s engine.ServerSettings, file string) (net.Listener, error) {
 	return nil, fmt.Errorf("listen on %s (\"listen_ip\" and \"port\" in %s): %w", s.Addr(), file, err)
 }
 
-// sameAddr reports whether a socket is where the settings want one.
+// sameAddr reports whether a is the address that the settings ask for.
 func sameAddr(a net.Addr, s engine.ServerSettings) bool {
 	t, ok := a.(*net.TCPAddr)
 	if !ok || t.Port != s.Port {

@@ -4,6 +4,6 @@ package process
 
 import "syscall"
 
-// endWithParent does nothing: only Linux can. A child is stopped in order, and
-// outlives a parent that was killed.
+// endWithParent does nothing: only Linux can. A child is stopped on a graceful shutdown,
+// but outlives a parent that was killed.
 func endWithParent(*syscall.SysProcAttr) {}

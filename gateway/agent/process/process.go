@@ -1,7 +1,6 @@
-// Package process is one process that serves, as its agent sees it: our own
-// worker or any other program, started by this agent or left behind by an
-// earlier one. It knows how a process starts and ends; how one is directed says
-// its Conductor, which whoever started it provides.
+// Package process starts, watches and stops a gateway process: our own worker or another
+// program, started by this agent or by an earlier one. The caller provides a Conductor,
+// which controls the process while it runs.
 package process
 
 import (
@@ -23,32 +22,31 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// Conductor is how a process that serves is directed. A worker takes calls on
-// its control socket; another program takes what it has: files and signals.
+// Conductor controls a running gateway process. A worker is controlled through its
+// socket, and other programs through files and signals.
 type Conductor interface {
-	// Apply brings a configuration to serve. Errors: a *control.Error with
-	// CodeRestart when only a new process can run it; ErrClosed when the process
-	// has ended meanwhile; anything else leaves what ran before running.
+	// Apply switches to a configuration. It returns a *control.Error with CodeRestart if
+	// that needs a new process, and control.ErrClosed if the process has ended. After any
+	// other error the previous configuration keeps serving.
 	Apply(ctx context.Context, ref api.RevisionRef, effective []byte) error
-	// Probe fails unless what runs answers.
+	// Probe checks the health of the process.
 	Probe(ctx context.Context) error
 	Drain(ctx context.Context, on bool) error
-	// Quiet returns for how long nobody has sent a request, since it was told to
-	// drain.
+	// Quiet returns how long a draining process has had no requests.
 	Quiet(ctx context.Context) (time.Duration, error)
 	SetInterval(ctx context.Context, d time.Duration) error
-	// SetLimit holds it to a rate, in requests per second; nil is none.
+	// SetLimit sets a rate limit in requests per second. nil removes it.
 	SetLimit(ctx context.Context, rate *float64) error
-	// AskToStop begins an orderly end that takes at most limit.
+	// AskToStop begins a graceful shutdown that takes at most limit.
 	AskToStop(ctx context.Context, limit time.Duration) error
-	// Release ends the directing, not the process.
+	// Release frees the Conductor's resources and leaves the process running.
 	Release()
 }
 
-// Process is one process that serves.
+// Process is a gateway process.
 type Process struct {
 	Conductor
-	// Instance tells it from the node's other processes in telemetry.
+	// Instance distinguishes it from the node's other processes in telemetry.
 	Instance string
 	PID      int
 	Started  time.Time
@@ -66,13 +64,13 @@ func New() *Process {
 	return &Process{Instance: strings.ToLower(rand.Text()[:12]), exited: make(chan struct{}), Started: time.Now()}
 }
 
-// LeftBehind returns a process that an earlier agent started. Whoever found it
-// watches it, and calls Ended.
+// LeftBehind returns a process that an earlier agent started. The caller must watch it
+// and call Ended.
 func LeftBehind(pid int, instance string, started time.Time, leadsGroup bool) *Process {
 	return &Process{Instance: instance, PID: pid, Started: started, group: leadsGroup, exited: make(chan struct{})}
 }
 
-// Ended notes the end of a process left behind.
+// Ended records the end of a process left behind.
 func (p *Process) Ended(cause error) {
 	p.cause = cause
 	close(p.exited)
@@ -172,16 +170,16 @@ func (p *Process) Kill() {
 	}
 }
 
-// ClearGroup ends what a process that led a group has left behind in it, such as
-// children that hold a port which its successor needs.
+// ClearGroup kills the rest of the process's group, such as children that still hold its
+// port.
 func (p *Process) ClearGroup() {
 	if p.group && p.PID > 1 {
 		syscall.Kill(-p.PID, syscall.SIGKILL) // mostly ESRCH: there is nothing
 	}
 }
 
-// StartTime tells a process from a later one with its pid. A process that has
-// ended and only waits for its parent has none.
+// StartTime returns the start time of a process, which detects a reused pid. It returns
+// an error for a zombie.
 func StartTime(pid int) (string, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// How a backlog follows when the manager is back.
+// Pacing of the backlog when the manager is back.
 const (
-	// freshBacklog is the age up to which the spool is sent before what comes in,
-	// at full speed: after a short interruption all arrives in its order, which
-	// live views need. An older backlog goes behind what comes in.
+	// freshBacklog is the age up to which the spool is sent first, at full speed. That
+	// preserves the order after a short outage, which live views need. An older backlog
+	// yields to new exports.
 	freshBacklog = time.Minute
-	// backlogExports and backlogBytes bound an older backlog for each second: a
-	// fleet of a hundred nodes comes back with them all at once. An hour of one
-	// export a second is told in three minutes.
+	// backlogExports and backlogBytes limit the rate of an older backlog per second,
+	// because a whole fleet sends its backlog at once. An hour of one export a second
+	// takes three minutes.
 	backlogExports = 20
 	backlogBytes   = 1 << 20
-	// notMemberPause is between looks at whether the node is a member.
+	// notMemberPause is the interval for checking whether the node has enrolled.
 	notMemberPause = time.Second
 )
 
@@ -26,17 +26,17 @@ const (
 type step int
 
 const (
-	stepWait step = iota // until the time given, or for what comes in
+	stepWait step = iota // wait for the given time or a new export
 	stepLive             // send the oldest export in memory
 	stepOld              // send the oldest export of the spool
 )
 
-// waiting is what the relay decides on.
+// waiting describes the pending exports, as the input of nextStep.
 type waiting struct {
 	live    bool      // something is in memory
 	backlog bool      // something is in the spool
 	since   time.Time // when the oldest of the spool came in
-	retryAt time.Time // the manager does not take anything before; zero if it does
+	retryAt time.Time // the end of the backoff; zero if there is none
 	paceAt  time.Time // when an older backlog may go on
 }
 
@@ -63,15 +63,15 @@ func backlogPause(bytes int) time.Duration {
 	return max(time.Second/backlogExports, time.Duration(bytes)*time.Second/backlogBytes)
 }
 
-// delivery is the state of run.
+// delivery is the state of Run.
 type delivery struct {
 	waiting
 	failures int
 	member   bool
-	noDisk   bool // told already that the spool does not take anything
+	noDisk   bool // the spool's failure has been logged
 }
 
-// Run sends what waits until ctx ends. What waits then is for flush.
+// Run sends pending exports until ctx ends. Flush handles the rest.
 func (r *Relay) Run(ctx context.Context) {
 	r.spool.open(r.Log)
 	d := delivery{member: true}
@@ -83,25 +83,25 @@ func (r *Relay) Run(ctx context.Context) {
 		s, until := nextStep(d.waiting, now)
 		switch s {
 		case stepLive:
-			if !r.account(ctx, &d, e, false) {
+			if !r.deliver(ctx, &d, e, false) {
 				continue // the next turn moves it to the spool
 			}
 			r.queue.done(id)
 			continue
 		case stepOld:
 			if old.node != r.Node() {
-				// Under this certificate it would be told of another node.
+				// The current certificate would attribute it to the wrong node.
 				r.refused.Inc()
 				r.spool.done(old)
-			} else if r.account(ctx, &d, old.export, true) {
+			} else if r.deliver(ctx, &d, old.export, true) {
 				r.spool.done(old)
 				d.paceAt = time.Now().Add(backlogPause(len(old.body)))
 			}
 			continue
 		}
-		// Nothing can be sent now: what is in memory goes to disk. Before the node
-		// is a member that would keep the telemetry of nobody.
-		if live && d.member && r.keep(e, &d) {
+		// Nothing can be sent now, so move exports from memory to disk. That needs a node
+		// id, so it waits for the enrollment.
+		if live && d.member && r.moveToSpool(e, &d) {
 			r.queue.done(id)
 			continue
 		}
@@ -127,11 +127,11 @@ func waitUntil(ctx context.Context, until time.Time, more <-chan struct{}) {
 	}
 }
 
-// account sends e and notes how it went. It reports whether e is done with:
-// delivered, or refused for good.
-func (r *Relay) account(ctx context.Context, d *delivery, e export, backlog bool) bool {
+// deliver sends e and updates the counters and the backoff. It reports whether e was
+// delivered or permanently refused.
+func (r *Relay) deliver(ctx context.Context, d *delivery, e export, backlog bool) bool {
 	wait, err := r.send(ctx, e)
-	var lost *lostExport
+	var lost *permanentError
 	switch {
 	case err == nil:
 		if d.failures > 0 {
@@ -160,8 +160,8 @@ func (r *Relay) account(ctx context.Context, d *delivery, e export, backlog bool
 	return false
 }
 
-// keep moves e to the spool and reports whether it is there.
-func (r *Relay) keep(e export, d *delivery) bool {
+// moveToSpool moves e to the spool and reports whether it is there.
+func (r *Relay) moveToSpool(e export, d *delivery) bool {
 	err := r.spool.put(e, r.Node())
 	if err == nil {
 		return true
@@ -173,9 +173,8 @@ func (r *Relay) keep(e export, d *delivery) bool {
 	return false
 }
 
-// Flush is for the end, after run: it sends what came in, each once, until one
-// fails or ctx ends; what is left then goes to the spool, for the next run. An
-// error says what is lost.
+// Flush is called after Run. It tries each export in memory once, until one fails or ctx
+// ends, and spools the rest. The error describes any loss.
 func (r *Relay) Flush(ctx context.Context) error {
 	defer r.spool.close()
 	var sendErr error
@@ -185,7 +184,7 @@ func (r *Relay) Flush(ctx context.Context) error {
 			return nil
 		}
 		if sendErr == nil {
-			var lost *lostExport
+			var lost *permanentError
 			switch _, sendErr = r.send(ctx, e); {
 			case errors.As(sendErr, &lost):
 				sendErr = nil

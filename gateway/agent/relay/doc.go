@@ -1,6 +1,5 @@
-// Package relay carries telemetry from a node's worker to the manager. It takes OTLP
-// on loopback and answers at once, sends under the node's certificate, and keeps on
-// disk, within bounds, what the manager does not take now: what was made during an
-// outage arrives after it, once and in order, behind what is new. Bodies are never
-// decoded.
+// Package relay carries telemetry from a node's worker to the manager. It accepts OTLP
+// on loopback, answers at once, and forwards it under the node's certificate. During an
+// outage it keeps exports in a bounded spool on disk, and sends them in order
+// afterwards. Bodies are never decoded.
 package relay

@@ -15,19 +15,19 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Port is one worker's way in. Each worker has its own, so that one that
-// drains and its successor do not share a fate.
+// Port is the OTLP listener for one worker. Each worker has its own, so closing that of
+// a drained worker does not affect its successor.
 type Port struct {
 	URL string
 	srv *http.Server
 	wg  sync.WaitGroup
 }
 
-// AnyPort makes open take a free port of loopback.
+// AnyPort makes Open choose a free loopback port.
 const AnyPort = "127.0.0.1:0"
 
-// Open listens at addr. revision, if not nil, says what runs for senders that
-// do not say it themselves.
+// Open listens at addr. revision, if not nil, provides the running revision for senders
+// that do not state it.
 func (r *Relay) Open(addr string, revision func() binnacle.Revision) (*Port, error) {
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -49,7 +49,7 @@ func (r *Relay) Open(addr string, revision func() binnacle.Revision) (*Port, err
 	return p, nil
 }
 
-// Close ends the port; an export that has begun is finished first.
+// Close closes the port after finishing the exports in flight.
 func (p *Port) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -61,15 +61,15 @@ func (p *Port) Close() {
 
 func (r *Relay) handler(revision func() binnacle.Revision) http.Handler {
 	mux := http.NewServeMux()
-	take := func(w http.ResponseWriter, req *http.Request) { r.take(w, req, revision) }
-	mux.HandleFunc("POST /v1/metrics", take)
-	mux.HandleFunc("POST /v1/traces", take)
+	handleExport := func(w http.ResponseWriter, req *http.Request) { r.handleExport(w, req, revision) }
+	mux.HandleFunc("POST /v1/metrics", handleExport)
+	mux.HandleFunc("POST /v1/traces", handleExport)
 	return mux
 }
 
-// take answers an export once it is queued. An OTLP response without fields is
+// handleExport answers an export once it is queued. An OTLP response without fields is
 // an empty message.
-func (r *Relay) take(w http.ResponseWriter, req *http.Request, revision func() binnacle.Revision) {
+func (r *Relay) handleExport(w http.ResponseWriter, req *http.Request, revision func() binnacle.Revision) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxExport))
 	if err != nil {
 		status := http.StatusBadRequest

@@ -6,9 +6,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// memoryQueue holds exports on their way, within bounded bytes. When it is full
-// the oldest exports go: the newest ones are what screens show, and metrics are
-// cumulative. It is safe for concurrent use.
+// memoryQueue is a queue of exports that is bounded in bytes. When it is full it drops
+// the oldest, because live views need the newest and metrics are cumulative. It is safe
+// for concurrent use.
 type memoryQueue struct {
 	max     int64
 	dropped *metrics.Counter
@@ -24,10 +24,10 @@ func newMemoryQueue(max int64, dropped *metrics.Counter) *memoryQueue {
 	return &memoryQueue{max: max, dropped: dropped, filled: make(chan struct{})}
 }
 
-// cost is what an export takes of the bound, its bookkeeping included.
+// cost returns the bytes that an export counts toward the bound, including overhead.
 func cost(e export) int64 { return int64(len(e.body)) + 256 }
 
-// Put adds e, dropping the oldest ones if there is no room.
+// put adds e, dropping the oldest ones if there is no room.
 func (q *memoryQueue) put(e export) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -51,8 +51,8 @@ func (q *memoryQueue) popLocked() {
 	}
 }
 
-// oldest returns the export that waits longest and leaves it there. If there is
-// none, filled is closed when one comes in.
+// oldest returns the oldest export without removing it. If there is none, filled is
+// closed when one comes in.
 func (q *memoryQueue) oldest() (e export, id uint64, ok bool, filled <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -62,7 +62,7 @@ func (q *memoryQueue) oldest() (e export, id uint64, ok bool, filled <-chan stru
 	return q.items[0], q.first, true, q.filled
 }
 
-// done removes what oldest gave, if it is still there.
+// done removes the export that oldest returned, if it is still there.
 func (q *memoryQueue) done(id uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -71,7 +71,7 @@ func (q *memoryQueue) done(id uint64) {
 	}
 }
 
-// size returns how much waits.
+// size returns the number and bytes of the pending exports.
 func (q *memoryQueue) size() (exports int, bytes int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

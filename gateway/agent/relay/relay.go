@@ -16,36 +16,34 @@ type export struct {
 	path        string // /v1/metrics or /v1/traces
 	contentType string
 	encoding    string
-	revision    string // what Binnacle-Revision said
+	revision    string // the Binnacle-Revision header
 	body        []byte
 	received    time.Time
 }
 
-// Relay takes the worker's telemetry on loopback and sends it on to the
-// manager under the node's certificate. A worker is answered as soon as its
-// export is in a queue in memory, so that neither a manager that is away nor a
-// slow disk costs the data path anything. From there one goroutine, run, sends
-// it, or, while the manager does not take it, moves it to the spool. It is safe
-// for concurrent use.
+// Relay forwards the worker's telemetry to the manager. It answers as soon as an export
+// is queued in memory, so neither an absent manager nor a slow disk delays the worker.
+// Run sends the queue, or moves it to the spool during an outage. It is safe for
+// concurrent use.
 type Relay struct {
 	Options
 	queue *memoryQueue
-	spool *spoolBox
+	spool *lazySpool
 
 	sent, refused *metrics.Counter
 }
 
-// Options say whose telemetry goes where. All but Failed are needed.
+// Options configure a Relay. Only Failed is optional.
 type Options struct {
-	// Dir keeps what waits while the manager is away.
+	// Dir is the folder of the spool.
 	Dir string
-	// QueueBytes bounds what waits in memory, SpoolBytes what waits on disk;
-	// negative for nothing on disk.
+	// QueueBytes bounds the queue in memory, and SpoolBytes the spool. A negative
+	// SpoolBytes disables the spool.
 	QueueBytes, SpoolBytes int64
-	// Manager is the way to the manager in use and its address; a nil transport
-	// means that the node is no member yet.
+	// Manager returns the transport and URL of the manager in use. The transport is nil
+	// until the node has enrolled.
 	Manager func() (http.RoundTripper, string)
-	// Failed, if not nil, is told that the manager in use did not answer.
+	// Failed, if not nil, is called when the manager in use does not answer.
 	Failed func()
 	Node   func() binnacle.NodeID
 	// Pause is how long to wait before retry n, counted from 0.
@@ -54,12 +52,12 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// New returns a relay that takes exports at once and sends them while run runs.
+// New returns a relay that accepts exports at once. Run sends them.
 func New(o Options) *Relay {
 	r := &Relay{
 		Options: o,
 		queue:   newMemoryQueue(o.QueueBytes, o.Metrics.GetOrCreateCounter("binnacle_agent_relay_dropped_total")),
-		spool:   &spoolBox{dir: o.Dir, max: o.SpoolBytes, m: newSpoolMetrics(o.Metrics)},
+		spool:   &lazySpool{dir: o.Dir, max: o.SpoolBytes, m: newSpoolMetrics(o.Metrics)},
 		sent:    o.Metrics.GetOrCreateCounter("binnacle_agent_relay_sent_total"),
 		refused: o.Metrics.GetOrCreateCounter("binnacle_agent_relay_refused_total"),
 	}
@@ -70,12 +68,12 @@ func New(o Options) *Relay {
 	return r
 }
 
-// Put takes an export of the agent's own.
+// Put queues an export of the agent itself.
 func (r *Relay) Put(path, contentType string, body []byte) {
 	r.queue.put(export{path: path, contentType: contentType, body: body, received: time.Now()})
 }
 
-// Info is an account of the relay.
+// Info holds the relay's statistics.
 type Info struct {
 	// Waiting exports are in memory, Spooled ones on disk.
 	Waiting      int    `json:"waiting"`
@@ -83,15 +81,14 @@ type Info struct {
 	Spooled      int    `json:"spooled"`
 	SpooledBytes int64  `json:"spooled_bytes"`
 	Sent         uint64 `json:"sent"`
-	// Dropped are those for which there was no room in memory or on disk,
-	// Damaged those that the disk spoilt, Refused those that the manager will
-	// not take.
+	// Dropped exports found no room, Damaged ones were corrupt on disk, and Refused ones
+	// were rejected by the manager.
 	Dropped uint64 `json:"dropped"`
 	Damaged uint64 `json:"damaged"`
 	Refused uint64 `json:"refused"`
 }
 
-// Info returns the account.
+// Info returns the current statistics.
 func (r *Relay) Info() Info {
 	i := Info{
 		Sent: r.sent.Get(), Refused: r.refused.Get(),

@@ -15,18 +15,17 @@ import (
 
 var errNotMember = errors.New("the node is no member of a cluster yet")
 
-// lostExport is an answer after which sending again is of no use.
-type lostExport struct{ status int }
+// permanentError is the error for a response that must not be retried.
+type permanentError struct{ status int }
 
-// Error names the answer.
-func (e *lostExport) Error() string { return fmt.Sprintf("answered %d", e.status) }
+// Error returns the status.
+func (e *permanentError) Error() string { return fmt.Sprintf("answered %d", e.status) }
 
 // send delivers one export. wait is what the manager asked for before the next
 // try.
 //
-// Source: OTLP specification, "OTLP/HTTP Response": 429, 502, 503 and 504 are
-// retryable, all others are not. 401 is kept as well: an agent that enrolls
-// anew can send then.
+// Source: OTLP specification, "OTLP/HTTP Response": 429, 502, 503 and 504 are retryable,
+// all others are not. 401 is retried too, because the agent may enroll again.
 func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err error) {
 	rt, base := r.Manager()
 	if rt == nil {
@@ -46,8 +45,8 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 		req.Header.Set(binnacle.HeaderRevision, e.revision)
 	}
 	req.Header.Set("User-Agent", binnacle.ServiceGateway+"/"+binnacle.Version)
-	// Nothing is sent of this. It has net/http send again by itself when the
-	// connection was closed just as it was to be used again.
+	// This header is not sent. It lets net/http retry if an idle connection closes just as
+	// it is reused.
 	req.Header["Idempotency-Key"] = nil
 	resp, err := rt.RoundTrip(req)
 	if err != nil {
@@ -67,5 +66,5 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 		}
 		return wait, fmt.Errorf("send telemetry to %s: answered %d", base, resp.StatusCode)
 	}
-	return 0, fmt.Errorf("send telemetry to %s: %w", base, &lostExport{resp.StatusCode})
+	return 0, fmt.Errorf("send telemetry to %s: %w", base, &permanentError{resp.StatusCode})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
-// spool keeps exports on disk while the manager is away, one in each record of
-// a queue (see appendRecord). After a power cut some exports are sent twice,
-// which does no harm: their points have times.
+// spool keeps exports on disk while the manager is away, one in each record of a queue
+// (see appendRecord). After a power cut some exports are sent twice, which does no harm:
+// their points have timestamps.
 //
 // A record that the disk damaged is skipped and counted. Bodies that came
 // uncompressed are kept and sent as gzip; decoded they are the same bytes.
@@ -27,16 +27,16 @@ type spool struct {
 	log   *slog.Logger
 	m     *spoolMetrics
 
-	head     *spooled // what oldest gave last, if it is still there
+	head     *spooled // the last result of oldest, if it is still there
 	dirty    bool
 	lastSync time.Time
 }
 
-// spooled is an export with its place.
+// spooled is an export with its position in the spool.
 type spooled struct {
 	export
 	node binnacle.NodeID
-	next diskqueue.Position // behind it
+	next diskqueue.Position // of the following record
 }
 
 type spoolMetrics struct {
@@ -53,7 +53,7 @@ func newSpoolMetrics(set *metrics.Set) *spoolMetrics {
 
 var spoolFormat = diskqueue.Format{Suffix: ".seg", Magic: "binnacle-spool v1\n", Order: binary.LittleEndian, Cursor: "cursor", CursorChecksum: true}
 
-// syncEvery bounds what a power cut takes of the spool. A killed process loses
+// syncEvery bounds how much of the spool a power cut can lose. A killed process loses
 // nothing.
 const syncEvery = time.Second
 
@@ -83,8 +83,8 @@ func (s *spool) put(e export, node binnacle.NodeID) error {
 	return nil
 }
 
-// oldest returns the export that waits longest and leaves it there; false when
-// there is none, or none can be read now.
+// oldest returns the oldest export without removing it; false when there is none, or
+// none can be read now.
 func (s *spool) oldest() (spooled, bool) {
 	for s.head == nil {
 		data, next, err := s.queue.Peek()
@@ -114,7 +114,7 @@ func (s *spool) skip(next diskqueue.Position, exports int64, err error) {
 	s.done(spooled{next: next})
 }
 
-// done removes what oldest gave, if it is still there.
+// done removes the export that oldest returned, if it is still there.
 func (s *spool) done(e spooled) {
 	s.head = nil
 	if err := s.queue.Release(e.next); err != nil {
@@ -122,14 +122,14 @@ func (s *spool) done(e spooled) {
 	}
 }
 
-// size returns how much waits: exports, and bytes on disk.
+// size returns the number and bytes of the pending exports.
 func (s *spool) size() (exports int, bytes int64) {
 	items, bytes := s.queue.Size()
 	return int(items), bytes
 }
 
-// syncIfDue brings to the disk what is due, and says when the next time is;
-// zero for never.
+// syncIfDue syncs the spool if that is due. It returns the time of the next sync, or
+// zero if none is needed.
 func (s *spool) syncIfDue(now time.Time) time.Time {
 	if !s.dirty {
 		return time.Time{}
@@ -137,15 +137,15 @@ func (s *spool) syncIfDue(now time.Time) time.Time {
 	if due := s.lastSync.Add(syncEvery); now.Before(due) {
 		return due
 	}
-	s.noteSync(s.queue.Sync())
+	s.recordSync(s.queue.Sync())
 	s.dirty, s.lastSync = false, now
 	return time.Time{}
 }
 
-// close syncs and closes the files. What waits stays for the next run.
-func (s *spool) close() { s.noteSync(s.queue.Close()) }
+// close syncs and closes the files. Pending exports stay for the next run.
+func (s *spool) close() { s.recordSync(s.queue.Close()) }
 
-func (s *spool) noteSync(err error) {
+func (s *spool) recordSync(err error) {
 	if err != nil {
 		s.m.errors.Inc()
 		s.log.Warn("the telemetry spool was not synced to disk", "err", err)

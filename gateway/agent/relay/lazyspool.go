@@ -9,12 +9,12 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// errNoSpool is returned where there is none.
+// errNoSpool is returned if the spool is disabled or not open.
 var errNoSpool = errors.New("there is no telemetry spool")
 
-// spoolBox is the spool of a relay, which may be off, and is opened late: it
-// counts all that it holds, and nothing waits for that.
-type spoolBox struct {
+// lazySpool wraps a spool that may be disabled or not open yet. Opening scans the whole
+// spool, so it happens in the background.
+type lazySpool struct {
 	dir string
 	max int64 // negative: off
 	m   *spoolMetrics
@@ -23,8 +23,8 @@ type spoolBox struct {
 	s  *spool
 }
 
-// Open opens the spool. A failure is told; telemetry then waits in memory only.
-func (b *spoolBox) open(log *slog.Logger) {
+// open opens the spool. A failure is logged, and telemetry then waits in memory only.
+func (b *lazySpool) open(log *slog.Logger) {
 	if b.max < 0 {
 		return
 	}
@@ -41,48 +41,48 @@ func (b *spoolBox) open(log *slog.Logger) {
 	b.mu.Unlock()
 }
 
-func (b *spoolBox) get() *spool {
+func (b *lazySpool) get() *spool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.s
 }
 
-func (b *spoolBox) oldest() (spooled, bool) {
+func (b *lazySpool) oldest() (spooled, bool) {
 	if s := b.get(); s != nil {
 		return s.oldest()
 	}
 	return spooled{}, false
 }
 
-func (b *spoolBox) put(e export, node binnacle.NodeID) error {
+func (b *lazySpool) put(e export, node binnacle.NodeID) error {
 	if s := b.get(); s != nil {
 		return s.put(e, node)
 	}
 	return errNoSpool
 }
 
-func (b *spoolBox) done(e spooled) {
+func (b *lazySpool) done(e spooled) {
 	if s := b.get(); s != nil {
 		s.done(e)
 	}
 }
 
-func (b *spoolBox) size() (exports int, bytes int64) {
+func (b *lazySpool) size() (exports int, bytes int64) {
 	if s := b.get(); s != nil {
 		return s.size()
 	}
 	return 0, 0
 }
 
-func (b *spoolBox) syncIfDue(now time.Time) time.Time {
+func (b *lazySpool) syncIfDue(now time.Time) time.Time {
 	if s := b.get(); s != nil {
 		return s.syncIfDue(now)
 	}
 	return time.Time{}
 }
 
-// Close ends the spool; what waits stays on disk.
-func (b *spoolBox) close() {
+// close closes the spool. Pending exports stay on disk.
+func (b *lazySpool) close() {
 	b.mu.Lock()
 	s := b.s
 	b.s = nil
