@@ -1,10 +1,12 @@
 package rollout
 
 import (
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // candidate is a node that a step may choose.
@@ -92,4 +94,85 @@ func choose(have, free []candidate, n int) []binnacle.NodeID {
 		best.taken++
 	}
 	return out
+}
+
+// stepSize returns how many nodes of a group have the revision after a step: at least
+// one, and all after the last step.
+func stepSize(s api.NewStep, last bool, group int) int {
+	switch {
+	case last:
+		return group
+	case s.Nodes > 0:
+		return min(s.Nodes, group)
+	}
+	// 10 % of 30 is 3, also in floating point.
+	return min(max(1, int(math.Ceil(s.Percent*float64(group)/100-1e-9))), group)
+}
+
+// maxPending returns how many nodes of a group may be pending at the same time.
+func maxPending(maxUnavailable, group int) int {
+	if maxUnavailable > 0 {
+		return maxUnavailable
+	}
+	return max(1, (group+3)/4)
+}
+
+// defaultBake is the bake of each default step, in seconds. That is 60,000 requests at
+// 500 per second.
+const defaultBake = 120
+
+// defaultSteps are one canary, then 10 %, half and all.
+func defaultSteps() []api.NewStep {
+	return []api.NewStep{
+		{Nodes: 1, Bake: defaultBake}, {Percent: 10, Bake: defaultBake},
+		{Percent: 50, Bake: defaultBake}, {Percent: 100, Bake: defaultBake},
+	}
+}
+
+// dropEmptySteps drops the steps that would add no node in a group of the given size. The
+// last stays.
+func dropEmptySteps(steps []api.NewStep, group int) []api.NewStep {
+	var out []api.NewStep
+	had := 0
+	for _, s := range steps[:len(steps)-1] {
+		if n := stepSize(s, false, group); n > had && n < group {
+			out, had = append(out, s), n
+		}
+	}
+	return append(out, steps[len(steps)-1])
+}
+
+// maxSteps and maxBake bound what can be asked for.
+const (
+	maxSteps = 20
+	maxBake  = 7 * 24 * 3600
+)
+
+// checkSteps completes and checks the steps of a new rollout. A step that adds no nodes,
+// such as 10 % of five nodes after one node, stays in the list and passes without a
+// bake.
+func checkSteps(steps []api.NewStep) ([]api.NewStep, error) {
+	if len(steps) == 0 {
+		return defaultSteps(), nil
+	}
+	if len(steps) > maxSteps {
+		return nil, invalid("%d steps are too many: at most %d", len(steps), maxSteps)
+	}
+	steps = slices.Clone(steps)
+	for i, s := range steps {
+		switch {
+		case (s.Nodes > 0) == (s.Percent > 0):
+			return nil, invalid("step %d: give it either nodes or percent", i+1)
+		case s.Nodes < 0 || s.Percent < 0 || s.Percent > 100 || s.Percent != s.Percent:
+			return nil, invalid("step %d: nodes is a number from 1, percent one up to 100", i+1)
+		case !(s.Bake >= 0 && s.Bake <= maxBake):
+			return nil, invalid("step %d: bake is in seconds, from 0 to %d", i+1, maxBake)
+		case i > 0 && s.Percent > 0 && steps[i-1].Percent >= s.Percent, i > 0 && s.Nodes > 0 && steps[i-1].Nodes >= s.Nodes:
+			return nil, invalid("step %d: it reaches no further than the one before", i+1)
+		}
+	}
+	if last := steps[len(steps)-1]; last.Percent != 100 {
+		steps = append(steps, api.NewStep{Percent: 100, Bake: last.Bake})
+	}
+	return steps, nil
 }

@@ -74,7 +74,7 @@ func (f *fleet) checkGroup(g binnacle.Group) error {
 	if slices.Contains(names, g) {
 		return nil
 	}
-	return notFound("there is no group %.64q: there %s %s", string(g), are(len(names)), listOf(names))
+	return notFound("there is no group %.64q: there %s %s", string(g), isOrAre(len(names)), listOf(names))
 }
 
 // checkNewGroup checks that group g exists or may be created. A first revision creates

@@ -104,7 +104,7 @@ func (m *memory) noRolloutLocked(id string) *api.Problem {
 	if len(have) == 0 {
 		return notFound("there is no rollout %.40q, nor any other yet", id)
 	}
-	return notFound("there is no rollout %.40q: the newest %s %s", id, are(len(have)), listOf(have))
+	return notFound("there is no rollout %.40q: the newest %s %s", id, isOrAre(len(have)), listOf(have))
 }
 
 // activeLocked returns the group's active rollout, or nil.

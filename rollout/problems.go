@@ -30,8 +30,8 @@ func tooLarge(bytes int) error {
 		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, blob.MaxBytes)
 }
 
-// refusal is the problem of a configuration with faults.
-func refusal(faults []api.Fault) *api.Problem {
+// faultsProblem is the problem of a configuration with faults.
+func faultsProblem(faults []api.Fault) *api.Problem {
 	first := faults[0].Message
 	if faults[0].Line > 0 {
 		first = fmt.Sprintf("line %d, column %d: %s", faults[0].Line, faults[0].Column, first)

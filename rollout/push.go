@@ -80,7 +80,7 @@ func (rs *revisionStore) render(ctx context.Context, sources api.Sources) ([]byt
 		return nil, fmt.Errorf("render the sources: %w", err)
 	}
 	if len(faults) > 0 {
-		return nil, refusal(faults)
+		return nil, faultsProblem(faults)
 	}
 	return text, nil
 }
@@ -111,7 +111,7 @@ func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (e
 	if len(faults) == 0 {
 		return nil
 	}
-	p := refusal(faults)
+	p := faultsProblem(faults)
 	p.Warnings = d.warnings
 	if !dryRun {
 		rs.refused.Inc()

@@ -78,7 +78,7 @@ type groupRecord struct {
 	Format string `json:"format"`
 	// Last is the highest number ever given to a revision of the group.
 	Last binnacle.Revision `json:"last"`
-	// Current is the revision that edits change (current.go). 0 means the desired one.
+	// Current is the revision that edits change (see moveCurrent). 0 means the desired one.
 	Current binnacle.Revision `json:"current,omitempty"`
 	// Pushed is the revision of the last push. Older records lack it.
 	Pushed binnacle.Revision `json:"pushed,omitempty"`
@@ -224,9 +224,9 @@ type ledgerRecord struct {
 	Restarts    bool             `json:"restarts,omitempty"`
 }
 
-// runs reports whether a ledger says that its node runs what it should. A node
+// runsRevision reports whether a ledger says that its node runs what it should. A node
 // that never applied anything runs its own file.
-func runs(l ledgerRecord, want desiredRecord) bool {
+func runsRevision(l ledgerRecord, want desiredRecord) bool {
 	if want.Number == 0 {
 		return l.Applied == nil || l.Applied.Number == 0
 	}

@@ -79,9 +79,9 @@ func (r *rollout) setVerdict(v api.Verdict) {
 type answer uint8
 
 const (
-	pending answer = iota
-	confirmed
-	refused
+	answerPending answer = iota
+	answerConfirmed
+	answerRefused
 )
 
 // answerOf derives a node's answer to a rollout from its ledger. stale is the time of a
@@ -89,11 +89,11 @@ const (
 func answerOf(sha string, attempted, applied *api.LedgerEntry, stale time.Time) answer {
 	switch {
 	case applied != nil && applied.SHA256 == sha:
-		return confirmed
+		return answerConfirmed
 	case attempted != nil && attempted.SHA256 == sha && attempted.Error != "" && (stale.IsZero() || attempted.Time.After(stale)):
-		return refused
+		return answerRefused
 	}
-	return pending
+	return answerPending
 }
 
 // targets are the nodes that have to confirm.
@@ -126,8 +126,8 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 		return true
 	}
 	switch {
-	case is == confirmed && isConfirmed, is == pending && isPending,
-		is == refused && isRefused && message == r.refusal(n.ledger.Attempted),
+	case is == answerConfirmed && isConfirmed, is == answerPending && isPending,
+		is == answerRefused && isRefused && message == r.refusalReason(n.ledger.Attempted),
 		// A confirmation is final. If the node runs something else now, that is drift.
 		isConfirmed:
 		return false
@@ -139,28 +139,28 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 		delete(r.rec.Refused, id)
 	}
 	switch is {
-	case confirmed:
+	case answerConfirmed:
 		r.rec.Confirmed = slices.Insert(r.rec.Confirmed, j, id)
-	case refused:
+	case answerRefused:
 		if r.rec.Refused == nil {
 			r.rec.Refused = make(map[binnacle.NodeID]string)
 		}
-		r.rec.Refused[id] = r.refusal(n.ledger.Attempted)
-	case pending:
+		r.rec.Refused[id] = r.refusalReason(n.ledger.Attempted)
+	case answerPending:
 		r.rec.Pending = insertSorted(r.rec.Pending, id)
 	}
 	r.unstored = true
 	return true
 }
 
-// refusal returns a one-line reason why a node refused the revision. Its ledger has the
+// refusalReason returns a one-line reason why a node refused the revision. Its ledger has the
 // full text.
-func (r *rollout) refusal(a *api.LedgerEntry) string {
+func (r *rollout) refusalReason(a *api.LedgerEntry) string {
 	if a.GivenUp() {
-		return crashed(r.rec.To)
+		return describeCrash(r.rec.To)
 	}
 	if cause, ok := strings.CutPrefix(a.Summary(), api.DiedApplying); ok {
-		return crashed(r.rec.To) + cause
+		return describeCrash(r.rec.To) + cause
 	}
 	return a.Summary()
 }
@@ -171,7 +171,7 @@ func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed b
 	why := ""
 	switch before, counted := r.rec.Crashes[id]; {
 	case r.rec.Strategy != StrategySteps || !n.reported || counted && n.ledger.Crashes == before:
-	case !counted || n.ledger.Crashes < before || is == pending:
+	case !counted || n.ledger.Crashes < before || is == answerPending:
 		// Start counting anew: there is no earlier count, the agent has restarted, or the
 		// crash happened on the previous revision.
 		if r.rec.Crashes == nil {
@@ -179,13 +179,13 @@ func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed b
 		}
 		r.rec.Crashes[id], r.unstored = n.ledger.Crashes, true
 	default:
-		why = crashed(r.rec.To)
+		why = describeCrash(r.rec.To)
 	}
 	a := n.ledger.Attempted
-	left := is == refused || isConfirmed && a != nil && a.Error != "" && a.SHA256 == r.rec.SHA256 &&
+	left := is == answerRefused || isConfirmed && a != nil && a.Error != "" && a.SHA256 == r.rec.SHA256 &&
 		n.ledger.Applied != nil && a.Time.After(n.ledger.Applied.Time)
 	if left && (a.GivenUp() || isConfirmed && r.rec.Strategy == StrategySteps) {
-		why = r.refusal(a)
+		why = r.refusalReason(a)
 	}
 	if why == "" || r.rec.Lost[id] != "" {
 		return false

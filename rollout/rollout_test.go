@@ -19,13 +19,13 @@ func TestAnswerOf(t *testing.T) {
 		}
 	}
 	never := time.Time{}
-	f(nil, nil, never, pending)
-	f(nil, entry("old", ""), never, pending)
-	f(entry("new", ""), entry("old", ""), never, pending) // under way
-	f(entry("new", ""), entry("new", ""), never, confirmed)
-	f(entry("new", "bad"), entry("old", ""), never, refused)
-	f(entry("new", "bad"), entry("old", ""), at, pending) // that was before
-	f(entry("new", "bad"), entry("old", ""), at.Add(-time.Second), refused)
-	f(entry("other", "bad"), entry("old", ""), never, pending)
-	f(entry("other", "bad"), entry("new", ""), never, confirmed)
+	f(nil, nil, never, answerPending)
+	f(nil, entry("old", ""), never, answerPending)
+	f(entry("new", ""), entry("old", ""), never, answerPending) // under way
+	f(entry("new", ""), entry("new", ""), never, answerConfirmed)
+	f(entry("new", "bad"), entry("old", ""), never, answerRefused)
+	f(entry("new", "bad"), entry("old", ""), at, answerPending) // that was before
+	f(entry("new", "bad"), entry("old", ""), at.Add(-time.Second), answerRefused)
+	f(entry("other", "bad"), entry("old", ""), never, answerPending)
+	f(entry("other", "bad"), entry("new", ""), never, answerConfirmed)
 }

@@ -83,7 +83,7 @@ func (v allView) next() decision {
 	}
 	left := ""
 	if away > 0 {
-		left = fmt.Sprintf("%d of the nodes that had to confirm %s away: the revision waits for the return", away, are(away))
+		left = fmt.Sprintf("%d of the nodes that had to confirm %s away: the revision waits for the return", away, isOrAre(away))
 	}
 	switch {
 	case len(v.Refused) > 0:
@@ -136,7 +136,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 				d.Reason += "; " + err.Error()
 			} else {
 				c.setGroup(r.rec.Group, back, stepsRecord{})
-				d.Reason += "; " + goesBack(back.Number)
+				d.Reason += "; " + describeRollback(back.Number)
 			}
 		}
 		out := c.editRollout(r, func(rec *rolloutRecord) {

@@ -148,7 +148,7 @@ func (s *restartStrategy) advanceNode(c *change, r *rollout, t nodeRestart, aliv
 		s.end(c, r, fmt.Sprintf("node %s: its worker crashed", t.Node), at)
 		return
 	}
-	v := restartView{Now: at, Restart: t, Draining: l.Draining, Serving: l.Serving, Done: l.RestartDone, RunsDesired: runs(l, want),
+	v := restartView{Now: at, Restart: t, Draining: l.Draining, Serving: l.Serving, Done: l.RestartDone, RunsDesired: runsRevision(l, want),
 		Alive: slices.ContainsFunc(alive, func(c candidate) bool { return c.ID == t.Node })}
 	if l.Attempted != nil {
 		v.Error = l.Attempted.Error

@@ -128,7 +128,7 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	}
 	switch {
 	case waiting > 0:
-		return move{Reason: fmt.Sprintf("%s %s to confirm", count(waiting, "node"), are(waiting))}
+		return move{Reason: fmt.Sprintf("%s %s to confirm", count(waiting, "node"), isOrAre(waiting))}
 	case missing > 0: // more may be assigned in a moment
 		return move{}
 	case confirmed == 0:
@@ -293,7 +293,7 @@ func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.T
 	}
 	n := len(out.Confirmed)
 	c.record(events.RolloutBake, out, "manager", fmt.Sprintf("step %d of %d: %s %s confirmed and %s compared with %s for %v",
-		out.Step+1, len(out.Steps), count(n, "node"), have(n), are(n), control, seconds(out.Steps[out.Step].Bake)))
+		out.Step+1, len(out.Steps), count(n, "node"), hasOrHave(n), isOrAre(n), control, seconds(out.Steps[out.Step].Bake)))
 }
 
 // complete makes the revision that of the whole group.
@@ -359,7 +359,7 @@ func (s *stepsStrategy) stillAheadLocked(r *rollout) stepsRecord {
 	ahead := s.db.groupLocked(r.rec.Group).steps
 	var have []binnacle.NodeID // the others never applied it
 	for _, id := range ahead.Nodes {
-		if runs(s.db.nodeLocked(id).ledger, ahead.desiredRecord) {
+		if runsRevision(s.db.nodeLocked(id).ledger, ahead.desiredRecord) {
 			have = append(have, id)
 		}
 	}
@@ -384,7 +384,7 @@ func (s *stepsStrategy) advanceRollback(c *change, r *rollout, at time.Time) {
 		if grp.ahead[id] {
 			continue // it rolls back in a later batch
 		}
-		if want, _ := grp.desiredFor(id, n); runs(n.ledger, want) {
+		if want, _ := grp.desiredFor(id, n); runsRevision(n.ledger, want) {
 			back = append(back, id)
 		} else if !away[id] {
 			missing = append(missing, id)
@@ -411,7 +411,7 @@ func (s *stepsStrategy) advanceRollback(c *change, r *rollout, at time.Time) {
 			rec.Reason += c.withNamesLocked("; not back yet: " + listOf(missing))
 		}
 	})
-	c.record(events.RolloutFailed, out, "manager", fmt.Sprintf("%s; %s %s back on revision %d", out.Reason, count(len(back), "node"), are(len(back)), out.From))
+	c.record(events.RolloutFailed, out, "manager", fmt.Sprintf("%s; %s %s back on revision %d", out.Reason, count(len(back), "node"), isOrAre(len(back)), out.From))
 }
 
 // experimentLocked compares the nodes that are ahead with the rest of the group.

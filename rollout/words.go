@@ -15,16 +15,16 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// have returns "has" or "have" to agree with n.
-func have(n int) string {
+// hasOrHave returns "has" or "have" to agree with n.
+func hasOrHave(n int) string {
 	if n == 1 {
 		return "has"
 	}
 	return "have"
 }
 
-// are returns "is" or "are" to agree with n.
-func are(n int) string {
+// isOrAre returns "is" or "are" to agree with n.
+func isOrAre(n int) string {
 	if n == 1 {
 		return "is"
 	}
@@ -53,25 +53,25 @@ func listOf[T ~string](ids []T) string {
 	return strings.Join(parts, ", ")
 }
 
-// crashed describes a worker crash caused by a revision, whether the node counted a
+// describeCrash describes a worker crash caused by a revision, whether the node counted a
 // crash or gave the revision up.
-func crashed(rev binnacle.Revision) string {
+func describeCrash(rev binnacle.Revision) string {
 	return fmt.Sprintf("its worker crashed with revision %d", rev)
 }
 
-// crashes describes the worker crashes of any number of nodes.
-func crashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
+// describeCrashes describes the worker crashes of any number of nodes.
+func describeCrashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
 	switch len(ids) {
 	case 0:
 		return fmt.Sprintf("no node is left with revision %d: their workers crashed", rev)
 	case 1:
-		return fmt.Sprintf("node %s: %s", ids[0], crashed(rev))
+		return fmt.Sprintf("node %s: %s", ids[0], describeCrash(rev))
 	}
 	return fmt.Sprintf("nodes %s: their workers crashed with revision %d", listOf(ids), rev)
 }
 
-// goesBack describes the rollback target after a failure.
-func goesBack(to binnacle.Revision) string {
+// describeRollback describes the rollback target after a failure.
+func describeRollback(to binnacle.Revision) string {
 	if to == 0 {
 		return "the nodes go back to their own files"
 	}
