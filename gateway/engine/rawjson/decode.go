@@ -1,7 +1,7 @@
 package rawjson
 
 import (
-	"errors"
+	"bytes"
 	"io"
 	"strings"
 	"sync"
@@ -18,9 +18,6 @@ const CollectionKey = "collection"
 // huge answer does not hold memory.
 const maxPooledBytes = 1 << 20
 
-// errUnusual says that a document is left to Lura's decoder, though it may be valid.
-var errUnusual = errors.New("unusual document")
-
 // lenient makes jsontext accept what encoding/json accepts.
 var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
@@ -29,129 +26,125 @@ var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.Al
 // backend and then for Append; their values are opaque to other code. It is safe
 // for concurrent use.
 func NewDecoder(remote *config.Backend) encoding.Decoder {
+	return newDecoder(remote, selectionOf(remote))
+}
+
+// NewOpaqueDecoder is a cheaper NewDecoder for results whose members nobody but the
+// formatter reads, adds or removes. Others can only tell whether a result is empty.
+func NewOpaqueDecoder(remote *config.Backend) encoding.Decoder {
+	if remote.Target != "" || len(remote.AllowList)+len(remote.DenyList)+len(remote.Mapping) > 0 {
+		return NewDecoder(remote)
+	}
+	return newDecoder(remote, nil)
+}
+
+func newDecoder(remote *config.Backend, needed *selection) encoding.Decoder {
 	either := strings.EqualFold(remote.Encoding, encoding.SAFE_JSON)
 	objects, arrays := either || !remote.IsCollection, either || remote.IsCollection
-	needed, plain := selectionOf(remote), remote.Decoder
+	plain := remote.Decoder
 	return func(body io.Reader, data *map[string]any) error {
 		d := decoders.Get().(*decoder)
 		defer d.release()
 		d.source.body = body
-		d.tokens.Reset(&d.source, lenient...)
-
-		var document map[string]any
-		err := errUnusual
-		switch kind := d.tokens.PeekKind(); {
-		case kind == '{' && objects:
-			document, err = d.decodeObject(needed)
-		case kind == '[' && arrays:
-			document, err = d.decodeCollection()
+		d.reader.Reset(&d.source, lenient...)
+		if kind := d.reader.PeekKind(); kind == '{' && objects || kind == '[' && arrays {
+			if document, ok := d.decode(needed); ok {
+				*data = document
+				return nil
+			}
 		}
-		if err != nil {
-			return plain(d.source.fromStart(), data)
-		}
-		*data = document
-		return nil
+		return plain(io.MultiReader(bytes.NewReader(d.doc), bytes.NewReader(d.reader.UnreadBuffer()), &d.source), data)
 	}
 }
 
-// decoder holds the buffers for one document. out, names and members are stacks:
-// each object takes off what it no longer needs when it ends.
+// decoder holds the buffers for one document. out and members are stacks: each
+// object takes off what it no longer needs when it ends.
 type decoder struct {
 	source  source
-	tokens  jsontext.Decoder
+	reader  jsontext.Decoder
+	doc     []byte // in the buffer of reader; empty until it is known to be valid
+	tooDeep bool   // doc is nested beyond maxDepth, and out is incomplete
 	out     []byte // finished text
-	names   []byte // unquoted names of members
 	members []member
 	scratch []byte
 	keys    []uint64 // of the object being sorted
 }
 
-// member locates one member of an unfinished object.
+// member is one member of an unfinished object.
 type member struct {
-	name span // in decoder.names
-	text span // in decoder.out
+	name     []byte // unquoted
+	from, to int    // its text in decoder.out
 }
-
-type span struct{ from, to int }
 
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
 func (d *decoder) release() {
-	if len(d.source.kept) > maxPooledBytes {
+	if d.reader.InputOffset()+int64(len(d.reader.UnreadBuffer())) > maxPooledBytes {
 		return
 	}
-	d.source = source{kept: d.source.kept[:0]}
-	d.out, d.names, d.members = d.out[:0], d.names[:0], d.members[:0]
+	d.source, d.doc, d.tooDeep, d.out = source{}, nil, false, d.out[:0]
 	decoders.Put(d)
 }
 
-func (d *decoder) decodeCollection() (map[string]any, error) {
-	if err := d.rewrite(); err != nil {
-		return nil, err
+// decode reads an object or an array, and reports false if it is left to Lura's decoder.
+// It waits for nothing after the document, because a backend may keep its answer open.
+func (d *decoder) decode(needed *selection) (document map[string]any, ok bool) {
+	doc, err := d.reader.ReadValue()
+	if err != nil {
+		return nil, false
 	}
-	return map[string]any{CollectionKey: new(text(d.out))}, nil
+	d.doc = doc
+	if doc[0] == '{' && needed.isOpen() {
+		document, _ = d.decodeObject(0, needed)
+		return document, !d.tooDeep
+	}
+	d.rewrite(0, 0)
+	document = map[string]any{}
+	if doc[0] == '[' {
+		document[CollectionKey] = new(text(d.out))
+	} else if string(d.out) != "{}" {
+		document[""] = new(wholeObject(d.out))
+	}
+	return document, !d.tooDeep
 }
 
-// decodeObject reads an object into a map of its needed members.
-func (d *decoder) decodeObject(needed *selection) (map[string]any, error) {
-	if _, err := d.tokens.ReadToken(); err != nil {
-		return nil, err
-	}
-	out, names, first := len(d.out), len(d.names), len(d.members)
+// decodeObject returns the needed members of the object at i, and the index after it.
+func (d *decoder) decodeObject(i int, needed *selection) (map[string]any, int) {
+	out, first := len(d.out), len(d.members)
 	var opened []map[string]any // the values of the members without text, in order
-	for d.tokens.PeekKind() != '}' {
-		quoted, err := d.tokens.ReadValue()
-		if err != nil {
-			return nil, err
-		}
-		name, from := d.pushName(quoted, isVerbatim(quoted)), len(d.out)
-		switch inner := needed.named[string(d.name(name))]; {
-		case inner == nil && !needed.others:
-			d.names = d.names[:name.from]
-			if _, err := d.tokens.ReadValue(); err != nil {
-				return nil, err
-			}
+	for i = nextToken(d.doc, i+1); d.doc[i] != '}'; i = nextToken(d.doc, i) {
+		end, spelled := endOfString(d.doc, i)
+		name := unquoted(d.doc[i:end], spelled)
+		i = nextToken(d.doc, end)
+		inner := needed.named[string(name)]
+		if inner == nil && !needed.others {
+			i = endOfValue(d.doc, i)
 			continue
-		case inner.isOpen() && d.tokens.PeekKind() == '{':
+		}
+		d.out = append(d.out, name...)
+		from := len(d.out)
+		if inner.isOpen() && d.doc[i] == '{' {
 			var object map[string]any
-			object, err = d.decodeObject(inner)
+			object, i = d.decodeObject(i, inner)
 			opened = append(opened, object)
-		default:
-			err = d.rewrite()
+		} else {
+			i = d.rewrite(i, 1)
 		}
-		if err != nil {
-			return nil, err
-		}
-		d.members = append(d.members, member{name, span{from, len(d.out)}})
-	}
-	if _, err := d.tokens.ReadToken(); err != nil {
-		return nil, err
+		d.members = append(d.members, member{name, from, len(d.out)})
 	}
 
-	// All names share one allocation, and so do all values.
-	members, allNames, allText := d.members[first:], string(d.names[names:]), text(d.out[out:])
+	// All names and values share one allocation, in which each name precedes its value.
+	members, all := d.members[first:], string(d.out[out:])
 	object, values := make(map[string]any, len(members)), make([]text, len(members))
-	for i, m := range members {
-		name := allNames[m.name.from-names : m.name.to-names]
-		if values[i] = allText[m.text.from-out : m.text.to-out]; values[i] != "" {
-			object[name] = &values[i]
+	for n, m := range members {
+		from, to := m.from-out, m.to-out
+		name := all[from-len(m.name) : from]
+		if values[n] = text(all[from:to]); from < to {
+			object[name] = &values[n]
 		} else {
 			object[name], opened = opened[0], opened[1:]
 		}
 	}
-	d.out, d.names, d.members = d.out[:out], d.names[:names], d.members[:first]
-	return object, nil
+	d.out, d.members = d.out[:out], d.members[:first]
+	return object, i + 1
 }
-
-// pushName unquotes the name of a member onto d.names.
-func (d *decoder) pushName(quoted []byte, verbatim bool) span {
-	from := len(d.names)
-	if verbatim {
-		d.names = append(d.names, quoted[1:len(quoted)-1]...)
-	} else {
-		d.names = appendUnquoted(d.names, quoted)
-	}
-	return span{from, len(d.names)}
-}
-
-func (d *decoder) name(s span) []byte { return d.names[s.from:s.to] }

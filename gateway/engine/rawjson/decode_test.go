@@ -60,6 +60,9 @@ func randomBackend(r *rand.Rand) *config.Backend {
 	if r.IntN(2) == 0 {
 		b.AllowList = several(r, 4, path)
 	}
+	if r.IntN(3) == 0 {
+		b.Mapping = nil
+	}
 	b.Decoder = encoding.GetRegister().Get(b.Encoding)(b.IsCollection)
 	return b
 }
@@ -72,7 +75,7 @@ func answer(b *config.Backend, decode encoding.Decoder, encode func(any) ([]byte
 	}
 	data = proxy.NewEntityFormatter(b).Format(proxy.Response{Data: data}).Data
 	out, err := encode(data)
-	return fmt.Sprintf("%d %s %v", len(data), out, err)
+	return fmt.Sprintf("%t %s %v", len(data) == 0, out, err)
 }
 
 func marshal(v any) ([]byte, error) {
@@ -84,13 +87,14 @@ func marshal(v any) ([]byte, error) {
 // compare wants Lura's answer to a document, however it arrives and ends.
 func compare(t *testing.T, b *config.Backend, doc string) {
 	t.Helper()
+	decode := NewOpaqueDecoder(b) // which is NewDecoder if b filters or maps
 	for name, arrive := range map[string]func(io.Reader) io.Reader{
 		"whole":        iotest.DataErrReader,
 		"byte by byte": iotest.OneByteReader,
 		"then broken":  func(r io.Reader) io.Reader { return io.MultiReader(r, iotest.ErrReader(errors.New("reset"))) },
 	} {
 		fast, plain := strings.NewReader(doc), strings.NewReader(doc)
-		got, want := answer(b, NewDecoder(b), marshal, arrive(fast)), answer(b, b.Decoder, json.Marshal, arrive(plain))
+		got, want := answer(b, decode, marshal, arrive(fast)), answer(b, b.Decoder, json.Marshal, arrive(plain))
 		if got != want {
 			t.Fatalf("%.300q, %s, by %+v:\n got %.300q\nwant %.300q", doc, name, b, got, want)
 		}
@@ -107,6 +111,7 @@ func TestRandomDocumentsGiveLurasAnswer(t *testing.T) {
 	for range 4000 {
 		b, doc := randomBackend(r), randomValue(r, 0)
 		compare(t, b, doc)
+		compare(t, &config.Backend{Decoder: encoding.JSONDecoder}, doc)
 		at := r.IntN(len(doc))
 		compare(t, b, doc[:at]+pick(r, "", ",", ":", `"`, "}", "]", "{", `\`, "0", "\x00")+pick(r, "", doc[at:], doc[at+1:]))
 	}
@@ -118,7 +123,7 @@ func TestValidDocumentsNeedNoSecondDecoder(t *testing.T) {
 	for range 2000 {
 		b, doc := randomBackend(r), randomValue(r, 0)
 		b.IsCollection = doc[0] == '['
-		b.Decoder = func(io.Reader, *map[string]any) error { return errUnusual }
+		b.Decoder = func(io.Reader, *map[string]any) error { return errors.New("left to Lura") }
 		if err := NewDecoder(b)(iotest.HalfReader(strings.NewReader(doc)), new(map[string]any)); err != nil {
 			t.Fatalf("%q: %v", doc, err)
 		}
@@ -135,6 +140,7 @@ func TestDeepAndHugeDocuments(t *testing.T) {
 	for _, doc := range docs {
 		compare(t, &config.Backend{Decoder: encoding.JSONDecoder}, doc)
 		compare(t, &config.Backend{Decoder: encoding.JSONDecoder, AllowList: []string{"b"}}, doc)
+		compare(t, &config.Backend{Decoder: encoding.JSONDecoder, DenyList: []string{"b"}}, doc)
 	}
 }
 

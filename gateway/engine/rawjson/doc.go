@@ -9,7 +9,7 @@
 //
 // Filtering, mapping, grouping and merging remain Lura's, and so does every
 // error: a document that this package does not accept is given to Lura's
-// decoder. Tokens are read and validated by jsontext.
+// decoder. jsontext reads and validates each document before it is rewritten.
 //
 // The engine uses it on the fast path, where nothing else reads the values.
 package rawjson

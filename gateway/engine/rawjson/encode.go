@@ -11,6 +11,10 @@ import (
 // an interface without an allocation.
 type text string
 
+// wholeObject is the text of an object that is not empty. It is the only member of
+// the map that stands for that object, and has the empty name.
+type wholeObject text
+
 // Append appends v as json.Marshal would write it if Lura's decoder had read the
 // documents in it. v may mix results of NewDecoder with any other values.
 func Append(dst []byte, v any) ([]byte, error) {
@@ -18,6 +22,9 @@ func Append(dst []byte, v any) ([]byte, error) {
 	case *text:
 		return append(dst, *v...), nil
 	case map[string]any:
+		if whole, ok := v[""].(*wholeObject); ok {
+			return append(dst, *whole...), nil
+		}
 		if v != nil {
 			return appendObject(dst, v)
 		}

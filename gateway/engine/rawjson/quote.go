@@ -23,39 +23,12 @@ func escaped(s string) string {
 	return string(quoted[1 : len(quoted)-1])
 }
 
-// isVerbatim reports whether a quoted string has only safe characters, so that it
-// needs neither unquoting nor escaping.
-func isVerbatim(quoted []byte) bool {
-	for _, c := range quoted[1 : len(quoted)-1] {
-		if !safe[c] {
-			return false
-		}
+// unquoted returns the value of a valid string. It may share the memory of quoted.
+func unquoted(quoted []byte, spelled spelling) []byte {
+	if spelled == verbatim {
+		return quoted[1 : len(quoted)-1]
 	}
-	return true
-}
-
-// isFinal reports whether a valid quoted string is already as encoding/json would
-// write it. It may say no to one that is.
-func isFinal(quoted []byte) bool {
-	s := quoted[1 : len(quoted)-1]
-	for i := 0; i < len(s); {
-		switch c := s[i]; {
-		case safe[c]:
-			i++
-		case c == '\\':
-			if e := s[i+1]; e != '"' && e != '\\' && e != 'n' && e != 'r' && e != 't' {
-				return false
-			}
-			i += 2
-		default:
-			r, size := utf8.DecodeRune(s[i:])
-			if size == 1 || r == '\u2028' || r == '\u2029' {
-				return false
-			}
-			i += size
-		}
-	}
-	return true
+	return appendUnquoted(nil, quoted)
 }
 
 // appendUnquoted appends the value of a string whose syntax is valid. Invalid

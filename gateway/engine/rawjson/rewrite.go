@@ -10,107 +10,83 @@ import (
 // text, so each byte may be copied once for each object around it.
 const maxDepth = 64
 
-// rewrite reads the next value and appends it to d.out as encoding/json would
-// write it after decoding it with UseNumber.
-func (d *decoder) rewrite() error {
-	kind := d.tokens.PeekKind()
-	if kind != '{' && kind != '[' {
-		return d.rewriteScalar()
+// rewrite appends the value at i to d.out as encoding/json would write it after
+// decoding it with UseNumber. It returns the index after the value.
+func (d *decoder) rewrite(i, depth int) (end int) {
+	switch kind := d.doc[i]; {
+	case kind == '"':
+		end, _ = d.rewriteString(i)
+		return end
+	case kind != '{' && kind != '[':
+		end = endOfLiteral(d.doc, i)
+		d.out = append(d.out, d.doc[i:end]...)
+		return end
+	case depth >= maxDepth:
+		d.tooDeep = true
+		return endOfValue(d.doc, i)
+	case kind == '[':
+		return d.rewriteArray(i, depth)
+	default:
+		return d.rewriteObject(i, depth)
 	}
-	if d.tokens.StackDepth() >= maxDepth {
-		return errUnusual
-	}
-	if _, err := d.tokens.ReadToken(); err != nil {
-		return err
-	}
-	d.out = append(d.out, byte(kind))
-	contents, closing := d.rewriteElements, byte(']')
-	if kind == '{' {
-		contents, closing = d.rewriteMembers, '}'
-	}
-	if err := contents(); err != nil {
-		return err
-	}
-	d.out = appendClosing(d.out, closing)
-	_, err := d.tokens.ReadToken()
-	return err
 }
 
-func (d *decoder) rewriteScalar() error {
-	value, err := d.tokens.ReadValue()
-	if err != nil {
-		return err
+func (d *decoder) rewriteString(i int) (int, spelling) {
+	end, spelled := endOfString(d.doc, i)
+	if spelled == foreign {
+		d.scratch = appendUnquoted(d.scratch[:0], d.doc[i:end])
+		d.out = appendQuoted(d.out, d.scratch)
+	} else {
+		d.out = append(d.out, d.doc[i:end]...)
 	}
-	if value[0] != '"' || isFinal(value) {
-		d.out = append(d.out, value...)
-		return nil
-	}
-	d.scratch = appendUnquoted(d.scratch[:0], value)
-	d.out = appendQuoted(d.out, d.scratch)
-	return nil
+	return end, spelled
 }
 
-// rewriteElements writes the elements of an array, each followed by a comma.
-func (d *decoder) rewriteElements() error {
-	for d.tokens.PeekKind() != ']' {
-		if err := d.rewrite(); err != nil {
-			return err
-		}
+func (d *decoder) rewriteArray(i, depth int) int {
+	d.out = append(d.out, '[')
+	for i = nextToken(d.doc, i+1); d.doc[i] != ']'; i = nextToken(d.doc, i) {
+		i = d.rewrite(i, depth+1)
 		d.out = append(d.out, ',')
 	}
-	return nil
+	d.out = appendClosing(d.out, ']')
+	return i + 1
 }
 
-// rewriteMembers writes the members of an object in the order of their names,
-// each followed by a comma.
-func (d *decoder) rewriteMembers() error {
-	names, first, sorted := len(d.names), len(d.members), true
-	for d.tokens.PeekKind() != '}' {
-		quoted, err := d.tokens.ReadValue()
-		if err != nil {
-			return err
-		}
-		verbatim := isVerbatim(quoted)
-		name, from := d.pushName(quoted, verbatim), len(d.out)
-		if verbatim {
-			d.out = append(d.out, quoted...)
-		} else {
-			d.out = appendQuoted(d.out, d.name(name))
-		}
+func (d *decoder) rewriteObject(i, depth int) int {
+	d.out = append(d.out, '{')
+	first, sorted := len(d.members), true
+	for i = nextToken(d.doc, i+1); d.doc[i] != '}'; i = nextToken(d.doc, i) {
+		from := len(d.out)
+		end, spelled := d.rewriteString(i)
+		name := unquoted(d.doc[i:end], spelled)
 		d.out = append(d.out, ':')
-		if err := d.rewrite(); err != nil {
-			return err
-		}
+		i = d.rewrite(nextToken(d.doc, end), depth+1)
 		d.out = append(d.out, ',')
-		m := member{name, span{from, len(d.out)}}
 		if sorted && len(d.members) > first {
-			sorted = d.compare(d.members[len(d.members)-1], m) < 0
+			sorted = bytes.Compare(d.members[len(d.members)-1].name, name) < 0
 		}
-		d.members = append(d.members, m)
+		d.members = append(d.members, member{name, from, len(d.out)})
 	}
 	if !sorted {
 		d.sort(d.members[first:])
 	}
-	d.names, d.members = d.names[:names], d.members[:first]
-	return nil
+	d.out, d.members = appendClosing(d.out, '}'), d.members[:first]
+	return i + 1
 }
-
-func (d *decoder) compare(a, b member) int { return bytes.Compare(d.name(a.name), d.name(b.name)) }
 
 // sort reorders the members at the end of d.out by name. Of those with the same
 // name it keeps the last, as a map does.
 func (d *decoder) sort(members []member) {
-	start := members[0].text.from
+	start := members[0].from
 	d.scratch = append(d.scratch[:0], d.out[start:]...)
 	d.out = d.out[:start]
 	var last []byte
 	for n, key := range d.order(members) {
-		m := members[key&indexMask]
-		name := d.name(m.name)
-		if n == 0 || !bytes.Equal(last, name) {
-			d.out = append(d.out, d.scratch[m.text.from-start:m.text.to-start]...)
+		m := &members[key&indexMask]
+		if n == 0 || !bytes.Equal(last, m.name) {
+			d.out = append(d.out, d.scratch[m.from-start:m.to-start]...)
 		}
-		last = name
+		last = m.name
 	}
 }
 
@@ -124,8 +100,8 @@ const (
 // member first. Integers sort much faster than names, and few names begin alike.
 func (d *decoder) order(members []member) []uint64 {
 	d.keys = d.keys[:0]
-	for i, m := range members {
-		name, key := d.name(m.name), uint64(i)
+	for i := range members {
+		name, key := members[i].name, uint64(i)
 		for j, c := range name[:min(len(name), 3)] {
 			key |= uint64(c) << (56 - 8*j)
 		}
@@ -139,7 +115,7 @@ func (d *decoder) order(members []member) []uint64 {
 		}
 		if alike > 1 {
 			slices.SortFunc(rest[:alike], func(a, b uint64) int {
-				return cmp.Or(d.compare(members[a&indexMask], members[b&indexMask]), cmp.Compare(b, a))
+				return cmp.Or(bytes.Compare(members[a&indexMask].name, members[b&indexMask].name), cmp.Compare(b, a))
 			})
 		}
 		rest = rest[alike:]
