@@ -143,6 +143,9 @@ func (r impatient) Read(p []byte) (n int, err error) {
 
 // readHeader reads up to the body of the final answer.
 func (c *conn) readHeader(req *http.Request) (*http.Response, error) {
+	if resp := readCommonResponse(c.in, req); resp != nil {
+		return resp, nil
+	}
 	for {
 		resp, err := http.ReadResponse(c.in, req)
 		if err != nil || resp.StatusCode/100 != 1 || resp.StatusCode == http.StatusSwitchingProtocols {

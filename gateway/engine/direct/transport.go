@@ -6,8 +6,9 @@
 // which saves the hand-overs and two stacks for each connection.
 //
 // This package does that for GET requests without a body over unencrypted HTTP/1.1,
-// and gives all other requests to an http.Transport. Answers are still parsed by
-// net/http. The engine uses it on the fast path.
+// and gives all other requests to an http.Transport. It parses the most common kind
+// of answer itself, and leaves the others to net/http. The engine uses it on the
+// fast path.
 package direct
 
 import (
