@@ -17,9 +17,9 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// The fast path is Lura's own stack with three parts replaced: the transport
-// (package direct), the decoder and the render (package rawjson). This file
-// decides which endpoints get them. See docs/fast-path.md.
+// The fast path is Lura's own stack with its costly parts replaced: the call of a
+// backend (fastCall), the transport (package direct), the decoder and the render
+// (package rawjson). This file decides which endpoints get them. See docs/fast-path.md.
 
 // keyFastPath stands in the router block; false turns the fast path off.
 const keyFastPath = "@fast_path"
@@ -115,7 +115,7 @@ func fastPathSetting(service config.ExtraConfig) (on, valid bool) {
 // fastPath holds a build's decisions about the fast path.
 type fastPath struct {
 	transport *direct.Transport
-	backends  map[*config.Backend]bool // those that use transport
+	endpoints map[*config.Backend]*config.EndpointConfig // of the backends on the fast path
 }
 
 // chooseFastPath puts the endpoints that allow it on the fast path. It must run
@@ -124,21 +124,21 @@ func (b *builder) chooseFastPath() {
 	if _, valid := fastPathSetting(b.cfg.ExtraConfig); !valid {
 		b.fault(b.blockPath("", byName["router"])+"/"+keyFastPath, "want true or false")
 	}
-	b.fast = fastPath{direct.New(b.transport), map[*config.Backend]bool{}}
+	b.fast = fastPath{direct.New(b.transport), map[*config.Backend]*config.EndpointConfig{}}
 	b.gen.onRelease(b.fast.transport.Close)
 	for _, e := range b.cfg.Endpoints {
 		if len(preventsFastPath(b.cfg.ExtraConfig, e)) > 0 {
 			continue
 		}
 		for _, remote := range e.Backend {
-			b.fast.backends[remote] = true
+			b.fast.endpoints[remote] = e
 		}
 	}
 }
 
 // transportOf returns the innermost transport of a backend.
 func (b *builder) transportOf(remote *config.Backend) http.RoundTripper {
-	if b.fast.backends[remote] {
+	if b.fast.endpoints[remote] != nil {
 		return b.fast.transport
 	}
 	return b.transport
@@ -147,15 +147,19 @@ func (b *builder) transportOf(remote *config.Backend) http.RoundTripper {
 // decodesRaw reports whether a backend's answers are read by package rawjson.
 // Another library's instrumentation is handed the answers, and may read them.
 func (b *builder) decodesRaw(remote *config.Backend) bool {
-	return b.fast.backends[remote] && remote.Encoding != encoding.NOOP && b.other == nil
+	return b.fast.endpoints[remote] != nil && remote.Encoding != encoding.NOOP && b.other == nil
 }
 
 // decoderOf returns what decodes the answers of a backend.
 func (b *builder) decoderOf(remote *config.Backend) encoding.Decoder {
-	if b.decodesRaw(remote) {
-		return rawjson.NewDecoder(remote)
+	if !b.decodesRaw(remote) {
+		return remote.Decoder
 	}
-	return remote.Decoder
+	// Merging and json-collection look at the members of an answer, but not into a group.
+	if e := b.fast.endpoints[remote]; remote.Group != "" || len(e.Backend) == 1 && e.OutputEncoding != "json-collection" {
+		return rawjson.NewOpaqueDecoder(remote)
+	}
+	return rawjson.NewDecoder(remote)
 }
 
 // withRender returns e as Lura's handler must see it to find the render that fits

@@ -53,25 +53,35 @@ func detached(p proxy.Proxy) proxy.Proxy {
 
 // backendFactory builds the innermost proxy of one backend.
 func (b *builder) backendFactory(remote *config.Backend) proxy.Proxy {
-	executor := b.modified(remote, b.executor(remote))
-	if remote.Encoding == encoding.NOOP {
-		return proxy.NewHTTPProxyDetailed(remote, executor, client.NoOpHTTPStatusHandler, passThrough)
+	status, parser := client.NoOpHTTPStatusHandler, passThrough
+	if remote.Encoding != encoding.NOOP {
+		status = closing(client.GetHTTPStatusHandler(remote))
+		parser = proxy.DefaultHTTPResponseParserFactory(proxy.HTTPResponseParserConfig{
+			Decoder: b.decoderOf(remote), EntityFormatter: proxy.NewEntityFormatter(remote),
+		})
 	}
-	parser := proxy.DefaultHTTPResponseParserFactory(proxy.HTTPResponseParserConfig{
-		Decoder: b.decoderOf(remote), EntityFormatter: proxy.NewEntityFormatter(remote),
-	})
-	return proxy.NewHTTPProxyDetailed(remote, executor, closing(client.GetHTTPStatusHandler(remote)), parser)
+	c := b.client(remote)
+	plain := proxy.NewHTTPProxyDetailed(remote, b.modified(remote, newExecutor(remote, c, b.other)), status, parser)
+	if b.fast.endpoints[remote] == nil || b.other != nil {
+		return plain
+	}
+	call := &fastCall{
+		transport: c.Transport, setsHeaders: b.scope != nil, parse: parser, plain: plain,
+		plainWith: func(c *http.Client) proxy.Proxy {
+			return proxy.NewHTTPProxyDetailed(remote, newExecutor(remote, c, nil), status, parser)
+		},
+	}
+	return call.do
 }
 
-// executor sends the requests of one backend through a client that is made
-// once: Lura's default asks for one per request.
-func (b *builder) executor(remote *config.Backend) client.HTTPRequestExecutor {
-	c := b.client(remote)
+// newExecutor sends the requests of one backend through c. Lura's default asks for a
+// client for each request. other may be nil.
+func newExecutor(remote *config.Backend, c *http.Client, other *Instrumentation) client.HTTPRequestExecutor {
 	send := func(ctx context.Context, req *http.Request) (*http.Response, error) {
 		return c.Do(req.WithContext(ctx))
 	}
-	if b.other != nil {
-		send = b.other.Executor(func(context.Context) *http.Client { return c }, remote)
+	if other != nil {
+		send = other.Executor(func(context.Context) *http.Client { return c }, remote)
 	}
 	return func(ctx context.Context, req *http.Request) (*http.Response, error) {
 		resp, err := send(ctx, req)
