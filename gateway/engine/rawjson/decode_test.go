@@ -84,25 +84,37 @@ func marshal(v any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// compare wants Lura's answer to a document, however it arrives and ends.
+// arrival is one way in which a body arrives and ends.
+type arrival struct {
+	name string
+	of   func(io.Reader) io.Reader
+}
+
+var arrivals = []arrival{
+	{"whole", iotest.DataErrReader},
+	{"byte by byte", iotest.OneByteReader},
+	{"then broken", func(r io.Reader) io.Reader { return io.MultiReader(r, iotest.ErrReader(errors.New("reset"))) }},
+}
+
+// compare wants Lura's answer to a document, however it arrives.
 func compare(t *testing.T, b *config.Backend, doc string) {
 	t.Helper()
+	for _, a := range arrivals {
+		a.compare(t, b, doc)
+	}
+}
+
+func (a arrival) compare(t *testing.T, b *config.Backend, doc string) {
 	decode := NewOpaqueDecoder(b) // which is NewDecoder if b filters or maps
-	for name, arrive := range map[string]func(io.Reader) io.Reader{
-		"whole":        iotest.DataErrReader,
-		"byte by byte": iotest.OneByteReader,
-		"then broken":  func(r io.Reader) io.Reader { return io.MultiReader(r, iotest.ErrReader(errors.New("reset"))) },
-	} {
-		fast, plain := strings.NewReader(doc), strings.NewReader(doc)
-		got, want := answer(b, decode, marshal, arrive(fast)), answer(b, b.Decoder, json.Marshal, arrive(plain))
-		if got != want {
-			t.Fatalf("%.300q, %s, by %+v:\n got %.300q\nwant %.300q", doc, name, b, got, want)
-		}
-		// Waiting for one byte more could turn an answer into a time-out. After a
-		// syntax error, jsontext may read one value further before it fails.
-		if name == "byte by byte" && !strings.HasPrefix(want, "*json.SyntaxError") && fast.Len() != plain.Len() {
-			t.Fatalf("%.300q by %+v: left %d bytes unread; want %d", doc, b, fast.Len(), plain.Len())
-		}
+	fast, plain := strings.NewReader(doc), strings.NewReader(doc)
+	got, want := answer(b, decode, marshal, a.of(fast)), answer(b, b.Decoder, json.Marshal, a.of(plain))
+	if got != want {
+		t.Fatalf("%.300q, %s, by %+v:\n got %.300q\nwant %.300q", doc, a.name, b, got, want)
+	}
+	// Waiting for one byte more could turn an answer into a time-out. After a
+	// syntax error, jsontext may read one value further before it fails.
+	if a.name == "byte by byte" && !strings.HasPrefix(want, "*json.SyntaxError") && fast.Len() != plain.Len() {
+		t.Fatalf("%.300q by %+v: left %d bytes unread; want %d", doc, b, fast.Len(), plain.Len())
 	}
 }
 
@@ -168,16 +180,23 @@ func BenchmarkDecoder(b *testing.B) {
 	}
 }
 
+// Run it with -fuzzminimizetime 10x, as make fuzz does. By default Go spends up to a
+// minute on shrinking each input that reaches new code, and tries nothing else meanwhile.
 func FuzzDecoder(f *testing.F) {
 	for i, doc := range []string{``, ` `, `null`, `7`, `"a"`, `[]`, `{}`, `{} x`, `{}{}`, "\ufeff{}", `{"a":01}`, `{"a":1,}`, `{1:2}`, `<html>`} {
 		f.Add(doc, uint64(i))
 	}
 	r := rand.New(rand.NewPCG(5, 6))
-	for range 30 {
-		f.Add(randomValue(r, 0), r.Uint64())
+	for range 100 {
+		f.Add(`{"a":`+randomValue(r, 2)+`}`, r.Uint64())
 	}
+	f.Add(strings.Repeat("[", maxDepth)+"{}"+strings.Repeat("]", maxDepth), uint64(0))
+	unfiltered := &config.Backend{Encoding: encoding.SAFE_JSON, Decoder: encoding.SafeJSONDecoder}
 	f.Fuzz(func(t *testing.T, doc string, seed uint64) {
-		compare(t, &config.Backend{Encoding: encoding.SAFE_JSON, Decoder: encoding.SafeJSONDecoder}, doc)
-		compare(t, randomBackend(rand.New(rand.NewPCG(seed, 0))), doc)
+		b := unfiltered
+		if seed%2 == 1 {
+			b = randomBackend(rand.New(rand.NewPCG(seed, 0)))
+		}
+		arrivals[seed%uint64(len(arrivals))].compare(t, b, doc)
 	})
 }
