@@ -48,7 +48,7 @@ func newConn(p *pool, addr string, socket net.Conn) (*conn, error) {
 
 // readers are lent to connections for one answer. Most connections are idle or wait
 // for a backend, and need no buffer. The size lets one system call read most answers.
-var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 16<<10) }}
+var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 8<<10) }}
 
 // recycle returns c to the pool. Nobody may read from it any more.
 func (c *conn) recycle() {

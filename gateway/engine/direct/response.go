@@ -22,6 +22,9 @@ func readCommonResponse(in *bufio.Reader, req *http.Request) *http.Response {
 	if !whole || !bytes.HasPrefix(head, []byte(proto+" 200 ")) {
 		return nil
 	}
+	if bytes.Contains(head, []byte("chunked")) { // too frequent to be parsed twice
+		return nil
+	}
 	status, fields, _ := strings.Cut(string(head[len(proto+" "):]), lineEnd)
 	header, length := parseCommonFields(fields)
 	if length == 0 || isInvalidValue(status) {
