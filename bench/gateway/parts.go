@@ -87,7 +87,7 @@ func (b *bench) peakOf(conns, n int, r request) turn {
 func (b *bench) memory(all []*process) error {
 	heading("Peak resident memory in MiB", all[:pair])
 	// The heap of each must have time to grow to its full size.
-	return compare("1,000 busy connections", all[:pair], b.slowRounds, b.peakOf(1000, 20_000, get("/delayed/7", io.Discard)))
+	return compare("1,000 busy connections", all[:pair], b.slowRounds, b.peakOf(1000, 40_000, get("/delayed/7", io.Discard)))
 }
 
 func (b *bench) latency(all []*process) error {
