@@ -2,6 +2,7 @@ package engine
 
 import (
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
@@ -58,9 +60,10 @@ func TestPathChoices(t *testing.T) {
 
 // oddDocuments are what oddBackend answers, by name.
 var oddDocuments = map[string]string{
-	"object": `{"z": 1.0, "a": {"y": "<\u00e9>", "b": [{"d": 1, "c": 2, "d": 3}]}, "s": "` + "\xff" + `"}`,
-	"long":   `{"a": [` + strings.Repeat(`{"y": 1, "x": "z"}, `, 1000) + `0]}`,
-	"array":  `[{"b": 1, "a": 2}]`, "empty": `{}`, "null": `null`, "none": ``, "number": `7`, "broken": `{"a": [1,]}`, "trailing": `{"a": 1} x`,
+	"object":  `{"z": 1.0, "a": {"y": "<\u00e9>", "b": [{"d": 1, "c": 2, "d": 3}]}, "s": "` + "\xff" + `"}`,
+	"long":    `{"a": [` + strings.Repeat(`{"y": 1, "x": "z"}, `, 1000) + `0]}`,
+	"members": `{"collection": [2], "": 1}`,
+	"array":   `[{"b": 1, "a": 2}]`, "empty": `{}`, "null": `null`, "none": ``, "number": `7`, "broken": `{"a": [1,]}`, "trailing": `{"a": 1} x`,
 }
 
 // oddBackend answers with a document, or behaves as the path says.
@@ -76,6 +79,11 @@ func oddBackend(w http.ResponseWriter, r *http.Request) {
 		zw.Close()
 	case "redirect":
 		http.Redirect(w, r, "/echo", http.StatusFound)
+	case "loop":
+		http.Redirect(w, r, "/loop", http.StatusTemporaryRedirect)
+	case "created":
+		w.WriteHeader(http.StatusCreated)
+		io.WriteString(w, oddDocuments["object"])
 	case "refusal":
 		http.Error(w, "<no>", http.StatusTeapot)
 	case "cut":
@@ -88,7 +96,7 @@ func oddBackend(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, map[string]string{"stalled": `{"a": `, "open": `{"a": 1}`}[name])
 		w.(http.Flusher).Flush()
 		<-r.Context().Done()
-	case "silent":
+	case "silent", "abandoned":
 		<-r.Context().Done()
 	default:
 		w.Header().Set("Content-Length", fmt.Sprint(len(oddDocuments[name])))
@@ -109,6 +117,10 @@ func pathsConfig(backend, dead string, fast bool) []byte {
 		{"endpoint": "/list/{d}", "output_encoding": "json-collection", "backend": [{"url_pattern": "/{d}", "is_collection": true}]},
 		{"endpoint": "/nolist/{d}", "output_encoding": "json-collection", "backend": [{"url_pattern": "/{d}", "extra_config": {"backend/http": {"return_error_code": true}}}]},
 		{"endpoint": "/merged/{d}", "backend": [{"url_pattern": "/object", "group": "g"}, {"url_pattern": "/{d}", "extra_config": {"backend/http": {"return_error_details": "e"}}}]},
+		{"endpoint": "/grouped/{d}", "output_encoding": "json-collection", "backend": [{"url_pattern": "/{d}", "group": "collection"}]},
+		{"endpoint": "/narrow/{d}", "input_headers": ["*"], "input_query_strings": ["*"], "backend": [{"url_pattern": "/{d}?own=1",
+			"input_headers": ["X-Twice"], "input_query_strings": ["q"], "extra_config": {"backend/http/client": {"send_body_on_redirect": true}}}]},
+		{"endpoint": "/guarded/{d}", "backend": [{"url_pattern": "/{d}", "extra_config": {"qos/circuit-breaker": {"interval": 600, "timeout": 600, "max_errors": 1}}}]},
 		{"endpoint": "/hasty/{d}", "timeout": "1s", "backend": [{"url_pattern": "/{d}"}]},
 		{"endpoint": "/dead", "backend": [{"url_pattern": "/", "host": [%q]}]}
 	]}`, backend, fast, dead)
@@ -117,12 +129,48 @@ func pathsConfig(backend, dead string, fast bool) []byte {
 // byChance matches what differs between any two requests: times and trace IDs.
 var byChance = regexp.MustCompile(`time=\S+|Date:\[[^]]*\]|00-[0-9a-f]{32}-[0-9a-f]{16}`)
 
-// observe returns the answer and the log lines of each request, then all telemetry.
-func observe(t *testing.T, raw []byte, requests []string) (seen []string) {
+// watchedBackend is an oddBackend that notes its requests.
+type watchedBackend struct {
+	mu       sync.Mutex // guards what follows
+	requests []string
+	leave    context.CancelFunc // makes the current client go away
+}
+
+func (b *watchedBackend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	request, _ := httputil.DumpRequest(r, true)
+	b.mu.Lock()
+	if r.URL.Path != "/hangup" { // which is repeated on each idle connection
+		b.requests = append(b.requests, string(request))
+	}
+	if r.URL.Path == "/abandoned" {
+		b.leave()
+	}
+	b.mu.Unlock()
+	oddBackend(w, r)
+}
+
+// during returns the requests that arrive while h serves r.
+func (b *watchedBackend) during(h http.Handler, w http.ResponseWriter, r *http.Request) []string {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	b.mu.Lock()
+	b.requests, b.leave = nil, cancel
+	b.mu.Unlock()
+	h.ServeHTTP(w, r.WithContext(ctx))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Sorted(slices.Values(b.requests))
+}
+
+// observe returns the answer, log lines and backend calls of each request, then all telemetry.
+func (b *watchedBackend) observe(t *testing.T, raw []byte, requests []string, measured bool) (seen []string) {
 	var log strings.Builder
 	s := newSink(t)
-	tel := newTelemetry(t, s, 1)
-	e := New(Options{Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})), Telemetry: tel})
+	o := Options{Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}
+	if measured {
+		o.Telemetry = newTelemetry(t, s, 1)
+	}
+	e := New(o)
 	if err := e.Apply(t.Context(), raw, ref(1)); err != nil {
 		t.Fatal(err)
 	}
@@ -135,11 +183,14 @@ func observe(t *testing.T, raw []byte, requests []string) (seen []string) {
 		}
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path+"?q=a+b&q=%2F", body)
 		r.Header = http.Header{"Accept-Encoding": {"gzip"}, "User-Agent": {"client"}, "X-Twice": {"b", "a"}}
-		e.Handler().ServeHTTP(w, r)
-		seen = append(seen, byChance.ReplaceAllString(fmt.Sprintln(request, w.Code, w.Header(), &log, w.Body), ""))
+		calls := b.during(e.Handler(), w, r)
+		seen = append(seen, byChance.ReplaceAllString(fmt.Sprintln(request, w.Code, w.Header(), &log, calls, w.Body), ""))
 		log.Reset()
 	}
-	flush(t, tel)
+	if !measured {
+		return seen
+	}
+	flush(t, o.Telemetry)
 	for _, span := range s.spans() {
 		seen = append(seen, fmt.Sprintln(span.Name(), span.Kind(), span.Status().Code(), span.Status().Message(), attrs(span.Attributes())))
 	}
@@ -153,22 +204,33 @@ func observe(t *testing.T, raw []byte, requests []string) (seen []string) {
 }
 
 func TestFastPathBehavesAsPlainPath(t *testing.T) {
-	backend := httptest.NewServer(http.HandlerFunc(oddBackend))
+	for _, measured := range []bool{true, false} {
+		t.Run(fmt.Sprint("telemetry ", measured), func(t *testing.T) {
+			t.Parallel()
+			comparePaths(t, measured)
+		})
+	}
+}
+
+func comparePaths(t *testing.T, measured bool) {
+	b := new(watchedBackend)
+	backend := httptest.NewServer(b)
 	defer backend.Close()
-	names := []string{"echo", "gzip", "redirect", "refusal", "cut", "hangup"}
+	names := []string{"echo", "gzip", "redirect", "loop", "created", "refusal", "cut", "hangup"}
 	for name := range oddDocuments {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	requests := []string{"GET /dead", "GET /hasty/silent", "GET /hasty/stalled", "GET /json/open", "POST /json/echo"}
-	for _, endpoint := range []string{"json", "noop", "all", "allow", "deny", "list", "nolist", "merged"} {
+	requests := []string{"GET /dead", "GET /hasty/silent", "GET /hasty/stalled", "GET /json/open", "POST /json/echo", "GET /json/abandoned", "GET /noop/abandoned"}
+	for _, endpoint := range []string{"json", "noop", "all", "allow", "deny", "list", "nolist", "merged", "grouped", "narrow", "guarded"} {
 		for _, name := range names {
 			requests = append(requests, "GET /"+endpoint+"/"+name)
 		}
 	}
 	dead := "http://" + testkit.FreeAddr(t)
-	got, want := observe(t, pathsConfig(backend.URL, dead, true), requests), observe(t, pathsConfig(backend.URL, dead, false), requests)
-	if len(got) != len(want) || len(want) <= 3*len(requests) {
+	got := b.observe(t, pathsConfig(backend.URL, dead, true), requests, measured)
+	want := b.observe(t, pathsConfig(backend.URL, dead, false), requests, measured)
+	if len(got) != len(want) || measured && len(want) <= 3*len(requests) {
 		t.Fatalf("got %d observations, and %d on the plain path; want the same, with two spans for each of %d requests", len(got), len(want), len(requests))
 	}
 	for i := range want {
@@ -186,7 +248,7 @@ func TestFastPathIsTaken(t *testing.T) {
 		h := newEngine(t, pathsConfig(backend.URL, backend.URL, fast)).Handler()
 		return testing.AllocsPerRun(50, func() { h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)) })
 	}
-	for path, share := range map[string]float64{"/noop/object": 0.95, "/json/long": 0.1} {
+	for path, share := range map[string]float64{"/noop/object": 0.8, "/json/long": 0.1} {
 		if fast, plain := allocations(true, path), allocations(false, path); fast > share*plain {
 			t.Errorf("%s: got %v allocations; want at most %v of the plain path's %v", path, fast, share, plain)
 		}
