@@ -2,7 +2,6 @@ package otlp
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
@@ -48,7 +47,7 @@ func newBatch(s signal) batch {
 // metricsBatch is read in place, see package wire.
 type metricsBatch struct {
 	m       wire.Metrics
-	omitted Result // what trim left out
+	omitted Result // the parts that exceeded a limit
 }
 
 var metricsBatches = sync.Pool{New: func() any { return new(metricsBatch) }}
@@ -75,7 +74,7 @@ func (b *metricsBatch) decode(ctx context.Context, body []byte, json bool, lim l
 		}
 		body = again
 	}
-	omitted, err := readInPlace(ctx, body, metricsRequest, lim, sh, b.m.Read, wire.Normal)
+	omitted, err := readInPlace(ctx, body, lim, sh, b.m.Decode)
 	b.omitted = omitted
 	return err
 }
@@ -137,7 +136,7 @@ func (b *tracesBatch) decode(ctx context.Context, body []byte, json bool, lim li
 		}
 		body = again
 	}
-	omitted, err := readInPlace(ctx, body, tracesRequest, lim, sh, b.t.Read, wire.NormalTraces)
+	omitted, err := readInPlace(ctx, body, lim, sh, b.t.Decode)
 	b.omitted = omitted
 	return err
 }
@@ -181,51 +180,4 @@ func sameInstance(before string, i int, attrs *wire.Attrs) string {
 		return ""
 	}
 	return id
-}
-
-// readInPlace reads a body with read, and charges its memory to sh. If that fails,
-// it trims the body and tries again; omitted reports what was left out. If the encoding
-// is unusual, it has normal re-encode the body for a third attempt.
-func readInPlace(ctx context.Context, body []byte, root kind, lim limits, sh *share, read func([]byte, wire.Limits) error, normal func([]byte) ([]byte, error)) (omitted Result, err error) {
-	within := func(body []byte) error {
-		return read(body, wire.Limits{
-			Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth,
-			Memory: func(total int64) error {
-				if total += int64(len(body)); total > lim.cost {
-					return tooCostly(lim.cost)
-				}
-				return sh.grow(ctx, total)
-			},
-		})
-	}
-	isOver := func(err error) bool { _, over := errors.AsType[*wire.LimitError](err); return over }
-	if err = within(body); !isOver(err) && !errors.Is(err, wire.ErrOdd) {
-		return Result{}, err
-	}
-	// The body and its copy, which grows a little if counts of dropped parts are added.
-	if err := sh.grow(ctx, 3*int64(len(body))); err != nil {
-		return Result{}, err
-	}
-	body, left, cost, err := trim(body, root, lim)
-	if err != nil {
-		return Result{}, err
-	}
-	omitted = left.result(lim)
-	if err = within(body); !errors.Is(err, wire.ErrOdd) {
-		return omitted, err
-	}
-	if cost > lim.cost {
-		return Result{}, tooCostly(lim.cost)
-	}
-	if err := sh.grow(ctx, cost); err != nil {
-		return Result{}, err
-	}
-	again, err := normal(body)
-	if err != nil {
-		return Result{}, refuse(badRequest, "the request is not OTLP protobuf: %w", err)
-	}
-	if err = within(again); errors.Is(err, wire.ErrOdd) || isOver(err) {
-		return Result{}, refuse(badRequest, "the request is not OTLP protobuf: %w", err)
-	}
-	return omitted, err
 }

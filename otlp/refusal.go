@@ -134,7 +134,3 @@ func tooCostly(limit int64) error {
 func tooMany(what string, limit int) error {
 	return refuse(tooLarge, "the request has more than %d %s: send smaller batches", limit, what)
 }
-
-func malformed(where string, err error) error {
-	return refuse(badRequest, "the request is not OTLP protobuf: %w", fmt.Errorf("%s: %w", where, err))
-}

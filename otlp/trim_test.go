@@ -1,7 +1,6 @@
 package otlp
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -138,8 +137,8 @@ func TestBadIDInJSON(t *testing.T) {
 	}
 }
 
-// FuzzTrim: what is within the limits stays the same request, and what is trimmed
-// can be trimmed no further.
+// FuzzTrim checks that a trimmed request is forwarded in the usual form and within
+// the limits.
 func FuzzTrim(f *testing.F) {
 	td := sampleTraces(2, "service.name", "shop")
 	crowd(td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes(), 9)
@@ -148,22 +147,17 @@ func FuzzTrim(f *testing.F) {
 	f.Add(spanOf(make([]byte, 15)))
 	lim := limits{elements: 1000, attributes: 4, events: 3, depth: 2, cost: 1 << 20}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, root := range []kind{tracesRequest, metricsRequest} {
-			once, _, _, err := trim(b, root, lim)
+		for _, sig := range []signal{tracesSignal, metricsSignal} {
+			d, _, _, err := decodeWithin(b, sig, lim)
 			if err != nil {
 				continue
 			}
-			twice, left, _, err := trim(once, root, lim)
-			if err != nil || left != (trimmed{}) || len(twice) != len(once) {
-				t.Fatalf("trimmed twice: %v, %+v, %d bytes become %d", err, left, len(once), len(twice))
+			trimmed, err := d.AppendRequest(nil)
+			if err == nil {
+				err = d.Read(trimmed, wire.Limits{Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth})
 			}
-			read := new(wire.Traces).Read
-			if root == metricsRequest {
-				read = new(wire.Metrics).Read
-			}
-			err = read(once, wire.Limits{Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth})
-			if err != nil && !errors.Is(err, wire.ErrOdd) {
-				t.Fatalf("what was trimmed is still refused: %v", err)
+			if err != nil {
+				t.Fatalf("the trimmed request is still refused: %v", err)
 			}
 		}
 	})

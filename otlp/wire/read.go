@@ -1,14 +1,6 @@
 package wire
 
-import (
-	"errors"
-	"fmt"
-	"slices"
-)
-
-// ErrOdd means that a request is either malformed or encoded in an unusual way.
-// Normal tells the two apart.
-var ErrOdd = errors.New("the request is not in the usual form")
+import "fmt"
 
 // LimitError says which limit a request is over.
 type LimitError struct {
@@ -35,17 +27,19 @@ const (
 	fixed64Type = 1
 	bytesType   = 2
 	fixed32Type = 5
+	invalidType = 7
 )
 
-// Read reads an ExportMetricsServiceRequest. After an error m is empty.
-func (m *Metrics) Read(b []byte, lim Limits) error {
+// tagOldScope is the field in which OTLP before 0.19 kept the scopes of a resource.
+const tagOldScope = 1000<<3 | bytesType
+
+// read makes one pass over c.body and returns c with the findings.
+func (m *Metrics) read(c checker) (checker, error) {
 	m.reset()
-	r := reader{checker: checker{lim: lim, held: m.Bytes()}, m: m}
-	err := r.request(b)
-	if err != nil {
-		m.reset()
-	}
-	return err
+	c.held += m.Bytes()
+	r := reader{checker: c, m: m}
+	err := r.request(c.body)
+	return r.checker, err
 }
 
 // reader walks one request of metrics. It checks the fields and keeps views of them.
@@ -56,12 +50,35 @@ type reader struct {
 	m *Metrics
 }
 
-// checker enforces the limits, and checks the messages that metrics and traces
-// share.
+// checker is the state of one pass over a request. It enforces the limits, and reads
+// the messages that metrics and traces share. The result of a pass is usable only if
+// nothing was cut and nothing was unusual.
 type checker struct {
+	body     []byte
 	lim      Limits
 	elements int
 	held     int64 // bytes of memory that the request takes
+
+	// unusual means that pdata must re-encode or refuse the request. The pass still
+	// visits every message that pdata would decode, to enforce the limits first.
+	unusual   bool
+	pdataCost int64 // estimated bytes that pdata needs, apart from elements and strings
+
+	cuts     []bool         // by offset in body: a field to remove starts here
+	counts   map[int][]byte // by offset of a message: dropped counts to append to it
+	omitted  Omitted
+	exceeded *LimitError // the first limit that caused a cut
+}
+
+// once records a message that usually occurs once in its parent. A repetition is
+// unusual and counts as an element.
+func (c *checker) once(seen *bool) error {
+	if !*seen {
+		*seen = true
+		return nil
+	}
+	c.unusual = true
+	return c.element()
 }
 
 // element counts a message.
@@ -91,21 +108,23 @@ func grow[T any](c *checker, list *[]T, n int, size int64) error {
 	if err := c.reserve(int64(more) * size); err != nil {
 		return err
 	}
-	*list = slices.Grow(*list, more)
+	// slices.Grow would round the capacity up, beyond the memory that was reserved.
+	*list = append(make([]T, 0, cap(*list)+more), *list...)
 	return nil
 }
 
 func (r *reader) request(b []byte) error {
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		if w.tag != 1<<3|bytesType {
-			return ErrOdd
+			r.unusual = true
+			continue
 		}
 		if err := r.resourceMetrics(w.v); err != nil {
 			return err
 		}
 	}
-	return w.err()
+	return w.err("request")
 }
 
 func (r *reader) resourceMetrics(b []byte) error {
@@ -120,21 +139,23 @@ func (r *reader) resourceMetrics(b []byte) error {
 	from := len(m.metrics)
 	described := false
 	w := walk{b: b}
-	for w.next() { // pdata writes the resource last, protobuf first
+	for r.next(&w) { // pdata writes the resource last, protobuf first
 		var err error
 		switch w.tag {
 		case 1<<3 | bytesType:
-			if described {
-				return ErrOdd
+			if err := r.once(&described); err != nil {
+				return err
 			}
-			described = true
 			res.desc = w.v
 			res.Attrs, _, err = r.resource(&m.attrs, w.v)
 		case 2<<3 | bytesType:
 			err = r.scopeMetrics(w.v)
+		case tagOldScope:
+			r.unusual = true
+			err = r.scopeMetrics(w.v)
 		case 3<<3 | bytesType: // schema URL
 		default:
-			err = ErrOdd
+			r.unusual = true
 		}
 		if err != nil {
 			return err
@@ -142,68 +163,7 @@ func (r *reader) resourceMetrics(b []byte) error {
 	}
 	res.Metrics = m.metrics[from:len(m.metrics):len(m.metrics)]
 	m.Resources = append(m.Resources, res)
-	return w.err()
-}
-
-// spareAttrs is how many attributes the receiver adds to a resource.
-const spareAttrs = 4
-
-// resource reads a Resource message and appends its attributes to list.
-func (c *checker) resource(list *[]Attr, b []byte) (attrs Attrs, dropped uint32, err error) {
-	from := len(*list)
-	w := walk{b: b}
-	for w.next() {
-		switch w.tag {
-		case 1<<3 | bytesType:
-			if len(*list)-from >= c.lim.Attributes {
-				return nil, 0, tooManyAttributes("resource", c.lim.Attributes)
-			}
-			if _, err := c.attribute(w.v); err != nil {
-				return nil, 0, err
-			}
-			if err := grow(c, list, 1, attrBytes); err != nil {
-				return nil, 0, err
-			}
-			a, ok := parseAttr(w.v)
-			if !ok {
-				return nil, 0, ErrOdd
-			}
-			*list = append(*list, a)
-		case 2<<3 | varintType: // attributes that were dropped
-			dropped = uint32(w.n)
-		case 3<<3 | bytesType:
-			if err := c.entityRef(w.v); err != nil {
-				return nil, 0, err
-			}
-		default:
-			return nil, 0, ErrOdd
-		}
-	}
-	if err := w.err(); err != nil {
-		return nil, 0, err
-	}
-	if err := grow(c, list, spareAttrs, attrBytes); err != nil {
-		return nil, 0, err
-	}
-	to := len(*list)
-	*list = (*list)[:to+spareAttrs]
-	return Attrs((*list)[from : to : to+spareAttrs]), dropped, nil
-}
-
-// entityRef checks an EntityRef message, which has only strings.
-func (c *checker) entityRef(b []byte) error {
-	if err := c.element(); err != nil {
-		return err
-	}
-	w := walk{b: b}
-	for w.next() {
-		switch w.tag {
-		case 1<<3 | bytesType, 2<<3 | bytesType, 3<<3 | bytesType, 4<<3 | bytesType:
-		default:
-			return ErrOdd
-		}
-	}
-	return w.err()
+	return w.err("resource")
 }
 
 func (r *reader) scopeMetrics(b []byte) error {
@@ -211,56 +171,31 @@ func (r *reader) scopeMetrics(b []byte) error {
 		return err
 	}
 	from := len(r.m.metrics)
-	scope, version, described := "", "", false
+	var sc scope
+	described := false
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		var err error
 		switch w.tag {
 		case 1<<3 | bytesType:
-			if described {
-				return ErrOdd
+			if err := r.once(&described); err != nil {
+				return err
 			}
-			described = true
-			scope, version, err = r.scope(w.v)
+			sc, err = r.scope(w.v)
 		case 2<<3 | bytesType:
 			err = r.metric(w.v)
 		case 3<<3 | bytesType: // schema URL
 		default:
-			err = ErrOdd
+			r.unusual = true
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for i := range r.m.metrics[from:] {
-		r.m.metrics[from+i].Scope, r.m.metrics[from+i].ScopeVersion = scope, version
+		r.m.metrics[from+i].Scope, r.m.metrics[from+i].ScopeVersion = sc.name, sc.version
 	}
-	return w.err()
-}
-
-// scope returns the name and version of a scope.
-func (r *reader) scope(b []byte) (name, version string, err error) {
-	attributes := 0
-	w := walk{b: b}
-	for w.next() {
-		switch w.tag {
-		case 1<<3 | bytesType:
-			name = view(w.v)
-		case 2<<3 | bytesType:
-			version = view(w.v)
-		case 3<<3 | bytesType:
-			if attributes++; attributes > r.lim.Attributes {
-				return "", "", tooManyAttributes("scope", r.lim.Attributes)
-			}
-			if _, err := r.attribute(w.v); err != nil {
-				return "", "", err
-			}
-		case 4<<3 | varintType: // attributes that were dropped
-		default:
-			return "", "", ErrOdd
-		}
-	}
-	return name, version, w.err()
+	return w.err("scope")
 }
 
 // typeOf says which field of a Metric holds points of which type.
@@ -275,13 +210,12 @@ func (r *reader) metric(b []byte) error {
 		return err
 	}
 	met := Metric{}
-	attributes := 0
-	var data []byte
+	var metadata attrRun
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch field := w.tag >> 3; {
 		case w.tag&7 != bytesType:
-			return ErrOdd
+			r.unusual = true
 		case field == 1:
 			met.Name = view(w.v)
 		case field == 2:
@@ -289,28 +223,21 @@ func (r *reader) metric(b []byte) error {
 		case field == 3:
 			met.Unit = view(w.v)
 		case field == 12: // metadata
-			if attributes++; attributes > r.lim.Attributes {
-				return tooManyAttributes("metric", r.lim.Attributes)
-			}
-			if _, err := r.attribute(w.v); err != nil {
+			if _, err := metadata.admit(&r.checker, "metric", w.v, w.field()); err != nil {
 				return err
 			}
-		case typeOf[field] == None || met.Type != None:
-			return ErrOdd
+		case field >= uint64(len(typeOf)) || typeOf[field] == None:
+			r.unusual = true
 		default:
-			met.Type, data = typeOf[field], w.v
-		}
-	}
-	if err := w.err(); err != nil {
-		return err
-	}
-	if met.Type != None {
-		if err := r.data(&met, data); err != nil {
-			return err
+			r.unusual = r.unusual || met.Type != None
+			met.Type = typeOf[field]
+			if err := r.data(&met, w.v); err != nil {
+				return err
+			}
 		}
 	}
 	m.metrics = append(m.metrics, met)
-	return nil
+	return w.err("metric")
 }
 
 // data reads a Gauge, Sum or other message of type met.Type.
@@ -320,15 +247,17 @@ func (r *reader) data(met *Metric, b []byte) error {
 	}
 	from := len(r.m.points)
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch w.tag {
 		case 1<<3 | bytesType:
 			if err := r.point(met.Type, w.v); err != nil {
-				return err
+				if err := r.reject(w.field(), err); err != nil {
+					return err
+				}
 			}
 		case 2<<3 | varintType:
 			if met.Type == Gauge || met.Type == Summary {
-				return ErrOdd
+				r.unusual = true
 			}
 			met.Temporality = Unspecified
 			if t := int32(w.n); t == int32(Delta) || t == int32(Cumulative) {
@@ -336,13 +265,13 @@ func (r *reader) data(met *Metric, b []byte) error {
 			}
 		case 3<<3 | varintType:
 			if met.Type != Sum {
-				return ErrOdd
+				r.unusual = true
 			}
 			met.Monotonic = w.n != 0
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 	}
 	met.Points = r.m.points[from:len(r.m.points):len(r.m.points)]
-	return w.err()
+	return w.err("metric")
 }

@@ -26,25 +26,41 @@ const (
 
 // attrRun is the byte range of a message's attributes. Encoders write them
 // consecutively, so one view covers them all. The zero value is empty.
-type attrRun struct{ n, first, last int }
+type attrRun struct {
+	n, cut      int // attributes that count toward the limit, and those that were cut
+	first, last int
+}
 
-// add checks the attribute kv, extends the run by its field from at to next, and
-// returns its key. parent names the message in errors.
-func (a *attrRun) add(c *checker, parent string, kv []byte, at, next int) (key string, err error) {
-	if a.n++; a.n > c.lim.Attributes {
-		return "", tooManyAttributes(parent, c.lim.Attributes)
+// admit checks the attribute kv and returns its key. It cuts the field that holds kv
+// if it is one too many or nested too deeply. parent names the message in errors.
+func (a *attrRun) admit(c *checker, parent string, kv, field []byte) (key string, err error) {
+	if a.n < c.lim.Attributes {
+		a.n++
+		if key, err = c.attribute(kv); err != errTooDeep {
+			return key, err
+		}
+	} else {
+		c.exceedAttributes(parent)
 	}
-	if key, err = c.attribute(kv); err != nil {
-		return "", err
+	a.cut++
+	return "", c.omit(field)
+}
+
+// extend adds the field between two offsets to the run.
+func (a *attrRun) extend(c *checker, from, to int) {
+	if a.last == 0 {
+		a.first = from
+	} else if a.last != from {
+		c.unusual = true
 	}
-	switch {
-	case a.n == 1:
-		a.first = at
-	case a.last != at:
-		return "", ErrOdd
-	}
-	a.last = next
-	return key, nil
+	a.last = to
+}
+
+// add admits the current field of w and extends the run by it.
+func (a *attrRun) add(c *checker, parent string, w *walk) error {
+	a.extend(c, w.from, w.at)
+	_, err := a.admit(c, parent, w.v, w.field())
+	return err
 }
 
 // of returns the attributes of the message b.
@@ -57,7 +73,9 @@ func (a *attrRun) of(b []byte) PointAttrs {
 
 // attribute checks a KeyValue message and returns its key.
 func (c *checker) attribute(kv []byte) (key string, err error) {
-	if key, ok := plainAttribute(kv); ok {
+	// Nearly all attributes are a short key with a short string, a bool or a number.
+	if key, value, ok := plainParts(kv); ok && plainValue(value) {
+		c.pdataCost += attributeCost + valueCost
 		return key, nil
 	}
 	return c.keyValue(kv, 0)
@@ -65,13 +83,6 @@ func (c *checker) attribute(kv []byte) (key string, err error) {
 
 // reserved says whether a key is in Binnacle's own namespace.
 func reserved(key string) bool { return strings.HasPrefix(key, binnacle.AttrPrefix) }
-
-// plainAttribute is the fast path for nearly all attributes: a short key with a
-// short string, a bool or a number.
-func plainAttribute(b []byte) (key string, ok bool) {
-	key, value, ok := plainParts(b)
-	return key, ok && plainValue(value)
-}
 
 // plainParts takes a short KeyValue message apart. pdata writes the value
 // first.
@@ -115,78 +126,74 @@ func plainValue(v []byte) bool {
 
 // keyValue checks a KeyValue message of any form.
 func (c *checker) keyValue(b []byte, depth int) (key string, err error) {
+	c.pdataCost += attributeCost
 	named, valued := false, false
 	w := walk{b: b}
-	for w.next() {
-		switch {
-		case w.tag == tagKeyIndex:
-		case w.tag == tagKey && !named:
+	for c.next(&w) {
+		switch w.tag {
+		case tagKeyIndex:
+		case tagKey:
+			c.unusual = c.unusual || named
 			key, named = view(w.v), true
-		case w.tag == tagValue && !valued:
+		case tagValue:
+			c.unusual = c.unusual || valued
 			valued = true
 			if err := c.anyValue(w.v, depth); err != nil {
 				return "", err
 			}
 		default:
-			return "", ErrOdd
+			c.unusual = true
 		}
 	}
-	return key, w.err()
+	return key, w.err("attribute")
 }
 
-// anyValue checks an AnyValue message: one field or none.
+// anyValue checks an AnyValue message, which usually has one field or none.
 func (c *checker) anyValue(b []byte, depth int) error {
-	if len(b) == 0 {
-		return nil
-	}
-	var v []byte
-	var next int
-	switch b[0] {
-	case tagString, tagBytes, tagArray, tagMap:
-		v, next = bytesAt(b, 1)
-	case tagBool, tagInt, tagIndex:
-		_, next = varint(b, 1)
-	case tagDouble:
-		_, next = fixed64At(b, 1)
-	default:
-		return ErrOdd
-	}
-	if next != len(b) {
-		return ErrOdd
-	}
-	if b[0] == tagArray || b[0] == tagMap {
-		if depth++; depth > c.lim.Depth {
-			return &LimitError{"levels of nested values", c.lim.Depth}
+	w := walk{b: b}
+	for c.next(&w) {
+		c.pdataCost += valueCost
+		c.unusual = c.unusual || w.from > 0
+		switch w.tag {
+		case tagString, tagBytes, tagBool, tagInt, tagIndex, tagDouble:
+		case tagArray, tagMap:
+			if err := c.values(w.v, w.tag == tagMap, depth+1); err != nil {
+				return err
+			}
+		default:
+			c.unusual = true
 		}
-		return c.values(v, b[0] == tagMap, depth)
 	}
-	return nil
+	return w.err("value")
 }
 
 // values checks an ArrayValue or KeyValueList message.
 func (c *checker) values(b []byte, isMap bool, depth int) error {
+	if depth > c.lim.Depth {
+		c.exceed("levels of nested values", c.lim.Depth)
+		return errTooDeep
+	}
+	c.pdataCost += listCost
 	attributes := 0
 	w := walk{b: b}
-	for w.next() {
-		if w.tag != 1<<3|bytesType {
-			return ErrOdd
+	for c.next(&w) {
+		var err error
+		switch {
+		case w.tag != 1<<3|bytesType:
+			c.unusual = true
+		case !isMap:
+			c.pdataCost += arrayItemCost
+			err = c.anyValue(w.v, depth)
+		case attributes < c.lim.Attributes:
+			attributes++
+			_, err = c.keyValue(w.v, depth)
+		default:
+			c.exceedAttributes("map")
+			err = c.omit(w.field())
 		}
-		if !isMap {
-			if err := c.anyValue(w.v, depth); err != nil {
-				return err
-			}
-			continue
-		}
-		if attributes++; attributes > c.lim.Attributes {
-			return tooManyAttributes("map", c.lim.Attributes)
-		}
-		if _, err := c.keyValue(w.v, depth); err != nil {
+		if err != nil {
 			return err
 		}
 	}
-	return w.err()
-}
-
-func tooManyAttributes(of string, limit int) error {
-	return &LimitError{"attributes of one " + of, limit}
+	return w.err("array or map")
 }

@@ -6,7 +6,7 @@ import "math"
 const noRecordedValue = 1
 
 // fieldsOf gives the numbers of the common fields in each type of point.
-var fieldsOf = [...]struct{ attrs, exemplars, flags byte }{
+var fieldsOf = [...]struct{ attrs, exemplars, flags uint64 }{
 	Gauge:       {7, 5, 8},
 	Sum:         {7, 5, 8},
 	Histogram:   {9, 8, 10},
@@ -28,69 +28,67 @@ func (r *reader) point(of Type, b []byte) error {
 	*p = Point{NoSum: of == Histogram || of == Exponential}
 
 	var (
-		f         = fieldsOf[of]
+		f         = &fieldsOf[of]
 		attrs     attrRun
 		exemplars = len(m.exemplars)
 		quantiles = len(m.quantiles)
 		seen      uint32 // fields that may come once
 	)
 	for i := 0; i < len(b); {
-		tag := b[i]
-		if tag >= 0x80 {
-			return ErrOdd
+		from, tag := i, uint64(b[i])
+		if i++; tag >= 0x80 {
+			tag, i = r.longTag(b, from)
 		}
-		field := tag >> 3
-		switch tag & 7 {
+		var (
+			n   uint64
+			v   []byte
+			err error
+		)
+		switch field := tag >> 3; tag & 7 {
 		case fixed64Type:
-			n, next := fixed64At(b, i+1)
-			if next < 0 || !p.fixed64(of, field, n) {
-				return ErrOdd
+			if n, i = fixed64At(b, i); !p.fixed64(of, field, n) {
+				r.unusual = true
 			}
-			i = next
 		case bytesType:
-			v, next := bytesAt(b, i+1)
-			if next < 0 {
-				return ErrOdd
-			}
-			switch field {
-			case f.attrs:
-				key, err := attrs.add(&r.checker, "data point", v, i, next)
-				if err != nil {
-					return err
+			switch v, i = bytesAt(b, i); {
+			case i < 0:
+			case field == f.attrs:
+				// With fewer attributes, the point would belong to another series.
+				if attrs.n++; attrs.n > r.lim.Attributes {
+					r.exceedAttributes("data point")
+					return errPointAttrs
 				}
-				if reserved(key) {
+				var key string
+				if key, err = r.attribute(v); reserved(key) {
 					p.Reserved = true
 				}
-			case f.exemplars:
-				if err := r.exemplar(v); err != nil {
-					return err
-				}
+				attrs.extend(&r.checker, from, i)
+			case field == f.exemplars && of != Summary:
+				err = r.exemplar(v)
+			case field == 6 && of == Summary:
+				err = r.quantile(v)
 			default:
-				if seen&(1<<field) != 0 && !(of == Summary && field == 6) {
-					return ErrOdd
-				}
+				r.unusual = r.unusual || seen&(1<<field) != 0
 				seen |= 1 << field
-				if err := r.message(p, of, field, v); err != nil {
-					return err
-				}
+				err = r.message(p, of, field, v)
 			}
-			i = next
 		case varintType:
-			n, next := varint(b, i+1)
-			if next < 0 {
-				return ErrOdd
-			}
-			switch {
+			switch n, i = varint(b, i); {
 			case field == f.flags:
 				p.NoValue = uint32(n)&noRecordedValue != 0
 			case of == Exponential && field == 6:
 				p.Scale = zigzag(n)
 			default:
-				return ErrOdd
+				r.unusual = true
 			}
-			i = next
 		default:
-			return ErrOdd
+			i = r.skip(b, from)
+		}
+		if i < 0 {
+			return malformed("data point")
+		}
+		if err != nil {
+			return err
 		}
 	}
 	p.Key = attrs.of(b)
@@ -104,7 +102,7 @@ func (r *reader) point(of Type, b []byte) error {
 }
 
 // fixed64 sets a field of eight bytes.
-func (p *Point) fixed64(of Type, field byte, n uint64) bool {
+func (p *Point) fixed64(of Type, field uint64, n uint64) bool {
 	switch field {
 	case 2:
 		p.Start = n
@@ -135,11 +133,11 @@ func (p *Point) fixed64(of Type, field byte, n uint64) bool {
 		}
 		p.Zero = n
 	case 11:
-		return of == Histogram // least
+		return of == Histogram // min
 	case 12:
-		return of == Histogram || of == Exponential // greatest, least
+		return of == Histogram || of == Exponential // max, min
 	case 13:
-		return of == Exponential // greatest
+		return of == Exponential // max
 	case 14:
 		if of != Exponential {
 			return false
@@ -152,7 +150,7 @@ func (p *Point) fixed64(of Type, field byte, n uint64) bool {
 }
 
 // message reads a length-delimited field that is specific to the point's type.
-func (r *reader) message(p *Point, of Type, field byte, v []byte) error {
+func (r *reader) message(p *Point, of Type, field uint64, v []byte) error {
 	switch {
 	case of == Histogram && field == 6 && len(v)%8 == 0:
 		p.Counts = v
@@ -162,10 +160,8 @@ func (r *reader) message(p *Point, of Type, field byte, v []byte) error {
 		return r.buckets(&p.Positive, v)
 	case of == Exponential && field == 9:
 		return r.buckets(&p.Negative, v)
-	case of == Summary && field == 6:
-		return r.quantile(v)
 	default:
-		return ErrOdd
+		r.unusual = true
 	}
 	return nil
 }
@@ -175,13 +171,14 @@ func (r *reader) message(p *Point, of Type, field byte, v []byte) error {
 const manyBuckets = 4 << 10
 
 func (r *reader) buckets(u *Buckets, b []byte) error {
+	r.pdataCost += bucketCost * int64(len(b))
 	if len(b) > manyBuckets {
 		if err := r.reserve(8 * int64(len(b))); err != nil {
 			return err
 		}
 	}
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch {
 		case w.tag == 1<<3|varintType:
 			u.Offset = zigzag(w.n)
@@ -192,15 +189,15 @@ func (r *reader) buckets(u *Buckets, b []byte) error {
 					continue
 				}
 				if _, j = varint(w.v, j); j < 0 {
-					return ErrOdd
+					return malformed("buckets")
 				}
 			}
 			u.Counts = w.v
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 	}
-	return w.err()
+	return w.err("buckets")
 }
 
 func (r *reader) exemplar(b []byte) error {
@@ -214,11 +211,7 @@ func (r *reader) exemplar(b []byte) error {
 	var e Exemplar
 	var attrs attrRun
 	w := walk{b: b}
-	for {
-		at := w.at
-		if !w.next() {
-			break
-		}
+	for r.next(&w) {
 		switch field := w.tag >> 3; {
 		case w.tag == 2<<3|fixed64Type:
 			e.Time = w.n
@@ -227,20 +220,24 @@ func (r *reader) exemplar(b []byte) error {
 		case w.tag == 6<<3|fixed64Type:
 			e.Value, e.HasValue = float64(int64(w.n)), true
 		case w.tag&7 != bytesType:
-			return ErrOdd
+			r.unusual = true
 		case field == 4 && (len(w.v) == 0 || len(w.v) == 8):
 			e.SpanID = w.v
 		case field == 5 && (len(w.v) == 0 || len(w.v) == 16):
 			e.TraceID = w.v
+		case field == 4 || field == 5: // an ID of the wrong size
+			if err := r.omit(w.field()); err != nil {
+				return err
+			}
 		case field == 7:
-			if _, err := attrs.add(&r.checker, "exemplar", w.v, at, w.at); err != nil {
+			if err := attrs.add(&r.checker, "exemplar", &w); err != nil {
 				return err
 			}
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 	}
-	if err := w.err(); err != nil {
+	if err := w.err("exemplar"); err != nil {
 		return err
 	}
 	e.Attrs = attrs.of(b)
@@ -258,16 +255,16 @@ func (r *reader) quantile(b []byte) error {
 	}
 	var q Quantile
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch w.tag {
 		case 1<<3 | fixed64Type:
 			q.Quantile = math.Float64frombits(w.n)
 		case 2<<3 | fixed64Type:
 			q.Value = math.Float64frombits(w.n)
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 	}
 	m.quantiles = append(m.quantiles, q)
-	return w.err()
+	return w.err("quantile")
 }

@@ -1,6 +1,9 @@
 package wire
 
-import "unsafe"
+import (
+	"cmp"
+	"unsafe"
+)
 
 const (
 	resourceSpansBytes = int64(unsafe.Sizeof(ResourceSpans{}))
@@ -10,15 +13,13 @@ const (
 	linkBytes          = int64(unsafe.Sizeof(Link{}))
 )
 
-// Read reads an ExportTraceServiceRequest. After an error t is empty.
-func (t *Traces) Read(b []byte, lim Limits) error {
+// read makes one pass over c.body and returns c with the findings.
+func (t *Traces) read(c checker) (checker, error) {
 	t.reset()
-	r := spanReader{checker: checker{lim: lim, held: t.Bytes()}, t: t}
-	err := r.request(b)
-	if err != nil {
-		t.reset()
-	}
-	return err
+	c.held += t.Bytes()
+	r := spanReader{checker: c, t: t}
+	err := r.request(c.body)
+	return r.checker, err
 }
 
 // spanReader walks one request of spans, as reader does one of metrics.
@@ -31,15 +32,16 @@ type spanReader struct {
 
 func (r *spanReader) request(b []byte) error {
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		if w.tag != 1<<3|bytesType {
-			return ErrOdd
+			r.unusual = true
+			continue
 		}
 		if err := r.resourceSpans(w.v); err != nil {
 			return err
 		}
 	}
-	return w.err()
+	return w.err("request")
 }
 
 func (r *spanReader) resourceSpans(b []byte) error {
@@ -54,28 +56,30 @@ func (r *spanReader) resourceSpans(b []byte) error {
 	from := len(t.scopes)
 	described := false
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		var err error
 		switch w.tag {
 		case 1<<3 | bytesType:
-			if described {
-				return ErrOdd
+			if err := r.once(&described); err != nil {
+				return err
 			}
-			described = true
 			res.desc = w.v
 			res.Attrs, res.Dropped, err = r.resource(&t.attrs, w.v)
 		case 2<<3 | bytesType:
 			err = r.scopeSpans(w.v)
+		case tagOldScope:
+			r.unusual = true
+			err = r.scopeSpans(w.v)
 		case 3<<3 | bytesType:
 			res.Schema = view(w.v)
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if err := w.err(); err != nil {
+	if err := w.err("resource"); err != nil {
 		return err
 	}
 	if !described { // the receiver may add attributes all the same
@@ -100,57 +104,33 @@ func (r *spanReader) scopeSpans(b []byte) error {
 	var sc ScopeSpans
 	from := len(t.spans)
 	described := false
-	for i := 0; i < len(b); {
-		v, next := bytesAt(b, i+1)
-		if next < 0 {
-			return ErrOdd
-		}
+	w := walk{b: b}
+	for r.next(&w) {
 		var err error
-		switch b[i] {
+		switch w.tag {
 		case 1<<3 | bytesType:
-			if described {
-				return ErrOdd
+			if err := r.once(&described); err != nil {
+				return err
 			}
-			described = true
-			err = r.scope(&sc, v)
+			var s scope
+			s, err = r.scope(w.v)
+			sc.Name, sc.Version, sc.Attrs, sc.Dropped = s.name, s.version, s.attrs, s.dropped
 		case 2<<3 | bytesType:
-			err = r.span(v)
+			if err = r.span(w.v); err != nil {
+				err = r.reject(w.field(), err)
+			}
 		case 3<<3 | bytesType:
-			sc.Schema = view(v)
+			sc.Schema = view(w.v)
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 		if err != nil {
 			return err
 		}
-		i = next
 	}
 	sc.Spans = t.spans[from:len(t.spans):len(t.spans)]
 	t.scopes = append(t.scopes, sc)
-	return nil
-}
-
-func (r *spanReader) scope(sc *ScopeSpans, b []byte) error {
-	var attrs attrRun
-	w := walk{b: b}
-	for w.next() {
-		switch w.tag {
-		case 1<<3 | bytesType:
-			sc.Name = view(w.v)
-		case 2<<3 | bytesType:
-			sc.Version = view(w.v)
-		case 3<<3 | bytesType:
-			if _, err := attrs.add(&r.checker, "scope", w.v, w.from, w.at); err != nil {
-				return err
-			}
-		case 4<<3 | varintType:
-			sc.Dropped = uint32(w.n)
-		default:
-			return ErrOdd
-		}
-	}
-	sc.Attrs = attrs.of(b)
-	return w.err()
+	return w.err("scope")
 }
 
 func (r *spanReader) span(b []byte) error {
@@ -165,80 +145,65 @@ func (r *spanReader) span(b []byte) error {
 	s := &t.spans[len(t.spans)-1]
 	*s = Span{}
 	var (
-		attrs  attrRun
-		events = len(t.events)
-		links  = len(t.links)
-		status bool
+		attrs    attrRun
+		events   = len(t.events)
+		links    = len(t.links)
+		status   bool
+		children spanChildren
 	)
 	for i := 0; i < len(b); {
-		tag := b[i]
-		switch tag & 7 {
+		from, tag := i, uint64(b[i])
+		if i++; tag >= 0x80 {
+			tag, i = r.longTag(b, from)
+		}
+		var (
+			n   uint64
+			v   []byte
+			err error
+		)
+		switch field := tag >> 3; tag & 7 {
 		case bytesType:
-			v, next := bytesAt(b, i+1)
-			if next < 0 {
-				return ErrOdd
+			if v, i = bytesAt(b, i); i < 0 {
+				break
 			}
-			ok := true
-			switch tag >> 3 {
+			switch field {
 			case 1:
-				ok = id(s.TraceID[:], v)
+				err = id(s.TraceID[:], v)
 			case 2:
-				ok = id(s.ID[:], v)
+				err = id(s.ID[:], v)
 			case 3:
 				s.State = view(v)
 			case 4:
-				ok = id(s.Parent[:], v)
+				if id(s.Parent[:], v) != nil {
+					err = r.omit(b[from:i])
+				}
 			case 5:
 				s.Name = view(v)
 			case 9:
-				key, err := attrs.add(&r.checker, "span", v, i, next)
-				if err != nil {
-					return err
-				}
-				if reserved(key) {
+				var key string
+				if key, err = attrs.admit(&r.checker, "span", v, b[from:i]); reserved(key) {
 					s.Reserved = true
 				}
+				attrs.extend(&r.checker, from, i)
 			case 11, 13:
-				if len(t.events)-events+len(t.links)-links >= r.lim.Events {
-					return &LimitError{"events and links of one span", r.lim.Events}
-				}
-				read := r.event
-				if tag>>3 == 13 {
-					read = r.link
-				}
-				if err := read(v); err != nil {
-					return err
-				}
+				err = r.eventOrLink(&children, field == 13, v, b[from:i])
 			case 15:
-				ok = !status && s.status(v)
-				status = true
+				r.unusual = r.unusual || status
+				status, err = true, r.status(s, v)
 			default:
-				ok = false
+				r.unusual = true
 			}
-			if !ok {
-				return ErrOdd
-			}
-			i = next
 		case fixed64Type:
-			n, next := fixed64At(b, i+1)
-			if next < 0 {
-				return ErrOdd
-			}
-			switch tag >> 3 {
+			switch n, i = fixed64At(b, i); field {
 			case 7:
 				s.Start = n
 			case 8:
 				s.End = n
 			default:
-				return ErrOdd
+				r.unusual = true
 			}
-			i = next
 		case varintType:
-			n, next := varint(b, i+1)
-			if next < 0 {
-				return ErrOdd
-			}
-			switch tag >> 3 {
+			switch n, i = varint(b, i); field {
 			case 6:
 				s.Kind = int32(n)
 			case 10:
@@ -248,18 +213,19 @@ func (r *spanReader) span(b []byte) error {
 			case 14:
 				s.Dropped[2] = uint32(n)
 			default:
-				return ErrOdd
+				r.unusual = true
 			}
-			i = next
 		case fixed32Type:
-			// The flags are field 16, the first whose tag takes two bytes.
-			n, next := fixed32At(b, i+2)
-			if tag != 16<<3&0x7f|0x80|fixed32Type || next < 0 || b[i+1] != 1 {
-				return ErrOdd
-			}
-			s.Flags, i = n, next
+			s.Flags, i = fixed32At(b, i)
+			r.unusual = r.unusual || field != 16
 		default:
-			return ErrOdd
+			i = r.skip(b, from)
+		}
+		if i < 0 {
+			return malformed("span")
+		}
+		if err != nil {
+			return err
 		}
 	}
 	s.Attrs = attrs.of(b)
@@ -269,100 +235,136 @@ func (r *spanReader) span(b []byte) error {
 	if len(t.links) > links {
 		s.Links = t.links[links:len(t.links):len(t.links)]
 	}
+	if r.cuts == nil {
+		return nil
+	}
+	return cmp.Or(
+		r.countDropped(b, 10, s.Dropped[0], attrs.cut),
+		r.countDropped(b, 12, s.Dropped[1], children.cutEvents),
+		r.countDropped(b, 14, s.Dropped[2], children.cutLinks),
+	)
+}
+
+// spanChildren counts the events and links of one span.
+type spanChildren struct{ n, cutEvents, cutLinks int }
+
+// eventOrLink reads the event or link v. It cuts the field that holds v if it is one
+// too many, or a link with a malformed ID.
+func (r *spanReader) eventOrLink(children *spanChildren, isLink bool, v, field []byte) error {
+	if err := r.element(); err != nil {
+		return err
+	}
+	switch children.n++; {
+	case children.n > r.lim.Events:
+		r.exceed("events and links of one span", r.lim.Events)
+	case isLink:
+		if err := r.link(v); err != errBadID {
+			return err
+		}
+	default:
+		return r.event(v)
+	}
+	if isLink {
+		children.cutLinks++
+	} else {
+		children.cutEvents++
+	}
+	return r.omit(field)
+}
+
+// id copies an ID to dst. It returns errBadID unless v is empty or has the size of dst.
+func id(dst, v []byte) error {
+	switch len(v) {
+	case 0:
+		clear(dst)
+	case len(dst):
+		copy(dst, v)
+	default:
+		return errBadID
+	}
 	return nil
 }
 
-// id copies an ID to dst. It returns false unless v is empty or has the size of dst.
-func id(dst, v []byte) bool {
-	if len(v) == 0 {
-		clear(dst)
-		return true
-	}
-	return len(v) == copy(dst, v) && len(v) == len(dst)
-}
-
 // status reads a Status message.
-func (s *Span) status(b []byte) bool {
+func (r *spanReader) status(s *Span, b []byte) error {
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch w.tag {
 		case 2<<3 | bytesType:
 			s.Message = view(w.v)
 		case 3<<3 | varintType:
 			s.Status = int32(w.n)
 		default:
-			return false
+			r.unusual = true
 		}
 	}
-	return w.err() == nil
+	return w.err("status")
 }
 
 func (r *spanReader) event(b []byte) error {
-	if err := r.element(); err != nil {
-		return err
-	}
 	if err := grow(&r.checker, &r.t.events, 1, eventBytes); err != nil {
 		return err
 	}
 	var e Event
 	var attrs attrRun
 	w := walk{b: b}
-	for w.next() {
+	for r.next(&w) {
 		switch w.tag {
 		case 1<<3 | fixed64Type:
 			e.Time = w.n
 		case 2<<3 | bytesType:
 			e.Name = view(w.v)
 		case 3<<3 | bytesType:
-			if _, err := attrs.add(&r.checker, "event", w.v, w.from, w.at); err != nil {
+			if err := attrs.add(&r.checker, "event", &w); err != nil {
 				return err
 			}
 		case 4<<3 | varintType:
 			e.Dropped = uint32(w.n)
 		default:
-			return ErrOdd
+			r.unusual = true
 		}
 	}
 	e.Attrs = attrs.of(b)
 	r.t.events = append(r.t.events, e)
-	return w.err()
+	if err := w.err("event"); err != nil {
+		return err
+	}
+	return r.countDropped(b, 4, e.Dropped, attrs.cut)
 }
 
 func (r *spanReader) link(b []byte) error {
-	if err := r.element(); err != nil {
-		return err
-	}
 	if err := grow(&r.checker, &r.t.links, 1, linkBytes); err != nil {
 		return err
 	}
 	var l Link
 	var attrs attrRun
 	w := walk{b: b}
-	for w.next() {
-		ok := true
+	for r.next(&w) {
+		var err error
 		switch w.tag {
 		case 1<<3 | bytesType:
-			ok = id(l.TraceID[:], w.v)
+			err = id(l.TraceID[:], w.v)
 		case 2<<3 | bytesType:
-			ok = id(l.ID[:], w.v)
+			err = id(l.ID[:], w.v)
 		case 3<<3 | bytesType:
 			l.State = view(w.v)
 		case 4<<3 | bytesType:
-			if _, err := attrs.add(&r.checker, "link", w.v, w.from, w.at); err != nil {
-				return err
-			}
+			err = attrs.add(&r.checker, "link", &w)
 		case 5<<3 | varintType:
 			l.Dropped = uint32(w.n)
 		case 6<<3 | fixed32Type:
 			l.Flags = uint32(w.n)
 		default:
-			ok = false
+			r.unusual = true
 		}
-		if !ok {
-			return ErrOdd
+		if err != nil {
+			return err
 		}
 	}
 	l.Attrs = attrs.of(b)
 	r.t.links = append(r.t.links, l)
-	return w.err()
+	if err := w.err("link"); err != nil {
+		return err
+	}
+	return r.countDropped(b, 5, l.Dropped, attrs.cut)
 }

@@ -1,52 +1,91 @@
 package wire
 
-// walk reads the fields of one message, one after the other:
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// walk is a cursor over the fields of one message:
 //
 //	w := walk{b: b}
-//	for w.next() {
+//	for c.next(&w) {
 //		switch w.tag { … }
 //	}
-//	return w.err()
+//	return w.err("message name")
 //
-// The most frequent messages (points, spans and their scopes) have their own loops,
-// for speed.
+// The most frequent messages, points and spans, have their own loops for speed.
 type walk struct {
 	b  []byte
 	at int // offset of the next field; negative after an error
 
-	from int    // where the field begins
-	tag  byte   // of the field that was read: its number and wire type
-	v    []byte // its value, where its type is bytesType
+	from int    // offset of the current field
+	tag  uint64 // its number and wire type
+	v    []byte // its value, if its type is bytesType
 	n    uint64 // its value, for the other types
 }
 
-// next reads a field and reports whether there was one in the usual form.
-func (w *walk) next() bool {
+// next advances w and reports whether there is a well-formed field.
+func (c *checker) next(w *walk) bool {
 	if w.at >= len(w.b) || w.at < 0 {
 		return false
 	}
-	w.from, w.tag = w.at, w.b[w.at]
-	switch w.tag & 0x87 { // a tag of two bytes is odd
+	w.from, w.tag = w.at, uint64(w.b[w.at])
+	if w.at++; w.tag >= 0x80 {
+		w.tag, w.at = c.longTag(w.b, w.from)
+	}
+	switch w.tag & 7 {
 	case bytesType:
-		w.v, w.at = bytesAt(w.b, w.at+1)
+		w.v, w.at = bytesAt(w.b, w.at)
 	case varintType:
-		w.n, w.at = varint(w.b, w.at+1)
+		w.n, w.at = varint(w.b, w.at)
 	case fixed64Type:
-		w.n, w.at = fixed64At(w.b, w.at+1)
+		w.n, w.at = fixed64At(w.b, w.at)
 	case fixed32Type:
 		var n uint32
-		n, w.at = fixed32At(w.b, w.at+1)
+		n, w.at = fixed32At(w.b, w.at)
 		w.n = uint64(n)
 	default:
-		w.at = -1
+		w.at = c.skip(w.b, w.from)
 	}
 	return w.at >= 0
 }
 
-// err returns ErrOdd if the walk stopped before the end of the message.
-func (w *walk) err() error {
+// field returns the current field, including its tag.
+func (w *walk) field() []byte { return w.b[w.from:w.at] }
+
+// err returns an error if the walk stopped before the end of the named message.
+func (w *walk) err(message string) error {
 	if w.at < 0 {
-		return ErrOdd
+		return malformed(message)
 	}
 	return nil
+}
+
+func malformed(message string) error {
+	return fmt.Errorf("%w: %s: a field is truncated or invalid", ErrMalformed, message)
+}
+
+// longTag reads a tag of several bytes at b[i:] and returns the offset after it.
+// A malformed tag has the wire type invalidType.
+func (c *checker) longTag(b []byte, i int) (tag uint64, next int) {
+	num, typ, n := protowire.ConsumeTag(b[i:])
+	if n < 0 {
+		return invalidType, i
+	}
+	if num < 16 { // padded, while views such as PointAttrs expect tags of one byte
+		c.unusual = true
+	}
+	return protowire.EncodeTag(num, typ), i + n
+}
+
+// skip returns the offset after the unknown field at b[i:], or a negative number if
+// the field is malformed.
+func (c *checker) skip(b []byte, i int) (next int) {
+	c.unusual = true
+	_, _, n := protowire.ConsumeField(b[i:])
+	if n < 0 {
+		return -1
+	}
+	return i + n
 }

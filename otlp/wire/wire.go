@@ -4,9 +4,10 @@
 // encodes a series the same way each time, so the bytes identify it (Point.Key).
 // BenchmarkRead compares it with pdata, and ADR 8 gives the reasons.
 //
-// It reads only what ordinary encoders write. For split messages, groups or unknown
-// fields it returns ErrOdd, and the caller re-encodes the request with pdata. It
-// accepts nothing that pdata refuses; fuzz tests compare the two.
+// One walk of the schema reads a request, enforces the limits and finds what needs
+// repair. Decode then cuts any excess, has pdata re-encode split messages, groups or
+// unknown fields, and reads the copy. Read refuses such requests instead. Fuzz tests
+// compare the results with pdata's.
 //
 // Package otlp identifies the sender, and the stores interpret the data. This
 // package imports neither, so both can use it.

@@ -219,11 +219,8 @@ func FuzzRead(f *testing.F) {
 			if _, ok := errors.AsType[*LimitError](err); ok {
 				return
 			}
-			if err != nil && odd(req.Metrics()) == "" {
-				t.Fatalf("the normal form of %x, %x: %v", b, normal, err)
-			}
 			if err != nil {
-				return
+				t.Fatalf("the normal form of %x, %x: %v", b, normal, err)
 			}
 		}
 		if pdataErr != nil {
@@ -241,9 +238,6 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
-
-// odd is for what pdata itself writes and Read does not take: nothing so far.
-func odd(pmetric.Metrics) string { return "" }
 
 // compare says where m differs from md.
 func compare(m *Metrics, md pmetric.Metrics) string {
@@ -322,7 +316,6 @@ func (c *comparer) metric(m *Metric, scope string, met pmetric.Metric) {
 		}
 		c.same("temporality", m.Temporality, want)
 	}
-	var want []Point
 	numbers := func(dps pmetric.NumberDataPointSlice) {
 		c.same("points", len(m.Points), dps.Len())
 		for i := range min(len(m.Points), dps.Len()) {
@@ -336,7 +329,6 @@ func (c *comparer) metric(m *Metric, scope string, met pmetric.Metric) {
 			c.exemplars(p, dp.Exemplars())
 		}
 	}
-	_ = want
 	switch met.Type() {
 	case pmetric.MetricTypeGauge:
 		numbers(met.Gauge().DataPoints())

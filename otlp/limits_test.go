@@ -12,9 +12,40 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 var testLimits = limits{elements: 100_000, attributes: 128, events: 1000, depth: 12, cost: 256 << 20}
+
+// unknownField makes a request unusual, so that pdata has to decode it.
+var unknownField = repeat(1717, 1)
+
+// decoded is wire.Metrics or wire.Traces.
+type decoded interface {
+	Read([]byte, wire.Limits) error
+	Decode([]byte, wire.Limits) (wire.Omitted, error)
+	AppendRequest([]byte) ([]byte, error)
+	Bytes() int64
+}
+
+// decodeWithin decodes a request. cost is the most memory that was reserved apart
+// from the result itself.
+func decodeWithin(body []byte, sig signal, lim limits) (d decoded, left wire.Omitted, cost int64, err error) {
+	if d = new(wire.Traces); sig == metricsSignal {
+		d = new(wire.Metrics)
+	}
+	left, err = d.Decode(body, wire.Limits{
+		Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth,
+		Memory: func(total int64) error {
+			if cost = max(cost, total-d.Bytes()); total > lim.cost {
+				return tooCostly(lim.cost)
+			}
+			return nil
+		},
+	})
+	return d, left, cost, decodeRefusal(err)
+}
 
 // nest wraps b as field n of each of nums, from the inside out.
 func nest(b []byte, nums ...protowire.Number) []byte {
@@ -38,48 +69,49 @@ func repeat(num protowire.Number, count int) []byte {
 // the repeated message outwards.
 var bombs = []struct {
 	name string
-	root kind
+	root signal
 	num  protowire.Number
 	path []protowire.Number
 }{
-	{"resource metrics", metricsRequest, 1, nil},
-	{"scope metrics", metricsRequest, 2, []protowire.Number{1}},
-	{"scope metrics of old", metricsRequest, 1000, []protowire.Number{1}},
-	{"metric", metricsRequest, 2, []protowire.Number{2, 1}},
-	{"gauge again and again", metricsRequest, 5, []protowire.Number{2, 2, 1}},
-	{"number point", metricsRequest, 1, []protowire.Number{5, 2, 2, 1}},
-	{"histogram point", metricsRequest, 1, []protowire.Number{9, 2, 2, 1}},
-	{"exponential point", metricsRequest, 1, []protowire.Number{10, 2, 2, 1}},
-	{"summary point", metricsRequest, 1, []protowire.Number{11, 2, 2, 1}},
-	{"quantile", metricsRequest, 6, []protowire.Number{1, 11, 2, 2, 1}},
-	{"exemplar", metricsRequest, 5, []protowire.Number{1, 5, 2, 2, 1}},
-	{"entity", metricsRequest, 3, []protowire.Number{1, 1}},
-	{"entity keys", metricsRequest, 3, []protowire.Number{3, 1, 1}},
-	{"resource spans", tracesRequest, 1, nil},
-	{"span", tracesRequest, 2, []protowire.Number{2, 1}},
-	{"event", tracesRequest, 11, []protowire.Number{2, 2, 1}},
-	{"link", tracesRequest, 13, []protowire.Number{2, 2, 1}},
-	{"attribute", tracesRequest, 9, []protowire.Number{2, 2, 1}},
-	{"resource attribute", tracesRequest, 1, []protowire.Number{1, 1}},
-	{"array value", tracesRequest, 1, []protowire.Number{5, 2, 9, 2, 2, 1}},
-	{"map value", tracesRequest, 1, []protowire.Number{6, 2, 9, 2, 2, 1}},
-	{"value again and again", tracesRequest, 1, []protowire.Number{2, 9, 2, 2, 1}},
+	{"resource metrics", metricsSignal, 1, nil},
+	{"scope metrics", metricsSignal, 2, []protowire.Number{1}},
+	{"scope metrics of old", metricsSignal, 1000, []protowire.Number{1}},
+	{"metric", metricsSignal, 2, []protowire.Number{2, 1}},
+	{"gauge again and again", metricsSignal, 5, []protowire.Number{2, 2, 1}},
+	{"number point", metricsSignal, 1, []protowire.Number{5, 2, 2, 1}},
+	{"histogram point", metricsSignal, 1, []protowire.Number{9, 2, 2, 1}},
+	{"exponential point", metricsSignal, 1, []protowire.Number{10, 2, 2, 1}},
+	{"summary point", metricsSignal, 1, []protowire.Number{11, 2, 2, 1}},
+	{"quantile", metricsSignal, 6, []protowire.Number{1, 11, 2, 2, 1}},
+	{"exemplar", metricsSignal, 5, []protowire.Number{1, 5, 2, 2, 1}},
+	{"entity", metricsSignal, 3, []protowire.Number{1, 1}},
+	{"entity keys", metricsSignal, 3, []protowire.Number{3, 1, 1}},
+	{"resource spans", tracesSignal, 1, nil},
+	{"span", tracesSignal, 2, []protowire.Number{2, 1}},
+	{"event", tracesSignal, 11, []protowire.Number{2, 2, 1}},
+	{"link", tracesSignal, 13, []protowire.Number{2, 2, 1}},
+	{"attribute", tracesSignal, 9, []protowire.Number{2, 2, 1}},
+	{"resource attribute", tracesSignal, 1, []protowire.Number{1, 1}},
+	{"array value", tracesSignal, 1, []protowire.Number{5, 2, 9, 2, 2, 1}},
+	{"map value", tracesSignal, 1, []protowire.Number{6, 2, 9, 2, 2, 1}},
+	{"value again and again", tracesSignal, 1, []protowire.Number{2, 9, 2, 2, 1}},
 }
 
 // A request that pdata would inflate a hundredfold is refused or trimmed first.
 func TestBombsNeverReachPdata(t *testing.T) {
-	unknownField := repeat(1717, 1) // keeps package wire from reading the request in place
+	small := testLimits
+	small.elements, small.cost = 5000, 8<<20
 	for _, b := range bombs {
 		t.Run(b.name, func(t *testing.T) {
-			r := newRig(t, Options{MaxElements: 5000, DecodeBytes: 8 << 20}, anyone)
-			path := map[kind]string{metricsRequest: "/v1/metrics", tracesRequest: "/v1/traces"}[b.root]
+			r := newRig(t, Options{MaxElements: small.elements, DecodeBytes: small.cost}, anyone)
+			path := "/v1/" + string(b.root)
 			body := slices.Concat(unknownField, nest(repeat(b.num, 300_000), b.path...))
 			got := r.post(t, path, mediaProto, "", body)
 			if got.http != http.StatusRequestEntityTooLarge && !strings.Contains(got.message, "left out") {
 				t.Errorf("got %+v; want it refused as too large, or trimmed", got)
 			}
-			if n := testing.AllocsPerRun(1, func() { trim(body, b.root, testLimits) }); n > 100 {
-				t.Errorf("trim made %v allocations; want few", n)
+			if n := testing.AllocsPerRun(1, func() { decodeWithin(body, b.root, small) }); n > 100 {
+				t.Errorf("decoding made %v allocations; want few", n)
 			}
 		})
 	}
@@ -89,9 +121,9 @@ func TestBombsNeverReachPdata(t *testing.T) {
 // may not promise much less.
 func TestCostEstimate(t *testing.T) {
 	unlimited := limits{elements: 1 << 30, attributes: 1 << 30, events: 1 << 30, depth: 12, cost: 1 << 40}
-	check := func(t *testing.T, body []byte, root kind) {
+	check := func(t *testing.T, body []byte, root signal) {
 		t.Helper()
-		_, _, cost, err := trim(body, root, unlimited)
+		_, _, cost, err := decodeWithin(slices.Concat(unknownField, body), root, unlimited)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +131,7 @@ func TestCostEstimate(t *testing.T) {
 		runtime.GC()
 		runtime.ReadMemStats(&before)
 		var keep any
-		if root == metricsRequest {
+		if root == metricsSignal {
 			r := pmetricotlp.NewExportRequest()
 			err = r.UnmarshalProto(body)
 			keep = r
@@ -124,15 +156,15 @@ func TestCostEstimate(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) { check(t, nest(repeat(b.num, 50_000), b.path...), b.root) })
 	}
 	t.Run("buckets", func(t *testing.T) {
-		check(t, nest(make([]byte, 1<<20), 2, 8, 1, 10, 2, 2, 1), metricsRequest)
+		check(t, nest(make([]byte, 1<<20), 2, 8, 1, 10, 2, 2, 1), metricsSignal)
 	})
 	t.Run("honest traces", func(t *testing.T) {
 		body, _ := ptraceotlp.NewExportRequestFromTraces(sampleTraces(10_000)).MarshalProto()
-		check(t, body, tracesRequest)
+		check(t, body, tracesSignal)
 	})
 	t.Run("honest metrics", func(t *testing.T) {
 		body, _ := pmetricotlp.NewExportRequestFromMetrics(sampleMetrics()).MarshalProto()
-		check(t, body, metricsRequest)
+		check(t, body, metricsSignal)
 	})
 }
 
@@ -158,18 +190,24 @@ func TestTrimLimits(t *testing.T) {
 		{"100,001 elements", nest(repeat(2, 99_999), 2, 1), 0, tooLarge},
 		{"cut short", []byte{0x0a, 0x05, 0x01}, 0, badRequest},
 		{"not protobuf", []byte("hello, world"), 0, badRequest},
+		{"a resource in two halves", nest(bytes.Repeat(nest(repeat(1, 100), 1), 2), 1), 72, accepted},
+		{"129 attributes with padded tags", nest(bytes.Repeat([]byte{9<<3 | 2 | 0x80, 0, 0}, 129), 2, 2, 1), 1, accepted},
+		{"a short parent ID", nest([]byte("abc"), 4, 2, 2, 1), 1, accepted},
+		{"a link with a short ID", nest([]byte("abc"), 1, 13, 2, 2, 1), 1, accepted},
+		{"a name that is a number", nest([]byte{5 << 3, 1}, 2, 2, 1), 0, badRequest},
 		{"unknown fields", nest(nest([]byte("x"), 1717), 2, 2, 1), 0, accepted},
 	} {
-		out, left, _, err := trim(tt.body, tracesRequest, testLimits)
+		body := bytes.Clone(tt.body)
+		_, left, _, err := decodeWithin(body, tracesSignal, testLimits)
 		got := accepted
 		if ref, ok := errors.AsType[*refusal](err); ok {
 			got = ref.reason
 		}
-		if got != tt.want || left.parts != tt.leftOut {
-			t.Errorf("%s: got %s (%v), %d left out; want %s, %d", tt.name, reasons[got].label, err, left.parts, reasons[tt.want].label, tt.leftOut)
+		if got != tt.want || left.Parts != tt.leftOut {
+			t.Errorf("%s: got %s (%v), %d left out; want %s, %d", tt.name, reasons[got].label, err, left.Parts, reasons[tt.want].label, tt.leftOut)
 		}
-		if err == nil && tt.leftOut == 0 && !bytes.Equal(out, tt.body) {
-			t.Errorf("%s: a request within the limits was changed", tt.name)
+		if !bytes.Equal(body, tt.body) {
+			t.Errorf("%s: the sender's bytes were changed", tt.name)
 		}
 	}
 }
@@ -183,16 +221,17 @@ func FuzzCost(f *testing.F) {
 	for _, b := range bombs {
 		f.Add(nest(repeat(b.num, 3), b.path...))
 	}
+	const pointBytes, spanBytes = 120, 240 // at least, in pdata
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if b, _, cost, err := trim(b, metricsRequest, testLimits); err == nil {
+		if _, left, cost, err := decodeWithin(slices.Concat(unknownField, b), metricsSignal, testLimits); err == nil && left.Items == 0 {
 			req := pmetricotlp.NewExportRequest()
-			if req.UnmarshalProto(b) == nil && int64(req.Metrics().DataPointCount())*schema[summaryPoint].cost > cost {
+			if req.UnmarshalProto(b) == nil && int64(req.Metrics().DataPointCount())*pointBytes > cost {
 				t.Fatalf("decoded %d points; estimated %d bytes", req.Metrics().DataPointCount(), cost)
 			}
 		}
-		if b, _, cost, err := trim(b, tracesRequest, testLimits); err == nil {
+		if _, left, cost, err := decodeWithin(slices.Concat(unknownField, b), tracesSignal, testLimits); err == nil && left.Items == 0 {
 			req := ptraceotlp.NewExportRequest()
-			if req.UnmarshalProto(b) == nil && int64(req.Traces().SpanCount())*schema[span].cost > cost {
+			if req.UnmarshalProto(b) == nil && int64(req.Traces().SpanCount())*spanBytes > cost {
 				t.Fatalf("decoded %d spans; estimated %d bytes", req.Traces().SpanCount(), cost)
 			}
 		}
