@@ -20,6 +20,13 @@ type memory struct {
 
 func newMemory(f Feed) *memory { return &memory{feed: f, rev: 1} }
 
+// clone returns an engine with m's contents that publishes to f.
+func (m *memory) clone(f Feed) *memory {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return &memory{feed: f, rev: m.rev, kvs: slices.Clone(m.kvs)}
+}
+
 func (m *memory) find(key string) (int, bool) {
 	return slices.BinarySearchFunc(m.kvs, key, func(kv KV, k string) int { return strings.Compare(kv.Key, k) })
 }

@@ -1,9 +1,8 @@
-// Package state keeps the control state of a manager: revisions, rollouts,
-// nodes, tokens, licenses and events, as keys and values. What a write
-// acknowledged is on disk.
+// Package state keeps a manager's control state as keys and values: revisions,
+// rollouts, nodes, tokens, licenses and events. An acknowledged write is on disk.
 //
 // A Store runs on an Engine: state/etcd, which the manager opens, or memory, for
-// tests and dry runs. Nothing of etcd is in this package, so that programs that
+// tests. Nothing of etcd is in this package, so that programs that
 // share a feature with the manager do not link it. The meaning of keys and
 // values is left to the callers, the features and the event log; no telemetry
 // is kept here.
@@ -126,13 +125,6 @@ func OpenOn(ctx context.Context, o Options, open func(Feed) (Engine, error)) (*S
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
-}
-
-// OpenMemory returns a Store that keeps everything in memory and loses it on
-// Close. It behaves as one on disk, without its goroutines, files and latency:
-// tests under virtual time and dry runs use it.
-func OpenMemory(ctx context.Context, o Options) (*Store, error) {
-	return OpenOn(ctx, o, func(f Feed) (Engine, error) { return &killable{memory: newMemory(f)}, nil })
 }
 
 // Close ends all watches and closes the state. It may be called twice; calls
