@@ -50,7 +50,7 @@ func open(line []byte) (api.AuditRecord, error) {
 		return r, errors.New("it has no hash")
 	}
 	if err := json.Unmarshal(line, &r); err != nil {
-		return r, fmt.Errorf("it is no JSON: %w", err)
+		return r, fmt.Errorf("it is not JSON: %w", err)
 	}
 	if !bytes.Equal(line[at:], []byte(hashField+r.Hash+`"}`)) || r.Hash != hashOf(line[:at]) {
 		return r, errors.New("its text does not fit its hash")
@@ -58,9 +58,9 @@ func open(line []byte) (api.AuditRecord, error) {
 	return r, nil
 }
 
-// Verify reads records as JSON lines and checks the chain. The first record may
-// have predecessors that are no longer kept. An error is one of reading; what
-// is wrong with the records stands in the verdict.
+// Verify reads records as JSON lines and checks the chain. The first record may have
+// predecessors that are no longer kept. It returns an error only if reading fails; the
+// verdict describes faulty records.
 func Verify(in io.Reader) (api.AuditVerdict, error) { return verify(in) }
 
 // verify also insists on the records that are known to have been written.
@@ -127,11 +127,11 @@ func (c *checker) add(line []byte) bool {
 	case r.Seq != v.Last+1:
 		return c.fail("after record %d comes record %d: records were removed, added or moved", v.Last, r.Seq)
 	case r.Prev != v.Head:
-		return c.fail("record %d does not follow the record %d that stands before it: one of them was replaced", r.Seq, v.Last)
+		return c.fail("record %d does not follow the record %d before it: one of them was replaced", r.Seq, v.Last)
 	}
 	for _, k := range c.known {
 		if k.Seq == r.Seq && k.Hash != r.Hash {
-			return c.fail("record %d is not the one that was written: it and all before it may have been written anew", r.Seq)
+			return c.fail("record %d is not the one that was written: it and all before it may have been rewritten", r.Seq)
 		}
 	}
 	v.Records++

@@ -1,9 +1,9 @@
-// Package audit keeps the audit log: every change of the cluster and every
-// refused call, with who made it, from where and by which token. Records are
-// only ever appended, and each holds the hash of the one before, so that a
-// changed, missing or added record is found. The log lies in files of its own
-// beside the control state: restoring a backup does not take it back.
+// Package audit keeps the audit log: every change to the cluster and every refused
+// call, with its actor, address and token. Records are only appended. Each holds the
+// hash of the previous one, which reveals a changed, missing or added record. The log
+// has its own files beside the control state, so restoring a backup does not rewind
+// it.
 //
-// The package knows nothing of HTTP or roles. The manager's APIs decide what is
-// recorded; the event log (package events) remains the story for operators.
+// The package knows nothing of HTTP or roles. The manager's APIs decide which calls to
+// record. Package events keeps the operational history.
 package audit

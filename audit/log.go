@@ -31,7 +31,7 @@ const (
 
 // Options say where the log is kept.
 type Options struct {
-	// Dir is the log's own folder; it is made.
+	// Dir is the log's own folder, created if it is missing.
 	Dir string
 	// KeepBytes is the size beyond which the oldest files are deleted; 0 means
 	// DefaultKeepBytes.
@@ -63,8 +63,8 @@ type Log struct {
 	files []uint64   // the first record of each file, oldest first
 }
 
-// Open opens the log in o.Dir, or makes it. An unfinished last line, as a cut of
-// power leaves it, is put aside; the log goes on after the last whole record.
+// Open opens or creates the log in o.Dir. It quarantines an unfinished last line, as
+// left by a power failure, and continues after the last whole record.
 func Open(o Options) (*Log, error) {
 	l := &Log{dir: o.Dir, keep: o.KeepBytes, known: o.Known, log: o.Log}
 	if l.keep <= 0 {
@@ -137,8 +137,8 @@ func (l *Log) resume(first uint64) error {
 			l.head = Head{r.Seq, r.Hash}
 			return nil
 		}
-		// The chain goes on from what stands there, so that the damage stays
-		// visible to Verify and new records stay comparable with each other.
+		// Continue the chain from the damaged record, so that Verify still finds the
+		// damage and can check the new records against each other.
 		l.log.Error("a record of the audit log was changed: `binnacle audit verify` names it", "file", l.path(first), "line", i+1)
 		l.head = Head{first + uint64(i), hashOf(line)}
 		return nil

@@ -17,18 +17,18 @@ const (
 	maxRefusals = 20
 )
 
-// Refusals writes refused calls into the log: the first of a kind at once, and
-// how often it was repeated when the window ends. It is safe for concurrent use.
+// Refusals logs refused calls. It writes the first of each kind at once, and the
+// number of repeats when the window ends. It is safe for concurrent use.
 type Refusals struct {
 	to  *Log
 	log *slog.Logger
 
 	mu     sync.Mutex // guards what follows
 	kinds  map[refusal]*api.AuditRecord
-	others api.AuditRecord // stands for all beyond maxRefusals
+	others api.AuditRecord // counts all kinds beyond maxRefusals
 }
 
-// refusal is what makes two refused calls the same.
+// refusal is the key by which refused calls are grouped.
 type refusal struct {
 	actor, token, from, action string
 	status                     int

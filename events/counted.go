@@ -19,8 +19,8 @@ var kinds = []string{
 	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict,
 }
 
-// beginCountingLocked makes the counters of a group, all kinds at 0: who reads counters
-// now and then sees an event only where there was a value before it.
+// beginCountingLocked creates a group's counters at 0 for all kinds. A scraper sees an
+// increase only if it has an earlier sample.
 func (l *Log) beginCountingLocked(g binnacle.Group) {
 	if l.counted[g] {
 		return

@@ -59,7 +59,7 @@ func (l *Log) applyLocked(c state.Change) {
 	id, err := strconv.ParseUint(strings.TrimPrefix(c.Key, prefix), 10, 64)
 	switch {
 	case err != nil:
-		l.log.Warn("skipped a key that is no event", "key", c.Key)
+		l.log.Warn("skipped a key that is not an event", "key", c.Key)
 	case c.Deleted:
 		l.dropLocked(id)
 	case id > l.last:
@@ -74,7 +74,7 @@ func (l *Log) applyLocked(c state.Change) {
 	}
 }
 
-// addLocked shows a stored event, unless it is known already.
+// addLocked makes a stored event visible to readers, unless it is already known.
 func (l *Log) addLocked(e api.Event) {
 	if e.ID <= l.last {
 		return

@@ -1,10 +1,9 @@
-// Package events is the log of what happened in a cluster: who did what, when,
-// with what outcome. An event is durable before Append returns, its id is higher
-// than that of every event before it, and the oldest are dropped beyond a number.
+// Package events is the cluster's event log. An event is durable before Append
+// returns, and IDs only rise. The log keeps a bounded number of events and drops the
+// oldest.
 //
-// It knows nothing of what the events are about; the features append, and the
-// manager serves the log and its stream. Counters per kind are the form in
-// which metrics and annotations see it.
+// It does not interpret events: the features append them, and the manager serves the
+// log and its stream. A counter per kind feeds metrics and annotations.
 package events
 
 import (
@@ -48,7 +47,7 @@ type Options struct {
 	Store *state.Store
 	// Keep is the number of events kept; 0 means DefaultKeep.
 	Keep int
-	// NodeName returns what a node is called, or ""; nil knows no names.
+	// NodeName returns a node's name, or "". It may be nil.
 	NodeName func(binnacle.NodeID) string
 	Log      *slog.Logger
 	// Metrics receives binnacle_events_*; nil means a private set.
@@ -65,12 +64,12 @@ type Log struct {
 	log      *slog.Logger
 	set      *metrics.Set
 
-	// turn is held by the one Append that stores all that wait.
-	turn chan struct{}
+	// writer is a lock, held by the Append that stores the pending events.
+	writer chan struct{}
 
 	mu      sync.Mutex // guards what follows
 	waiting []*pending
-	events  []api.Event // what is stored, oldest first
+	events  []api.Event // the stored events, oldest first
 	last    uint64      // the highest id ever given
 	subs    map[chan api.Event]struct{}
 	counted map[binnacle.Group]bool // whose counters are there
@@ -102,7 +101,7 @@ func Open(ctx context.Context, o Options) (*Log, error) {
 		name:     o.NodeName,
 		log:      o.Log.With("component", "events"),
 		set:      o.Metrics,
-		turn:     make(chan struct{}, 1),
+		writer:   make(chan struct{}, 1),
 		subs:     make(map[chan api.Event]struct{}),
 		counted:  make(map[binnacle.Group]bool),
 		dropped:  o.Metrics.NewCounter(`binnacle_events_dropped_total`),
@@ -137,7 +136,7 @@ func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 		e.Time = time.Now().UTC()
 	}
 	l.nameNode(&e)
-	e.ID = 0 // stands in the key
+	e.ID = 0 // the key holds the ID
 	b, err := json.Marshal(e)
 	if err != nil {
 		return e, fmt.Errorf("append event %s: %w", e.Kind, err)
@@ -160,16 +159,15 @@ func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 			return p.result()
 		case <-ctx.Done():
 			return e, fmt.Errorf("append event %s: %w", e.Kind, ctx.Err())
-		case l.turn <- struct{}{}:
+		case l.writer <- struct{}{}:
 			// Others' events are in the batch: one caller's end is not theirs.
 			l.storeBatch(context.WithoutCancel(ctx))
-			<-l.turn
+			<-l.writer
 		}
 	}
 }
 
-// nameNode has people read the name of the event's node, and not its id. Whoever
-// writes a message may use either.
+// nameNode replaces the node's ID with its name in the event's message.
 func (l *Log) nameNode(e *api.Event) {
 	if e.Node == "" || l.name == nil {
 		return
@@ -189,16 +187,16 @@ func (p *pending) result() (api.Event, error) {
 	return p.event, nil
 }
 
-// storeBatch stores what waits, as far as it fits into one transaction. The
-// caller holds the turn, and nobody else stores.
+// storeBatch stores as many pending events as fit into one transaction. The caller
+// must be the only writer.
 func (l *Log) storeBatch(ctx context.Context) {
-	batch := l.takeBatch()
+	batch := l.nextBatch()
 	if len(batch) == 0 {
 		return
 	}
 	err := l.commit(ctx, batch)
 	for tries := 0; errors.Is(err, state.ErrConflict) && tries < maxConflicts; tries++ {
-		// Another manager took these ids: see what it stored, and follow on.
+		// Another manager used these IDs. Load its events and continue after them.
 		if err = l.load(ctx); err == nil {
 			err = l.commit(ctx, batch)
 		}
@@ -209,7 +207,7 @@ func (l *Log) storeBatch(ctx context.Context) {
 	}
 }
 
-func (l *Log) takeBatch() []*pending {
+func (l *Log) nextBatch() []*pending {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, size := 0, 0

@@ -9,9 +9,9 @@ import (
 // subscriberBuffer is the number of events a subscriber may be behind.
 const subscriberBuffer = 256
 
-// Subscribe gives each event appended from now on, in order of id, until ctx
-// ends; then the channel closes. A reader that falls behind by more than 256
-// loses the oldest, which is counted: it sees the gap in the ids and can List.
+// Subscribe delivers each new event in order of ID, and closes the channel when ctx
+// ends. A reader that falls more than 256 events behind loses the oldest, and the loss
+// is counted. It can detect the gap in the IDs and call List.
 //
 // To begin with the past, subscribe first, then List, and skip ids seen.
 func (l *Log) Subscribe(ctx context.Context) <-chan api.Event {
@@ -28,8 +28,8 @@ func (l *Log) Subscribe(ctx context.Context) <-chan api.Event {
 	return ch
 }
 
-// publishLocked never blocks: it is the only sender, so that after taking one
-// out there is room.
+// publishLocked sends to the subscribers without blocking. It is the only sender, so
+// removing one event from a full channel makes room.
 func (l *Log) publishLocked(e api.Event) {
 	for ch := range l.subs {
 		select {

@@ -3,11 +3,10 @@
 // keeps, and leases, which the manager signs and each node verifies and keeps.
 // Both are JWTs under EdDSA and nothing else, of at most 8 KiB.
 //
-// What a license or a lease means at time t is decided by pure functions; the
-// Keeper only loads, watches and stores. A license that went bad never takes
-// anything away at once: the last valid one goes on and Problem says why.
+// Pure functions decide the state of a license or lease at a given time; the Keeper
+// only loads, watches and stores. An invalid license has no immediate effect: the last
+// valid one stays in force, and Problem gives the reason.
 //
-// It leaves to others who holds a seat (membership counts), how a token
-// travels (manager, gateway) and what a node does when its lease ends
-// (gateway). manager, gateway and the command line import it.
+// Package membership counts seats, manager and gateway carry the tokens, and gateway
+// acts when a lease ends. manager, gateway and the command line import this package.
 package licensing

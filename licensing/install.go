@@ -11,9 +11,9 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 )
 
-// Install verifies a license and puts it in force. A license that is not
-// valid is an *api.Problem of status 422 that says why and what to do, and
-// changes nothing. actor is who installs it, for the event.
+// Install verifies a license and puts it in force. An invalid license changes nothing,
+// and yields an *api.Problem with status 422, the reason and advice. actor is named in
+// the event.
 func (k *Keeper) Install(ctx context.Context, token, actor string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -27,7 +27,7 @@ func (k *Keeper) Install(ctx context.Context, token, actor string) error {
 	return &api.Problem{Title: "License not taken", Status: http.StatusUnprocessableEntity, Detail: wrong.Error()}
 }
 
-// wrongLicense marks an error that lies in the license, not in the manager.
+// wrongLicense marks an error caused by the license, not by the manager.
 type wrongLicense struct {
 	err error
 	// begin is when a license that is only not valid yet will be; else zero.
@@ -50,9 +50,9 @@ func (k *Keeper) install(ctx context.Context, token, actor, fileHash string) err
 	}
 	lastNotice := firstNotice
 	if days, due := noticeDue(&l, lastNotice, time.Now()); due {
-		lastNotice = days // whoever installs a license knows when it ends
+		lastNotice = days // no warning is needed right after an installation
 	}
-	rec := record{Token: token, Installed: time.Now().UTC(), Actor: actor, FileHash: fileHash, Told: lastNotice}
+	rec := record{Token: token, Installed: time.Now().UTC(), Actor: actor, FileHash: fileHash, LastNotice: lastNotice}
 	if err := k.save(ctx, rec); err != nil {
 		return err
 	}

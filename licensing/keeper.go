@@ -48,7 +48,7 @@ type KeeperOptions struct {
 	Seats func() int
 	// LeaseLife is how long a lease lasts (default DefaultLeaseLife).
 	LeaseLife time.Duration
-	// Poll is how often the files are looked at (default 2 s).
+	// Poll is how often the files are checked (default 2 s).
 	Poll time.Duration
 
 	Events  Events
@@ -67,7 +67,7 @@ type Keeper struct {
 
 	mu      sync.Mutex // guards all below, and serializes changes of current
 	keys    []IssuerPublicKey
-	local   []IssuerPublicKey // those of local issuers, from the store
+	local   []IssuerPublicKey // keys of local issuers, from the store
 	license watched
 	keyFile watched
 	// followed says that another manager has led since the license file was last read.
@@ -92,10 +92,10 @@ type inForce struct {
 	changed chan struct{}
 }
 
-// OpenKeeper loads the license in force. The first start without LicenseFile
-// and KeysFile makes a local issuer and the community license. A license that
-// is wrong does not fail the start: the last valid one stays in force, or
-// there is none, and Problem says why. A KeysFile that cannot be read does.
+// OpenKeeper loads the license in force. The first start without LicenseFile and
+// KeysFile creates a local issuer and the community license. An invalid license is no
+// error: the last valid one, if any, stays in force, and Problem gives the reason. An
+// unreadable KeysFile is an error.
 func OpenKeeper(ctx context.Context, o KeeperOptions) (*Keeper, error) {
 	if o.LeaseLife == 0 {
 		o.LeaseLife = DefaultLeaseLife

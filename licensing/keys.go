@@ -14,8 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
-// IssuerKey signs licenses. It belongs to whoever sells or grants them, and
-// needs not be where a manager runs.
+// IssuerKey signs licenses. It belongs to their issuer, and need not be on a manager's
+// machine.
 type IssuerKey struct{ private ed25519.PrivateKey }
 
 // IssuerPublicKey verifies licenses.
@@ -30,7 +30,7 @@ func GenerateIssuer() (IssuerKey, error) {
 	return IssuerKey{private}, nil
 }
 
-// Public returns the key that verifies what k signs.
+// Public returns the key that verifies k's signatures.
 func (k IssuerKey) Public() IssuerPublicKey {
 	if k.private == nil {
 		return IssuerPublicKey{}
@@ -72,10 +72,10 @@ func (k IssuerPublicKey) der() []byte {
 func ParseIssuerKey(b []byte) (IssuerKey, error) {
 	block, _ := pem.Decode(b)
 	if block == nil {
-		return IssuerKey{}, errors.New("this is no issuer key: it holds no PEM block; make one by `binnacle license keygen`")
+		return IssuerKey{}, errors.New("this is not an issuer key: it holds no PEM block; create one with `binnacle license keygen`")
 	}
 	if block.Type != "PRIVATE KEY" {
-		return IssuerKey{}, fmt.Errorf("this is no issuer key: its PEM block is a %q and should be a \"PRIVATE KEY\"; give the private half", block.Type)
+		return IssuerKey{}, fmt.Errorf("this is not an issuer key: its PEM block is a %q and should be a \"PRIVATE KEY\"; give the private half", block.Type)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -83,7 +83,7 @@ func ParseIssuerKey(b []byte) (IssuerKey, error) {
 	}
 	private, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return IssuerKey{}, fmt.Errorf("the issuer key is a %T: only Ed25519 keys sign licenses; make one by `binnacle license keygen`", key)
+		return IssuerKey{}, fmt.Errorf("the issuer key is a %T: only Ed25519 keys sign licenses; create one with `binnacle license keygen`", key)
 	}
 	return IssuerKey{private}, nil
 }
@@ -119,7 +119,7 @@ func ParseIssuerPublicKeys(b []byte) ([]IssuerPublicKey, error) {
 		keys = append(keys, IssuerPublicKey{public})
 	}
 	if len(bytes.TrimSpace(b)) > 0 {
-		return nil, fmt.Errorf("after issuer key %d there is text that is no PEM block", len(keys))
+		return nil, fmt.Errorf("after issuer key %d there is text that is not a PEM block", len(keys))
 	}
 	if len(keys) == 0 {
 		return nil, errors.New("there is no issuer key: a file for --license-keys holds PEM blocks of type \"PUBLIC KEY\", as `binnacle license keygen` prints them")

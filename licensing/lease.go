@@ -17,14 +17,14 @@ const DefaultLeaseLife = 5 * 24 * time.Hour
 
 // Lease is the signed, time-limited right of one node to act as a full member.
 type Lease struct {
-	// ID tells this lease from the node's others.
+	// ID is unique among the node's leases.
 	ID      string
 	Cluster binnacle.ClusterID
 	Node    binnacle.NodeID
 	// KeyFP is the fingerprint of the node's key.
 	KeyFP string
-	// Epoch is that of control state when the lease was given. A lease is
-	// honored to its end in later epochs, too.
+	// Epoch is the control state's epoch when the lease was issued. The lease stays
+	// valid in later epochs.
 	Epoch   uint64
 	Plan    string
 	Issued  time.Time

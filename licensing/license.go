@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Claims are what an issuer states in a license.
+// Claims are the terms of a license.
 type Claims struct {
 	// Issuer is the issuer's name and Customer the holder's, for people to read.
 	Issuer   string
@@ -26,17 +26,17 @@ type Claims struct {
 	Features []string
 	// NotBefore and Expires bound the license; a zero time is no bound.
 	NotBefore, Expires time.Time
-	// Grace is how long nodes go on after Expires.
+	// Grace is how long nodes still get leases after Expires.
 	Grace time.Duration
-	// FallbackRate is what a node serves after its lease ended, in requests per
-	// second; nil is no limit.
+	// FallbackRate limits a node after its lease has ended, in requests per second. nil
+	// means no limit.
 	FallbackRate *float64
 }
 
 // License is a verified license.
 type License struct {
 	Claims
-	// ID is the license's own id, and KeyID that of the issuer's key.
+	// ID identifies the license, and KeyID the issuer's key.
 	ID     string
 	KeyID  string
 	Issued time.Time
@@ -87,7 +87,7 @@ func (c *licenseClaims) check() error {
 	case c.Plan == "":
 		return bad("it names no plan")
 	case c.Plan == PlanFree || c.Plan == "standalone":
-		return bad("plan %q is no plan of a license", c.Plan)
+		return bad("plan %q is not a license plan", c.Plan)
 	case c.Seats < 0 || c.Seats > maxSeats:
 		return bad("seats is %d and should be 0 (unlimited) to %d", c.Seats, maxSeats)
 	case c.Grace < 0 || c.Grace > int64(maxGrace/time.Second):
@@ -121,7 +121,7 @@ func (c *licenseClaims) license(token, kid string) License {
 // Issue signs a license. Times are cut to seconds.
 func Issue(key IssuerKey, c Claims) (string, error) {
 	if key.private == nil {
-		return "", errors.New("issue a license: there is no issuer key; make one by `binnacle license keygen`")
+		return "", errors.New("issue a license: there is no issuer key; create one with `binnacle license keygen`")
 	}
 	w := &licenseClaims{
 		ID: "lic-" + strings.ToLower(rand.Text()[:16]), Issuer: c.Issuer, Customer: c.Customer, Issued: unixOf(time.Now()),
@@ -174,8 +174,8 @@ func ParseLicense(token string, keys []IssuerPublicKey, cluster string, now time
 	return l, advise(err)
 }
 
-// InspectLicense reads a license without verifying it, for people to look at.
-// ParseLicense says whether it is any good.
+// InspectLicense reads a license for display, without verifying it. ParseLicense
+// verifies.
 func InspectLicense(token string) (License, error) {
 	token = unwrapped(token)
 	var c licenseClaims
@@ -195,16 +195,16 @@ func InspectLicense(token string) (License, error) {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// advice says what to do, per kind of error.
+// advice holds the remedy that users are shown for each kind of refused license.
 var advice = []struct {
 	is error
 	do string
 }{
 	{ErrEmpty, "put the whole license, three parts joined by dots, into the file"},
-	{ErrTooLarge, "that is no license: check which file was given"},
+	{ErrTooLarge, "that is not a license: check which file was given"},
 	{ErrMalformed, "copy it again, whole and in one line"},
 	{ErrAlgorithm, "ask the issuer for a license signed by EdDSA"},
-	{ErrType, "check which file was given: a lease, or a token of another product, is no license"},
+	{ErrType, "check which file was given: a lease, or a token of another product, is not a license"},
 	{ErrUnknownKey, "add the issuer's public key to the file of --license-keys, or issue the license with a key that is in it"},
 	{ErrSignature, "it was changed after it was signed, or signed by another key of the same name: get it from the issuer again"},
 	{ErrClaims, "ask the issuer for a corrected license"},
@@ -213,7 +213,7 @@ var advice = []struct {
 	{ErrExpired, "ask the issuer for a renewed license, or check this machine's clock"},
 }
 
-// advise adds to an error what to do about it.
+// advise appends the remedy to an error.
 func advise(err error) error {
 	for _, a := range advice {
 		if errors.Is(err, a.is) {

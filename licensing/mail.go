@@ -12,7 +12,7 @@ func unwrapped(token string) string {
 	for i, line := range lines {
 		line = strings.TrimSpace(strings.TrimLeft(line, "> \t"))
 		if i < len(lines)-1 {
-			line = strings.TrimSuffix(line, "=") // as quoted-printable text ends a line that goes on
+			line = strings.TrimSuffix(line, "=") // a soft line break of quoted-printable text
 		}
 		lines[i] = line
 	}

@@ -1,7 +1,7 @@
 package licensing
 
-// DefaultFallbackRate is what a node without a valid lease serves, in requests
-// per second, unless the license stated otherwise. Nothing under it is refused.
+// DefaultFallbackRate limits a node without a valid lease, in requests per second,
+// unless the license sets another rate. No request below it is refused.
 const DefaultFallbackRate = 1000.0
 
 // Names of the plans that need no license to be bought.
@@ -10,7 +10,7 @@ const (
 	PlanFree      = "free"
 )
 
-// Plan says what a plan allows.
+// Plan describes one license plan.
 type Plan struct {
 	Name string `json:"name"`
 	// Seats is how many nodes may be in the cluster, in words.
@@ -20,14 +20,13 @@ type Plan struct {
 	// Gossip and RemoteConfig say whether a node is a full member.
 	Gossip       bool `json:"gossip"`
 	RemoteConfig bool `json:"remote_config"`
-	// Rate is what a node serves at most, in words.
+	// Rate describes a node's rate limit in words.
 	Rate string `json:"rate"`
-	// When says who is under it.
+	// When says when the plan applies.
 	When string `json:"when"`
 }
 
-// Plans is the table of plans, the one place where they stand. `binnacle
-// license inspect` shows it.
+// Plans is the table of all plans. `binnacle license inspect` shows it.
 var Plans = []Plan{
 	{
 		Name: PlanCommunity, Seats: "unlimited", Ends: "never", Gossip: true, RemoteConfig: true, Rate: "no limit",

@@ -27,8 +27,8 @@ type record struct {
 	// FileHash is the SHA-256 of the license file's content that it came from or
 	// came after: a file that did not change since does not replace it.
 	FileHash string `json:"file_hash,omitempty"`
-	// Told is the last notice given of the end.
-	Told int `json:"told"`
+	// LastNotice is the last expiry notice that was recorded.
+	LastNotice int `json:"told"`
 }
 
 // storeTimeout bounds a write to control state.
@@ -44,8 +44,8 @@ func (k *Keeper) save(ctx context.Context, rec record) error {
 	return nil
 }
 
-// loadStored puts the stored license in force, if it is good here. One that
-// has expired is: nothing better is known, and its grace may still run.
+// loadStored puts the stored license in force if it is valid for this cluster. It
+// accepts an expired one, whose grace period may still be running.
 func (k *Keeper) loadStored(ctx context.Context) error {
 	rec, _, err := state.GetJSON[record](ctx, k.o.Store, keyLicense)
 	if errors.Is(err, state.ErrNotFound) {
@@ -63,18 +63,17 @@ func (k *Keeper) loadStored(ctx context.Context) error {
 	}
 	now := k.current.Load()
 	if now.license == nil || now.license.Token != rec.Token {
-		k.set(&inForce{license: &l, installed: rec.Installed, lastNotice: rec.Told})
-	} else if now.lastNotice != rec.Told {
+		k.set(&inForce{license: &l, installed: rec.Installed, lastNotice: rec.LastNotice})
+	} else if now.lastNotice != rec.LastNotice {
 		next := *now
-		next.lastNotice = rec.Told
+		next.lastNotice = rec.LastNotice
 		k.current.Store(&next)
 	}
 	return nil
 }
 
-// openLocalIssuer loads or makes the local issuer, whose key stands in the
-// data directory and whose public half is in control state, so that all
-// managers of a group know it.
+// openLocalIssuer loads or creates the local issuer. Its private key is in the data
+// directory. Its public key is in control state, for all managers of a group.
 func (k *Keeper) openLocalIssuer(ctx context.Context) error {
 	path := filepath.Join(k.o.Dir, "license", "issuer.key")
 	issuer, err := ReadIssuerKey(path)

@@ -15,13 +15,12 @@ type Scenario struct {
 	ManagerGone *time.Duration
 }
 
-// Simulate says what a scenario would do to each node at what time. It is a
-// function of what it is given and changes nothing. nodes have their leases and
-// activity; those that are not managed are passed over. l may be nil.
+// Simulate predicts how and when a scenario would affect each node. It is a pure
+// function. nodes must include leases and activity; unmanaged ones are skipped. l may
+// be nil.
 //
-// An outage is played until its end, an expiry until the last node has fallen.
-// It assumes that nodes go on renewing their leases until then as they do now,
-// that nobody installs another license, and that traffic stays as it is.
+// An outage is simulated to its end, and an expiry until the last lease ends. The
+// simulation assumes that renewals, the license and the traffic stay as they are.
 func Simulate(l *License, s Scenario, nodes []api.Node, now time.Time) api.Simulation {
 	out := api.Simulation{Now: now, Nodes: []api.SimulatedNode{}}
 	rate := DefaultFallbackRate
@@ -29,7 +28,7 @@ func Simulate(l *License, s Scenario, nodes []api.Node, now time.Time) api.Simul
 	if l != nil {
 		out.FallbackRate = l.FallbackRate
 	}
-	var lastLease time.Time // when the last lease would end that is given; zero: none is given any more
+	var lastLease time.Time // end of the last lease to be issued; zero if no more are issued
 	switch {
 	case s.ExpireIn != nil:
 		expires := now.Add(*s.ExpireIn)
@@ -63,7 +62,7 @@ func Simulate(l *License, s Scenario, nodes []api.Node, now time.Time) api.Simul
 	return out
 }
 
-// holds says what lease a node holds, and when its last one would end.
+// holds works out a node's current lease and the end of its last one.
 func holds(n api.Node, lastLease, now time.Time) api.SimulatedNode {
 	r := api.SimulatedNode{ID: n.ID, Name: n.Name, Group: n.Group, State: LeaseNone}
 	if n.Activity != nil {
@@ -94,7 +93,7 @@ func holds(n api.Node, lastLease, now time.Time) api.SimulatedNode {
 	return r
 }
 
-// decide says what has become of a node at the end of the scenario.
+// decide works out a node's outcome at the end of the scenario.
 func decide(r *api.SimulatedNode, sim *api.Simulation) {
 	limit := sim.FallbackRate
 	if limit != nil {

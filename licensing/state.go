@@ -6,7 +6,7 @@ import "time"
 const (
 	StateValid   = "valid"
 	StateWarning = "warning" // it ends soon
-	StateExpired = "expired" // leases go on to the end of the grace
+	StateExpired = "expired" // leases are issued until the grace period ends
 	StateMissing = "missing"
 )
 
@@ -39,8 +39,8 @@ func (l *License) begin() time.Time {
 	return l.Issued
 }
 
-// End returns when the license gives no leases any more: its expiry and the
-// grace. It is zero for one that does not end.
+// End returns the expiry plus the grace period, after which no leases are issued. It
+// is zero for a perpetual license.
 func (l *License) End() time.Time {
 	if l.Expires.IsZero() {
 		return time.Time{}

@@ -15,16 +15,15 @@ const (
 	// LeaseWarning: a full member, and half of the lease's life is gone or its
 	// last 24 hours run: no manager has renewed it for long.
 	LeaseWarning = "warning"
-	// LeaseFallen: the lease has ended. The node serves under its fallback rate
-	// and goes on asking.
+	// LeaseFallen means that the lease has ended. The node serves at its fallback rate
+	// and keeps asking for a new one.
 	LeaseFallen = "fallen"
 	// LeaseRestored: a full member again, a short time after a fall.
 	LeaseRestored = "restored"
 )
 
-// Clocks is what the clocks of a machine show at one moment. They are trusted
-// differently: the wall clock is anybody's to set, the time since the machine
-// started is nobody's.
+// Clocks is one reading of a machine's clocks. The wall clock can be set, so it is
+// trusted less than the uptime.
 type Clocks struct {
 	Wall time.Time `json:"wall"`
 	// Boot names this start of the machine; Up is the time since, in
@@ -33,16 +32,14 @@ type Clocks struct {
 	Up   time.Duration `json:"up_ns"`
 }
 
-// Tenure is what a node remembers of its lease over restarts: how much of the
-// lease's life has passed. It is a value; its methods return the next one.
+// Tenure records how much of a lease's life has passed, across restarts of the node.
+// It is a value, and its methods return an updated copy.
 //
-// A lease's life is counted, not compared with the wall clock. A lease is worth
-// Expires-Issued from the moment it is taken, and only time that can be proved
-// takes from that: time that this machine counted, also while the agent was
-// stopped. Time that the wall clock alone claims (the machine was off, or
-// somebody set its clock) is kept as Doubt until a manager's clock confirms it,
-// so that two clocks must agree. A wall clock set forward alone therefore never
-// ends a lease, and one set back gives nothing.
+// A lease lasts Expires-Issued from the moment the node accepts it. Only the machine's
+// uptime counts against that, even while the agent is stopped. Time that only the wall
+// clock shows (the machine was off, or its clock was set) is kept as Doubt until a
+// manager's clock confirms it. So setting the wall clock alone neither ends nor
+// extends a lease.
 type Tenure struct {
 	// Lease is the id of the lease that it counts for.
 	Lease string `json:"lease"`
@@ -84,8 +81,8 @@ func passed(seen Clocks, high time.Time, c Clocks) (proved, claimed time.Duratio
 		return min(c.Up-seen.Up, maxGap), 0
 	}
 	gap := min(max(c.Wall.Sub(high), 0), maxGap)
-	// The machine was started since: it has run for Up at least, unless this is
-	// another machine, which the wall clock would tell.
+	// The machine has rebooted. At least Up has passed, unless the wall clock shows
+	// that this is another machine.
 	proved = min(max(c.Up, 0), gap)
 	return proved, gap - proved
 }
@@ -104,11 +101,11 @@ func (t Tenure) Confirm(l Lease, manager time.Time) Tenure {
 	return t
 }
 
-// Standing is what a node may do by its lease at one moment.
+// Standing is the state of a node's lease at one moment, and its effect.
 type Standing struct {
 	// State is one of the Lease constants.
 	State string
-	// Left is what is left of the lease's life, 0 once it has ended.
+	// Left is the lease's remaining life, or 0 once it has ended.
 	Left time.Duration
 	// Notice rises while a lease that is not renewed runs out: 1 at half of its
 	// life, 2 at three quarters, 3 in its last 24 hours, 4 at its end.
@@ -134,10 +131,9 @@ const (
 	restoredFor = 10 * time.Minute
 )
 
-// StandingOf decides what a node with lease l and tenure t may do when the
-// clocks show c. l is nil without a lease. A lease without its tenure has
-// ended: nothing proves that any of it is left. Nothing else decides, and
-// nothing of it ever refuses a request below the fallback rate.
+// StandingOf computes the standing of a node with lease l and tenure t at the clock
+// reading c. l is nil without a lease. A lease without its tenure counts as ended. No
+// standing refuses requests below the fallback rate.
 func StandingOf(l *Lease, t Tenure, c Clocks) Standing {
 	if l == nil {
 		rate := DefaultFallbackRate
@@ -190,7 +186,8 @@ func (l Lease) Life() time.Duration { return l.Expires.Sub(l.Issued) }
 var (
 	// ErrOldEpoch: control state was restored since it was given.
 	ErrOldEpoch = errors.New("it is of an earlier epoch")
-	// ErrShorter: it ends before the one held, which is honored to its end.
+	// ErrShorter means that the new lease ends before the current one, which stays
+	// valid.
 	ErrShorter = errors.New("it ends sooner than the one held")
 )
 
@@ -213,7 +210,7 @@ func (l Lease) Supersedes(held Standing, epoch uint64) error {
 }
 
 // LeaseState returns a lease's state by the issuer's clock, for listings. Only the
-// node's own report is exact. The zero end is that of a node without one.
+// node's own report is exact. A zero end means no lease.
 func LeaseState(issued, expires, now time.Time) string {
 	switch {
 	case expires.IsZero():

@@ -12,7 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// maxToken bounds a license or a lease, before anything of it is parsed.
+// maxToken limits the size of a license or lease before parsing.
 const maxToken = 8 << 10
 
 // Types of our tokens, in the header: a lease never passes for a license, nor
@@ -24,8 +24,8 @@ const (
 	typLease   = "lease+jwt"
 )
 
-// What may be wrong with a token. Each error of ParseLicense and VerifyLease
-// wraps one and says what to do.
+// The reasons for refusing a token. Each error of ParseLicense and VerifyLease wraps
+// one and adds advice.
 var (
 	ErrEmpty       = errors.New("it is empty")
 	ErrTooLarge    = errors.New("it is too large")
@@ -40,8 +40,7 @@ var (
 	ErrExpired     = errors.New("it has expired")
 )
 
-// parser decodes only; times are checked by our own functions, which say what
-// to do.
+// parser only decodes. We check the times ourselves, to give better errors.
 var parser = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
 
 // open parses a token, checks its kind and algorithm, and verifies it by the
@@ -172,7 +171,7 @@ func (r rate) get() *float64 {
 	return r.limit
 }
 
-// maxRate is beyond what a node can serve.
+// maxRate is higher than any node's capacity.
 const maxRate = 1e9
 
 func (r rate) ok() bool {

@@ -14,14 +14,14 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// watched is a file that is polled for changes. It is told from its former self by
-// time, size and inode first, which costs one system call, and by content then.
+// watched is a file that is polled for changes. Time, size and inode are compared
+// first, which costs one system call, and then the content.
 type watched struct {
 	path     string
 	limit    int64
 	last     os.FileInfo // nil when it was not there
 	tried    string      // hash of the content that was tried last
-	begin    time.Time   // when that content is worth another try; zero is never
+	begin    time.Time   // when to retry that content; zero means never
 	accepted string      // hash of the content that came into force
 }
 
@@ -56,7 +56,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-// reload takes over what another manager, or this one, has stored.
+// reload loads the license state that any manager has stored.
 func (k *Keeper) reload(ctx context.Context, _ []state.Change) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -84,7 +84,7 @@ func (k *Keeper) poll(ctx context.Context) {
 		k.skipOlderFile()
 	}
 	if begin := k.license.begin; !begin.IsZero() && !time.Now().Before(begin) {
-		k.license.tried = "" // what was not valid yet is now
+		k.license.tried = "" // the license's start time has come
 		k.checkFile(ctx)
 	} else if k.o.LicenseFile != "" && k.license.poll() {
 		k.checkFile(ctx)
@@ -117,7 +117,7 @@ func (k *Keeper) dropEnded(now time.Time) {
 	}
 }
 
-// checkKeys reads the issuer keys again. What was refused may be good now.
+// checkKeys rereads the issuer keys, which may make a refused license valid.
 func (k *Keeper) checkKeys(ctx context.Context) {
 	keys, err := ReadIssuerPublicKeys(k.o.KeysFile)
 	if err != nil {
@@ -136,8 +136,7 @@ func (k *Keeper) checkKeys(ctx context.Context) {
 	}
 }
 
-// checkFile takes the license file's content if it is new and good. The caller
-// holds mu.
+// checkFile installs the license file if it is new and valid. The caller holds mu.
 func (k *Keeper) checkFile(ctx context.Context) {
 	w := &k.license
 	w.poll()
@@ -190,8 +189,8 @@ func (k *Keeper) setProblem(problem string) {
 	}
 }
 
-// notice records the warnings before a license expires, and the expiry itself, each
-// once. In a group each notice is told by the manager that stores it first.
+// notice records each warning before a license expires, and the expiry itself, once.
+// In a group, the first manager to store a notice records its event.
 func (k *Keeper) notice(ctx context.Context) {
 	f := k.current.Load()
 	days, due := noticeDue(f.license, f.lastNotice, time.Now())
@@ -201,12 +200,12 @@ func (k *Keeper) notice(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	rec, version, err := state.GetJSON[record](ctx, k.o.Store, keyLicense)
-	if err == nil && rec.Token == f.license.Token && rec.Told > days {
-		rec.Told = days
+	if err == nil && rec.Token == f.license.Token && rec.LastNotice > days {
+		rec.LastNotice = days
 		_, err = state.UpdateJSON(ctx, k.o.Store, keyLicense, rec, version)
 	}
-	if err != nil || rec.Told != days {
-		return // told by another, or tried again at the next look
+	if err != nil || rec.LastNotice != days {
+		return // another manager recorded it, or the next check retries
 	}
 	next := *f
 	next.lastNotice = days

@@ -11,10 +11,9 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Authenticate says which node a connection belongs to, by its certificate; it
-// is called for each request, reads memory only, and sees a revocation at once.
-// An expired certificate is let through where allowExpired says so, which is
-// for POST /v1/renew.
+// Authenticate identifies a connection's node by its certificate. It runs for each
+// request, reads only memory, and sees a revocation at once. allowExpired admits an
+// expired certificate, for POST /v1/renew.
 //
 // Errors are *api.Problem: 401 without a certificate, with an expired one and
 // for a node that is not registered, 403 for one that was revoked.
@@ -51,7 +50,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 
 func errRevoked(rec Record) error {
 	return problem(http.StatusForbidden, "The node was revoked",
-		"node %s was revoked at %s by %s: its key is barred for good; to run this machine again, remove its state folder and enroll it anew", rec.ID, rec.Revoked.Format(time.RFC3339), rec.RevokedBy)
+		"node %s was revoked at %s by %s: its key is barred for good; to run this machine again, remove its state folder and enroll it again", rec.ID, rec.Revoked.Format(time.RFC3339), rec.RevokedBy)
 }
 
 // GossipAllow refuses gossip of nodes that are not registered or were revoked,

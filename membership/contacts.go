@@ -70,7 +70,7 @@ type contact struct {
 	polled, reported     time.Time
 	report               *Report // never changed
 	silent               bool    // polledAt does not answer
-	sequence             uint64  // of the last news that this manager had of its own
+	sequence             uint64  // numbers this manager's latest direct contact
 }
 
 // Contact is one manager's first-hand information about a node.
@@ -170,7 +170,7 @@ func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) 
 			}
 		}
 		s.LastPoll = latest(s.LastPoll, was.LastPoll)
-		if !s.LastPoll.After(latest(was.LostBefore, was.DownBefore)) { // an old contact brings nobody back
+		if !s.LastPoll.After(latest(was.LostBefore, was.DownBefore)) { // an old contact does not revive a node
 			s.LostBefore, s.DownBefore = was.LostBefore, was.DownBefore
 		}
 	})
@@ -205,8 +205,8 @@ func (r *Registry) ManagerSilent(id string) {
 	}
 }
 
-// Rejoined discards what this manager concluded while it was paused or cut off from
-// its group: its own absence looked like that of the nodes.
+// Rejoined discards the verdicts that this manager reached while it was paused or cut
+// off from its group. It may have mistaken its own absence for the nodes'.
 func (r *Registry) Rejoined() {
 	now := time.Now()
 	r.mu.Lock()

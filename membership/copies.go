@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// A machine that was cloned with its node's state folder runs as the same node as
-// the original. The manager tells the two apart by their connections: an agent
-// sends its next poll only when the one before has ended, and never again on a
-// connection that it gave up. So a connection that polls again, though another
-// one polled while its last poll was held, belongs to a second agent.
+// A machine cloned with its state folder runs as the same node as the original. Their
+// connections reveal this. An agent polls only after its previous poll has ended, and
+// never reuses a connection that it gave up. So if two connections hold overlapping
+// polls and the first polls again, there are two agents.
 
 const (
 	// overtakenFor is how long an overtaken connection is remembered. It polls

@@ -16,11 +16,10 @@ const settleFor = 30 * time.Second
 // ServesRight reports whether a node's revision is fit for traffic and, if not, why. n
 // has its ledger, and is alive or suspect.
 //
-// Right is the revision wanted of it, and, while it has not confirmed that one
-// or has refused it, the one before: a rollout takes no node away, and neither
-// does a revision that every node refuses. So a node that has drifted stays: it
-// runs what once was rolled out, and says that it drifts in a condition. Not
-// right are:
+// A suitable revision is the node's desired one, or the previous one until the node
+// confirms the change. So neither a rollout nor a refused revision removes a node. A
+// drifted node stays too: it runs an earlier rollout, and has a condition that says
+// so. These are not suitable:
 //
 //   - a node that enrolled after a revision was wanted, and has run none yet:
 //     its own file is not what its group serves;
@@ -53,10 +52,9 @@ type candidate struct {
 }
 
 // chooseTraffic selects each group's nodes for load balancers. They must be ready and
-// serve a suitable revision. Where a group has no ready node at all, it is those that
-// were lost while they served: an empty answer takes a service away though all that
-// failed may be the manager's network, and a load balancer checks the health of what it
-// is given.
+// serve a suitable revision. If a group has no ready node, it selects the nodes that
+// were lost while serving. The fault may be in the manager's network, and an empty
+// answer would take the service down. Load balancers run their own health checks.
 func chooseTraffic(all []candidate, now time.Time) []api.Node {
 	some := map[binnacle.Group]bool{}
 	for _, c := range all {
@@ -74,10 +72,9 @@ func chooseTraffic(all []candidate, now time.Time) []api.Node {
 	return out
 }
 
-// InTraffic returns the nodes that load balancers are told of, ordered by name
-// and id. One whose lease has ended serves like any other; one that said that it
-// stops is never among them. ledger gives the ledger of a node, nil for none; it is called without
-// a lock. The caller owns the slice.
+// InTraffic returns the nodes for load balancers, ordered by name and ID. It includes
+// nodes whose lease has ended, but none that announced a stop. ledger returns a node's
+// ledger or nil, and is called without a lock. The caller owns the slice.
 func (r *Registry) InTraffic(now time.Time, ledger func(binnacle.NodeID) *api.Ledger) []api.Node {
 	follows := !r.o.Store.Leads() && (r.o.Leaderless == nil || !r.o.Leaderless())
 	r.mu.RLock()

@@ -18,12 +18,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// DNSOptions say what a DNS server answers.
+// DNSOptions configures the DNS server.
 type DNSOptions struct {
 	// Zone is the domain of all names; empty means "binnacle.".
 	Zone string
-	// TTL is how long answers may be kept; zero means 5 s. Load balancers may
-	// use a node for so long after it is gone, and know of a new one so late.
+	// TTL is how long answers may be cached; zero means 5 s. Load balancers may learn
+	// of a change this much later.
 	TTL time.Duration
 	// Nodes returns the nodes in traffic. It is called at most once in
 	// dnsFresh, by one query at a time.
@@ -38,8 +38,7 @@ const (
 	defaultDNSTTL  = 5 * time.Second
 	// dnsFresh is how old the list of nodes may be that an answer is made of.
 	dnsFresh = 250 * time.Millisecond
-	// maxDNSPacket caps what a client may ask for over UDP, so that a forged
-	// sender draws no more than that.
+	// maxDNSPacket limits UDP responses, which bounds amplification by forged senders.
 	maxDNSPacket = 8192
 	// maxDNSConns bounds connections over TCP.
 	maxDNSConns = 256
@@ -53,9 +52,9 @@ type DNS struct {
 	zone string
 	set  *metrics.Set
 
-	mu    sync.Mutex // guards what follows
-	list  []dnsNode
-	asked time.Time
+	mu       sync.Mutex // guards what follows
+	list     []dnsNode
+	listedAt time.Time
 }
 
 // dnsNode is a node as DNS shows it.
@@ -72,7 +71,7 @@ func ListenDNS(addr string, o DNSOptions) (*DNS, error) {
 		o.Zone = defaultDNSZone
 	}
 	if _, ok := dns.IsDomainName(o.Zone); !ok {
-		return nil, fmt.Errorf("DNS zone %q is no domain name", o.Zone)
+		return nil, fmt.Errorf("DNS zone %q is not a domain name", o.Zone)
 	}
 	if o.TTL == 0 {
 		o.TTL = defaultDNSTTL
@@ -148,7 +147,7 @@ func (d *DNS) Run(ctx context.Context) error {
 	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	for _, s := range servers {
-		_ = s.ShutdownContext(stop) // what takes longer is cut by Close
+		_ = s.ShutdownContext(stop) // Close ends any slower queries
 	}
 	return nil
 }
@@ -196,12 +195,12 @@ func (d *DNS) serve(w dns.ResponseWriter, q *dns.Msg) {
 	}
 }
 
-// nodes returns the list, made anew when it is older than dnsFresh.
+// nodes returns the cached list, and refreshes it after dnsFresh.
 func (d *DNS) nodes() []dnsNode {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.list == nil || time.Since(d.asked) >= dnsFresh {
-		d.list, d.asked = dnsNodes(d.o.Nodes()), time.Now()
+	if d.list == nil || time.Since(d.listedAt) >= dnsFresh {
+		d.list, d.listedAt = dnsNodes(d.o.Nodes()), time.Now()
 	}
 	return d.list
 }
@@ -231,7 +230,7 @@ func dnsNodes(nodes []api.Node) []dnsNode {
 // CheckDNSZone reports whether zone can be the domain of discovery by DNS.
 func CheckDNSZone(zone string) error {
 	if _, ok := dns.IsDomainName(zone); !ok || strings.Trim(zone, ".") == "" {
-		return fmt.Errorf("%s is no domain name", strconv.Quote(zone))
+		return fmt.Errorf("%s is not a domain name", strconv.Quote(zone))
 	}
 	return nil
 }

@@ -16,9 +16,8 @@ import (
 //	GROUP.nodes.ZONE, _http._tcp.GROUP.nodes.ZONE   those of one group
 //	ID.node.ZONE            A, AAAA   one node: what the SRV records name
 //
-// Records live for the TTL only and their order is dealt anew for each answer.
-// A name of this form without a node has no records; it is no error, so that a
-// resolver does not remember it as one.
+// Records are shuffled for each answer and expire after the TTL. A well-formed name
+// without nodes gets an empty answer, not an error that resolvers would cache.
 
 // answer makes the answer to a query from the list of nodes. It depends on
 // nothing else but dice for the order.
@@ -45,7 +44,7 @@ func (d *DNS) answer(q *dns.Msg, nodes []dnsNode) *dns.Msg {
 		return a
 	}
 	below := strings.TrimSuffix(strings.TrimSuffix(name, d.zone), ".")
-	want := askedFor(below)
+	want := parseSelector(below)
 	header := func(t uint16) dns.RR_Header {
 		return dns.RR_Header{Name: question.Name, Rrtype: t, Class: dns.ClassINET, Ttl: uint32(d.o.TTL / time.Second)}
 	}
@@ -75,36 +74,36 @@ func (d *DNS) answer(q *dns.Msg, nodes []dnsNode) *dns.Msg {
 	return a
 }
 
-// asked is the selection of nodes that a DNS name stands for.
-type asked struct {
+// dnsSelector is the selection of nodes that a DNS name stands for.
+type dnsSelector struct {
 	known bool
 	srv   bool
 	group string // empty: all
 	id    string // of one node
 }
 
-// askedFor reads the part of a name below the zone.
-func askedFor(below string) asked {
+// parseSelector reads the part of a name below the zone.
+func parseSelector(below string) dnsSelector {
 	if rest, ok := strings.CutPrefix(below, "_http._tcp."); ok {
-		a := askedFor(rest)
+		a := parseSelector(rest)
 		a.known = a.known && a.id == "" && !a.srv
 		a.srv = true
 		return a
 	}
 	if id, ok := strings.CutSuffix(below, ".node"); ok {
-		return asked{known: id != "" && !strings.Contains(id, "."), id: id}
+		return dnsSelector{known: id != "" && !strings.Contains(id, "."), id: id}
 	}
 	if below == "nodes" {
-		return asked{known: true}
+		return dnsSelector{known: true}
 	}
 	if group, ok := strings.CutSuffix(below, ".nodes"); ok {
-		return asked{known: group != "", group: group}
+		return dnsSelector{known: group != "", group: group}
 	}
-	return asked{}
+	return dnsSelector{}
 }
 
 // pick returns the matching nodes in random order.
-func pick(nodes []dnsNode, want asked) []dnsNode {
+func pick(nodes []dnsNode, want dnsSelector) []dnsNode {
 	out := slices.DeleteFunc(slices.Clone(nodes), func(n dnsNode) bool {
 		return want.id != "" && n.id != want.id || want.group != "" && n.group != want.group
 	})

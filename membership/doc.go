@@ -1,8 +1,7 @@
-// Package membership says who belongs to a cluster and who of them can be
-// reached. It holds join tokens, enrollment, the registry of nodes with their
-// states, the gossip keyring in control state, and the discovery documents for
-// load balancers. The cluster key and its certificates are package pki, the
-// gossip that manager and nodes run between themselves is package gossip.
+// Package membership tracks a cluster's nodes and their liveness. It holds join
+// tokens, enrollment, the node registry, the gossip keyring and discovery for load
+// balancers. Package pki has the cluster key and its certificates, and package gossip
+// runs the gossip protocol.
 //
 // Two rules shape it. The poll is the truth and gossip is a hint: identity,
 // seats and groups come from the certificate of an authenticated connection,

@@ -115,8 +115,8 @@ func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {
 	return pub, keyFP, nil
 }
 
-// admit decides on one request and writes the record. It answers ErrConflict
-// when what it decided by was changed meanwhile.
+// admit decides on one enrollment and writes the record. It returns ErrConflict if the
+// state that it read has changed.
 func (r *Registry) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed25519.PublicKey, keyFP string, peer netip.Addr, now time.Time) (Record, error) {
 	old, version, err := r.byFingerprint(ctx, keyFP)
 	if err != nil {
@@ -178,8 +178,8 @@ func (r *Registry) admitSeat(keyFP string, now time.Time) error {
 	return r.o.Seats.Admit(taken)
 }
 
-// write stores rec. version is that of the record it replaces, 0 for none; u is the use
-// of a token to count with it, nil for none.
+// write stores rec over the record with the given version, or as a new one for 0. If u
+// is not nil, the same write counts a use of the token.
 func (r *Registry) write(ctx context.Context, rec Record, version int64, u *use) error {
 	b, err := json.Marshal(rec)
 	if err != nil {
@@ -215,15 +215,15 @@ func (r *Registry) byFingerprint(ctx context.Context, keyFP string) (Record, int
 }
 
 // chooseGroup selects a node's group. The token's group, if set, is binding.
-func chooseGroup(asked, token, old binnacle.Group) (binnacle.Group, error) {
+func chooseGroup(requested, token, old binnacle.Group) (binnacle.Group, error) {
 	switch {
-	case token != "" && asked != "" && token != asked:
+	case token != "" && requested != "" && token != requested:
 		return "", problem(http.StatusForbidden, "The join token is for another group",
-			"the token is for group %q and the node asks for %q: use a token of that group, or leave the group out", token, asked)
+			"the token is for group %q and the node asks for %q: use a token of that group, or leave the group out", token, requested)
 	case token != "":
 		return token, nil
-	case asked != "":
-		return asked, nil
+	case requested != "":
+		return requested, nil
 	case old != "":
 		return old, nil
 	}
@@ -232,14 +232,14 @@ func chooseGroup(asked, token, old binnacle.Group) (binnacle.Group, error) {
 
 // chooseName returns the requested name, with a number appended if a live node already
 // has it. Without one, the id serves.
-func (r *Registry) chooseName(asked string, id binnacle.NodeID, now time.Time) string {
-	if asked == "" {
+func (r *Registry) chooseName(requested string, id binnacle.NodeID, now time.Time) string {
+	if requested == "" {
 		return string(id)
 	}
 	taken := map[string]bool{}
 	r.mu.RLock()
 	for _, n := range r.nodes {
-		if n.rec.ID == id || !n.rec.Revoked.IsZero() || !strings.HasPrefix(n.rec.Name, asked[:min(len(asked), 50)]) {
+		if n.rec.ID == id || !n.rec.Revoked.IsZero() || !strings.HasPrefix(n.rec.Name, requested[:min(len(requested), 50)]) {
 			continue
 		}
 		if v := lifeOf(n.signs, now, r.o.Periods); v.State == api.Alive || v.State == api.Suspect {
@@ -247,10 +247,10 @@ func (r *Registry) chooseName(asked string, id binnacle.NodeID, now time.Time) s
 		}
 	}
 	r.mu.RUnlock()
-	name := asked
+	name := requested
 	for i := 2; taken[name]; i++ {
 		suffix := fmt.Sprintf("-%d", i)
-		name = asked[:min(len(asked), 63-len(suffix))] + suffix
+		name = requested[:min(len(requested), 63-len(suffix))] + suffix
 	}
 	return name
 }
@@ -261,9 +261,8 @@ func newNodeID() binnacle.NodeID {
 	return binnacle.NodeID("n-" + hex.EncodeToString(b))
 }
 
-// Renew issues a new certificate to the node whose certificate cs shows, which
-// may have expired. The key stays: a node that wants another enrolls anew.
-// Refusals are *api.Problem.
+// Renew issues a new certificate to the node identified by cs, whose old one may have
+// expired. To change its key, a node must enroll again. Refusals are *api.Problem.
 func (r *Registry) Renew(_ context.Context, cs *tls.ConnectionState, csrPEM []byte) (Record, []byte, error) {
 	rec, err := r.Authenticate(cs, true)
 	if err != nil {

@@ -29,9 +29,8 @@ func isGhost(n api.Node, now time.Time, after time.Duration) bool {
 	return (n.State == api.Left || n.State == api.Down) && now.Sub(latest(n.StateSince, n.LastPoll)) >= after
 }
 
-// ForgetGhost forgets a node that Ghosts named, unless it came back meanwhile,
-// and reports whether it did. As any forgotten node it may enroll anew with a
-// valid token.
+// ForgetGhost forgets a node that Ghosts returned, unless it has come back, and
+// reports whether it did. The node may enroll again with a valid token.
 func (r *Registry) ForgetGhost(ctx context.Context, id binnacle.NodeID, after time.Duration) (bool, error) {
 	now := time.Now()
 	n, ok := r.Get(id, now)

@@ -18,11 +18,11 @@ import (
 // keyGossip is where the keyring is kept.
 const keyGossip = "membership/gossip"
 
-// ring is the keyring as it is kept: one key, or two while the key changes.
+// ring is the stored keyring: one key, or two during a rotation.
 type ring struct {
 	// Keys has the key in use first.
 	Keys []api.GossipKey `json:"keys"`
-	// Old is the id of the key on its way out, empty when there is none.
+	// Old is the ID of the key being retired, if any.
 	Old string `json:"old,omitempty"`
 	// Again asks for another change when this one is done.
 	Again bool `json:"again,omitempty"`
@@ -132,9 +132,8 @@ func (g *GossipKeys) change(ctx context.Context, f func(ring) (ring, bool)) (boo
 	return false, state.ErrConflict
 }
 
-// Rotate begins to change the key, as after a node was forgotten or revoked.
-// Run does the rest: it takes three steps of plans, each after all polling nodes
-// confirmed the one before.
+// Rotate starts a key rotation, for example after a node was revoked. Run completes it
+// in three steps. Each waits until all polling nodes have confirmed the previous one.
 func (g *GossipKeys) Rotate(ctx context.Context) error {
 	if _, err := g.change(ctx, func(r ring) (ring, bool) { return r.rotate(gossip.NewKey()), true }); err != nil {
 		return fmt.Errorf("rotate the gossip key: %w", err)
@@ -146,18 +145,17 @@ func (g *GossipKeys) Rotate(ctx context.Context) error {
 // rotateEvery is how often Run checks whether a key rotation can advance.
 const rotateEvery = time.Second
 
-// Run follows the keyring and takes the steps of its changes. reports gives the
-// keyrings that polling nodes say they have (Registry.GossipReports); changed is
-// called after each change, by whichever manager, and at the start: it should
-// give Keys to the manager's own Gossip and have plans made anew. Run ends with
-// ctx and returns nil then.
+// Run follows the keyring and advances rotations until ctx ends, and then returns nil.
+// reports returns the keyrings that polling nodes have (Registry.GossipReports).
+// changed is called at the start and after each change by any manager. It should pass
+// Keys to the manager's own Gossip and rebuild the plans.
 func (g *GossipKeys) Run(ctx context.Context, reports func() []string, changed func()) error {
 	changes := g.o.Store.Watch(ctx, keyGossip)
 	tick := time.NewTicker(rotateEvery)
 	defer tick.Stop()
 	announced := gossip.KeyID(g.Keys())
 	changed()
-	err := g.reload(ctx) // what was written before the watch
+	err := g.reload(ctx) // catches writes from before the watch
 	for {
 		if err != nil && ctx.Err() == nil {
 			g.o.Log.Warn("gossip key does not change; trying on", "err", err)

@@ -8,14 +8,14 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// JoinToken is what a node shows to enroll: "id.secret.fingerprint".
+// JoinToken is a node's credential for enrollment: "id.secret.fingerprint".
 type JoinToken struct {
 	// ID names the token; it is not secret.
 	ID string
 	// Secret proves it: 43 characters of base64url, 256 random bits.
 	Secret string
-	// Fingerprint is that of the cluster's authority, by which the node knows
-	// the manager before it sends the secret.
+	// Fingerprint identifies the cluster's authority. The node verifies the manager
+	// with it before sending the secret.
 	Fingerprint string
 }
 
@@ -53,8 +53,8 @@ func ParseJoinToken(s string) (JoinToken, error) {
 	return t, nil
 }
 
-// isTokenID reports whether s can be a token's id. It stands in state keys and
-// paths, so it is narrow.
+// isTokenID reports whether s is a valid token ID. The rule is strict because IDs
+// appear in state keys and paths.
 func isTokenID(s string) bool {
 	return 0 < len(s) && len(s) <= 32 && only(s, func(c byte) bool {
 		return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-'

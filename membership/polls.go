@@ -18,7 +18,7 @@ type heldPoll struct {
 	conn    netip.AddrPort // where the node's connection comes from; no port if unknown
 	began   time.Time
 	doubt   func() // may be nil
-	doubted bool   // the manager wants proof that the node is there
+	doubted bool   // the manager wants proof that the node is alive
 }
 
 // ask ends the poll early, so that a live node shows itself by polling again.
@@ -108,8 +108,7 @@ func (r *Registry) PollWait(id binnacle.NodeID, want time.Duration) time.Duratio
 }
 
 // Path estimates the idle timeout between a node and the manager from broken polls.
-// Both of them keep one. Its zero value is a path of which nothing is known. It is not
-// safe for concurrent use.
+// Each end keeps one. The zero value is ready. It is not safe for concurrent use.
 type Path struct {
 	broke time.Duration // how long the last poll that broke was held; 0 if one lasted longer since
 	limit time.Duration // how long an idle connection lasts; 0 is no limit

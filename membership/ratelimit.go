@@ -19,8 +19,8 @@ const (
 	maxLimitedPeers = 4096
 )
 
-// peerLimiter bounds failed enrollments by remote address. Those that succeed
-// are free: a thousand nodes may stand behind one address.
+// peerLimiter limits failed enrollments by remote address. Successes do not count,
+// because a thousand nodes may share one address.
 type peerLimiter struct {
 	mu    sync.Mutex // guards peers
 	peers map[netip.Prefix]*rate.Limiter
@@ -71,7 +71,7 @@ func (l *peerLimiter) evictLocked(now time.Time) {
 	}
 }
 
-// network is what counts as one peer: an IPv4 address or an IPv6 /64.
+// network is the unit of rate limiting: an IPv4 address or an IPv6 /64.
 func network(a netip.Addr) netip.Prefix {
 	bits := 32
 	if a = a.Unmap().WithZone(""); a.Is6() {
@@ -89,7 +89,7 @@ type refusal struct {
 
 // refusalLog remembers which refusals were reported recently.
 type refusalLog struct {
-	mu        sync.Mutex // guards told
+	mu        sync.Mutex // guards announced
 	announced map[refusal]time.Time
 }
 

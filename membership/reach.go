@@ -22,7 +22,8 @@ const (
 	reachTimeout = time.Second
 	// reachAgain is the time between attempts while a poll is broken.
 	reachAgain = time.Second
-	// maxReaching bounds the attempts under way. The others wait for the next look.
+	// maxReaching limits concurrent connection probes. The others wait for the next
+	// pass.
 	maxReaching = 64
 )
 
@@ -39,8 +40,8 @@ func (n *node) forgetReach() {
 	n.signs.Refused, n.signs.Answered = time.Time{}, time.Time{}
 }
 
-// wantsReach reports whether it is time to connect to the node: once when it
-// serves at a new address, and again and again while its poll is broken.
+// wantsReach reports whether a connection probe is due: once for a new address, and
+// repeatedly while the node's poll is broken.
 func (n *node) wantsReach(now time.Time, p Periods) bool {
 	switch {
 	case !n.serving || n.reach.trying || !n.peer.IsValid() || !n.rec.Revoked.IsZero() || n.contact.polledAt != "":
@@ -58,8 +59,8 @@ type target struct {
 	peer    netip.Addr
 }
 
-// reachNodes starts the connection probes that are due, without waiting for them. Those
-// beyond maxReaching have their turn with the next look.
+// reachNodes starts the connection probes that are due, without waiting for them. Any
+// beyond maxReaching wait for the next pass.
 func (r *Registry) reachNodes(ctx context.Context, now time.Time) {
 	if r.o.Reach == nil {
 		return
@@ -108,8 +109,8 @@ func (r *Registry) recordReach(t target, err error) {
 	})
 }
 
-// Reach connects to address, where a node says that it serves, and closes the
-// connection again. peer is the machine that said so.
+// Reach opens and closes a connection to a node's reported address. peer is the
+// machine that reported it.
 //
 // A node's word does not send the manager just anywhere: link-local addresses,
 // where clouds keep their metadata, are left alone, and so is this machine, unless
@@ -132,7 +133,7 @@ func Reach(ctx context.Context, address string, peer netip.Addr) error {
 func mayReach(to, peer netip.Addr) error {
 	to, peer = to.Unmap(), peer.Unmap()
 	if !to.IsGlobalUnicast() && !(to.IsLoopback() && peer.IsLoopback()) {
-		return fmt.Errorf("%s is no address at which a node of %s can serve others", to, peer)
+		return fmt.Errorf("%s is not an address at which a node of %s can serve others", to, peer)
 	}
 	return nil
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// Keys of control state. A node has a record under its id, and its id under
-// the fingerprint of its key, so that neither can be taken twice. What is known
-// of its life is apart, because it changes more often.
+// Keys of control state. A node's record is stored under its ID, and the ID under its
+// key's fingerprint, so that both are unique. Liveness is stored separately, because
+// it changes more often.
 const (
 	prefixAll   = "membership/"
 	PrefixNodes = "membership/nodes/" // of a Record each
@@ -65,7 +65,7 @@ type life struct {
 	Version       string        `json:"version"`
 }
 
-// Bounds of what a node says of itself.
+// Limits on the fields that a node reports.
 const (
 	maxLabels       = 32
 	maxLabelKey     = 63
@@ -100,7 +100,7 @@ func checkEnroll(q api.EnrollRequest) error {
 	return checkReported(q.Address, q.GossipAddress, q.Version)
 }
 
-// checkReported checks what enrollment and status have in common.
+// checkReported checks the fields that enrollment and status share.
 func checkReported(address, gossip, version string) error {
 	bad := func(format string, args ...any) error {
 		return problem(http.StatusBadRequest, "The node's report is not valid", format, args...)

@@ -35,8 +35,8 @@ type RegistryOptions struct {
 	Store     *state.Store
 	Authority *pki.Authority
 	Tokens    *Tokens
-	// Events and Seats may be nil: nothing is told then, and no seat is
-	// refused.
+	// Events and Seats may be nil. Then no events are recorded, and seats are
+	// unlimited.
 	Events Events
 	Seats  Seats
 	// Periods decide on states; zero means DefaultPeriods. DownAfter, if not
@@ -46,11 +46,12 @@ type RegistryOptions struct {
 	// SeatHold is how long a node that left or is down keeps its seat; zero
 	// means 10 minutes.
 	SeatHold time.Duration
-	// GossipOff is true in clusters without gossip: nobody is expected in it.
+	// GossipOff is true in clusters without gossip, where no node is expected to
+	// gossip.
 	GossipOff bool
-	// Reach connects to the address at which a node of peer serves, such as the
-	// function Reach does. A refused connection tells a killed node from a broken
-	// poll. It may be nil: then gossip and time tell them apart.
+	// Reach probes a node's serving address, as the function Reach does. A refused
+	// connection distinguishes a killed node from a broken poll. If it is nil, gossip
+	// and timeouts decide.
 	Reach func(ctx context.Context, address string, peer netip.Addr) error
 	// Removed is called for a node that another manager forgot or revoked. It may be nil.
 	Removed func(binnacle.NodeID)
@@ -86,7 +87,7 @@ type Registry struct {
 	byProc   map[string]*node // by Status.Process
 	procOf   map[*node]string // the other way round: few nodes have one
 	changed  chan struct{}    // closed and replaced when a state or readiness changes
-	touched  []*node          // those of whom a sign came since Run looked last
+	touched  []*node          // nodes with new signs since Run's last pass
 	reaching int              // attempts to connect that are under way
 	contacts uint64           // the sequence number of the newest contact
 }
@@ -97,22 +98,22 @@ type node struct {
 	version   int64 // of rec in control state
 	signs     Signs
 	observed  api.NodeState // the state that was last reported
-	ready     bool          // the readiness that was told last
+	ready     bool          // the last recorded readiness
 	joined    bool          // it polled since it enrolled
 	announced bool          // its join event was recorded
-	flaps     bool          // flapping was told
+	flaps     bool          // a flapping event was recorded
 	dirty     bool          // its life is to be written
 	touched   bool          // it is in Registry.touched
 	polls     []*heldPoll   // those that are held
-	peer      netip.Addr    // where it spoke from last
-	path      Path          // what its polls tell about the connections to it
-	reach     reach         // what comes of connections to where it serves
-	copied    bool          // that it runs on two machines was told
+	peer      netip.Addr    // source of its last request
+	path      Path          // idle timeout, estimated from its polls
+	reach     reach         // results of connection probes
+	copied    bool          // an event about a cloned machine was recorded
 
-	contact contact // which manager heard of it last
+	contact contact // the manager that it contacted last
 
 	overtaken     []overtaken // connections that may belong to a copy of it
-	addressBefore string      // where it served before address
+	addressBefore string      // its previous serving address
 	// seatSince is when it took the seat that it holds or held, seatPromised when
 	// it was promised one, with a lease that it has not shown yet.
 	seatSince, seatPromised time.Time

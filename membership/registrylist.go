@@ -36,9 +36,8 @@ func (r *Registry) GroupOf(id binnacle.NodeID) binnacle.Group {
 	return ""
 }
 
-// Nodes returns all nodes as of now, ordered by name and id, without lease,
-// ledger and activity, which others know. The caller owns the slice; labels are
-// shared.
+// Nodes returns all nodes, ordered by name and ID. Other packages add lease, ledger
+// and activity. The caller owns the slice; labels are shared.
 func (r *Registry) Nodes(now time.Time) []api.Node {
 	return r.list(now, func(api.Node, Verdict) bool { return true })
 }
@@ -99,10 +98,9 @@ func sortNodes(nodes []api.Node) {
 	})
 }
 
-// Ready returns the nodes that may be given traffic: they serve, do not drain
-// and are alive, or poll without a valid lease: that is no reason to take a node
-// from its clients. A suspicion of gossip alone takes nobody away, either: a load
-// balancer's own checks are faster and surer.
+// Ready returns the nodes that may get traffic. They serve, are not draining, and are
+// alive or poll without a valid lease. Gossip's suspicion alone removes no node,
+// because a load balancer's own checks are faster and more reliable.
 func (r *Registry) Ready(now time.Time) []api.Node {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -18,8 +18,8 @@ import (
 // load rebuilds the registry from control state. Signs of nodes that are known already
 // are kept.
 func (r *Registry) load(ctx context.Context) error {
-	// Only these may turn out to be gone: whoever enrolls while control state is
-	// read is not in what was read.
+	// Only these nodes may be removed. One that enrolls during the read is missing from
+	// the result, but not gone.
 	r.mu.RLock()
 	known := slices.Collect(maps.Keys(r.nodes))
 	r.mu.RUnlock()
@@ -164,8 +164,8 @@ func (r *Registry) followRecord(ctx context.Context, id binnacle.NodeID) error {
 	return nil
 }
 
-// followLifeLocked takes over what the leader has recorded of a node, which may be
-// nil. So the next leader records each change once, and gives the same seats.
+// followLifeLocked adopts the leader's record of a node, which may be nil. So the next
+// leader records each change once, and assigns the same seats.
 func (r *Registry) followLifeLocked(n *node, l life) {
 	if n == nil || l.State == "" || r.o.Store.Leads() {
 		return

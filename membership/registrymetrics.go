@@ -30,8 +30,8 @@ func (r *Registry) registerGauges(set *metrics.Set) {
 	set.GetOrCreateGauge(`binnacle_seats_held`, func() float64 { return float64(r.HeldSeats(time.Now())) })
 }
 
-// tally counts the nodes that are not revoked and of which is is true. The
-// verdicts have no conditions.
+// tally counts the unrevoked nodes that match a predicate. The verdicts passed to it
+// have no conditions.
 func (r *Registry) tally(is func(*node, Verdict) bool) float64 {
 	now := time.Now()
 	r.mu.RLock()

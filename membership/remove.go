@@ -14,8 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// Forget removes a node. A valid token enrolls it anew, under another id. One
-// that is not registered answers an *api.Problem with status 404.
+// Forget removes a node. With a valid token it can enroll again, under a new ID. An
+// unknown node yields an *api.Problem with status 404.
 func (r *Registry) Forget(ctx context.Context, id binnacle.NodeID, actor string) error {
 	return r.forget(ctx, id, actor, "")
 }
@@ -56,17 +56,17 @@ func (r *Registry) Revoke(ctx context.Context, id binnacle.NodeID, actor string)
 	return err
 }
 
-// RevokeOptions say who revokes a node, and how far.
+// RevokeOptions holds the actor and the extent of a revocation.
 type RevokeOptions struct {
 	Actor string
-	// KeepToken leaves the join token valid by which the node enrolled. Whoever has
-	// the machine has that token, and can enroll again with a new key.
+	// KeepToken leaves the node's join token valid. Anyone with access to the machine
+	// can then enroll again with a new key.
 	KeepToken bool
 }
 
-// RevokeWith bars a node's key and id for good, and in the same transaction
-// revokes the join token by which it enrolled. The answer says what became of
-// that token. One that is not registered answers an *api.Problem with status 404.
+// RevokeWith permanently bars a node's key and ID, and revokes its join token in the
+// same transaction. The result reports the token's state. An unknown node yields an
+// *api.Problem with status 404.
 func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeOptions) (api.RevokedNode, error) {
 	var rec Record
 	var done api.RevokedNode
@@ -95,8 +95,8 @@ func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeO
 	return done, nil
 }
 
-// revoke writes a revocation, and answers ErrConflict when somebody else changed
-// the node or its token meanwhile.
+// revoke writes a revocation. It returns ErrConflict if the node or its token changed
+// concurrently.
 func (r *Registry) revoke(ctx context.Context, id binnacle.NodeID, o RevokeOptions) (Record, api.RevokedNode, error) {
 	var done api.RevokedNode
 	key := PrefixNodes + string(id)
@@ -146,7 +146,7 @@ func RevokeAgain(ctx context.Context, store *state.Store, revoked []Record) (mem
 			if was, _, err := state.GetJSON[Record](ctx, store, PrefixNodes+string(id.Value)); err == nil && was.Revoked.IsZero() {
 				members++
 			}
-			if string(id.Value) != string(rec.ID) { // it was forgotten, and had enrolled anew
+			if string(id.Value) != string(rec.ID) { // it was forgotten and has enrolled again
 				ops = append(ops, state.OpDelete(PrefixNodes+string(id.Value)))
 			}
 		}
@@ -169,7 +169,7 @@ func (r *Registry) enrolledBy(token string) (count int) {
 	return count
 }
 
-// aboutToken says what became of a revoked node's join token, and what that means.
+// aboutToken describes the state of a revoked node's join token, and the consequences.
 func aboutToken(n api.RevokedNode) string {
 	others := fmt.Sprintf("%d other nodes", n.TokenNodes)
 	if n.TokenNodes == 1 {

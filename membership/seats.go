@@ -9,12 +9,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// A seat is held from enrollment until the node is forgotten or revoked, or
-// SeatHold after it left or went down. A node that returns later takes a seat
-// anew. When there is none, it is over the license's seats: it goes on with the
-// lease that it has, gets no other, and precedes nodes that never had one,
-// because it counts and they are refused. Of the nodes that count, those that
-// took their seats first have them.
+// A node holds a seat from enrollment until it is forgotten or revoked, or until
+// SeatHold after it left or went down. If it returns later, it needs a new seat. If
+// none is free, it keeps its current lease but gets no other. It still counts toward
+// the limit, so it ranks ahead of new nodes, which are refused. Seats go to the
+// counted nodes in the order in which they claimed them.
 
 // promiseFor is how long a seat stays reserved for a node that has not yet confirmed
 // its lease.
@@ -57,14 +56,14 @@ func (r *Registry) awaitsSeat(n *node, now time.Time) bool {
 func (r *Registry) provedLocked(n *node, now time.Time) {
 	if !r.o.Store.Leads() && isPresent(n.observed) { // if anybody was away, it was this follower
 		since := n.signs.AliveSince
-		n.proved(now, r.o.Periods)
+		n.recordContact(now, r.o.Periods)
 		n.signs.AliveSince = since
 		return
 	}
 	if !r.holdsSeat(n, now) {
 		n.seatSince, n.dirty = now, true
 	}
-	n.proved(now, r.o.Periods)
+	n.recordContact(now, r.o.Periods)
 }
 
 // Count returns how many nodes are registered, whatever their state.
@@ -74,9 +73,8 @@ func (r *Registry) Count() int {
 	return len(r.nodes)
 }
 
-// TakeSeat reports whether a node may be given a lease when the license has
-// limit seats (0 is unlimited): it has one of them, or gets one that is free,
-// which is then its own. It reads memory only.
+// TakeSeat reports whether a node may get a lease under a license with limit seats (0
+// is unlimited). It assigns a free seat if the node has none. It reads only memory.
 func (r *Registry) TakeSeat(id binnacle.NodeID, limit int, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

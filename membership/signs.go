@@ -18,8 +18,8 @@ func (r *Registry) Reported(ctx context.Context, id binnacle.NodeID, st api.Stat
 }
 
 // Accept records a node's status. It returns false if a newer one is already known. At
-// the leader, a leaving node has left durably when Accept returns. What does not fit is
-// refused with an *api.Problem.
+// the leader, a node's departure is durable when Accept returns. An invalid status
+// yields an *api.Problem.
 func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (newest bool, err error) {
 	st := rep.Status
 	if err := checkReported(st.Address, st.GossipAddress, st.Version); err != nil {
@@ -141,9 +141,9 @@ func (r *Registry) wake() {
 	}
 }
 
-// proved records an authenticated contact with the node. Whoever was lost or had left
-// is back.
-func (n *node) proved(now time.Time, p Periods) {
+// recordContact records an authenticated contact with the node, and revives it if it was lost
+// or had left.
+func (n *node) recordContact(now time.Time, p Periods) {
 	s := &n.signs
 	if v := lifeOf(*s, now, p); v.State != api.Alive && v.State != api.Suspect {
 		s.AliveSince = now

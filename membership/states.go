@@ -15,17 +15,17 @@ type Periods struct {
 	// PollWithin is how long a node may be silent: the longest wait of a poll
 	// and a margin for one failed try.
 	PollWithin time.Duration
-	// BrokenSuspect is how long after a held poll's connection broke, without
-	// another, a node is suspect that refuses connections, too, and BrokenLost
-	// when it is unreachable.
+	// BrokenSuspect and BrokenLost apply to a node whose poll broke and which also
+	// refuses connections. Without a new poll, it becomes suspect after the first and
+	// unreachable after the second.
 	BrokenSuspect time.Duration
 	BrokenLost    time.Duration
-	// BrokenSilent is how long after that a node is unreachable of which nothing
-	// else is known. Whoever lost only a connection polls again within 16 s.
+	// BrokenSilent is how long after a broken poll a node becomes unreachable without
+	// other evidence. A node that only lost its connection polls again within 16 s.
 	BrokenSilent time.Duration
-	// GossipLost is how long after gossip called a node dead, and its held poll was
-	// answered for that, it is unreachable unless it polls again. Whoever lives
-	// does so within a second.
+	// GossipLost is how long a node has to poll again after gossip declared it dead and
+	// the manager ended its held poll. Then it is unreachable. A live node polls within
+	// a second.
 	GossipLost time.Duration
 	// DownAfter is from unreachable to down.
 	DownAfter time.Duration
@@ -73,10 +73,10 @@ type Signs struct {
 	// Answered is when the node last took a connection of the manager, and Refused
 	// when it last refused one though it had taken others.
 	Answered, Refused time.Time
-	// LeftAt is when the node said that it stops; cleared when it comes back.
+	// LeftAt is when the node announced its stop. It is cleared when the node returns.
 	LeftAt time.Time
-	// LeaseEnded is when the node said that it has no valid lease any more;
-	// cleared when it says that it has. Its polls ask for one and are no return.
+	// LeaseEnded is when the node reported the end of its lease. It is cleared when the
+	// node reports a new one; polls alone do not clear it.
 	LeaseEnded time.Time
 
 	// Resumed is when this manager began to watch; silence before it proves
@@ -111,18 +111,18 @@ type Signs struct {
 	Losses []time.Time
 }
 
-// Verdict is what StateOf decides.
+// Verdict is the result of StateOf.
 type Verdict struct {
 	State api.NodeState
-	// Since is when the state began, as near as the signs tell.
+	// Since is the estimated start of the state.
 	Since time.Time
 	// Cause is a sentence for people.
 	Cause string
 	// Doubted is true for a suspect whose poll is broken and that something else
 	// speaks against, which traffic should avoid. Either alone is too weak for that.
 	Doubted bool
-	// ServesOn is true of a node that left because its lease ended and is heard
-	// of all the same: no license takes it away from its clients.
+	// ServesOn is true if the node left because its lease ended, but is still in
+	// contact. A license never takes it out of traffic.
 	ServesOn bool
 	// Conditions are ordered by kind; never nil.
 	Conditions []api.Condition
@@ -130,11 +130,12 @@ type Verdict struct {
 
 // StateOf decides a node's state at the time now from its signs of life.
 //
-// The poll is the truth: who polls in time is alive, and only who does not can
-// be down. Gossip is a hint: it makes a node suspect, or unreachable when it
-// says that the node is dead and no poll since denies it. So is a broken poll, for
-// a proxy may close what is idle: it counts at once only with a second sign, such
-// as a refused connection. A node that said good-bye has left at once. StateOf depends on nothing else.
+// Polls decide: a node that polls in time is alive, and only one that does not can be
+// down. Gossip is a hint. It makes a node suspect, or unreachable if it declares the
+// node dead and no later poll refutes that. A broken poll is a hint too, because
+// proxies close idle connections. It counts at once only with a second sign, such as a
+// refused connection. A node that announces its stop has left at once. StateOf is a
+// pure function.
 func StateOf(s Signs, now time.Time, p Periods) Verdict {
 	v := lifeOf(s, now, p)
 	v.Conditions = conditionsOf(s, v, now, p)

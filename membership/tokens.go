@@ -49,8 +49,8 @@ type TokensOptions struct {
 	Log         *slog.Logger // may be nil
 }
 
-// storedToken is a token as it is kept. Hash is the SHA-256 of the secret,
-// which is random and long: a slow hash would protect nothing more.
+// storedToken is the stored form of a token. Hash is the SHA-256 of the secret, which
+// is long and random, so a slow hash would add no protection.
 type storedToken struct {
 	api.Token
 	Hash []byte `json:"hash"`
@@ -69,9 +69,8 @@ func OpenTokens(o TokensOptions) (*Tokens, error) {
 	return &Tokens{store: o.Store, fingerprint: o.Fingerprint, log: o.Log.With("component", "tokens")}, nil
 }
 
-// Create makes a join token. The Secret of the answer is the whole token that a
-// node shows (see JoinToken) and is not kept. What cannot be made is refused
-// with an *api.Problem.
+// Create creates a join token. The result's Secret is the whole token (see JoinToken),
+// and is not stored. An invalid request yields an *api.Problem.
 func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, error) {
 	if err := checkNewToken(n); err != nil {
 		return api.CreatedToken{}, err
@@ -105,8 +104,8 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 	return api.CreatedToken{Token: tok.Token, Secret: jt.String()}, nil
 }
 
-// keyFirstToken says whether the token of the first start was made: false while
-// it is under way, true when its file was written.
+// keyFirstToken tracks the initial join token: false while it is being created, and
+// true once its file is written.
 const keyFirstToken = "membership/first_token"
 
 // nameFirstToken is the name of that token in lists.
@@ -135,8 +134,8 @@ func (t *Tokens) EnsureFile(ctx context.Context, path string) error {
 	return t.markFirstWritten(ctx)
 }
 
-// madeFirst reports whether the token of the first start was made before. Where
-// the control state does not say it yet, its file or its name tells.
+// madeFirst reports whether the initial join token was already created. If control
+// state has no record of that, it checks for the token's file or name.
 func (t *Tokens) madeFirst(ctx context.Context, path string) (bool, error) {
 	made, _, err := state.GetJSON[bool](ctx, t.store, keyFirstToken)
 	if err == nil && made {

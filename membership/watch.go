@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// reconcileInterval is how often Run looks at all nodes, for states that come with
-	// time alone. Others are noted when their sign arrives.
+	// reconcileInterval is how often Run checks all nodes for timeouts. Other changes
+	// are handled as their signs arrive.
 	reconcileInterval = 500 * time.Millisecond
 	// minReconcileGap is the minimum time between checks caused by signs of life.
 	// These checks cover only the nodes concerned.
@@ -28,8 +28,7 @@ const (
 )
 
 // Run detects state changes, stores them, records events and wakes the waiters on
-// Changed. It follows what other managers write, too. It ends with ctx and returns nil
-// then.
+// Changed. It also follows other managers' writes. It returns nil when ctx ends.
 func (r *Registry) Run(ctx context.Context) error {
 	defer r.tries.Wait()
 	r.tries.Go(func() { r.follower.Run(ctx, r.follow) })
@@ -64,7 +63,7 @@ type transition struct {
 	node    api.Node
 	from    api.NodeState
 	flapped bool // it began to flap now
-	damped  bool // it flaps, and its comings and goings are not told
+	damped  bool // the node is flapping, so its events are suppressed
 }
 
 // reconcileTouched detects, stores and reports state changes of the nodes with new
@@ -111,7 +110,7 @@ type findings struct {
 	joined      []api.Node
 	copied      []api.Event
 	lives       map[binnacle.NodeID]life
-	changed     bool // somebody's state or readiness did
+	changed     bool // some node's state or readiness changed
 }
 
 // findChanges checks nodes and updates their states in memory.
@@ -120,7 +119,7 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.untouchLocked()
-	if !r.o.Store.Leads() { // what is noted follows the leader's records
+	if !r.o.Store.Leads() { // a follower goes by the leader's records
 		return f
 	}
 	for n := range nodes {
@@ -140,7 +139,7 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 			t.flapped, t.damped = flaps && !n.flaps, flaps
 			n.flaps = flaps
 			f.transitions = append(f.transitions, t)
-			// A suspicion is not kept: it is over before anyone reads it.
+			// The suspect state is too brief to be worth storing.
 			if v.State != api.Suspect && !(n.observed == api.Suspect && v.State == api.Alive) {
 				n.dirty = true
 			}
@@ -242,10 +241,10 @@ func (r *Registry) recordTransition(ctx context.Context, t transition) {
 	}
 	if t.flapped {
 		f := e
-		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s comes and goes (%s); its changes are not told until it is steady", n.Name, n.StateCause)
+		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s comes and goes (%s); its changes are not recorded until it is stable", n.Name, n.StateCause)
 		r.recordEvent(ctx, f)
 	}
-	// While a node flaps, only what ends its coming and going is told.
+	// While a node flaps, only a change that ends the flapping gets an event.
 	if t.damped && n.State != api.Down && n.State != api.Left {
 		return
 	}
@@ -267,8 +266,8 @@ func (r *Registry) recordTransition(ctx context.Context, t transition) {
 	r.recordEvent(ctx, e)
 }
 
-// recordEvent appends an event. One that cannot be kept is logged: what it is about
-// has happened all the same.
+// recordEvent appends an event. A failure is only logged, because the change has
+// already happened.
 func (r *Registry) recordEvent(ctx context.Context, e api.Event) {
 	if r.o.Events == nil {
 		return

@@ -80,7 +80,7 @@ func (a *attribution) unmanagedResource(attrs attributes) (refused string) {
 	}
 	if id, ok := attrs.get(attrServiceInstance); ok && id != "" {
 		if a.isNode(binnacle.NodeID(id)) {
-			return fmt.Sprintf("%s %q is that of an enrolled node: send as that node, to its own agent, or choose another id", attrServiceInstance, id)
+			return fmt.Sprintf("%s %q belongs to an enrolled node: send as that node, to its own agent, or choose another id", attrServiceInstance, id)
 		}
 		return ""
 	}

@@ -40,9 +40,9 @@ type limitedListener struct {
 	refused         *metrics.Counter
 	open            atomic.Int64
 
-	mu    sync.Mutex // guards the rest
-	peers map[netip.Addr]int
-	told  time.Time
+	mu       sync.Mutex // guards the rest
+	peers    map[netip.Addr]int
+	warnedAt time.Time
 }
 
 // Accept returns the next connection that is within the limits.
@@ -65,8 +65,8 @@ func (l *limitedListener) admit(peer netip.Addr) bool {
 	defer l.mu.Unlock()
 	if int(l.open.Load()) >= l.max || l.peers[peer] >= l.maxPerPeer {
 		l.refused.Inc()
-		if now := time.Now(); now.Sub(l.told) > time.Minute {
-			l.told = now
+		if now := time.Now(); now.Sub(l.warnedAt) > time.Minute {
+			l.warnedAt = now
 			l.log.Warn("too many connections: the newest are closed", "listener", l.name, "open", l.open.Load(), "of_this_address", l.peers[peer], "address", peer)
 		}
 		return false

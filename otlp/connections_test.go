@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestConnectionLimit opens more connections to a real server than may be, and
@@ -69,11 +71,7 @@ func TestConnectionLimit(t *testing.T) {
 				t.Errorf("refused: counted %d; want 1", got)
 			}
 			conns[0].Close()
-			for deadline := time.Now().Add(5 * time.Second); !alive(dial()); {
-				if time.Now().After(deadline) {
-					t.Fatal("no connection is served after one was closed")
-				}
-			}
+			testkit.WaitFor(t, "a new connection after one was closed", func() bool { return alive(dial()) })
 		})
 	}
 }

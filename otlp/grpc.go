@@ -115,7 +115,7 @@ func addrPort(a net.Addr) netip.AddrPort {
 	if a == nil {
 		return netip.AddrPort{}
 	}
-	ap, _ := netip.ParseAddrPort(a.String()) // zero where it is none
+	ap, _ := netip.ParseAddrPort(a.String()) // zero if it is not an IP address
 	return ap
 }
 

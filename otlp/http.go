@@ -134,7 +134,7 @@ var errLogs = refuse(unsupported, "logs are not supported: Binnacle keeps metric
 
 // identifyHTTP authenticates the sender of req.
 func identifyHTTP(identify Identify, req *http.Request) (binnacle.Origin, error) {
-	peer, _ := netip.ParseAddrPort(req.RemoteAddr) // zero where it is none
+	peer, _ := netip.ParseAddrPort(req.RemoteAddr) // zero if it is not an IP address
 	return runIdentify(identify, req.Context(), Sender{Peer: peer, TLS: req.TLS, Header: req.Header.Get})
 }
 

@@ -20,8 +20,8 @@ import (
 type Options struct {
 	// Sink receives the data; use Fan for several. Required.
 	Sink Sink
-	// IsNode reports whether an id is that of an enrolled node. Unmanaged
-	// senders that claim one are refused. nil knows no nodes.
+	// IsNode reports whether an ID belongs to an enrolled node. Unmanaged senders that
+	// claim one are refused. It may be nil.
 	IsNode func(binnacle.NodeID) bool
 
 	// NodeOf returns the node that supervises the process with this

@@ -28,6 +28,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -388,10 +389,7 @@ func TestEveryRequestIsCounted(t *testing.T) {
 		transport, _, _ := strings.Cut(string(via), "/")
 		for _, result := range []string{"ok", "too_large"} {
 			name := fmt.Sprintf("binnacle_otlp_requests_total{signal=%q,transport=%q,result=%q}", "traces", transport, result)
-			deadline := time.Now().Add(5 * time.Second)
-			for r.counter(name) != 1 && time.Now().Before(deadline) {
-				time.Sleep(time.Millisecond) // gRPC counts after it answered
-			}
+			testkit.WaitFor(t, name, func() bool { return r.counter(name) > 0 }) // gRPC counts after it responds
 			if got := r.counter(name); got != 1 {
 				t.Errorf("%s is %d; want 1", name, got)
 			}

@@ -19,6 +19,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -130,14 +131,12 @@ func TestMessageThatStops(t *testing.T) {
 			answers <- err
 		}()
 	}
-	for deadline := time.Now().Add(5 * time.Second); len(r.reading) < places; time.Sleep(time.Millisecond) {
+	testkit.WaitFor(t, "all read slots in use", func() bool {
 		if len(answers) > 0 {
 			t.Fatal(<-answers)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d messages are being read; want %d", len(r.reading), places)
-		}
-	}
+		return len(r.reading) >= places
+	})
 	_, err := ptraceotlp.NewGRPCClient(r.dial(t)).Export(t.Context(), ptraceotlp.NewExportRequestFromTraces(sampleTraces(1)))
 	if a := fromStatus(t, 0, grpcstatus.Convert(err).Proto()); a.code != codes.Unavailable || a.retry == 0 {
 		t.Errorf("while all places are taken: %+v; want UNAVAILABLE with RetryInfo", a)

@@ -30,8 +30,8 @@ const (
 	flipWindow = 10 * time.Minute
 	// conflictEventInterval is the shortest time between two events for one identity.
 	conflictEventInterval = time.Hour
-	// maxWriters bounds the identities that are remembered, and maxProbes the
-	// counters looked at of each request.
+	// maxWriters limits the tracked identities, and maxProbes the counters examined per
+	// request.
 	maxWriters = 10_000
 	maxProbes  = 4
 )

@@ -2,9 +2,9 @@ package state
 
 import "context"
 
-// Engine is what a Store runs on. Keys include the reserved ones, which begin
-// with Reserved. An engine keeps the order of commits and gives each of them
-// once to its Feed, in that order. It answers with the errors of this package.
+// Engine is the storage backend of a Store. Its keys include those that begin with
+// Reserved. It publishes each commit to its Feed once, in order, and returns this
+// package's errors.
 type Engine interface {
 	Get(ctx context.Context, key string) (KV, error)
 	// Scan calls fn for each key in [from, end), in order, as of one moment.
@@ -25,7 +25,7 @@ type Replicated interface {
 	HasQuorum() bool
 }
 
-// Feed is where an engine tells of commits. It never blocks.
+// Feed receives an engine's commits. It never blocks.
 type Feed interface {
 	// Publish gives the changes of one commit, or of a few. The engine may use
 	// the slice and the values again.
@@ -34,8 +34,8 @@ type Feed interface {
 	Resync()
 }
 
-// Reserved begins the keys that are no caller's: those of this package and of
-// the engines. Callers' keys are from FirstKey on and before it.
+// Reserved is the prefix of the keys that this package and the engines use. Callers'
+// keys are in the range [FirstKey, Reserved).
 const (
 	FirstKey = "\x00"
 	Reserved = "~"

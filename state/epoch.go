@@ -11,10 +11,9 @@ import (
 // epochKey is reserved, so that no snapshot carries it along as a plain key.
 const epochKey = "~epoch"
 
-// Epoch says which life of the control state this is: 1 at first, higher after
-// each restore from a backup. Nodes compare it before they compare serials, so
-// that a restored manager, which counts from the past, is not taken for a stale
-// one. It is fixed while the Store is open.
+// Epoch returns the generation of the control state: 1 at first, and higher after each
+// restore. Nodes compare epochs before serials, so that they do not mistake a restored
+// manager for a stale one. It is fixed while the Store is open.
 func (s *Store) Epoch() uint64 { return s.epoch }
 
 func (s *Store) loadEpoch(ctx context.Context) (uint64, error) {

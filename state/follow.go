@@ -36,7 +36,7 @@ func (f *Follower) Run(ctx context.Context, apply func(context.Context, []Change
 		case <-ctx.Done():
 			return
 		case batch, ok := <-f.sub.ch:
-			if !ok || !f.insist(ctx, apply, batch) {
+			if !ok || !f.applyWithRetries(ctx, apply, batch) {
 				return
 			}
 		}
@@ -48,8 +48,8 @@ func (f *Follower) Run(ctx context.Context, apply func(context.Context, []Change
 	}
 }
 
-// insist applies a batch and reports whether that succeeded before ctx ended.
-func (f *Follower) insist(ctx context.Context, apply func(context.Context, []Change) error, batch []Change) bool {
+// applyWithRetries applies a batch and reports whether that succeeded before ctx ended.
+func (f *Follower) applyWithRetries(ctx context.Context, apply func(context.Context, []Change) error, batch []Change) bool {
 	err := apply(ctx, batch)
 	if err != nil && ctx.Err() == nil {
 		f.store.log.Warn("a change of the control state was not applied; reading it again", "prefix", f.sub.prefix, "err", err)

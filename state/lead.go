@@ -21,14 +21,15 @@ const (
 // wait at least as long before they take over.
 const LeadFor = 3 * time.Second
 
-// Lead says who leads. Two equal values mean that no renewal lies between them.
+// Lead identifies the leader. Every renewal changes its value.
 type Lead struct {
-	// ID is the leader, or the successor that it named. It is empty for nobody.
+	// ID is the leader, or the successor that it named. It is empty if there is
+	// neither.
 	ID            string
 	term, renewal int64
 }
 
-// fence is the right of a Store to write. The zero value is that of a follower.
+// fence is a Store's permission to write. A follower has the zero value.
 type fence struct {
 	term  int64
 	until time.Time
@@ -51,7 +52,7 @@ func (s *Store) Leads() bool {
 	return f == nil || time.Now().Before(f.until)
 }
 
-// ReadLead reads who leads.
+// ReadLead returns the current leader.
 func (s *Store) ReadLead(ctx context.Context) (l Lead, err error) {
 	err = s.eng.Scan(ctx, leaderKey, renewalKey+"\x00", func(kv KV) error {
 		if kv.Key == leaderKey {
@@ -70,9 +71,9 @@ func (s *Store) Holds(l Lead) bool {
 	return f != nil && f.term != 0 && f.term == l.term
 }
 
-// TakeLead makes the manager id the leader if the lead is still as in was, and
-// answers ErrConflict otherwise. Writes pass only once all Followers know what the
-// leader before wrote. TakeLead, RenewLead and Resign must not overlap.
+// TakeLead makes manager id the leader if the lead still equals was, and returns
+// ErrConflict otherwise. Writes are allowed only once all Followers have applied the
+// previous leader's writes. TakeLead, RenewLead and Resign must not overlap.
 func (s *Store) TakeLead(ctx context.Context, id string, was Lead) error {
 	if err := s.Sync(ctx); err != nil { // a manager that cannot catch up must not block the others
 		return fmt.Errorf("take the lead: %w", err)

@@ -43,8 +43,8 @@ type SnapshotInfo struct {
 	Keys  int
 }
 
-// Snapshot writes all keys, as of one moment, to w. Writers go on meanwhile.
-// What it writes is as secret as the state itself.
+// Snapshot writes a consistent copy of all keys to w, without blocking writers. The
+// output contains the state's secrets.
 func (s *Store) Snapshot(ctx context.Context, w io.Writer) error {
 	if err := s.checkOpen(); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
@@ -178,17 +178,16 @@ func (d *snapshotReader) uvarint(limit uint64, what string) uint64 {
 	return 0
 }
 
-// Restored tells of a restore.
+// Restored describes a completed restore.
 type Restored struct {
-	// Snapshot is what was restored, Epoch that of the state made from it.
+	// Snapshot describes the source, and Epoch is the new state's epoch.
 	Snapshot SnapshotInfo
 	Epoch    uint64
 }
 
-// LoadSnapshot writes a snapshot into a Store that is new and empty, many keys
-// at a time. The new epoch is above that of the snapshot and of every earlier
-// restore of it, and counts from the next opening on. After an error the Store
-// is good for nothing.
+// LoadSnapshot writes a snapshot into a new, empty Store, in batches. The new epoch
+// exceeds the snapshot's and that of every earlier restore of it, and takes effect at
+// the next open. After an error the Store must be discarded.
 func (s *Store) LoadSnapshot(ctx context.Context, r io.Reader) (Restored, error) {
 	var ops []Op
 	size := 0

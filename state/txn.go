@@ -45,8 +45,8 @@ func (o Op) Deletes() bool { return o.delete }
 // ErrConflict. A key may be written once in a transaction; at most MaxTxnOps
 // writes fit into one, and about 1 MiB.
 //
-// Txn is exactly once: when an answer is lost, it asks again, without the danger
-// of taking its own write for somebody else's or of writing twice.
+// Txn takes effect exactly once. It retries after a lost response, but never writes
+// twice or reports its own write as a conflict.
 func (s *Store) Txn(ctx context.Context, conds []Cond, ops []Op) error {
 	_, err := s.TxnVersion(ctx, conds, ops)
 	return err

@@ -22,9 +22,9 @@ type Change struct {
 // transaction or a few.
 const watchBuffer = 64
 
-// Watch gives the changes of keys with the prefix from now on, in order, those
-// of one transaction together. A write that ended before Watch was called may
-// still come; none that began afterwards is missed, unless a Resync says so.
+// Watch delivers new changes of keys with the prefix, in order and grouped by
+// transaction. A write that ended before the call may still be delivered. Later writes
+// are missed only if a Resync says so.
 //
 // The channel closes with ctx, or on Close. A slow reader blocks nobody: its
 // batches are dropped and replaced by one with a single Resync.

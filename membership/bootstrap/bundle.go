@@ -28,7 +28,8 @@ const Life = 24 * time.Hour
 // tokens. It contains no secret.
 type Bundle struct {
 	Group binnacle.Group `json:"group"`
-	// Revision is what the group runs, never a canary. Its number is 0 if there is none.
+	// Revision is the group's current revision, never a canary. Its number is 0 if
+	// there is none.
 	Revision api.RevisionRef   `json:"revision"`
 	Peer     binnacle.NodeID   `json:"peer"`
 	PeerKey  ed25519.PublicKey `json:"peer_key"`

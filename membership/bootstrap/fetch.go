@@ -31,11 +31,11 @@ const (
 	maxPeers = 5
 )
 
-// Request says who a new node is and whom it asks.
+// Request identifies a new node and the peers to ask.
 type Request struct {
 	// Peers are host:port. A name stands for all its addresses.
 	Peers []string
-	// Secret and Fingerprint are those of the join token.
+	// Secret and Fingerprint come from the join token.
 	Secret, Fingerprint string
 	// Group is the group that the node wants; empty means the token's.
 	Group binnacle.Group

@@ -17,10 +17,10 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// maxConns bounds what strangers can occupy on a node that serves traffic.
+// maxConns limits the connections that strangers can hold on a serving node.
 const maxConns = 64
 
-// Credentials are what a peer holds from its managers.
+// Credentials holds the material that a peer received from its managers.
 type Credentials struct {
 	// Chain is the node's certificate, followed by the cluster's.
 	Chain      tls.Certificate
@@ -57,7 +57,8 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer context.AfterFunc(ctx, func() { srv.Close() })()
 	err := srv.Serve(tls.NewListener(netutil.LimitListener(ln, maxConns), &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		// The handshake proves the client's key. The bundle says what it is worth.
+		// The handshake proves the client's key. The bundle decides whether that key is
+		// trusted.
 		ClientAuth:             tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {

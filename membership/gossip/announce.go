@@ -60,7 +60,7 @@ func (g *Gossip) announceChanges() {
 		select {
 		case <-g.announce:
 			if err := g.update(announceTimeout); err != nil {
-				g.log.Debug("gossip told nobody of a change yet", "err", err)
+				g.log.Debug("gossip has not announced a change to any peer yet", "err", err)
 			}
 			if g.UDPBlocked() {
 				g.syncWithManagers()

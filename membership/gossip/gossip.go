@@ -36,7 +36,7 @@ type Gossip struct {
 	peers         *peerBook
 	count         gossipCounters
 
-	sealed   atomic.Pointer[[]byte] // what NodeMeta gives
+	sealed   atomic.Pointer[[]byte] // the value of NodeMeta
 	announce chan struct{}          // SetMeta was called
 	calls    chan netip.AddrPort    // members to call upon
 	ctx      context.Context        // ends with Close

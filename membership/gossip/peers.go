@@ -26,7 +26,7 @@ const (
 	// savePeersEvery is the minimum time between writes. The file is only a hint, so
 	// a crash may lose recent changes.
 	savePeersEvery = 30 * time.Second
-	// maxPeersFile bounds what is read of a peers file, some 100 bytes a peer.
+	// maxPeersFile limits the size of a peers file. A peer takes about 100 bytes.
 	maxPeersFile = 4 << 20
 )
 

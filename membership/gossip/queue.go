@@ -25,8 +25,8 @@ type eventQueue struct {
 	at     map[eventKey]int // index in events
 }
 
-// eventKey names what an event is about. Liveness, UDP and conflicts of one
-// member are different subjects.
+// eventKey identifies an event's subject. Liveness, UDP and conflicts of one member
+// are different subjects.
 type eventKey struct {
 	id      binnacle.NodeID
 	subject Kind

@@ -123,7 +123,7 @@ func (g *Gossip) resolveSeeds(ctx context.Context) []netip.AddrPort {
 	for _, s := range g.opts.Seeds() {
 		host, port, err := splitHostPort(s)
 		if err != nil {
-			g.log.Warn("gossip seed is no host:port", "seed", s, "err", err)
+			g.log.Warn("gossip seed is not host:port", "seed", s, "err", err)
 			continue
 		}
 		ips, err := resolve(ctx, host)

@@ -84,7 +84,7 @@ func (g *Gossip) setOwnUDP(blocked bool) {
 		g.change(id, func(m *Member) Kind { m.UDPBlocked = time.Time{}; return UDPOpen }, "")
 	}
 	if err := g.reseal(); err != nil {
-		g.log.Error("gossip cannot tell of its UDP", "err", err) // the same fields were sealed before
+		g.log.Error("gossip cannot report its UDP state", "err", err) // the same fields were sealed before
 		return
 	}
 	g.announceSoon()

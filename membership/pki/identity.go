@@ -91,7 +91,7 @@ func CAPublicKey(caPEM []byte) (ed25519.PublicKey, binnacle.ClusterID, error) {
 	}
 	pub, ok := cert.PublicKey.(ed25519.PublicKey)
 	if !ok || !cert.IsCA {
-		return nil, "", errors.New("cluster certificate: it is not that of an Ed25519 authority")
+		return nil, "", errors.New("cluster certificate: it does not belong to an Ed25519 authority")
 	}
 	return pub, clusterOf(Fingerprint(cert.RawSubjectPublicKeyInfo)), nil
 }

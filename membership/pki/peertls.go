@@ -54,7 +54,7 @@ func (a *Authority) IssuePeer(id string) ([]byte, error) {
 // certificate does not pass.
 func (a *Authority) VerifyPeer(cert *x509.Certificate) error {
 	if err := cert.CheckSignatureFrom(a.cert); err != nil || len(cert.URIs) != 1 || *cert.URIs[0] != *peerURI(a.cluster) {
-		return fmt.Errorf("certificate %q is not that of a manager of cluster %s", cert.Subject.CommonName, a.cluster)
+		return fmt.Errorf("certificate %q does not belong to a manager of cluster %s", cert.Subject.CommonName, a.cluster)
 	}
 	return nil
 }

@@ -24,35 +24,35 @@ const (
 	maxBroken = 12
 	// maxBrokenHalf takes its place for the halves of a request that breaks the remote.
 	maxBrokenHalf = 3
-	// maxStrained is after how many strained answers a request is halved.
+	// maxStrained is after how many retrySmaller answers a request is halved.
 	maxStrained = 2
 	// probeName names the point or span that tests whether the remote takes anything.
 	probeName = "binnacle_forward_probe"
 )
 
-// deliver sends a request until the remote has taken it or refused it for good.
-// The verdict is yes if any of it was taken, no if none was, and later if ctx ended
-// or the queue dropped the record, which ends at next.
+// deliver sends a request until the remote accepts or permanently refuses it. The
+// verdict is accepted if any of it was stored, and permanentError if none was. It is
+// retryLater if ctx ended or the queue dropped the record, which ends at next.
 //
 // Engines refuse a whole request for one bad point, or for its size. Such a request
 // is therefore halved, until the loss is confined to the resources at fault.
-func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, patience int) answer {
-	a := l.insist(ctx, r.body, next, patience)
-	if a.verdict == later {
+func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, errorBudget int) answer {
+	a := l.postWithRetries(ctx, r.body, next, errorBudget)
+	if a.verdict == retryLater {
 		return a
 	}
-	patience = maxBroken
-	if a.verdict == broke {
-		a.verdict, patience = no, maxBrokenHalf
+	errorBudget = maxBroken
+	if a.verdict == serverError {
+		a.verdict, errorBudget = permanentError, maxBrokenHalf
 	}
-	if a.verdict != yes {
+	if a.verdict != accepted {
 		if halves := halve(l.signal, r); halves != nil {
-			first := l.deliver(ctx, halves[0], next, patience)
-			if first.verdict == later {
+			first := l.deliver(ctx, halves[0], next, errorBudget)
+			if first.verdict == retryLater {
 				return first
 			}
-			second := l.deliver(ctx, halves[1], next, patience)
-			if second.verdict == no {
+			second := l.deliver(ctx, halves[1], next, errorBudget)
+			if second.verdict == permanentError {
 				return first
 			}
 			return second
@@ -62,25 +62,25 @@ func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, p
 	return a
 }
 
-// insist repeats a request for as long as that may help. The verdicts yes, no and
-// later are those of deliver. Only a request that can be halved ends as strained.
+// postWithRetries repeats a request for as long as that may help. It returns the
+// verdicts of deliver, or retrySmaller for a request that can be halved.
 //
-// A 500 may mean that the remote is ill, or that this request breaks it and would
-// block the queue for ever. After patience such answers a probe tells which. If the
-// request is at fault, the verdict is broke.
-func (l *lane) insist(ctx context.Context, body []byte, next diskqueue.Position, patience int) answer {
+// A 500 may mean that the remote is unhealthy, or that this request breaks it and
+// would block the queue forever. After errorBudget such responses, a probe decides which.
+// If the request is at fault, the verdict is serverError.
+func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.Position, errorBudget int) answer {
 	strains, backoff := 0, max(firstBackoff, l.carried)
 	for l.carried = 0; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
 		a := l.remote.post(ctx, l.signal, body)
-		if a.verdict == broke {
-			if patience--; patience <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == yes {
+		if a.verdict == serverError {
+			if errorBudget--; errorBudget <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == accepted {
 				// Once more, since the remote may have recovered just now.
-				if a = l.remote.post(ctx, l.signal, body); a.verdict == broke {
+				if a = l.remote.post(ctx, l.signal, body); a.verdict == serverError {
 					return a
 				}
 			}
 		}
-		if a.verdict == yes || a.verdict == no {
+		if a.verdict == accepted || a.verdict == permanentError {
 			return a
 		}
 		if ctx.Err() != nil {
@@ -98,14 +98,14 @@ func (l *lane) insist(ctx context.Context, body []byte, next diskqueue.Position,
 		if l.dropped(next) {
 			break
 		}
-		if a.verdict == strained {
+		if a.verdict == retrySmaller {
 			if strains++; strains == maxStrained && halve(l.signal, record{body: body}) != nil {
 				l.carried = min(2*backoff, maxBackoff)
 				return a
 			}
 		}
 	}
-	return answer{verdict: later}
+	return answer{verdict: retryLater}
 }
 
 // dropped reports whether the queue has given up the record that ends at next.
@@ -117,11 +117,11 @@ func (l *lane) dropped(next diskqueue.Position) bool {
 // count books a request that will not be sent again.
 func (l *lane) count(r record, a answer) {
 	rejected, why := min(a.rejected, int(r.items)), a.message
-	if a.verdict == no {
+	if a.verdict == permanentError {
 		rejected, why = int(r.items), a.err.Error()
 	}
 	if rejected > 0 {
-		l.log.Warn("the remote refused what was forwarded", "items", rejected, "of", r.items, "err", why)
+		l.log.Warn("the remote refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
 		l.status.lost("the engine refused them: " + why)
 	}
 	l.meters.refused.Add(rejected)

@@ -172,7 +172,7 @@ func TestCredentialsStayWithTheEngine(t *testing.T) {
 		m := remote{Target{URL: tt.from, Headers: "Api-Key: secret\nAuthorization: secret"}, newClient()}
 		m.client.Transport = r
 		a := m.post(t.Context(), metricsSignal, probe(metricsSignal))
-		if a.verdict != yes || r.got.Get("Api-Key") != tt.want || r.got.Get("Authorization") != tt.want || r.got.Get("Content-Encoding") != "gzip" {
+		if a.verdict != accepted || r.got.Get("Api-Key") != tt.want || r.got.Get("Authorization") != tt.want || r.got.Get("Content-Encoding") != "gzip" {
 			t.Errorf("%+v: got %+v with %v", tt, a, r.got)
 		}
 	}

@@ -1,7 +1,7 @@
-// Package forward passes received telemetry on to a remote engine over OTLP,
-// with bounded queues on disk between, one for each signal: an outage of the
-// remote, or a restart here, delays and does not lose, and never slows what is
-// received. What no longer fits is dropped from its oldest end and counted.
+// Package forward sends received telemetry to a remote engine over OTLP, through a
+// bounded disk queue for each signal. An outage or a restart delays the data without
+// losing it, and never slows ingest. A full queue drops its oldest requests and counts
+// them.
 //
 // The manager makes a Forwarder, adds it to the fan-out behind attribution and
 // runs it.

@@ -29,11 +29,10 @@ type Options struct {
 	URL string
 	// Signals is "metrics", "traces" or "metrics,traces". Default both.
 	Signals string
-	// TokenFile holds a bearer token, read anew for each request; empty sends
-	// none.
+	// TokenFile holds a bearer token, and is reread for each request. It is optional.
 	TokenFile string
-	// HeadersFile holds more headers, one "Name: value" a line, such as the tenant of
-	// Mimir or an API key. It is read anew for each request; empty sends none.
+	// HeadersFile holds extra headers, one "Name: value" per line, such as a Mimir
+	// tenant or an API key. It is reread for each request, and optional.
 	HeadersFile string
 	// Headers are such lines, given directly.
 	Headers []string
@@ -52,7 +51,7 @@ type Options struct {
 	Metrics *metrics.Set
 }
 
-// Validate reports what is wrong with the options an operator gives.
+// Validate checks the options that an operator sets.
 func (o Options) Validate() error {
 	if _, err := o.signals(); err != nil {
 		return err
@@ -96,8 +95,8 @@ func (o Options) Targets() (metrics, traces Target) {
 	return of(metricsSignal, o.MetricsTo), of(tracesSignal, o.TracesTo)
 }
 
-// Forwarder is an otlp.Sink that passes on what it is given. Its writes never
-// wait and never fail.
+// Forwarder is an otlp.Sink that queues telemetry for a remote engine. Its writes
+// never block or fail.
 //
 // Each signal has a lane of its own, queue and sender: a remote that takes one
 // and not the other holds up nothing.
@@ -106,7 +105,7 @@ type Forwarder struct {
 	share int64             // of Options.MaxBytes, for each lane
 }
 
-// Open opens the queues; Run passes on what is in them.
+// Open opens the queues. Run sends their contents.
 func Open(o Options) (*Forwarder, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -156,7 +155,7 @@ func Open(o Options) (*Forwarder, error) {
 func (f *Forwarder) WriteMetrics(_ context.Context, _ binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
 	if l := f.lanes[metricsSignal]; l != nil {
 		body, err := m.AppendRequest(nil)
-		l.take(m.Points(), body, err)
+		l.enqueue(m.Points(), body, err)
 	}
 	return otlp.Result{}, nil
 }
@@ -165,7 +164,7 @@ func (f *Forwarder) WriteMetrics(_ context.Context, _ binnacle.Origin, m *wire.M
 func (f *Forwarder) WriteTraces(_ context.Context, _ binnacle.Origin, t *wire.Traces) (otlp.Result, error) {
 	if l := f.lanes[tracesSignal]; l != nil {
 		body, err := t.AppendRequest(nil)
-		l.take(t.Spans(), body, err)
+		l.enqueue(t.Spans(), body, err)
 	}
 	return otlp.Result{}, nil
 }
@@ -173,7 +172,7 @@ func (f *Forwarder) WriteTraces(_ context.Context, _ binnacle.Origin, t *wire.Tr
 // QueueMetrics takes an ExportMetricsServiceRequest in protobuf, and keeps body.
 func (f *Forwarder) QueueMetrics(points int, body []byte) {
 	if l := f.lanes[metricsSignal]; l != nil {
-		l.take(points, body, nil)
+		l.enqueue(points, body, nil)
 	}
 }
 
@@ -183,8 +182,8 @@ func (f *Forwarder) Congested() (metrics, traces bool) {
 	return f.lanes[metricsSignal].congested(), f.lanes[tracesSignal].congested()
 }
 
-// Run writes to the queues every half second and sends from them until ctx
-// ends. What is left then goes out after the next start.
+// Run writes to the queues every half second and sends from them until ctx ends. The
+// remainder is sent after the next start.
 func (f *Forwarder) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for _, l := range f.lanes {
@@ -196,8 +195,8 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close writes what was taken to the queues and closes them; call it after Run
-// has returned and no more is taken.
+// Close flushes pending requests to the queues and closes them. Call it after Run has
+// returned and writes have stopped.
 func (f *Forwarder) Close() error {
 	var errs []error
 	for _, l := range f.lanes {

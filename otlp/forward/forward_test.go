@@ -448,7 +448,7 @@ func TestHeaders(t *testing.T) {
 	tenant := make(chan string, 1)
 	srv := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { tenant <- r.Header.Get("X-Scope-OrgID") }))
 	defer srv.Close()
-	if a := (remote{Target{URL: srv.URL, HeadersFile: path}, srv.Client()}).post(t.Context(), metricsSignal, nil); a.verdict != yes || <-tenant != "demo" {
+	if a := (remote{Target{URL: srv.URL, HeadersFile: path}, srv.Client()}).post(t.Context(), metricsSignal, nil); a.verdict != accepted || <-tenant != "demo" {
 		t.Errorf("answer %+v; want the request taken, with its tenant", a)
 	}
 }

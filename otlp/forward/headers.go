@@ -47,7 +47,8 @@ func (t Target) Authorize(h http.Header) error {
 	return nil
 }
 
-// readText reads a file of UTF-8, or of what its byte order mark announces.
+// readText reads a text file as UTF-8, unless a byte order mark names another
+// encoding.
 func readText(path string) (string, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -57,7 +58,8 @@ func readText(path string) (string, error) {
 	return string(b), err
 }
 
-// reserved are headers that say what a request is; nobody may set them otherwise.
+// reserved lists the headers that describe the request itself, which operators may not
+// override.
 var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "Content-Length": true, "Transfer-Encoding": true, "Host": true}
 
 // readHeaders reads a file of headers, one "Name: value" a line. Empty lines and those

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// maxPending bounds what waits in memory to be written to a queue.
+	// maxPending limits the data in memory that awaits writing to a queue.
 	maxPending = 64 << 20
-	// writeInterval is half of what is promised: on disk within a second.
+	// writeInterval is half of the second within which data must be on disk.
 	writeInterval = 500 * time.Millisecond
 )
 
@@ -33,7 +33,7 @@ type lane struct {
 	remote remote
 	report damage.Reporter
 
-	mu           sync.Mutex // guards what waits to be written
+	mu           sync.Mutex // guards the pending requests
 	pending      []record
 	pendingBytes int
 
@@ -41,16 +41,16 @@ type lane struct {
 	meters  laneMeters
 	status  status
 
-	// carried is the back-off that the first half of a strained request goes on with.
-	// Only the sending goroutine uses it.
+	// carried is the back-off that the first half of a split request inherits. Only the
+	// sending goroutine uses it.
 	carried time.Duration
 }
 
 // laneMeters count items of binnacle_forward_items_total by their result.
 type laneMeters struct {
 	sent     *metrics.Counter
-	refused  *metrics.Counter // by the remote, for good
-	dropped  *metrics.Counter // for want of room in the queue
+	refused  *metrics.Counter // permanently, by the remote
+	dropped  *metrics.Counter // because the queue was full
 	overflow *metrics.Counter // the disk was slower than the senders
 	torn     *metrics.Counter // in a part of the queue that cannot be read
 
@@ -96,8 +96,8 @@ func (l *lane) congested() bool {
 	return l.pendingBytes > maxPending/4
 }
 
-// take accepts one request; what does not fit in memory is dropped and counted.
-func (l *lane) take(items int, body []byte, err error) {
+// enqueue accepts one request. If the memory buffer is full, it drops and counts it.
+func (l *lane) enqueue(items int, body []byte, err error) {
 	if items == 0 {
 		return
 	}
@@ -128,7 +128,7 @@ func (l *lane) run(ctx context.Context) {
 	wg.Wait()
 }
 
-// write moves what waits to the queue.
+// write moves the pending requests to the queue.
 func (l *lane) write() {
 	l.mu.Lock()
 	records := l.pending
@@ -143,7 +143,7 @@ func (l *lane) write() {
 		lost, err := l.queue.Append(record{r.items, pack(r.body)}.encode())
 		dropped += lost
 		if err != nil {
-			l.log.Error("the queue of what is forwarded cannot be written, will try again", "err", err)
+			l.log.Error("the forwarding queue cannot be written, will try again", "err", err)
 			break // the rest waits on; take bounds it
 		}
 		written, size = written+n, size+len(r.body)
@@ -151,10 +151,10 @@ func (l *lane) write() {
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
 		l.status.lost("the queue is full; see --forward-otlp-bytes")
-		l.log.Warn("the queue of what is forwarded is full: the oldest were dropped", "items", dropped)
+		l.log.Warn("the forwarding queue is full: the oldest were dropped", "items", dropped)
 	}
 	if err := l.queue.Sync(); err != nil {
-		l.log.Error("the queue of what is forwarded was not synced: a power failure would lose its end", "err", err)
+		l.log.Error("the forwarding queue was not synced: a power failure would lose its end", "err", err)
 	}
 	l.mu.Lock()
 	clear(l.pending[:written])
@@ -173,8 +173,8 @@ func (l *lane) release(next diskqueue.Position) {
 	}
 }
 
-// send passes on what is in the queue, in order, until ctx ends. A request that
-// the remote may still take is tried again, and holds up what is behind it.
+// send delivers the queue in order until ctx ends. A request that is being retried
+// blocks the later ones.
 func (l *lane) send(ctx context.Context) {
 	for ctx.Err() == nil {
 		data, next, err := l.queue.Peek()
@@ -189,7 +189,7 @@ func (l *lane) send(ctx context.Context) {
 			if errors.Is(err, io.EOF) {
 				l.status.sending(time.Time{})
 			} else {
-				l.log.Warn("the queue of what is forwarded cannot be read, will try again", "err", err)
+				l.log.Warn("the forwarding queue cannot be read, will try again", "err", err)
 			}
 			select {
 			case <-l.written:
@@ -199,7 +199,7 @@ func (l *lane) send(ctx context.Context) {
 		}
 		r := decodeRecord(data)
 		l.status.sending(packedAt(r.body))
-		if a := l.deliver(ctx, r, next, maxBroken); a.verdict != later {
+		if a := l.deliver(ctx, r, next, maxBroken); a.verdict != retryLater {
 			l.status.answered(a)
 			l.release(next)
 		}
@@ -220,6 +220,6 @@ func (l *lane) leaveOut(d *diskqueue.DamageError) {
 	}
 	l.report.Report(l.log, damage.Report{
 		Store: "forward", File: filepath.Join(l.signal.String(), name), KeptAt: aside, Err: d.Err,
-		Lost: fmt.Sprintf("%d points or spans, and what else is damaged in that file, are not forwarded", d.Items),
+		Lost: fmt.Sprintf("%d points or spans, and any other damaged data in that file, are not forwarded", d.Items),
 	})
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	requestTimeout = 30 * time.Second
-	// maxAnswer bounds what is read of an answer.
+	// maxAnswer limits the bytes read from a response.
 	//
 	// Source: OTLP specification, clients must bound it, 4 MiB suggested.
 	maxAnswer = 4 << 20
@@ -65,19 +65,19 @@ func sameEngine(from, to *url.URL) bool {
 	return cmp.Or(from.Port(), usual) == cmp.Or(to.Port(), usual)
 }
 
-// verdict is what an answer means for the request.
+// verdict classifies the remote's response.
 type verdict uint8
 
 const (
-	yes      verdict = iota // taken, less answer.rejected
-	no                      // refused for good
-	later                   // to be sent again
-	denied                  // to be sent again, but an operator has to act first
-	broke                   // to be sent again, within reason
-	strained                // to be sent again, perhaps in smaller parts
+	accepted       verdict = iota // stored, except for answer.rejected
+	permanentError                // not retried
+	retryLater                    // retried
+	denied                        // retried, but an operator has to act first
+	serverError                   // retried a limited number of times
+	retrySmaller                  // retried, perhaps in smaller parts
 )
 
-// answer is what came of sending a request.
+// answer is the outcome of sending a request.
 type answer struct {
 	verdict  verdict
 	rejected int           // items not wanted of a request that was taken
@@ -91,7 +91,7 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 	address := strings.TrimSuffix(m.URL, "/") + "/v1/" + s.String()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
 	if err != nil {
-		return answer{verdict: no, err: err}
+		return answer{verdict: permanentError, err: err}
 	}
 	req.Header.Set("Content-Type", "application/x-protobuf")
 	req.Header.Set("Content-Encoding", "gzip")
@@ -103,15 +103,15 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // the URL may hold credentials
 			if u.Timeout() {
-				return answer{verdict: strained, err: err}
+				return answer{verdict: retrySmaller, err: err}
 			}
 		}
-		return answer{verdict: later, err: err}
+		return answer{verdict: retryLater, err: err}
 	}
 	defer resp.Body.Close()
 	got, readErr := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	a := answer{verdict: judge(resp.StatusCode)}
-	if a.verdict == yes {
+	if a.verdict == accepted {
 		a.rejected, a.message = partial(s, got)
 		return a
 	}
@@ -120,9 +120,8 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 	return a
 }
 
-// judge says what a status means. Beside those of OTLP, the statuses of a
-// remote that is not set up yet are tried again: what is queued would be lost by
-// a wrong token.
+// judge classifies an HTTP status. Besides OTLP's retryable statuses, it retries those
+// of a misconfigured remote, so that a wrong token does not empty the queue.
 //
 // Source: OTLP specification, "Retryable Response Codes".
 func judge(status int) verdict {
@@ -131,22 +130,22 @@ func judge(status int) verdict {
 		http.StatusProxyAuthRequired, http.StatusUnsupportedMediaType, http.StatusNotImplemented:
 		return denied
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusGatewayTimeout:
-		return strained
+		return retrySmaller
 	case http.StatusInternalServerError:
-		return broke
+		return serverError
 	}
 	switch status / 100 {
 	case 2:
-		return yes
+		return accepted
 	case 3:
 		return denied
 	case 5:
-		return later
+		return retryLater
 	}
-	return no
+	return permanentError
 }
 
-// retryAfter reads either form of Retry-After; 0 where there is none.
+// retryAfter parses either form of Retry-After, or returns 0.
 func retryAfter(h http.Header) time.Duration {
 	text := h.Get("Retry-After")
 	var wait time.Duration

@@ -11,11 +11,11 @@ import (
 // It covers a few retries, and is about one export interval of a node.
 const usualLag = 10 * time.Second
 
-// status is what a lane tells operators. It is safe for concurrent use.
+// status is a lane's health as operators see it. It is safe for concurrent use.
 type status struct {
 	mu     sync.Mutex
 	oldest time.Time // when the request being sent was queued; zero without one
-	told   api.RemoteWrite
+	report api.RemoteWrite
 }
 
 func (s *status) sending(queued time.Time) {
@@ -27,22 +27,22 @@ func (s *status) sending(queued time.Time) {
 func (s *status) answered(a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.told.Problem, s.told.Refusing = "", a.verdict == denied || a.verdict == no
+	s.report.Problem, s.report.Refusing = "", a.verdict == denied || a.verdict == permanentError
 	if a.err != nil {
-		s.told.Problem = a.err.Error()
+		s.report.Problem = a.err.Error()
 	}
 }
 
 func (s *status) lost(because string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.told.LostAt, s.told.LostBecause = time.Now(), because
+	s.report.LostAt, s.report.LostBecause = time.Now(), because
 }
 
 func (s *status) get() (w api.RemoteWrite, lag time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w = s.told
+	w = s.report
 	if !s.oldest.IsZero() {
 		lag = max(time.Since(s.oldest), 0)
 	}

@@ -21,7 +21,7 @@ type Attr struct {
 // ValueType is the type of an attribute's value.
 type ValueType uint8
 
-// The types of values. The numbers are part of what activity keeps on disk.
+// The types of values. Live activity stores these numbers on disk.
 const (
 	Empty ValueType = iota
 	Str
@@ -37,7 +37,7 @@ const (
 type Value struct {
 	Type ValueType
 	num  uint64 // of bools, ints and doubles
-	data string // of strings; of Bytes, Array and Map the AnyValue message
+	data string // a string, or the AnyValue message for Bytes, Array and Map
 }
 
 // StrValue returns s as a value.

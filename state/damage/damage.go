@@ -20,9 +20,9 @@ import (
 // Report describes one damaged file of a store.
 type Report struct {
 	Store  string `json:"store"`             // its folder below the data directory
-	File   string `json:"file,omitempty"`    // what was damaged, as seen from there; "" is all of it
-	KeptAt string `json:"kept_at,omitempty"` // where it is kept; "" where nothing was left of it
-	Lost   string `json:"lost"`              // what is missing now; one clause
+	File   string `json:"file,omitempty"`    // the damaged file, relative to the store; "" means the whole store
+	KeptAt string `json:"kept_at,omitempty"` // its quarantine path; "" if nothing was left
+	Lost   string `json:"lost"`              // the lost data, in one clause
 	Err    error  `json:"-"`                 // how the damage showed
 }
 

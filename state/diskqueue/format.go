@@ -24,7 +24,7 @@ import (
 //	| segment u64 | offset u64 | CRC-32C u32, with CursorChecksum  |
 //	+-------------+------------+-----------------------------------+
 //
-// A Format is part of what its user has stored, and must not change.
+// A Format describes stored data, so it must not change.
 type Format struct {
 	Suffix         string
 	Magic          string // may be empty

@@ -1,14 +1,14 @@
-// Package diskqueue is a bounded first-in-first-out queue of records on disk. It
-// carries telemetry that waits for somebody: on a node for the manager, and on
-// a manager for a remote engine or for the other managers.
+// Package diskqueue is a bounded first-in-first-out queue of records on disk. Nodes
+// spool telemetry in it for the manager, and managers for a remote engine or their
+// peers.
 //
 // Delivery is at least once. A killed process loses nothing that was appended,
 // and a power failure nothing that was synced. A full queue drops its oldest
 // segment. Damage costs the records that it hits.
 //
-// One consumer calls Peek and Release. Several consumers each keep a Position,
-// call Read, and release what the slowest of them has passed. What records
-// mean, when to sync and how to report losses is left to the caller.
+// A single consumer calls Peek and Release. Several consumers each keep a Position,
+// call Read, and release up to the slowest one. The caller interprets records, decides
+// when to sync and reports losses.
 package diskqueue
 
 import (
@@ -163,8 +163,8 @@ func (q *Queue) Append(data []byte) (dropped int64, err error) {
 	return dropped, nil
 }
 
-// writableLocked returns the segment that takes n more bytes. It is never one of
-// an earlier process, whose end may be torn.
+// writableLocked returns a segment with room for n more bytes. It never reuses an
+// earlier process's segment, whose end may be torn.
 func (q *Queue) writableLocked(n int64) (*segment, error) {
 	start := q.o.Format.start()
 	if q.out != nil {

@@ -64,7 +64,7 @@ func (q *Queue) Read(from Position) (data []byte, next Position, err error) {
 	return nil, from, io.EOF
 }
 
-// readRecord returns the record at an offset. end is where reading goes on, also
+// readRecord returns the record at an offset. end is the next offset to read, even
 // after an error.
 func (q *Queue) readRecord(s *segment, at int64) (data []byte, end int64, err error) {
 	f, err := os.Open(q.path(s))

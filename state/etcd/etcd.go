@@ -51,8 +51,8 @@ const (
 	// quorumWithin is how long a member of a group waits for a quorum at its start.
 	// Then it starts on its own copy.
 	quorumWithin = 5 * time.Second
-	// flushEvery is how often what was written goes from memory into the database
-	// file. The log has it already: a crash has half a second more to replay.
+	// flushEvery is how often writes are flushed to the database file. They are already
+	// in the log, so a crash only adds half a second of writes to replay.
 	flushEvery = 500 * time.Millisecond
 
 	// snapshotEvery and catchUpEntries bound the writes that raft keeps in
@@ -60,8 +60,8 @@ const (
 	snapshotEvery  = 1000
 	catchUpEntries = 500
 
-	// walSegmentBytes is preallocated twice on disk; etcd's 64 MB would be most
-	// of what a small cluster ever writes.
+	// walSegmentBytes is the size of a log segment, of which two are preallocated.
+	// etcd's 64 MB would dwarf a small cluster's data.
 	walSegmentBytes = 16 << 20
 
 	// readyWithin bounds the start, which takes 0.3 s, and more only with a
@@ -93,8 +93,8 @@ type Options struct {
 	// Metrics receives binnacle_state_* metrics; nil means a private set.
 	Metrics *metrics.Set
 
-	// Name tells this manager from the others on the same state. It may be empty
-	// where there are none.
+	// Name identifies this manager among those that share the state. A single manager
+	// may leave it empty.
 	Name string
 	// Peering lets the embedded server replicate with those of other managers.
 	Peering Peering
@@ -118,10 +118,9 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Open opens the state in o.Dir, or begins a new one there. The Store is ready
-// when Open returns, usually within 300 ms. A damaged state gives ErrDamaged and
-// says how to go on; one of a newer version gives format.ErrNewer. Nothing is
-// changed then.
+// Open opens or creates the state in o.Dir. The Store is ready when Open returns,
+// usually within 300 ms. Damaged state yields ErrDamaged with advice, and state of a
+// newer version yields format.ErrNewer. Neither case changes any files.
 func Open(ctx context.Context, o Options) (*state.Store, error) {
 	s, _, err := OpenShared(ctx, o)
 	return s, err
@@ -222,7 +221,7 @@ func (e *engine) start(ctx context.Context, o Options) error {
 	if err := format.Check("control state", o.Dir, formatVersion); err != nil {
 		return err
 	}
-	if len(o.Peering.Join) > 0 && !Exists(o.Dir) { // what an interrupted join left would count as damage
+	if len(o.Peering.Join) > 0 && !Exists(o.Dir) { // leftovers of an interrupted join would count as damage
 		if err := os.RemoveAll(filepath.Join(o.Dir, "etcd")); err != nil {
 			return err
 		}
@@ -265,8 +264,8 @@ func (e *engine) start(ctx context.Context, o Options) error {
 	return nil
 }
 
-// awaitReady waits until the server has caught up with a quorum. A server that has
-// been a working member of a group goes on without one.
+// awaitReady waits until the server has caught up with a quorum. An established member
+// of a group starts even without one.
 func (e *engine) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
@@ -291,7 +290,7 @@ func (e *engine) awaitReady(ctx context.Context) error {
 	}
 }
 
-// launch starts the server. What etcd cannot go on after is an error here.
+// launch starts the server, and turns etcd's fatal failures into errors.
 func launch(cfg *embed.Config) (_ *embed.Etcd, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -301,14 +300,13 @@ func launch(cfg *embed.Config) (_ *embed.Etcd, err error) {
 	return embed.StartEtcd(cfg)
 }
 
-// damaged says what an operator can do about a log that etcd refuses.
+// damaged returns an error with advice for a log that etcd refuses.
 func damaged(dir string, err error) error {
 	return fmt.Errorf("open control state in %s: %w: %w. "+
 		"A power cut or a failing disk can do this; nothing was changed. Move the directory away, keep it, and restore the newest backup into an empty one", dir, state.ErrDamaged, err)
 }
 
-// Close undoes what was opened, in the opposite order. The client goes before
-// the server.
+// Close releases resources in reverse order, the client before the server.
 func (e *engine) Close() error {
 	var errs []error
 	for _, unregister := range e.gauges {
@@ -336,7 +334,7 @@ func (e *engine) Close() error {
 // scanPage is the number of keys read at once.
 const scanPage = 512
 
-// registerGauges shows what the server knows, until close.
+// registerGauges exports the server's statistics until it closes.
 func (e *engine) registerGauges(set *metrics.Set) {
 	backend := e.server.Server.Backend()
 	for name, value := range map[string]func() float64{
@@ -351,7 +349,7 @@ func (e *engine) registerGauges(set *metrics.Set) {
 			return 0
 		},
 	} {
-		set.UnregisterMetric(name) // of an earlier life on the same set
+		set.UnregisterMetric(name) // left by an earlier Open with the same set
 		set.NewGauge(name, value)
 		e.gauges = append(e.gauges, func() { set.UnregisterMetric(name) })
 	}

@@ -23,7 +23,8 @@ import (
 type External struct {
 	// Endpoints are URLs of its members.
 	Endpoints []string
-	// Prefix stands before all keys, so that others can use the cluster, too.
+	// Prefix is prepended to all keys, so that other applications can share the
+	// cluster.
 	Prefix string
 	// CAFile verifies the members; empty means the system's authorities. CertFile
 	// and KeyFile are the client certificate, if they want one.
@@ -43,7 +44,7 @@ func (x External) Validate() error {
 		case u.Scheme == "http" && x.CAFile+x.CertFile != "":
 			return fmt.Errorf("--state-endpoints %s has no TLS, so the certificates would not be used: write https", endpoint)
 		case !strings.HasSuffix(x.Prefix, "/"):
-			return fmt.Errorf("--state-prefix %q: end it with a slash, so that it is no part of another prefix", x.Prefix)
+			return fmt.Errorf("--state-prefix %q: end it with a slash, so that it is not part of another prefix", x.Prefix)
 		}
 	}
 	if (x.CertFile == "") != (x.KeyFile == "") {

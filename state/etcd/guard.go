@@ -32,8 +32,8 @@ type guard struct {
 // most disks take, it is still less than half of the default margin.
 const guardEvery = 50 * time.Millisecond
 
-// startBytes is what a start needs on the disk: two log segments and a new
-// database file.
+// startBytes is the disk space needed to start: two log segments and a new database
+// file.
 const startBytes = 2*walSegmentBytes + 8<<20
 
 func newGuard(dir string, minFree uint64, log *slog.Logger) *guard {

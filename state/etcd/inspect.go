@@ -23,9 +23,9 @@ import (
 // which older versions must not run.
 const formatVersion = 2
 
-// inspect reads what etcd is about to read, and changes nothing. etcd ends the
-// whole process where it meets damage, often from goroutines whose panics nobody
-// can recover. An error that does not wrap format.ErrNewer is damage.
+// inspect checks etcd's files before it starts, without changing them. etcd ends the
+// process when it finds damage, often by a panic that cannot be recovered. Any error
+// that does not wrap format.ErrNewer means damage.
 func inspect(dir string) error {
 	member := filepath.Join(dir, "etcd", "member")
 	if _, err := os.Stat(member); errors.Is(err, fs.ErrNotExist) {
@@ -84,8 +84,8 @@ func inspectDatabase(path string) (err error) {
 	})
 }
 
-// inspectBucket wants keys in order, and all values to lie within the file: sum
-// reads them.
+// inspectBucket checks that keys are in order. It reads each value into sum, to check
+// that it is within the file.
 func inspectBucket(b *bolt.Bucket, sum hash.Hash) error {
 	var before []byte
 	return b.ForEach(func(k, v []byte) error {
@@ -101,7 +101,7 @@ func inspectBucket(b *bolt.Bucket, sum hash.Hash) error {
 	})
 }
 
-// checkVersion refuses what a newer etcd wrote.
+// checkVersion refuses data from a newer etcd.
 func checkVersion(tx *bolt.Tx, path string) error {
 	b := tx.Bucket([]byte("cluster"))
 	if b == nil {

@@ -26,17 +26,17 @@ var ErrRemoved = errors.New("this manager was removed from its group")
 // changed after it was added. It may try again.
 var ErrJoin = errors.New("the control state of the other managers was not copied")
 
-// Peering says how the embedded server reaches those of other managers. With the
-// zero value it reaches none.
+// Peering configures replication with other managers. The zero value turns it off.
 type Peering struct {
 	// CertFile holds this manager's client certificate and its key. The others show
 	// a certificate for ServerName by the authority in CAFile.
 	CertFile, CAFile, ServerName string
-	// Serve gets the handler of the others' requests before the server waits for
-	// them. The caller must let nobody else reach it.
+	// Serve receives the handler for peers' requests before the server waits for them.
+	// The caller must restrict it to peers.
 	Serve func(http.Handler)
-	// Join makes a new state a copy of that of a group. It has all members, as
-	// Members.List returned them after Members.Add. Addr is this one's among them.
+	// Join makes a new state a replica of an existing group. It lists all members, as
+	// Members.List returned them after Members.Add. Addr is this member's address in
+	// that list.
 	Join []Member
 	Addr string
 }
@@ -55,8 +55,8 @@ type Member struct {
 
 func peerURL(addr string) string { return "https://" + addr }
 
-// configure sets what etcd needs to know of other members. All but the TLS counts
-// at the first start only.
+// configure applies the peer settings to etcd. Apart from TLS, they matter only at the
+// first start.
 func (p Peering) configure(cfg *embed.Config) {
 	cfg.MaxLearners = MaxMembers
 	// etcd's own check refuses every change for five seconds after any connection is
@@ -93,8 +93,7 @@ func (m *Members) List() []Member {
 	return all
 }
 
-// Advertise tells the others where this member is reached, and marks its state as
-// that of a group.
+// Advertise publishes this member's address, and marks its state as part of a group.
 func (m *Members) Advertise(ctx context.Context, addr string) error {
 	if err := format.Write(m.e.guard.dir, formatVersion); err != nil {
 		return err
@@ -149,8 +148,8 @@ func (e *engine) leaveRaft() {
 	}
 }
 
-// peerWriteTimeout is that of etcd's own listener. Without it a stream to a paused
-// member would block for good, and with it this member's stop.
+// peerWriteTimeout matches etcd's own listener. Without it, a stream to a paused
+// member would block forever and keep this member from stopping.
 const peerWriteTimeout = 5 * time.Second
 
 func boundWrites(h http.Handler) http.Handler {

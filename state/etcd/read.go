@@ -23,7 +23,7 @@ func (e *engine) Get(ctx context.Context, key string) (state.KV, error) {
 }
 
 func (e *engine) Scan(ctx context.Context, from, end string, fn func(state.KV) error) error {
-	var rev int64 // that of the first page, for all
+	var rev int64 // all pages are read at the first page's revision
 	for {
 		resp, err := e.read(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(scanPage), clientv3.WithRev(rev))
 		if err != nil {

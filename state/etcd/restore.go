@@ -61,7 +61,8 @@ func fill(ctx context.Context, o Options, r io.Reader) (out state.Restored, err 
 	return s.LoadSnapshot(ctx, r)
 }
 
-// fillExternal checks first what cannot be taken back in an external etcd.
+// fillExternal restores into an external etcd. It validates first, because the writes
+// cannot be undone.
 func fillExternal(ctx context.Context, s *state.Store, r io.Reader) (state.Restored, error) {
 	if kvs, err := s.List(ctx, ""); err != nil {
 		return state.Restored{}, err

@@ -21,10 +21,9 @@ const slotPrefix = "~w/"
 // their best rate with some tens.
 const writeSlots = 64
 
-// slot makes a write exactly once. When the answer to a write is lost, nobody
-// knows whether it happened: asking again could meet the condition's own first
-// success as a conflict, or, where the first try was only late, undo what
-// somebody wrote in between.
+// slot makes a write happen exactly once. After a lost response, a plain retry is
+// unsafe. It could conflict with its own first attempt, or a delayed attempt could
+// undo another writer's change.
 //
 // So each write takes a slot for itself, writes a fresh id into the slot's key
 // in the same transaction, and demands that the key is still as the slot's

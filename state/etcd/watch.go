@@ -27,8 +27,8 @@ func (e *engine) startWatch(open, ctx context.Context) error {
 }
 
 // watch follows the commits after revision seen. If etcd has compacted them, it
-// goes on from the present and has all readers read again. The new place is fixed
-// before they read, so nothing falls in between.
+// resumes at the current revision and makes all readers resync. It fixes that revision
+// before they read, so no change is missed.
 func (e *engine) watch(ctx context.Context, seen int64) {
 	for !e.stopped() {
 		e.feed.Publish([]state.Change{{KV: state.KV{Key: state.Reserved, Version: seen}}})

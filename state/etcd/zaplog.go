@@ -37,17 +37,16 @@ var aboutPeers = []string{
 	"cluster ID mismatch", "failed to send out heartbeat on time",
 }
 
-// newZapLogger returns the logger that etcd gets: its messages go to log, Info
-// as Debug, because etcd reports there what only its developers read.
+// newZapLogger adapts log for etcd. It lowers Info to Debug, because those messages
+// interest only etcd's developers.
 func newZapLogger(log *slog.Logger, dir string) *zap.Logger {
 	hook := fatalHook{log, dir}
 	return zap.New(&zapCore{log: log.With("source", "etcd")}, zap.WithFatalHook(hook), zap.WithPanicHook(hook))
 }
 
-// fatalHook runs where etcd can not go on, as when the disk is full. Nothing in
-// the process can be trusted to store anything afterwards, and what was
-// acknowledged is on disk: end, and let the supervisor start anew. Within launch it
-// is an error of the start.
+// fatalHook handles etcd's fatal errors, such as a full disk. Acknowledged writes are
+// on disk, but later ones would be unsafe, so the process exits for its supervisor to
+// restart it. During launch, the start fails with an error instead.
 type fatalHook struct {
 	log *slog.Logger
 	dir string
@@ -58,7 +57,7 @@ func (h fatalHook) OnWrite(entry *zapcore.CheckedEntry, fields []zapcore.Field) 
 		panic(fmt.Sprint(append([]any{entry.Message, " "}, slogAttrs(fields)...)...))
 	}
 	free, _ := diskspace.Free(h.dir)
-	h.log.Error("control state can not go on and ends the process; check the disk, then start again", "cause", entry.Message, "dir", h.dir, "free_bytes", free)
+	h.log.Error("control state failed, and the process must exit; check the disk, then start again", "cause", entry.Message, "dir", h.dir, "free_bytes", free)
 	os.Exit(1)
 }
 

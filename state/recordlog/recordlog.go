@@ -26,7 +26,7 @@ const (
 // Chunk is one chunk of a log.
 type Chunk struct {
 	Position Position
-	Tag      byte   // what the format says of the whole record, such as its compression
+	Tag      byte   // a format-specific property of the record, such as its compression
 	Size     int    // with the header
 	Data     []byte // without it
 }

@@ -62,7 +62,7 @@ func (r Replica) Heal(compacted bool) {
 	e.deliverLocked()
 }
 
-// escape stands before all keys in the shared data, so that the reserved ones fit.
+// escape prefixes all keys in the shared data, so that reserved keys can be stored.
 const escape = "/"
 
 type shared struct {

@@ -297,7 +297,7 @@ func (s *bucketSeries) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	return it
 }
 
-// bucketIterator reads one row, passing over what is absent.
+// bucketIterator reads one row and skips absent samples.
 type bucketIterator struct {
 	t  []int64
 	v  []float64

@@ -56,7 +56,7 @@ const pointsPerSeries = 4
 type resource struct {
 	owner *owner
 	base  []label // job, instance, group, process: on every series
-	info  []label // the labels of target_info; nil if there is nothing to tell
+	info  []label // the labels of target_info; nil if it needs none
 
 	mu       sync.Mutex // guards the rest, while a batch is appended
 	families familySet
@@ -65,7 +65,7 @@ type resource struct {
 	infoTo   *Series
 	infoAt   int64 // time of the last target_info sample, Unix ms
 	used     time.Time
-	gone     bool // swept out of the cache; look again
+	gone     bool // swept out of the cache; repeat the lookup
 }
 
 // familyKey identifies a metric within a resource. Its strings point into the
@@ -182,10 +182,10 @@ type family struct {
 	*named
 	points pointSet
 	first  *point  // the first of the newest batch
-	after  *family // what came after this one in a batch
+	after  *family // its successor in the last batch
 
-	// bounds are those of the newest histogram point: points of one metric
-	// mostly share them.
+	// bounds caches the newest histogram point's bounds, which most points of a metric
+	// share.
 	bounds *bounds
 
 	// passing marks a family beyond the resource's limit. Its points are not cached.
@@ -203,7 +203,7 @@ type point struct {
 	key  string
 	in   bool
 
-	after *point // what came after this one in a batch
+	after *point // its successor in the last batch
 
 	series   *Series
 	shape    *shape // of histograms and summaries; nil for numbers
@@ -225,7 +225,7 @@ type shape struct {
 	classic   []*Series       // classic series: see classicSeries, summarySeries
 }
 
-// alive says whether all the point's series are still those of the table.
+// alive reports whether all the point's series are still in the table.
 func (p *point) alive() bool {
 	if p.series != nil && p.series.dead.Load() {
 		return false
@@ -345,7 +345,7 @@ const (
 	idleAfter = 4 * time.Hour
 )
 
-// sweep forgets what no sender uses any more.
+// sweep evicts the entries that no sender uses any more.
 func (s *Store) sweep(now time.Time) {
 	s.cache.sweep(now.Add(-idleAfter))
 	s.table.dropUnborn()

@@ -14,10 +14,10 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/metrics/promapi"
 )
 
-// servedRoutes are the calls of the Prometheus HTTP API that are answered,
-// below the prefix; a name in braces stands for one path element. The API
-// registers more, among them remote read, writes and deletion, and panics in
-// those whose parts do not exist here; all that is refused before it.
+// servedRoutes lists the supported calls of the Prometheus HTTP API, below the prefix.
+// A name in braces matches one path element. The API also registers remote read,
+// writes and deletion, some of which would panic here, so all other calls are refused
+// first.
 var servedRoutes = []string{
 	"GET query", "POST query",
 	"GET query_range", "POST query_range",
@@ -36,9 +36,9 @@ var servedRoutes = []string{
 // maxForm bounds the body of a POST: queries are long at times, but not so.
 const maxForm = 1 << 20
 
-// Handler serves the Prometheus HTTP API below prefix, for instance
-// "/prometheus/api/v1". Who may ask is up to the caller. The limits of
-// Options.Query hold for all clients together, who get fair shares: see WithCaller.
+// Handler serves the Prometheus HTTP API below prefix, such as "/prometheus/api/v1".
+// The caller authorizes requests. All clients share the limits of Options.Query
+// fairly; see WithCaller.
 func (s *Store) Handler(prefix string) http.Handler {
 	prefix = "/" + strings.Trim(prefix, "/")
 	v := s.view()
@@ -53,8 +53,8 @@ func (s *Store) Handler(prefix string) http.Handler {
 	return h
 }
 
-// handler stands before Prometheus's API: what may be called, how many at
-// once, and how much an answer may hold.
+// handler wraps Prometheus's API, and limits its routes, concurrency and response
+// sizes.
 type handler struct {
 	s      *Store
 	prefix string
@@ -125,7 +125,7 @@ func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 func (h *handler) bound(form url.Values) {
 	limit := h.s.opts.Query.MaxSeries
 	if asked, err := strconv.Atoi(form.Get("limit")); err != nil && form.Get("limit") != "" || err == nil && asked > 0 && asked <= limit {
-		return // the API tells of a bad one
+		return // the API reports an invalid value
 	}
 	form.Set("limit", strconv.Itoa(limit))
 }
@@ -143,8 +143,8 @@ func served(method, call string) bool {
 	return slices.Contains(servedRoutes, method+" "+call)
 }
 
-// metadata answers from what senders said of their metrics. Prometheus's own
-// answer knows scraped targets only.
+// metadata serves the metric descriptions that senders supplied. Prometheus's own
+// handler knows only scraped targets.
 func (h *handler) metadata(w http.ResponseWriter, r *http.Request) {
 	number := func(name string) (int, bool) {
 		v := r.Form.Get(name)

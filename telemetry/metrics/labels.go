@@ -22,9 +22,8 @@ const (
 	quantileLabel = "quantile"
 	targetInfo    = "target_info"
 
-	// maxLabels, maxNameBytes and maxValueBytes bound what one series may
-	// hold. Longer values are cut off and counted: they are URLs and messages
-	// that were meant for a span.
+	// maxLabels, maxNameBytes and maxValueBytes limit one series. Longer values,
+	// usually URLs or messages meant for a span, are truncated and counted.
 	maxLabels     = 64
 	maxNameBytes  = 256
 	maxValueBytes = 2048
@@ -77,9 +76,9 @@ func (k kind) translatorType() otlptranslator.MetricType {
 	return otlptranslator.MetricTypeUnknown
 }
 
-// resourceLabels splits the attributes of a resource into the labels that all
-// its series carry and those of its target_info, which is nil if there is
-// nothing beyond the identity to tell.
+// resourceLabels splits a resource's attributes into labels for all its series and
+// labels for target_info. The latter are nil if the resource has only identifying
+// attributes.
 func resourceLabels(attrs wire.Attrs) (base, info []label) {
 	var job, namespace string
 	var rest []label

@@ -161,8 +161,8 @@ func (t *table) drainLimited(now time.Time, n int) []*owner {
 	return hit
 }
 
-// largest returns the owner with the most series among those that share o's
-// limit; that is o itself where nobody shares it.
+// largest returns the owner with the most series among those that share o's limit,
+// which may be o.
 func (t *table) largest(o *owner) *owner {
 	if o != t.all && o != t.unmanaged {
 		return o

@@ -8,10 +8,9 @@ import (
 	"time"
 )
 
-// syncInterval bounds what a power failure loses: the TSDB hands each commit
-// to the operating system at once, which survives a killed process, but syncs
-// its log to disk only when a segment is full. It is half of the second that is
-// promised, so that a slow disk has the other half.
+// syncInterval limits the loss in a power failure. The TSDB writes each commit at
+// once, which survives a killed process, but syncs only full segments. The interval is
+// half of the promised second, which leaves time for a slow disk.
 const syncInterval = 500 * time.Millisecond
 
 // logSyncer syncs the newest segments of the TSDB's WAL and out-of-order log. The

@@ -14,18 +14,15 @@ import (
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
-// metaFile keeps what is known of each metric over restarts, in the store's
-// directory: the series of a sender that is gone still have a type, and the
-// virtual classic names of its histograms can be found. It may be lost without
-// harm: senders tell it all again.
+// metaFile persists metric metadata in the store's directory. After a restart, a
+// departed sender's series keep their types and classic histogram names. Losing the
+// file is harmless, because senders repeat the metadata.
 const metaFile = "metadata.json"
 
-// maxMetaBytes bounds what is read of a metaFile: more than the names, with
-// their help, can make.
+// maxMetaBytes limits the size of a metaFile. No valid file reaches it.
 const maxMetaBytes = 256 << 20
 
-// load reads the file in dir; what cannot be read is an error, and nothing is
-// known then.
+// load reads the file in dir. After an error, no metadata is loaded.
 func (m *metaStore) load(dir string) error {
 	f, err := os.Open(filepath.Join(dir, metaFile))
 	if errors.Is(err, fs.ErrNotExist) {

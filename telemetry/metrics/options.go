@@ -56,34 +56,32 @@ type Options struct {
 	// default), Classic or Both.
 	Histograms string
 
-	// MaxSeries bounds the series in memory, those of the last two to three
-	// hours (default 2,000,000; about 1 KiB each). A point that would create
-	// one more is rejected and counted; known series go on.
+	// MaxSeries limits the series in memory, which cover the last two to three hours
+	// (default 2,000,000; about 1 KiB each). A point that would create one more is
+	// rejected and counted. Existing series are unaffected.
 	MaxSeries int
 	// MaxSeriesPerInstance is the same for one instance (default 50,000).
 	MaxSeriesPerInstance int
-	// MaxSeriesUnmanaged is the same for all senders together that proved no
-	// certificate (default MaxSeries/4). Each may have up to twice what is left of
-	// it, so that some is always left for others. The manager's own series do not
-	// count.
+	// MaxSeriesUnmanaged limits the total series of senders without a certificate
+	// (default MaxSeries/4). Each may hold up to twice the unused remainder, so some
+	// room is always left for others. The manager's own series do not count.
 	MaxSeriesUnmanaged int
 	// MaxExemplars is the size of the ring of exemplars, which is kept in
 	// memory and log (default 100,000; about 200 B each).
 	MaxExemplars int
 
-	// Query bounds what clients may ask through Handler and what any one
-	// query may cost.
+	// Query limits requests through Handler, and the cost of any one query.
 	Query QueryLimits
 
-	// Events is told when a sender reaches a series limit, by Run; nil tells
-	// nobody but the log.
+	// Events receives an event from Run when a sender reaches a series limit. If it is
+	// nil, that is only logged.
 	Events Events
-	// Rules returns what Handler serves as rules and alerts; nil means none.
+	// Rules returns the rules and alerts that Handler serves. It may be nil.
 	Rules func() []*rules.Group
 	// Damaged takes reports of files that were damaged and put aside; nil leaves
 	// them to the log.
 	Damaged damage.Reporter
-	// Log receives what the store does; nil discards it.
+	// Log may be nil.
 	Log *slog.Logger
 	// Metrics receives the store's own counters; nil makes a private set.
 	Metrics *vm.Set
@@ -100,9 +98,8 @@ type QueryLimits struct {
 	// (default 8). A quarter of them is kept for callers that have none running; as
 	// many again of each caller wait up to Timeout, the rest get 503.
 	Concurrency int
-	// MaxSeries is how many series, label names or values one answer of the
-	// series and label calls may hold (default 50,000); what is over is cut
-	// off with a warning in the answer.
+	// MaxSeries limits the series, label names or values in one response of the series
+	// and label calls (default 50,000). A longer response is truncated, with a warning.
 	MaxSeries int
 }
 

@@ -60,7 +60,7 @@ func (s *Store) repairFolders() error {
 		if err := damage.Keep(dir, aside); err != nil {
 			return err
 		}
-		lost := "nothing is missing, for what it said could be made anew"
+		lost := "nothing is missing, because its contents could be rebuilt"
 		if err := errors.Join(repairFiles(dir), checkBlock(dir)); err != nil {
 			if damage.Environmental(err) {
 				return fmt.Errorf("mend the block %s: %w", dir, err)

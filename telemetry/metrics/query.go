@@ -40,10 +40,9 @@ func newEngine(o Options, p parser.Parser, reg prometheus.Registerer, log *slog.
 // served from native series. It is safe for concurrent use.
 func (s *Store) Queryable() storage.SampleAndChunkQueryable { return s.queryable() }
 
-// Query evaluates expr at one moment and returns its vector; a scalar comes
-// back as a vector of one without labels. The caller owns the result. It is
-// for the manager's own questions: it takes no place among those of clients
-// that Handler counts, but the engine's limits hold.
+// Query evaluates expr at one moment and returns its vector. A scalar becomes one
+// sample without labels. The caller owns the result. It is for the manager's own
+// queries: it uses none of Handler's slots, but the engine's limits apply.
 func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
 	q, err := s.view().Engine.NewInstantQuery(ctx, s.queryable(), nil, expr, at)
 	if err != nil {

@@ -45,7 +45,7 @@ type heldHistogram struct {
 // in order up to an hour behind the newest, which may be MaxAhead in the future.
 const recent = 30 * time.Minute
 
-// maxFree bounds what a writer keeps for the next batch.
+// maxFree limits the histograms that a writer keeps for the next batch.
 const maxFree = 4096
 
 // begin prepares r for a batch. This process has seen all samples after known.
@@ -76,9 +76,9 @@ func (r *recycler) hold(p *point, t int64, h, zero *smallHistogram) {
 	}
 }
 
-// settle frees the histograms that the batch has superseded. Call it after the
+// endBatch frees the histograms that the batch has superseded. Call it after the
 // commit, before unlocking the resource.
-func (r *recycler) settle(committed bool) {
+func (r *recycler) endBatch(committed bool) {
 	for i, x := range r.held {
 		// If the series became shared meanwhile, the sample may be out of order.
 		if committed && !x.p.series.shared.Load() {

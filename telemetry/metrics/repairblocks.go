@@ -29,7 +29,7 @@ const inspectEvery = 24 * time.Hour
 
 // repairer tracks the blocks that queries could not read.
 type repairer struct {
-	mu   sync.Mutex      // held while blocks are mended
+	mu   sync.Mutex      // held while blocks are repaired
 	ctx  context.Context // for repairs, which outlive the query that started them
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -147,14 +147,14 @@ func (s *Store) repairSuspects(ctx context.Context) bool {
 	s.repairer.mu.Lock()
 	defer s.repairer.mu.Unlock()
 	suspects := s.repairer.drain()
-	mended := false
+	repaired := false
 	for _, b := range s.db.Blocks() {
 		if err := suspects[b.Meta().ULID.String()]; err != nil {
-			mended = s.repairBlock(ctx, b, err) || mended
+			repaired = s.repairBlock(ctx, b, err) || repaired
 		}
 	}
-	s.reloadBlocks(ctx, mended)
-	return len(suspects) > 0 // somebody else may have mended them meanwhile
+	s.reloadBlocks(ctx, repaired)
+	return len(suspects) > 0 // a concurrent call may have repaired them
 }
 
 // inspectRegularly inspects all blocks now and each day until ctx ends.
@@ -209,11 +209,11 @@ func (s *Store) repairBlock(ctx context.Context, b *tsdb.Block, found error) boo
 	span := fmt.Sprintf("from %s to %s", time.UnixMilli(meta.MinTime).UTC().Format(time.DateTime), time.UnixMilli(meta.MaxTime).UTC().Format(time.DateTime))
 	lost := fmt.Sprintf("%d chunks of up to 120 samples and %d whole series are missing from queries %s", v.chunks, v.series, span)
 	if v.chunks+v.series == 0 {
-		lost = "nothing is missing, for what was damaged could be made anew"
+		lost = "nothing is missing, because the damaged part could be rebuilt"
 	}
 	if err != nil || made == 0 {
 		if damage.Environmental(err) || ctx.Err() != nil {
-			s.log.Error("a damaged block of metrics could not be mended, and queries over its time fail", "block", meta.ULID, "damage", found, "err", err)
+			s.log.Error("a damaged block of metrics could not be repaired, and queries over its time fail", "block", meta.ULID, "damage", found, "err", err)
 			return false
 		}
 		gone := b.Dir() + ".tmp-for-deletion" // which the TSDB removes at its next start
@@ -235,7 +235,7 @@ func (s *Store) reloadBlocks(ctx context.Context, changed bool) {
 	// This is the most harmless call that reloads. It only writes late samples to a
 	// block a little earlier.
 	if err := s.db.CompactOOOHead(ctx); err != nil {
-		s.log.Warn("the mended blocks of metrics are read in a minute", "err", err)
+		s.log.Warn("the repaired blocks of metrics are read in a minute", "err", err)
 	}
 }
 

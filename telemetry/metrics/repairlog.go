@@ -27,25 +27,25 @@ import (
 // records.
 //
 // A torn last record is normal after a kill, and the TSDB truncates it.
-func (s *Store) repairLogs() (mended int, _ error) {
+func (s *Store) repairLogs() (repaired int, _ error) {
 	wal := filepath.Join(s.opts.Dir, "wal")
 	first := 0 // segment after the checkpoint, or of all
 	if dir, n, err := wlog.LastCheckpoint(wal); err == nil {
 		first = n + 1
-		if mended, err = s.repairLog(dir, -1); err != nil {
-			return mended, fmt.Errorf("read the log %s: %w", dir, err)
+		if repaired, err = s.repairLog(dir, -1); err != nil {
+			return repaired, fmt.Errorf("read the log %s: %w", dir, err)
 		}
 	}
 	n, err := s.repairLog(wal, first)
-	if mended += n; err != nil {
-		return mended, fmt.Errorf("read the log %s: %w", wal, err)
+	if repaired += n; err != nil {
+		return repaired, fmt.Errorf("read the log %s: %w", wal, err)
 	}
 	wbl := filepath.Join(s.opts.Dir, "wbl")
 	n, err = s.repairLog(wbl, -1)
-	if mended += n; err != nil {
-		return mended, fmt.Errorf("read the log %s: %w", wbl, err)
+	if repaired += n; err != nil {
+		return repaired, fmt.Errorf("read the log %s: %w", wbl, err)
 	}
-	return mended, nil
+	return repaired, nil
 }
 
 // maxMissing limits the empty files that are created in place of missing ones.
@@ -53,7 +53,7 @@ const maxMissing = 1000
 
 // repairLog repairs one log. Unless first is negative, segments must exist from that
 // number on.
-func (s *Store) repairLog(dir string, first int) (mended int, _ error) {
+func (s *Store) repairLog(dir string, first int) (repaired int, _ error) {
 	segments, err := segmentsIn(dir)
 	if err != nil || len(segments) == 0 && first <= 0 {
 		return 0, err
@@ -66,32 +66,32 @@ func (s *Store) repairLog(dir string, first int) (mended int, _ error) {
 		}
 	}
 	if last-first > len(segments)+maxMissing {
-		return 0, nil // not what the TSDB wrote: it refuses them, and they are put aside
+		return 0, nil // foreign files: the TSDB refuses them, and they are quarantined
 	}
 	for i := first; i <= last; i++ {
 		path := wlog.SegmentName(dir, i)
 		if !slices.Contains(segments, i) {
 			// The TSDB refuses a gap, but accepts an empty segment.
 			if err := os.WriteFile(path, nil, 0o600); err != nil {
-				return mended, err
+				return repaired, err
 			}
 			s.damaged(path, "", "the samples in it, unless blocks have them, are missing from queries", errors.New("the file is gone"))
-			mended++
+			repaired++
 			continue
 		}
 		found, err := readSegment(path, func(byte, []byte) error { return nil })
 		if err != nil {
-			return mended, err
+			return repaired, err
 		}
 		if found.Places == 0 && (!found.Torn || i == last) {
 			continue
 		}
 		if err := s.repairSegment(path); err != nil {
-			return mended, err
+			return repaired, err
 		}
-		mended++
+		repaired++
 	}
-	return mended, nil
+	return repaired, nil
 }
 
 // repairSegment rewrites a segment with its intact records.

@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 )
 
-// unixMillis is a time as the TSDB has it. As an alias it keeps vet from taking
-// the Seek of its iterators for that of io.Seeker.
+// unixMillis is a TSDB timestamp. The alias keeps vet from mistaking the iterators'
+// Seek for io.Seeker's.
 type unixMillis = int64
 
 // scalarSet turns native histogram series into their _count or _sum.

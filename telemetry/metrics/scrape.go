@@ -20,8 +20,8 @@ import (
 // so that the manager's own counters can be queried like everything else. A
 // label that the counter has itself wins over one of lbls.
 //
-// It is not under the limits of senders. Safe for concurrent use, but only the
-// samples of calls with rising times are all kept.
+// Senders' limits do not apply. It is safe for concurrent use, but calls that are out
+// of time order may lose samples.
 func (s *Store) Scrape(ctx context.Context, sets []*vm.Set, lbls labels.Labels, at time.Time) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (s *Store) Scrape(ctx context.Context, sets []*vm.Set, lbls labels.Labels, 
 	}, lbls, at)
 }
 
-// ScrapeFrom is Scrape for what write puts out in Prometheus text form.
+// ScrapeFrom is like Scrape, but stores the Prometheus text that write produces.
 func (s *Store) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labels.Labels, at time.Time) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -48,8 +48,8 @@ func (s *Store) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labe
 	return err
 }
 
-// scrapeText appends each line of a text exposition. A line that cannot be
-// read is skipped and told in the error, with the rest stored.
+// scrapeText appends each line of a text exposition. It skips malformed lines and
+// reports them in the error.
 func (s *Store) scrapeText(ctx context.Context, text []byte, lbls labels.Labels, t int64) (stored int, _ error) {
 	if err := s.space.check(time.Now()); err != nil {
 		return 0, err

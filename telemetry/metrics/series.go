@@ -74,8 +74,8 @@ func (s *Series) appendHistogram(app storage.AppenderV2, t int64, h *histogram.H
 func (s *Series) appendZero(app storage.AppenderV2, t int64, zero, like *histogram.Histogram) error {
 	*zero = histogram.Histogram{
 		CounterResetHint: histogram.CounterReset, // by definition
-		// Equal layout, so that the sample after it fits the same chunk and
-		// the chunk need not be written anew with its buckets.
+		// Use the next sample's layout, so that the TSDB need not rewrite the chunk to
+		// add buckets.
 		Schema:          like.Schema,
 		ZeroThreshold:   like.ZeroThreshold,
 		CustomValues:    like.CustomValues,

@@ -28,7 +28,7 @@ type space struct {
 	log     *slog.Logger
 	refused *vm.Counter
 
-	next atomic.Int64 // when to look again, Unix ms
+	next atomic.Int64 // time of the next check, Unix ms
 	full atomic.Bool
 	torn atomic.Pointer[error] // the write error that may have torn the log
 }

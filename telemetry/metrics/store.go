@@ -2,15 +2,13 @@
 // written from OTLP through a cache that takes a known data point straight to
 // its series reference, and read back by PromQL and the Prometheus HTTP API.
 //
-// The cache is what the package is for. Prometheus spends two thirds of its
-// OTLP ingest on turning attributes into label strings and looking these up;
-// here that happens once for each series, and afterwards a resource costs one
-// map lookup and a point a comparison of the bytes of its attributes (cache.go).
+// Its speed comes from a cache (cache.go). Prometheus spends two thirds of its OTLP
+// ingest on turning attributes into labels and looking them up. Here that happens once
+// per series. Afterwards a resource costs one map lookup, and a point one comparison
+// of bytes.
 //
-// It leaves to others who the sender is (otlp attributes the resources before
-// they come here), what the numbers mean (telemetry/activity makes aggregates
-// and writes them back as roll-ups by Batch), and who may ask (manager). Only
-// manager and telemetry/activity import it.
+// Package otlp identifies senders, telemetry/activity computes aggregates and writes
+// them back through Batch, and manager authorizes queries.
 package metrics
 
 import (
@@ -48,7 +46,7 @@ type Store struct {
 	parser   parser.Parser
 	engine   *promql.Engine
 	ranges   *histsum.Engine    // in front of it
-	asked    promql.QueryEngine // in front of both: what queries go to
+	frontend promql.QueryEngine // the entry point for queries, in front of both
 	wider    *View              // see SetView
 	repairer *repairer
 	cache    *cache
@@ -73,10 +71,10 @@ type Store struct {
 // formatVersion is the format of the store that this version writes and reads.
 const formatVersion = 1
 
-// Open opens or creates the store in o.Dir and replays its log. What is damaged is
-// kept aside under Dir/corrupt and reported, and the rest is read: of a log all
-// whole records, of a block all whole chunks. A store of a newer format is left as
-// it is; the error wraps format.ErrNewer.
+// Open opens or creates the store in o.Dir and replays its log. It reports damaged
+// files, keeps them under Dir/corrupt, and recovers all whole records and chunks. It
+// leaves a store of a newer format unchanged, and returns an error that wraps
+// format.ErrNewer.
 func Open(o Options) (*Store, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -111,16 +109,16 @@ func Open(o Options) (*Store, error) {
 		if moveErr := damage.Move(filepath.Join(o.Dir, metaFile), aside); moveErr != nil {
 			s.log.Warn("damaged metadata of metrics could not be put aside", "err", moveErr)
 		}
-		s.damaged(filepath.Join(o.Dir, metaFile), aside, "the types of metrics are not known until their senders tell them again", err)
+		s.damaged(filepath.Join(o.Dir, metaFile), aside, "metric types are unknown until their senders export again", err)
 	}
 	s.engine = newEngine(o, s.parser, s.reg, s.log)
 	s.ranges = histsum.New(s.engine, s.parser, o.Query.Timeout, o.Query.MaxSamples, keptResults(o))
-	s.asked = repairingEngine{s.ranges, s}
+	s.frontend = repairingEngine{s.ranges, s}
 	s.self.registerGauges(s)
 	return s, nil
 }
 
-// openDB locks the directory and opens the TSDB over what can be read.
+// openDB locks the directory and opens the TSDB on the readable data.
 func (s *Store) openDB() (err error) {
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// View is what queries read: the store itself, or the store and a remote engine.
+// View is the data source for queries: the store, with or without a remote engine.
 type View struct {
 	Engine    promql.QueryEngine
 	Queryable storage.SampleAndChunkQueryable
@@ -22,7 +22,7 @@ type View struct {
 var ErrIncomplete = errors.New("the result is incomplete")
 
 // Local returns the view of this store alone.
-func (s *Store) Local() View { return View{s.asked, s.queryable(), s.exemplarQueryable()} }
+func (s *Store) Local() View { return View{s.frontend, s.queryable(), s.exemplarQueryable()} }
 
 // SetView makes Handler, Query and QueryRange read v. Call it before these and
 // before Run.

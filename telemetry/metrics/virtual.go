@@ -73,9 +73,9 @@ func splitClassic(name string) (base string, p part, ok bool) {
 	return "", 0, false
 }
 
-// asked returns the virtual series that matchers ask for by name, and the
+// matchVirtual returns the virtual series that matchers ask for by name, and the
 // matchers without the name.
-func (m *metaStore) asked(matchers []*labels.Matcher) (virtual []virtualName, rest []*labels.Matcher) {
+func (m *metaStore) matchVirtual(matchers []*labels.Matcher) (virtual []virtualName, rest []*labels.Matcher) {
 	var named []*labels.Matcher
 	for _, mt := range matchers {
 		if mt.Name == nameLabel {
@@ -134,7 +134,7 @@ type virtualName struct {
 
 // Select returns the stored series that match and the virtual ones.
 func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	asked, rest := q.q.meta.asked(matchers)
+	asked, rest := q.q.meta.matchVirtual(matchers)
 	if len(asked) == 0 {
 		return q.Querier.Select(ctx, sorted, hints, matchers...)
 	}
@@ -210,7 +210,7 @@ func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.L
 		}
 		return mergeNames(values, more, hints), warnings, nil
 	}
-	asked, rest := q.q.meta.asked(matchers)
+	asked, rest := q.q.meta.matchVirtual(matchers)
 	if name == leLabel && len(asked) == 0 && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == nameLabel && !m.Matches(noName) }) {
 		more, err = q.allBounds(ctx, rest)
 		return mergeNames(values, more, hints), warnings, err
@@ -259,7 +259,7 @@ func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, mat
 	if err != nil {
 		return nil, warnings, err
 	}
-	asked, rest := q.q.meta.asked(matchers)
+	asked, rest := q.q.meta.matchVirtual(matchers)
 	var more []string
 	if len(matchers) == 0 && len(q.q.meta.histograms()) > 0 {
 		more = append(more, leLabel)

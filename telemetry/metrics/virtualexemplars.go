@@ -51,7 +51,7 @@ func (q exemplarQuerier) Select(start, end int64, matchers ...[]*labels.Matcher)
 	}
 	var errs []error
 	for _, ms := range matchers {
-		asked, rest := q.meta.asked(ms)
+		asked, rest := q.meta.matchVirtual(ms)
 		for _, v := range asked {
 			if v.part != partBucket {
 				continue
@@ -114,7 +114,7 @@ type boundsOver []struct {
 	bounds []float64
 }
 
-// bounds reads those of a native series while it got these exemplars, and until
+// bounds reads a native series' bucket bounds, from the first of these exemplars to
 // the export after the last.
 func (q exemplarQuerier) bounds(r exemplar.QueryResult, base string) (over boundsOver, err error) {
 	from, to := r.Exemplars[0].Ts, r.Exemplars[len(r.Exemplars)-1].Ts
@@ -167,7 +167,7 @@ func (q exemplarQuerier) bounds(r exemplar.QueryResult, base string) (over bound
 // +Inf.
 func boundsOf(h *histogram.FloatHistogram, steps []leStep) []float64 {
 	if h.UsesCustomBuckets() {
-		return h.CustomValues // which nobody changes
+		return h.CustomValues // immutable
 	}
 	bounds := make([]float64, 0, len(steps))
 	for _, s := range steps {
@@ -178,8 +178,8 @@ func boundsOf(h *histogram.FloatHistogram, steps []leStep) []float64 {
 	return bounds
 }
 
-// bound returns the upper bound of the bucket that an exemplar was counted in:
-// that of the first sample from then on, mostly.
+// bound returns the upper bound of an exemplar's bucket, usually from the first sample
+// at or after it.
 func (o boundsOver) bound(e exemplar.Exemplar) float64 {
 	if len(o) == 0 {
 		return math.Inf(1)

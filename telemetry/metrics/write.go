@@ -19,10 +19,10 @@ import (
 // WriteMetrics stores a batch of OTLP metrics. Its resources must be
 // attributed: service.instance.id and the binnacle.* attributes are believed.
 //
-// Data points that cannot be stored (too old, over a limit, malformed) are
-// counted in rejected and told in message, for a partial success; the rest is
-// stored together, readable and in the log when WriteMetrics returns. An error
-// means that nothing is stored; an *Unavailable among them may be tried again.
+// Points that are too old, over a limit or malformed are counted in rejected and
+// explained in message, for a partial success. The rest are readable and in the log
+// when WriteMetrics returns. After an error nothing is stored; an *Unavailable error
+// may be retried.
 //
 // WriteMetrics does not change md and keeps nothing of it. It is safe for
 // concurrent use; batches of one resource wait for each other.
@@ -48,7 +48,7 @@ func (s *Store) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Me
 		w.unlockResource()
 	}
 	err = w.commit()
-	w.buckets.recycler.settle(err == nil)
+	w.buckets.recycler.endBatch(err == nil)
 	if err != nil {
 		return 0, "", err
 	}
@@ -103,7 +103,7 @@ func (w *writer) release() {
 		_ = w.app.Rollback()
 	}
 	clear(w.exs)
-	w.buckets.recycler.settle(false)
+	w.buckets.recycler.endBatch(false)
 	*w = writer{resKey: w.resKey[:0], labels: w.labels, buckets: w.buckets, expo: w.expo, explicit: explicit{counts: w.explicit.counts}, exs: w.exs[:0], room: w.room}
 	w.labels.truncated = 0
 	clear(w.labels.list)

@@ -34,7 +34,7 @@ func (f *family) zeroAt(s *Series, start uint64, t int64) (int64, bool) {
 	return st, t-st < maxZeroAge
 }
 
-// maxZeroAge is how far back (ms) a zero sample may lie: half of what the TSDB
-// keeps open in memory. Older ones it would take for late samples, or, in an
-// empty store, for the beginning of all its blocks.
+// maxZeroAge is the greatest age of a zero sample in ms: half of the TSDB's head
+// window. An older one would count as out of order, or set the start of all blocks in
+// an empty store.
 const maxZeroAge = 3_600_000

@@ -161,7 +161,7 @@ func (g *graph) number(service string) uint32 {
 func (g *graph) dependencies() []Dependency {
 	type pair struct{ parent, child uint32 }
 	counts := map[pair]uint64{}
-	counted := map[spanRef]bool{} // client spans whose call a child stands for
+	counted := map[spanRef]bool{} // client spans whose call was counted through a child
 	behind := map[uint32]uint32{} // the service that answers at an address
 	for ref, c := range g.calls {
 		if p, ok := g.service[c.parent]; ok && p != c.child {

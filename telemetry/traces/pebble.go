@@ -71,6 +71,6 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 // panics, which Store.commit survives.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	msg := fmt.Sprintf(format, args...)
-	l.log.Error("pebble cannot go on", "message", msg)
+	l.log.Error("fatal error in pebble", "message", msg)
 	panic(msg)
 }

@@ -54,7 +54,7 @@ func (s *Store) repairTables() (healed int) {
 	defer s.life.Unlock()
 	s.sealers.Wait()
 	if err := s.closeDB(); err != nil {
-		s.log.Warn("the trace store did not close well before it is mended", "err", err)
+		s.log.Warn("the trace store did not close well before it is repaired", "err", err)
 	}
 	for path, info := range files {
 		aside, err := s.quarantine(path)
@@ -77,7 +77,7 @@ func (s *Store) repairTables() (healed int) {
 			s.setDB(db)
 			return healed
 		}
-		s.log.Error("the trace store does not open after it was mended, will try again", "err", err)
+		s.log.Error("the trace store does not open after it was repaired, will try again", "err", err)
 		select {
 		case <-s.closing:
 			return healed

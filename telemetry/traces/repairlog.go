@@ -18,7 +18,7 @@ import (
 // repairLogs rewrites each damaged log with its intact records, because Pebble
 // refuses to open one. A log that ends within a record counts as damaged only if
 // torn is true.
-func (s *Store) repairLogs(torn bool) (mended int, _ error) {
+func (s *Store) repairLogs(torn bool) (repaired int, _ error) {
 	names, err := s.o.fs.List(s.o.Dir)
 	if err != nil {
 		return 0, err
@@ -31,23 +31,23 @@ func (s *Store) repairLogs(torn bool) (mended int, _ error) {
 		path := filepath.Join(s.o.Dir, name)
 		found, err := readLog(s.o.fs, path, number, func([]byte) error { return nil })
 		if err != nil {
-			return mended, err
+			return repaired, err
 		}
 		if found.Places == 0 && (!torn || !found.Torn) {
 			continue
 		}
 		aside, err := s.quarantine(path)
 		if err != nil {
-			return mended, err
+			return repaired, err
 		}
 		kept, err := s.repairLog(path, number)
 		if err != nil {
-			return mended, fmt.Errorf("write %s anew: %w", path, err)
+			return repaired, fmt.Errorf("rewrite %s: %w", path, err)
 		}
-		mended++
+		repaired++
 		s.reportDamage(path, aside, fmt.Sprintf("the spans of the damaged records are missing from queries, %d records are whole", kept), errors.New("checksums are wrong"))
 	}
-	return mended, nil
+	return repaired, nil
 }
 
 func (s *Store) repairLog(path string, number uint32) (kept int, err error) {

@@ -113,7 +113,7 @@ func (s *Store) repairTable(path string) (kept int, err error) {
 		err = copyDeletions(s.o.fs, path, o, w)
 	}
 	if err := errors.Join(err, w.Close()); err != nil {
-		return 0, errors.Join(fmt.Errorf("write %s anew: %w", path, err), s.o.fs.Remove(tmp))
+		return 0, errors.Join(fmt.Errorf("rewrite %s: %w", path, err), s.o.fs.Remove(tmp))
 	}
 	return kept, s.o.fs.Rename(tmp, path)
 }

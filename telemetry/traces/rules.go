@@ -93,7 +93,7 @@ func parseRule(line string) (r Rule, err error) {
 		}
 		if share, ok := strings.CutPrefix(word, "keep="); ok {
 			if kept {
-				return r, errors.New("keep= stands there twice")
+				return r, errors.New("keep= is given twice")
 			}
 			kept = true
 			if r.Share, err = parseShare(share); err != nil {
@@ -127,7 +127,7 @@ var conditionForm = regexp.MustCompile(`^([A-Za-z0-9_.@/-]+)(!=|>=|<=|=|>|<)(.*)
 func parseCondition(word string) (condition, error) {
 	m := conditionForm.FindStringSubmatch(word)
 	if m == nil {
-		return nil, fmt.Errorf("%q is no condition: want KEY=VALUE, KEY!=VALUE or duration>=TIME", word)
+		return nil, fmt.Errorf("%q is not a condition: want KEY=VALUE, KEY!=VALUE or duration>=TIME", word)
 	}
 	key, op, value := m[1], m[2], m[3]
 	if strings.HasPrefix(value, `"`) {

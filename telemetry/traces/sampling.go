@@ -152,7 +152,7 @@ func (s *Store) decide() error {
 	small, err := s.commit(out, ready)
 	if err != nil {
 		s.meters.failed.Inc()
-		return fmt.Errorf("write what sampling keeps of %d blocks: %w", len(ready), err)
+		return fmt.Errorf("write the sampled spans of %d blocks: %w", len(ready), err)
 	}
 	s.mu.Lock()
 	s.undecided = slices.DeleteFunc(s.undecided, func(u *undecided) bool {

@@ -107,7 +107,7 @@ func TestParseRulesErrors(t *testing.T) {
 	f("a: duration>=3 keep=5%", "500ms")
 	f("a: status=bad keep=5%", "5xx")
 	f("a: status=6xx keep=5%", "5xx")
-	f("a: nonsense keep=5%", "no condition")
+	f("a: nonsense keep=5%", "not a condition")
 	f(`a: service="x keep=5%`, "quotes")
 	f(strings.Repeat("a: keep=1%;", 2), "already")
 	var many []string

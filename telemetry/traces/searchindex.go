@@ -16,7 +16,7 @@ type reverseCursor struct {
 	it     *pebble.Iterator
 	prefix []byte
 	begun  bool
-	ok     bool // it stands at a key
+	ok     bool // the iterator is positioned at a key
 }
 
 func newReverseCursor(db *pebble.DB, prefix []byte) (*reverseCursor, error) {

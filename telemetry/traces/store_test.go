@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +20,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
@@ -398,16 +398,10 @@ func TestDiskFullInTheMiddle(t *testing.T) {
 	full.Store(true)
 	flushed := make(chan error)
 	go func() { flushed <- s.flush() }()
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	testkit.WaitFor(t, "ErrReadOnly on a full disk", func() bool {
 		_, _, err := writeTo(t.Context(), s, makeTraces(spec{trace: 3, id: 1}))
-		if errors.Is(err, ErrReadOnly) {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("full disk: got %v; want ErrReadOnly", err)
-		}
-		runtime.Gosched()
-	}
+		return errors.Is(err, ErrReadOnly)
+	})
 	for id := byte(1); id <= 2; id++ {
 		if _, err := s.Trace(t.Context(), traceID(id)); err != nil {
 			t.Errorf("trace %d on a full disk: %v", id, err)

@@ -2,10 +2,9 @@
 // one importer, package metrics, which calls are let through and how many at
 // once.
 //
-// It is a package of its own for the compiler's sake: the API builds an OpenAPI
-// document with a library of generic types, some 11,000 instantiated functions,
-// which every package from whose types the API's can be reached compiles anew.
-// No type of this package leads to the API's.
+// It is a separate package to keep builds fast. The API's OpenAPI library instantiates
+// about 11,000 generic functions, which are recompiled in every package whose types
+// refer to the API's. No type of this package does.
 package promapi
 
 import (
@@ -37,7 +36,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Options say what the API reads.
+// Options holds the API's data sources.
 type Options struct {
 	Engine    promql.QueryEngine
 	Parser    parser.Parser
@@ -83,7 +82,7 @@ func newAPI(o Options) *v1.API {
 		func() (v1.RuntimeInfo, error) { return runtimeInfo(o) },
 		buildInfo(),
 		nil, nil, // notifications
-		o.Registry, prometheus.NewRegistry(), // what remote read registers would clash with a second Handler's
+		o.Registry, prometheus.NewRegistry(), // remote read's metrics would clash with a second Handler's
 		nil,
 		false, nil, // remote write
 		false, false, false, // OTLP

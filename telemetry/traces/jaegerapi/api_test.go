@@ -5,13 +5,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // The calls that clients make are tested in package traces, over its store.
@@ -104,12 +105,7 @@ func TestQueryPlaces(t *testing.T) {
 		go func() { answers <- ask().Code }()
 	}
 	<-held
-	for deadline := time.Now().Add(5 * time.Second); len(a.slots.all) < 2; {
-		if time.Now().After(deadline) {
-			t.Fatal("the second call does not wait")
-		}
-		runtime.Gosched()
-	}
+	testkit.WaitFor(t, "the second call to queue", func() bool { return len(a.slots.all) >= 2 })
 	if w := ask(); w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
 		t.Errorf("a third call: %d; want 503 with Retry-After", w.Code)
 	}

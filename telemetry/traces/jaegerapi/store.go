@@ -28,7 +28,7 @@ type Store interface {
 // ErrTooMuch says that a query asks for more than the store reads for one.
 var ErrTooMuch = errors.New("ask for less time or name the service")
 
-// Answer is what a store found.
+// Answer is the result of a query.
 type Answer struct {
 	Traces []ptrace.Traces
 	// Warnings say what the answer leaves out, and what to ask for instead.

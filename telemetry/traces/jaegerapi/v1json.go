@@ -118,7 +118,7 @@ func toProcess(r pcommon.Resource) Process {
 	return p
 }
 
-// serviceName is what Jaeger calls the process of a resource.
+// serviceName returns Jaeger's service name for a resource.
 func serviceName(r pcommon.Resource) string {
 	if v, ok := r.Attributes().Get("service.name"); ok {
 		return v.AsString()

@@ -19,10 +19,10 @@ type decoder struct {
 	chunks    []bool // which string frames are loaded
 	have      [numCols]bool
 	borrowed  []*[]byte // buffers of columns, see release
-	row       int       // where it stands
+	row       int       // the current row
 	trace     int       // index of the current trace
 	prevStart uint64    // start of the trace before
-	b         *Block    // what was decoded
+	b         *Block    // the decoded block
 	// grouped is true while resources and scopes are being read.
 	grouped bool
 }

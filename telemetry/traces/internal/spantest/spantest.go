@@ -24,8 +24,8 @@ var Base = time.Date(2026, 11, 1, 12, 0, 0, 0, time.UTC)
 // TraceID returns a short trace ID.
 func TraceID(b byte) pcommon.TraceID { return pcommon.TraceID{15: b} }
 
-// OnWire gives f the spans of td as they come off the wire. Their bytes and what
-// was read of them are overwritten afterwards, as those of a request are.
+// OnWire calls f with the spans of td as package wire reads them. It overwrites their
+// memory afterwards, like the receiver.
 func OnWire(td ptrace.Traces, f func(*wire.Traces)) {
 	body, err := ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
 	if err != nil {
@@ -255,8 +255,8 @@ func NewLoad(r *rand.Rand, requests int) *Load {
 	return l
 }
 
-// Next reads a request and gives its traces ids of their own. What it returns is
-// valid until the next.
+// Next reads a request and gives its traces new IDs. The result is valid until the
+// next call.
 func (l *Load) Next(r *rand.Rand) *wire.Traces {
 	if err := l.t.Read(l.bodies[l.n%len(l.bodies)], wire.Limits{Elements: 1 << 20, Attributes: 128, Events: 100, Depth: 10}); err != nil {
 		panic(err)

@@ -17,13 +17,12 @@ type givenLease struct {
 	at      time.Time
 }
 
-// Lease returns a fresh lease for a node when one is due. held is when the
-// lease that the node holds ends, zero when it holds none. One is due to a node
-// that holds none, that gains a tenth of a lease's life, or whose lease was
-// given under another license. A lease ends no sooner than the one that this
-// manager gave before it. info is what the node holds afterwards; token is
-// empty and due false when there is nothing to send, also when the license
-// gives no leases any more.
+// Lease returns a new lease for a node if one is due. held is the end of the node's
+// current lease, or zero without one. A lease is due if the node has none, would gain
+// a tenth of a lease's life, or got its lease under another license. It never ends
+// before the last one that this manager issued. info describes the node's lease
+// afterwards. If none is due, or the license grants no more, token is empty and due is
+// false.
 func (k *Keeper) Lease(id binnacle.NodeID, keyFP string, held, now time.Time) (token string, info api.LeaseInfo, due bool, err error) {
 	f := k.current.Load()
 	given, known := k.givenTo(id)
@@ -113,7 +112,7 @@ func (k *Keeper) dueIn(f *inForce, given givenLease, known bool, held, now time.
 	return max(renewAt(held, life).Sub(now), time.Millisecond)
 }
 
-// Forget drops what is known of a node's lease.
+// Forget drops the record of a node's lease.
 func (k *Keeper) Forget(id binnacle.NodeID) {
 	k.givenMu.Lock()
 	defer k.givenMu.Unlock()
