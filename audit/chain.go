@@ -113,7 +113,7 @@ func (c *checker) fail(format string, args ...any) bool {
 	return false
 }
 
-// add takes the next line and reports whether the chain holds so far.
+// add checks the next line and reports whether the chain is still intact.
 func (c *checker) add(line []byte) bool {
 	r, err := open(line)
 	v := &c.verdict

@@ -102,8 +102,7 @@ func (l *Log) Export(w io.Writer) error {
 	return nil
 }
 
-// Verify checks the chain of all records, and that it holds those that are known
-// to have been written.
+// Verify checks the whole chain, and that no record known to be written is missing.
 func (l *Log) Verify() (api.AuditVerdict, error) {
 	head := l.Head()
 	r, w := io.Pipe()

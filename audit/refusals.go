@@ -12,8 +12,8 @@ import (
 const (
 	// refusalWindow is how long further refusals of one kind are only counted.
 	refusalWindow = time.Minute
-	// maxRefusals bounds the kinds within a window. All others are counted
-	// together, so that a stranger who asks in many ways cannot fill the log.
+	// maxRefusals limits the kinds of refusals within a window. All others are counted
+	// together, so that varied requests cannot fill the log.
 	maxRefusals = 20
 )
 

@@ -53,8 +53,8 @@ func (l *Log) loadFrom(ctx context.Context, first uint64) error {
 	return nil
 }
 
-// applyLocked takes one stored change. An event that does not decode is skipped with
-// a warning: a log must not keep a manager from starting.
+// applyLocked applies one stored change. It skips a malformed event with a warning,
+// because the log must not keep a manager from starting.
 func (l *Log) applyLocked(c state.Change) {
 	id, err := strconv.ParseUint(strings.TrimPrefix(c.Key, prefix), 10, 64)
 	switch {

@@ -126,8 +126,8 @@ var kindRE = regexp.MustCompile(`^[a-z][a-z0-9]*(\.[a-z][a-z0-9_]*)+$`)
 // in (those that are set stay). When it returns nil the event is durable, shown by
 // List and on its way to the subscribers.
 //
-// Appends that come together are stored together, so that a storm of events
-// costs a few writes. When ctx ends first, the event may be stored nevertheless.
+// Concurrent appends share one write. If ctx ends first, the event may still be
+// stored.
 func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 	if !kindRE.MatchString(e.Kind) {
 		return e, fmt.Errorf("append event: kind %q is not of the form subject.what", e.Kind)

@@ -46,9 +46,9 @@ func (k *Keeper) License() api.License {
 	return out
 }
 
-// Admit says whether one more node may join when held seats are taken: nil, or
-// an *api.Problem of status 403 with api.SeatsMessage. Without a license that
-// gives leases no node may.
+// Admit returns nil if another node may join while held seats are in use. Otherwise it
+// returns an *api.Problem with status 403 and api.SeatsMessage. No node may join
+// unless the license grants leases.
 func (k *Keeper) Admit(held int) error {
 	l := k.current.Load().license
 	if l.gives(time.Now()) && (l.Seats == 0 || held < l.Seats) {
@@ -57,8 +57,8 @@ func (k *Keeper) Admit(held int) error {
 	return &api.Problem{Title: "No seat is free", Status: http.StatusForbidden, Detail: api.SeatsMessage}
 }
 
-// Seats returns how many nodes may be members: 0 is unlimited, and -1 says that
-// there is no license that gives leases.
+// Seats returns the limit on members. It is 0 for no limit, and -1 if no license
+// grants leases.
 func (k *Keeper) Seats() int {
 	l := k.current.Load().license
 	if !l.gives(time.Now()) {

@@ -37,8 +37,8 @@ type wrongLicense struct {
 func (w *wrongLicense) Error() string { return w.err.Error() }
 func (w *wrongLicense) Unwrap() error { return w.err }
 
-// install stores token durably, then puts it in force. fileHash names the content of
-// the license file that it comes from or comes after. The caller holds mu.
+// install stores token durably, then puts it in force. fileHash is the hash of the
+// license file at this time. The caller holds mu.
 func (k *Keeper) install(ctx context.Context, token, actor, fileHash string) error {
 	l, err := ParseLicense(token, k.trusted(), k.o.ClusterFingerprint, time.Now())
 	if err != nil {

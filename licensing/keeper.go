@@ -175,7 +175,7 @@ func (k *Keeper) trusted() []IssuerPublicKey {
 	return k.local
 }
 
-// recordEvent appends an event; one that cannot be kept is logged.
+// recordEvent appends an event, and logs any failure.
 func (k *Keeper) recordEvent(ctx context.Context, kind, actor, message string) {
 	if k.o.Events == nil {
 		return

@@ -63,9 +63,8 @@ func issueLease(key ed25519.PrivateKey, l Lease) (string, error) {
 	return token, nil
 }
 
-// VerifyLease checks a lease on the node's side: that the cluster's key signed
-// it, for this cluster, this node and this key of it. It does not ask a clock:
-// how much of a lease is left is counted by a Tenure.
+// VerifyLease checks that the cluster's key signed a lease for this cluster, node and
+// node key. It ignores the time; a Tenure tracks the lease's remaining life.
 func VerifyLease(token string, clusterKey ed25519.PublicKey, cluster binnacle.ClusterID, id binnacle.NodeID, keyFP string) (Lease, error) {
 	var c leaseClaims
 	err := open(token, typLease, &c, func(string) (ed25519.PublicKey, error) {
@@ -99,5 +98,5 @@ func VerifyLease(token string, clusterKey ed25519.PublicKey, cluster binnacle.Cl
 	}, nil
 }
 
-// IsExpired reports whether err says that a token was good and has ended.
+// IsExpired reports whether err is about an otherwise valid token that has expired.
 func IsExpired(err error) bool { return errors.Is(err, ErrExpired) }

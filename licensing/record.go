@@ -24,8 +24,8 @@ type record struct {
 	Token     string    `json:"token"`
 	Installed time.Time `json:"installed"`
 	Actor     string    `json:"actor"`
-	// FileHash is the SHA-256 of the license file's content that it came from or
-	// came after: a file that did not change since does not replace it.
+	// FileHash is the SHA-256 of the license file when this license was installed. The
+	// file replaces the license only after it changes.
 	FileHash string `json:"file_hash,omitempty"`
 	// LastNotice is the last expiry notice that was recorded.
 	LastNotice int `json:"told"`

@@ -11,7 +11,8 @@ import (
 type Scenario struct {
 	// ExpireIn lets the license expire that long from now.
 	ExpireIn *time.Duration
-	// ManagerGone takes all managers away from now on, for that long.
+	// ManagerGone simulates an outage of all managers that starts now and lasts this
+	// long.
 	ManagerGone *time.Duration
 }
 

@@ -43,7 +43,7 @@ type Clocks struct {
 type Tenure struct {
 	// Lease is the id of the lease that it counts for.
 	Lease string `json:"lease"`
-	// Run is the time that has passed since the lease was taken.
+	// Run is the time that has passed since the node accepted the lease.
 	Run time.Duration `json:"run_ns"`
 	// Doubt is time that the wall clock alone says has passed.
 	Doubt time.Duration `json:"doubt_ns,omitempty"`
@@ -54,7 +54,7 @@ type Tenure struct {
 	Fell bool `json:"fell,omitempty"`
 }
 
-// Begin returns the tenure of a lease that is taken at c.
+// Begin returns the tenure of a lease that is accepted at c.
 func Begin(l Lease, c Clocks, fell bool) Tenure {
 	return Tenure{Lease: l.ID, High: c.Wall, Seen: c, Fell: fell}
 }
@@ -87,9 +87,8 @@ func passed(seen Clocks, high time.Time, c Clocks) (proved, claimed time.Duratio
 	return proved, gap - proved
 }
 
-// Confirm checks the tenure against the manager's time, taken from an authenticated
-// answer. It turns doubt into time that has passed, and never more: a manager's clock
-// alone ends no lease either.
+// Confirm checks the tenure against the manager's time from an authenticated response.
+// It counts at most Doubt as elapsed, so a manager's clock alone cannot end a lease.
 func (t Tenure) Confirm(l Lease, manager time.Time) Tenure {
 	if manager.IsZero() || t.Doubt == 0 {
 		return t
@@ -195,10 +194,10 @@ var (
 // manager do not run alike, and ends are whole seconds.
 const shorterBy = time.Minute
 
-// Supersedes says whether an offered lease, verified, replaces the one that a
-// node holds with the given standing: nil, or why not. epoch is the newest that
-// the node knows. A held lease is honored in later epochs, but no lease of an
-// earlier epoch is taken any more: it comes from a manager that is behind.
+// Supersedes returns nil if a verified offer replaces the node's current lease, and
+// the reason otherwise. epoch is the newest that the node knows. A current lease stays
+// valid in later epochs. An offer from an earlier epoch is refused, because its
+// manager is out of date.
 func (l Lease) Supersedes(held Standing, epoch uint64) error {
 	if l.Epoch < epoch {
 		return fmt.Errorf("the lease is not taken: %w: %d, and the cluster is at %d", ErrOldEpoch, l.Epoch, epoch)

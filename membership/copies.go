@@ -25,8 +25,7 @@ type overtaken struct {
 	at       time.Time
 }
 
-// detectCopy compares a poll that begins with those that are held, and with
-// those that were overtaken.
+// detectCopy compares a new poll with the node's held and overtaken polls.
 func (n *node) detectCopy(p *heldPoll, now time.Time) {
 	if p.conn.Port() == 0 {
 		return
@@ -51,7 +50,7 @@ func (n *node) detectCopy(p *heldPoll, now time.Time) {
 		}
 		n.overtaken = append(n.overtaken, overtaken{held.conn, p.conn, now})
 		if !n.isCopied(now) {
-			held.ask() // the answer comes within a second, and not with the end of the wait
+			held.ask() // the node then polls again within a second
 		}
 	}
 }

@@ -103,8 +103,7 @@ func ListenDNS(addr string, o DNSOptions) (*DNS, error) {
 // Addr returns the address that is listened on.
 func (d *DNS) Addr() string { return d.tcp.Addr().String() }
 
-// Close closes the sockets. It is for a DNS that never ran; Run closes them
-// itself.
+// Close closes the sockets. It is needed only if Run was never called.
 func (d *DNS) Close() error {
 	return errors.Join(ignoreClosed(d.udp.Close()), ignoreClosed(d.tcp.Close()))
 }

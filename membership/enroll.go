@@ -25,9 +25,8 @@ import (
 // come from another manager or from concurrent use of a token.
 const maxConflicts = 20
 
-// Enroll makes a node a member, or gives a member that holds the same key its
-// id again, and issues its certificate. The membership is durable when Enroll
-// returns. peer is where the request came from.
+// Enroll registers a node and issues its certificate. A member with the same key keeps
+// its ID. The membership is durable when Enroll returns. peer is the request's source.
 //
 // Refusals are *api.Problem: 400 for a malformed request, 401 for the token,
 // 403 for a revoked key, another group than the token's, or a full cluster, 429
@@ -130,9 +129,9 @@ func (r *Registry) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed
 	if err != nil {
 		return Record{}, err
 	}
-	// A node that asks again with the same key lost the answer to its first
-	// request, perhaps: that is no further use. A move to another group is one: it
-	// opens the configuration of that group.
+	// A repeat with the same key may follow a lost response, so it is not another use
+	// of the token. A move to another group is, because it reveals that group's
+	// configuration.
 	uses := !known || group != old.Group
 	if uses {
 		if err := u.allowsUse(); err != nil {

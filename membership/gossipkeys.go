@@ -24,7 +24,7 @@ type ring struct {
 	Keys []api.GossipKey `json:"keys"`
 	// Old is the ID of the key being retired, if any.
 	Old string `json:"old,omitempty"`
-	// Again asks for another change when this one is done.
+	// Again requests another rotation after this one.
 	Again bool `json:"again,omitempty"`
 }
 
@@ -37,10 +37,9 @@ func (r ring) rotate(next api.GossipKey) ring {
 	return ring{Keys: []api.GossipKey{r.Keys[0], next}, Old: r.Keys[0].ID}
 }
 
-// advance takes the next step of a change once all members confirmed the last
-// one: use the new key, then remove the old. reports are the keyrings that
-// polling members say they have, as gossip.KeyID names them. next is for the
-// change after this one, if one is wanted.
+// advance moves a rotation on once all members have confirmed the last step: first use
+// the new key, then remove the old. reports holds the keyrings of polling members, as
+// gossip.KeyID values. next is the key for a further rotation, if one was requested.
 func (r ring) advance(reports []string, next api.GossipKey) (ring, bool) {
 	now := gossip.KeyID(r.Keys)
 	if r.Old == "" || slices.ContainsFunc(reports, func(s string) bool { return s != now }) {

@@ -8,9 +8,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// lingering is the period after a node leaves in which its polls do not revive it. Its
-// last poll may be answered and repeated while it shuts down. One that was started
-// again so soon says so with its first status.
+// lingering is the period after a node leaves in which its polls do not revive it,
+// because it may repeat its last poll while it shuts down. A node that restarts this
+// soon is revived by its first status.
 const lingering = 10 * time.Second
 
 // heldPoll is a poll from its begin to its end.
@@ -45,9 +45,9 @@ func (r *Registry) Polling(id binnacle.NodeID, peer netip.Addr, doubt func()) (e
 // says whether the poll's connection broke. A killed node breaks it, and so does a path
 // that closes idle connections.
 //
-// doubt, if not nil, is called when the manager wants proof that the node is
-// still there, once. It must not block or call back: the caller then answers at
-// once, which proves nothing, and a living node asks again and proves it.
+// doubt, if not nil, is called once when the manager needs proof that the node is
+// alive. It must not block or call back. The caller then ends the poll, and a live
+// node proves itself by polling again.
 func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt func()) (end func(broken bool)) {
 	now := time.Now()
 	var of *node
@@ -124,9 +124,9 @@ const (
 	pathAgain = time.Hour
 )
 
-// Ended records the end of a poll and how long it was held. One that breaks proves
-// nothing: the node or a proxy may have been restarted. Two that break at the same age
-// are the work of a time-out.
+// Ended records the end of a poll and how long it was held. One broken poll may be due
+// to a restart of the node or a proxy. Two that break at the same age indicate a
+// timeout.
 func (p *Path) Ended(held time.Duration, broken bool, now time.Time) {
 	switch {
 	case broken && p.broke > 0 && (held-p.broke).Abs() <= max(p.broke/10, time.Second/2):

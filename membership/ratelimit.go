@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// failuresPerPeer attempts to enroll may fail in a row from one address,
-	// and one more each failureEvery. A secret has 256 bits and cannot be
-	// guessed; this is for noise, and for the log.
+	// An address may fail to enroll failuresPerPeer times in a row, and then once per
+	// failureEvery. Secrets have 256 bits and cannot be guessed, so this only limits
+	// noise.
 	failuresPerPeer = 10
 	failureEvery    = 6 * time.Second
 	// maxLimitedPeers bounds the memory of the limiter.

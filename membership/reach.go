@@ -12,10 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// The manager asks a node's own listener whether a broken poll means a dead node:
-// a machine whose gateway was killed refuses connections at once, and a gateway
-// that lost nothing but its poll takes them. A refusal counts only where a
-// connection was taken before, for a firewall may refuse them all.
+// After a broken poll, the manager probes the node's listener. A killed gateway's
+// machine refuses the connection at once, while a live gateway accepts it. A refusal
+// counts only if an earlier probe succeeded, because a firewall may refuse them all.
 
 const (
 	// reachTimeout bounds one attempt to connect.
@@ -31,7 +30,7 @@ const (
 type reach struct {
 	trying  bool
 	tried   time.Time
-	reached bool // a connection was taken at this address
+	reached bool // a probe of this address has succeeded
 }
 
 // forgetReach resets the probe results after a node's address changes.

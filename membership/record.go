@@ -74,7 +74,7 @@ const (
 	maxAddressBytes = 255
 )
 
-// checkEnroll checks the form of an enrollment and answers an *api.Problem.
+// checkEnroll returns an *api.Problem for a malformed enrollment.
 func checkEnroll(q api.EnrollRequest) error {
 	bad := func(format string, args ...any) error {
 		return problem(http.StatusBadRequest, "The enrollment is not valid", format, args...)

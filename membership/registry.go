@@ -104,7 +104,7 @@ type node struct {
 	flaps     bool          // a flapping event was recorded
 	dirty     bool          // its life is to be written
 	touched   bool          // it is in Registry.touched
-	polls     []*heldPoll   // those that are held
+	polls     []*heldPoll   // its open polls
 	peer      netip.Addr    // source of its last request
 	path      Path          // idle timeout, estimated from its polls
 	reach     reach         // results of connection probes

@@ -35,7 +35,7 @@ func (r *Registry) load(ctx context.Context) error {
 	for _, kv := range lives {
 		lifeOf[strings.TrimPrefix(kv.Key, prefixLives)] = kv.Value
 	}
-	// Decoded before the lock is taken: thousands of records take their time.
+	// Decode before locking, because there may be thousands of records.
 	type stored struct {
 		rec  Record
 		life life

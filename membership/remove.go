@@ -35,7 +35,7 @@ func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why st
 	return nil
 }
 
-// erase removes all that is kept of a node.
+// erase removes all stored data of a node.
 func (r *Registry) erase(ctx context.Context, rec Record) error {
 	r.lifeMu.Lock()
 	defer r.lifeMu.Unlock()
@@ -49,8 +49,8 @@ func (r *Registry) erase(ctx context.Context, rec Record) error {
 	return r.reload(ctx, rec.ID)
 }
 
-// Revoke bars a node's key and id for good, and keeps its join token: see
-// RevokeWith. One that is not registered answers an *api.Problem with status 404.
+// Revoke permanently bars a node's key and ID, but keeps its join token; see
+// RevokeWith. An unknown node yields an *api.Problem with status 404.
 func (r *Registry) Revoke(ctx context.Context, id binnacle.NodeID, actor string) error {
 	_, err := r.RevokeWith(ctx, id, RevokeOptions{Actor: actor, KeepToken: true})
 	return err

@@ -70,8 +70,8 @@ type Signs struct {
 	// PollBroken is when a held poll broke off and no other was held, cleared by
 	// the next.
 	PollBroken time.Time
-	// Answered is when the node last took a connection of the manager, and Refused
-	// when it last refused one though it had taken others.
+	// Answered is when the node last accepted a connection probe. Refused is when it
+	// last refused one after accepting others.
 	Answered, Refused time.Time
 	// LeftAt is when the node announced its stop. It is cleared when the node returns.
 	LeftAt time.Time
@@ -85,8 +85,7 @@ type Signs struct {
 	Resumed                time.Time
 	LostBefore, DownBefore time.Time
 
-	// Gossip is the newest word of gossip, empty for none, and GossipAt when it
-	// came.
+	// Gossip is the latest gossip state, if any, and GossipAt when it arrived.
 	Gossip   gossip.Kind
 	GossipAt time.Time
 	// GossipExpected is true where both the node and the manager gossip.
@@ -157,8 +156,8 @@ func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 		return Verdict{State: api.Down, Since: s.DownBefore, Cause: causeLostBefore}
 	}
 	if lost, cause := lostAt(s, now, p); !lost.IsZero() {
-		// Time without a manager counts, but each new manager gives a node the
-		// time of one poll before it gives it up.
+		// Time without a manager counts, but each new manager first allows the node the
+		// time of one poll.
 		if down := latest(lost.Add(p.DownAfter), s.Resumed.Add(p.PollWithin)); !now.Before(down) {
 			return Verdict{State: api.Down, Since: down, Cause: cause}
 		}

@@ -209,8 +209,8 @@ func (t *Tokens) List(ctx context.Context) ([]api.Token, error) {
 	return out, nil
 }
 
-// Revoke removes a token. Nodes that enrolled with it stay. One that is not
-// there answers an *api.Problem with status 404.
+// Revoke removes a token. Nodes that enrolled with it stay. An unknown token yields an
+// *api.Problem with status 404.
 func (t *Tokens) Revoke(ctx context.Context, id string) error {
 	if !isTokenID(id) {
 		return errNoToken(id)
@@ -267,7 +267,7 @@ func (u use) name() string {
 	return fmt.Sprintf("%s (%s)", u.token.Name, u.token.ID)
 }
 
-// expired answers an *api.Problem for a token that has ended.
+// expired returns an *api.Problem if the token has expired.
 func (u use) expired(now time.Time) error {
 	if u.token.Expires.IsZero() || now.Before(u.token.Expires) {
 		return nil

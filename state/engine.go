@@ -27,8 +27,8 @@ type Replicated interface {
 
 // Feed receives an engine's commits. It never blocks.
 type Feed interface {
-	// Publish gives the changes of one commit, or of a few. The engine may use
-	// the slice and the values again.
+	// Publish delivers the changes of one or more commits. The engine may reuse the
+	// slice and the values.
 	Publish([]Change)
 	// Resync says that changes are missing.
 	Resync()

@@ -38,10 +38,9 @@ func (s *Store) storeEpoch(ctx context.Context, epoch uint64) error {
 	return nil
 }
 
-// nextEpoch is the epoch of a state restored at now from a snapshot taken in
-// epoch old. One more than old is not enough: the same snapshot may be restored
-// twice, and the second life must be newer than the first. The time in seconds
-// is, and leaves room for a restore each second.
+// nextEpoch returns the epoch for a snapshot of epoch old that is restored at now.
+// old+1 is not enough, because a second restore of the same snapshot needs a higher
+// epoch than the first. Unix seconds provide that, for up to one restore a second.
 func nextEpoch(old uint64, now time.Time) uint64 {
 	return max(old+1, uint64(max(now.Unix(), 0)))
 }

@@ -145,7 +145,7 @@ func (d *snapshotReader) read(fn func(KV) error) (SnapshotInfo, error) {
 	return info, nil
 }
 
-// bytes reads n bytes; after a fault it gives nil. n is bounded by the callers.
+// bytes reads n bytes, or returns nil after an error. Callers limit n.
 func (d *snapshotReader) bytes(n uint64) []byte {
 	if d.bad != nil {
 		return nil

@@ -19,7 +19,7 @@ func IfVersion(key string, version int64) Cond { return Cond{key, version} }
 // IfAbsent holds while key does not exist.
 func IfAbsent(key string) Cond { return Cond{key, 0} }
 
-// Key and Version are for engines: version 0 wants the key to be absent.
+// Key and Version are for engines. Version 0 requires the key to be absent.
 func (c Cond) Key() string    { return c.key }
 func (c Cond) Version() int64 { return c.version }
 

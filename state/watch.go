@@ -130,8 +130,8 @@ func (h *hub) sendLocked(sub *subscriber, batch []Change) {
 	}
 }
 
-// resyncLocked replaces all that the subscriber has not read. The hub is the
-// only sender, so that after the emptying there is room.
+// resyncLocked replaces the subscriber's unread batches. The hub is the only sender,
+// so draining the channel makes room.
 func (h *hub) resyncLocked(sub *subscriber) {
 	for {
 		select {

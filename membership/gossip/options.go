@@ -15,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Options say how a member takes part in the gossip.
+// Options configures a gossip member.
 type Options struct {
 	// Identity holds the member's credentials. Its ID is the name in gossip.
 	Identity pki.Identity

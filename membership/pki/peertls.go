@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
-// Server names by which managers ask for each other on the port of the nodes. No DNS
-// knows them.
+// TLS server names that managers use for each other on the node port. They are not in
+// DNS.
 const (
 	// PeerServerName is for managers that have the cluster key, or an invitation.
 	PeerServerName = "peer.binnacle.invalid"

@@ -90,7 +90,7 @@ func pack(b []byte) []byte {
 	w.ModTime = time.Now()
 	_, err := w.Write(b)
 	if err = errors.Join(err, w.Close()); err != nil {
-		panic("BUG: " + err.Error()) // a buffer takes all
+		panic("BUG: " + err.Error()) // writing to a buffer cannot fail
 	}
 	return out.Bytes()
 }

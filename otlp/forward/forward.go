@@ -44,7 +44,8 @@ type Options struct {
 	// beyond its share the oldest of a signal is dropped, and counted. Default
 	// 1 GiB.
 	MaxBytes int64
-	// Damaged takes reports of damaged parts of the queues; nil leaves them to the log.
+	// Damaged receives reports of damage to the queues. If it is nil, they are only
+	// logged.
 	Damaged damage.Reporter
 
 	Log     *slog.Logger
@@ -98,8 +99,8 @@ func (o Options) Targets() (metrics, traces Target) {
 // Forwarder is an otlp.Sink that queues telemetry for a remote engine. Its writes
 // never block or fail.
 //
-// Each signal has a lane of its own, queue and sender: a remote that takes one
-// and not the other holds up nothing.
+// Each signal has its own queue and sender, so a remote that refuses one does not
+// block the other.
 type Forwarder struct {
 	lanes [numSignals]*lane // nil where the signal is not forwarded
 	share int64             // of Options.MaxBytes, for each lane
@@ -169,7 +170,7 @@ func (f *Forwarder) WriteTraces(_ context.Context, _ binnacle.Origin, t *wire.Tr
 	return otlp.Result{}, nil
 }
 
-// QueueMetrics takes an ExportMetricsServiceRequest in protobuf, and keeps body.
+// QueueMetrics queues an ExportMetricsServiceRequest in protobuf, and keeps body.
 func (f *Forwarder) QueueMetrics(points int, body []byte) {
 	if l := f.lanes[metricsSignal]; l != nil {
 		l.enqueue(points, body, nil)

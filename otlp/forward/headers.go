@@ -62,8 +62,8 @@ func readText(path string) (string, error) {
 // override.
 var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "Content-Length": true, "Transfer-Encoding": true, "Host": true}
 
-// readHeaders reads a file of headers, one "Name: value" a line. Empty lines and those
-// that begin with # are passed over. No error has a value: it may be a secret.
+// readHeaders reads a file with one "Name: value" per line. It skips empty lines and
+// those that begin with #. Errors never quote a value, which may be a secret.
 func readHeaders(path string) (http.Header, error) {
 	b, err := readText(path)
 	if err != nil {

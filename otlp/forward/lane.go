@@ -24,8 +24,7 @@ const (
 	writeInterval = 500 * time.Millisecond
 )
 
-// lane is the way of one signal: from memory to the queue on disk, and from
-// there, in order, to the remote.
+// lane is the pipeline of one signal: a memory buffer, a disk queue and a sender.
 type lane struct {
 	signal signal
 	log    *slog.Logger
@@ -85,8 +84,8 @@ func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, l
 	return l
 }
 
-// congested reports whether the disk has fallen so far behind that take will
-// soon drop requests.
+// congested reports whether the disk is so far behind that enqueue will soon drop
+// requests.
 func (l *lane) congested() bool {
 	if l == nil {
 		return false
@@ -144,7 +143,7 @@ func (l *lane) write() {
 		dropped += lost
 		if err != nil {
 			l.log.Error("the forwarding queue cannot be written, will try again", "err", err)
-			break // the rest waits on; take bounds it
+			break // the rest stays pending, within the limit of enqueue
 		}
 		written, size = written+n, size+len(r.body)
 	}
@@ -166,7 +165,7 @@ func (l *lane) write() {
 	}
 }
 
-// release takes all before next out of the queue.
+// release removes the records before next from the queue.
 func (l *lane) release(next diskqueue.Position) {
 	if err := l.queue.Release(next); err != nil {
 		l.log.Warn("place in the queue not kept: some will be sent twice after a restart", "err", err)

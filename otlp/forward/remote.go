@@ -80,7 +80,7 @@ const (
 // answer is the outcome of sending a request.
 type answer struct {
 	verdict  verdict
-	rejected int           // items not wanted of a request that was taken
+	rejected int           // items refused in a partial success
 	message  string        // why
 	wait     time.Duration // at least so long until the request is sent again
 	err      error

@@ -224,9 +224,8 @@ func (q *Queue) Sync() error {
 	return nil
 }
 
-// Release gives up all records before p, which comes from Read, Peek or End. An
-// error means only that they may come again after a restart, as they may after
-// a power failure.
+// Release discards all records before p, a position from Read, Peek or End. After an
+// error or a power failure, they may be delivered again.
 func (q *Queue) Release(p Position) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()

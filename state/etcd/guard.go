@@ -87,8 +87,8 @@ func (g *guard) lastFree() uint64 {
 	return g.free
 }
 
-// lockDir takes the directory for this process. Two etcd servers on one
-// directory would wait for each other without a word.
+// lockDir locks the directory for this process. Two etcd servers on one directory
+// would block silently.
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)

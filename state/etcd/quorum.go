@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// probeEvery is how often a quorum is asked for a sign of life. Raft's own idea of
-	// its leader would not do: a learner remembers a dead one for ever.
+	// probeEvery is how often the quorum is probed. Raft's own view of its leader is
+	// not enough, because a learner remembers a dead leader forever.
 	probeEvery = 250 * time.Millisecond
 	// quorumFor is how long an answer counts. It outlasts an election.
 	quorumFor = 3 * time.Second

@@ -42,7 +42,7 @@ func (e *engine) Scan(ctx context.Context, from, end string, fn func(state.KV) e
 	}
 }
 
-// read asks a quorum, and without one the embedded server's own copy.
+// read reads from a quorum or, without one, from the embedded server's own copy.
 func (e *engine) read(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
 	resp, err := e.readQuorum(ctx, key, opts...)
 	if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && e.server != nil && !e.HasQuorum() {

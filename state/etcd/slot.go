@@ -25,11 +25,10 @@ const writeSlots = 64
 // unsafe. It could conflict with its own first attempt, or a delayed attempt could
 // undo another writer's change.
 //
-// So each write takes a slot for itself, writes a fresh id into the slot's key
-// in the same transaction, and demands that the key is still as the slot's
-// holder knows it. Of all tries of one write only one can succeed, a late try of
-// an earlier holder fails, and a try that finds its own id knows that it has
-// succeeded before.
+// So each write holds a slot. Its transaction writes a fresh ID to the slot's key, on
+// the condition that the key is unchanged. Only one attempt can succeed, and a late
+// attempt by an earlier holder fails. An attempt that finds its own ID has already
+// succeeded.
 type slot struct {
 	key string
 	rev int64 // revision of key when last seen; 0: absent

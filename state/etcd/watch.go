@@ -15,8 +15,8 @@ import (
 // rewatchAfter keeps a watch that ends at once from spinning.
 const rewatchAfter = 100 * time.Millisecond
 
-// startWatch opens the one watch over all keys and gives it to the feed until ctx
-// ends. No commit after its return is missed.
+// startWatch watches all keys and publishes their changes until ctx ends. No commit
+// after its return is missed.
 func (e *engine) startWatch(open, ctx context.Context) error {
 	resp, err := e.read(open, state.Reserved)
 	if err != nil {
