@@ -6,43 +6,37 @@ import (
 	"time"
 )
 
-// A flow is how the roll-ups that charts draw are written: evenly, a sample every two
-// seconds (of a node every ten), as the requests came.
+// A flow smooths a roll-up for charts. It writes a sample every two seconds, or every ten
+// for a single node.
 //
-// Senders tell of ten seconds at once, or of sixty, each at its own time, and change
-// their pace in a bake. A counter that jumps when they tell is drawn as waves, and
-// rate() makes it worse where a revision's series begins or ends, because it guesses
-// what lies between the edge of its range and the nearest sample: a third of a range
-// of 30 s with samples every 10 s. So each increase is spread over the time that it
-// took, and shown a constant lag later, when all senders have told of that time:
+// Each sender reports ten or sixty seconds at once, at its own time, and changes its
+// interval during a bake. A counter that jumps at each report is drawn as waves. rate()
+// makes them worse where a revision's series begins or ends, because it extrapolates to
+// the edges of its range. So a flow spreads each increase over the time that it took. It
+// shows the increase after a constant lag, when all senders have reported that time:
 //
-//	told        |<-- 10 s, node 1 -->|<-- node 1 …
-//	told              |<-- 10 s, node 2 -->|
-//	                  ^ from  + lag = shown from here on
+//	reported    |<-- 10 s, node 1 -->|<-- node 1 …
+//	reported          |<-- 10 s, node 2 -->|
+//	                  ^ from + lag = shown from here on
 //
-// What is told and not yet shown waits in parts. The roll-ups of nodes and endpoints that
-// gates read are not written so, because a gate wants to know at once: for charts there is
-// another of each.
+// Gates cannot wait for the lag, so they read separate roll-ups without a flow.
 type flow struct {
 	shown cumulative // the value of the newest sample
-	parts []part     // what is to be added, by slot, oldest first
-	turn  int        // who gets the odd ones
-	rose  int32      // the newest slot with something in it
-	// before and sending are shown without, and the parts of, the samples that are on
-	// their way to the store.
+	parts []part     // increases that are not shown yet, oldest first
+	turn  int        // varies the rounding; see dealer.next
+	rose  int32      // the newest slot with an increase
+	// before and sending undo a failed write. They are shown before the write, and the
+	// parts that it added.
 	before  cumulative
 	sending []part
-	// told are the parts that came with the checkpoint, until windows are refilled.
-	told []part
 }
 
-// restored is the flow of a roll-up of the checkpoint, with what waited then.
+// restored returns the flow of a checkpointed roll-up, given its waiting parts.
 func restored(cum *cumulative, waiting []part) *flow {
-	f := &flow{told: waiting}
+	f := &flow{parts: waiting}
 	var all cumulative
 	for i := range waiting {
 		all.addCumulative(&waiting[i].c)
-		f.parts = append(f.parts, part{waiting[i].at, *waiting[i].c.clone()})
 	}
 	shown := cum.since(&all)
 	f.shown.add(&shown)
@@ -107,7 +101,7 @@ func stampSlot(ms int64) int32 { return int32(ms / (fineStep * 1000)) }
 // add spreads an increase evenly over (from, to], Unix ns.
 func (f *flow) add(inc *increase, from, to int64) {
 	const slot = fineStep * int64(time.Second)
-	d := dealer{inc: inc, given: make([]uint64, len(inc.buckets)+1)}
+	d := newDealer(inc)
 	to = max(to, from+1)
 	for at := from/slot + 1; ; at++ {
 		if at*slot >= to {
@@ -118,44 +112,14 @@ func (f *flow) add(inc *increase, from, to int64) {
 	}
 }
 
-// dealer shares an increase out over slots, one after the other.
-type dealer struct {
-	inc   *increase
-	given []uint64 // of each bucket, and of the zero bucket at the end
-	sum   float64
-	share increase
-}
-
-// deal gives slot at what makes upTo of the whole, of 1 in the end. Which slot gets the
-// odd ones differs from bucket to bucket, or they would come at once.
+// deal adds the dealer's next share to slot at.
 func (f *flow) deal(d *dealer, at int32, upTo float64) {
-	const golden = 0.6180339887498949
-	part := func(i int, n uint64) uint64 {
-		_, odd := math.Modf(float64(f.turn+i) * golden)
-		due := n
-		if upTo < 1 {
-			due = min(n, uint64(float64(n)*upTo+odd))
-		}
-		got := due - min(due, d.given[i])
-		d.given[i] += got
-		return got
-	}
-	inc := d.inc
-	d.share = increase{buckets: d.share.buckets[:0], coarser: inc.coarser, lo: inc.lo, hi: inc.hi, spread: inc.spread}
-	d.share.zero = part(len(inc.buckets), inc.zero)
-	d.share.count = d.share.zero
-	for i, b := range inc.buckets {
-		if n := part(i, b.n); n > 0 {
-			d.share.buckets = append(d.share.buckets, bucket{b.index, n})
-			d.share.count += n
-		}
-	}
-	d.share.sum, d.sum = inc.sum*upTo-d.sum, inc.sum*upTo
+	share := d.next(upTo, f.turn)
 	if upTo == 1 {
-		f.turn = (f.turn + len(inc.buckets) + 1) & math.MaxUint16
+		f.turn = (f.turn + len(d.given)) & math.MaxUint16
 	}
-	if d.share.count > 0 || d.share.sum > 0 {
-		f.part(int32(at)).add(&d.share)
+	if share.count > 0 || share.sum > 0 {
+		f.part(at).add(share)
 	}
 }
 
@@ -282,7 +246,7 @@ func (f *flow) resume(cum, stored *cumulative, wrote int32) {
 	for _, p := range waiting {
 		all += p.c.count
 	}
-	d := dealer{inc: &rest, given: make([]uint64, len(rest.buckets)+1)}
+	d := newDealer(&rest)
 	for _, p := range waiting {
 		upTo += p.c.count
 		f.deal(&d, p.at, float64(upTo)/float64(all))

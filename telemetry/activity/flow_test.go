@@ -78,6 +78,17 @@ type steadyFleet struct {
 	spool []func()  // what agents keep for it
 }
 
+func newSteadyFleet(t *testing.T) *steadyFleet {
+	store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { store.Close() })
+	f := &steadyFleet{t: t, store: store, dir: t.TempDir(), now: time.Now().Add(-30 * time.Minute).Truncate(time.Minute)}
+	f.start()
+	return f
+}
+
 func (f *steadyFleet) start() {
 	a, err := Open(Options{Dir: f.dir, Rollups: OnStore(f.store, nil)})
 	if err != nil {

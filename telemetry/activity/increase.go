@@ -125,6 +125,9 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 		}
 		var hash uint64
 		hash, in.buf = streamHash(in.procID, m.Scope, m.Name, form, dp.Key, in.buf)
+		if m.ScopeVersion != "" && !in.sender.managed {
+			hash = in.withVersion(hash, m.ScopeVersion, delta)
+		}
 		if st = in.sender.streams[hash]; st == nil {
 			if len(in.sender.streams) >= a.o.MaxStreamsPerSender || a.streams >= a.o.MaxStreams {
 				a.self.overStreams.Inc()

@@ -84,10 +84,7 @@ func (m timing) same(o timing) bool {
 func (a *Aggregator) record(t *target, inc *increase, as timing) {
 	in := &a.in
 	t.count(inc.count)
-	now := in.wall / int64(time.Second)
-	for _, k := range t.keys {
-		k.record(t.outcome, inc, as.at, now, &in.space)
-	}
+	a.recordInWindows(t, inc, as)
 	if as.late {
 		return
 	}

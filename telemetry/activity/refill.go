@@ -11,9 +11,10 @@ import (
 
 // refiller turns the stored samples of one roll-up metric back into increases.
 type refiller struct {
-	a     *Aggregator
-	kind  rollupKind
-	until int64 // Unix ns; later increases come from the streams
+	a       *Aggregator
+	kind    rollupKind
+	until   int64 // Unix ns; later increases come from the streams
+	weights exportWeights
 
 	labels labels.Labels
 	id     rollupID
@@ -23,9 +24,10 @@ type refiller struct {
 	booked []booked
 }
 
+// booked is the increase between two samples.
 type booked struct {
-	t   int64 // Unix ns
-	inc increase
+	from, to int64 // Unix ns
+	c        cumulative
 }
 
 // sample processes one stored sample. It is the callback of Rollups.Select.
@@ -43,20 +45,62 @@ func (f *refiller) sample(l labels.Labels, t int64, h *histogram.Histogram) bool
 		return true
 	}
 	at := t * 1e6
-	if f.kind.flows() {
-		at -= usualLag
-	}
-	if f.last != nil && at <= f.until {
+	if f.last != nil && at <= f.until && !f.kind.flows() {
 		from := f.last
 		if !c.covers(from) {
 			from = &cumulative{} // a counter reset
 		}
 		if inc := c.since(from); inc.count > 0 {
-			f.booked = append(f.booked, booked{at, inc})
+			f.book(&inc, at)
 		}
 	}
 	f.last, f.lastT = c, t
 	return true
+}
+
+// recent reports whether a time is still kept by a tier other than the coarsest.
+func (f *refiller) recent(at int64) bool {
+	return f.until-at <= tiers[numTiers-2].keep*int64(time.Second)
+}
+
+// book keeps an increase for finish. Old increases of one coarse slot are merged.
+func (f *refiller) book(inc *increase, at int64) {
+	step := tiers[numTiers-1].step
+	if n := len(f.booked); n == 0 || f.recent(at) || slotOf(f.booked[n-1].to, step) != slotOf(at, step) {
+		f.booked = append(f.booked, booked{from: f.lastT * 1e6})
+	}
+	b := &f.booked[len(f.booked)-1]
+	b.to = at
+	b.c.add(inc)
+}
+
+// fillWindowsLocked records the booked increases at the times of their exports.
+func (f *refiller) fillWindowsLocked() {
+	a, ids := f.a, f.id.keys()
+	record := func(inc *increase, at int64) {
+		for _, id := range ids {
+			if k := a.keyOf(id); k != nil {
+				k.record(f.id.outcome, inc, at, a.started.Unix(), &a.in.space)
+				k.touch(at)
+			}
+		}
+	}
+	s := a.senders[f.id.node]
+	for _, b := range f.booked {
+		inc := b.c.since(&cumulative{})
+		switch {
+		case f.recent(b.to) && f.kind == rollupEndpoint:
+			f.weights.split(f.id.group, &inc, b.to, record)
+		case f.recent(b.to) && s != nil:
+			at := s.exportBefore(b.from, b.to)
+			record(&inc, at)
+			if f.kind == rollupNode && (s.managed || s.info.Gateway) {
+				f.weights.add(f.id.group, b.to, at, inc.count)
+			}
+		default:
+			record(&inc, b.to)
+		}
+	}
 }
 
 // finish books the series that ended.
@@ -68,27 +112,8 @@ func (f *refiller) finish() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.in.wall = max(a.in.wall, a.started.UnixNano())
+	f.fillWindowsLocked()
 	r := a.rollupOf(f.id)
-	if r != nil && r.flow != nil { // increases that were reported but not yet written
-		for i := range r.flow.told {
-			if p := &r.flow.told[i]; p.at > stampSlot(f.lastT) {
-				f.booked = append(f.booked, booked{int64(p.at)*fineStep*int64(time.Second) - usualLag, p.c.since(&cumulative{})})
-			}
-		}
-	}
-	for _, id := range f.id.keys() {
-		if len(f.booked) == 0 {
-			break
-		}
-		k := a.keyOf(id)
-		if k == nil {
-			continue
-		}
-		for i := range f.booked {
-			k.record(f.id.outcome, &f.booked[i].inc, f.booked[i].t, a.started.Unix(), &a.in.space)
-		}
-		k.touch(f.booked[len(f.booked)-1].t)
-	}
 	if r == nil {
 		f.last, f.booked = nil, nil
 		return
@@ -108,23 +133,21 @@ func (f *refiller) finish() {
 	f.last, f.booked = nil, nil
 }
 
-// keys returns the aggregates that a roll-up series feeds at a refill.
+// keys returns the aggregates that a roll-up series feeds at a refill. Smoothed series
+// feed none, because they do not show which requests came before the checkpoint.
 func (id rollupID) keys() []keyID {
 	switch id.kind {
-	case rollupGroup:
-		keys := []keyID{{kind: kindCluster}, {kind: kindGroup, group: id.group}}
+	case rollupNode:
+		return []keyID{{kind: kindNode, node: id.node}}
+	case rollupEndpoint:
+		keys := []keyID{{kind: kindCluster}, {kind: kindGroup, group: id.group}, {kind: kindEndpoint, group: id.group, method: id.method, route: id.route}}
 		if id.managed {
 			keys = append(keys, keyID{kind: kindRevision, group: id.group, revision: id.revision})
 		}
 		return keys
-	case rollupNode:
-		return []keyID{{kind: kindNode, node: id.node}}
-	case rollupEndpoint:
-		return []keyID{{kind: kindEndpoint, group: id.group, method: id.method, route: id.route}}
-	case rollupBackend:
-		return []keyID{{kind: kindBackend, backend: binnacle.MakeBackendID(id.address, id.port)}}
 	case rollupNodeBackend:
-		return []keyID{{kind: kindNodeBackend, node: id.node, backend: binnacle.MakeBackendID(id.address, id.port)}}
+		backend := binnacle.MakeBackendID(id.address, id.port)
+		return []keyID{{kind: kindBackend, backend: backend}, {kind: kindNodeBackend, node: id.node, backend: backend}}
 	}
 	return nil
 }

@@ -11,6 +11,8 @@ const (
 	// rollupStep is how often roll-ups are written; groups in a bake take
 	// fineStep.
 	rollupStep = 10 * time.Second
+	// tickDelay lets the points of a step's last moment arrive before its tick.
+	tickDelay = 20 * time.Millisecond
 	// checkpointRate limits checkpoint writes, in bytes per second, so a large fleet
 	// writes them less often. A crash may then lose windows, but never totals.
 	checkpointRate = 512 << 10
@@ -51,12 +53,10 @@ func (a *Aggregator) loop(ctx context.Context) error {
 	return nil
 }
 
-// sleepToStep waits for the next whole fine step, with a little room for
-// points of its last moment to arrive.
+// sleepToStep waits for the next whole fine step.
 func (a *Aggregator) sleepToStep(ctx context.Context) (at time.Time, ok bool) {
-	const room = 20 * time.Millisecond
 	at = time.Now().Truncate(fineStep * time.Second).Add(fineStep * time.Second)
-	t := time.NewTimer(time.Until(at.Add(room)))
+	t := time.NewTimer(time.Until(at.Add(tickDelay)))
 	defer t.Stop()
 	select {
 	case <-t.C:
@@ -264,8 +264,9 @@ func (a *Aggregator) refill(ctx context.Context) error {
 		until = begin.UnixNano()
 	}
 	var errs []error
+	weights := exportWeights{} // rollupNode fills it, and rollupEndpoint comes later
 	for kd := range numRollups {
-		f := refiller{a: a, kind: kd, until: until}
+		f := refiller{a: a, kind: kd, until: until, weights: weights}
 		if err := a.o.Rollups.Select(ctx, rollupNames[kd], from, to, f.sample); err != nil {
 			errs = append(errs, err)
 		}
@@ -282,9 +283,6 @@ func (a *Aggregator) settled() {
 	for _, r := range a.rollups {
 		if r.floor == nil {
 			r.after = nil
-		}
-		if r.flow != nil {
-			r.flow.told = nil
 		}
 	}
 }

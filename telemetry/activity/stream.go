@@ -169,6 +169,25 @@ func streamHash(process, scope, metric string, kind byte, attrs wire.PointAttrs,
 	return mix(h), buf
 }
 
+// withVersion adds the scope's version to a stream's hash, because a process can hold two
+// versions of one library. Checkpoints of earlier releases have the stream under the
+// plain hash. It moves to the new one if in.cur continues it.
+func (in *ingest) withVersion(plain uint64, version string, delta bool) uint64 {
+	hash, streams := mix(plain+xxhash.Sum64String(version)), in.sender.streams
+	old := streams[plain]
+	if old == nil || old.sender != nil || streams[hash] != nil {
+		return hash
+	}
+	if !delta {
+		if _, grown := subtract(&old.point, &in.cur, &in.scratch); !grown || old.start != in.cur.start {
+			return hash
+		}
+	}
+	streams[hash] = old
+	delete(streams, plain)
+	return hash
+}
+
 func appendUint64(b []byte, v uint64) []byte {
 	return append(b, byte(v), byte(v>>8), byte(v>>16), byte(v>>24), byte(v>>32), byte(v>>40), byte(v>>48), byte(v>>56))
 }
