@@ -198,6 +198,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	var chain []gin.HandlerFunc
 	if b.scope != nil {
 		route := b.route(e.Method, e.Endpoint, b.endpointTelemetry(e).Static)
+		route.Merges = len(e.Backend) > 1
 		chain = append(chain, func(c *gin.Context) { route.Enter(c.Writer) })
 	}
 	if b.router.ReturnErrorMsg {

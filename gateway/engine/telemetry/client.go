@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 )
 
@@ -52,6 +53,8 @@ type target struct {
 	address string
 	port    int
 	table   table
+	// sized and unsized hold the sizes of bodies with and without a Content-Length.
+	sized, unsized *series
 }
 
 // BackendOptions say how one backend is measured.
@@ -71,7 +74,7 @@ type BackendOptions struct {
 // end of the answer's body. template is the backend's path template, shown on spans.
 func (s *Scope) NewBackend(route *Route, template string, o BackendOptions, base http.RoundTripper) *Backend {
 	b := &Backend{
-		scope: s, route: route, template: template, base: base, o: o, headers: newHeaderFilter(o.Headers),
+		scope: s, route: route, template: maskTemplate(template), base: base, o: o, headers: newHeaderFilter(o.Headers),
 		span: append(encodeAttributes(o.Static.Traces), s.revision...),
 	}
 	b.targets.Store(&map[string]*target{})
@@ -104,6 +107,7 @@ func (b *Backend) RoundTrip(req *http.Request) (*http.Response, error) {
 			x.span.response = resp.Header.Clone() // others may change it
 		}
 	}
+	x.unsized = resp.ContentLength < 0
 	x.protocol = [2]int{resp.ProtoMajor, resp.ProtoMinor}
 	if resp.Body == nil || resp.Body == http.NoBody || resp.StatusCode == http.StatusSwitchingProtocols {
 		x.finish(nil)
@@ -150,7 +154,10 @@ func (b *Backend) newTarget(address string, port int) *target {
 		// belongs to one endpoint: it says which endpoints call a backend.
 		fixed = append(fixed, keyRoute.String(b.route.Template))
 	}
-	return &target{address: address, port: port, table: table{fixed: fixed, in: b.scope.t.client}}
+	sizes := func(sized bool) *series {
+		return b.scope.t.read.of(attribute.NewSet(keyServerAddress.String(address), keyServerPort.Int(port), keyContentLength.Bool(sized)))
+	}
+	return &target{address: address, port: port, sized: sizes(true), unsized: sizes(false), table: table{fixed: fixed, in: b.scope.t.client}}
 }
 
 func portOf(u *url.URL) int {
@@ -165,7 +172,7 @@ func portOf(u *url.URL) int {
 
 // exchange is one request to a backend. After the header has come it stands
 // for the answer's body, and ends with it. The transport allows Close while
-// Read runs, hence the atomic.
+// Read runs, hence the atomics.
 type exchange struct {
 	b        *Backend
 	target   *target
@@ -175,7 +182,9 @@ type exchange struct {
 	status   int // 0 until the header has come
 	protocol [2]int
 	body     io.ReadCloser
+	read     atomic.Int64 // bytes of the body
 	ended    atomic.Bool
+	unsized  bool // the response has no Content-Length
 
 	// span is the exchange's own when the trace is kept. What it says of the
 	// request is noted before that is sent: the transport may still read it
@@ -195,6 +204,7 @@ type clientSpan struct {
 // Read passes on and notices the end of the body.
 func (x *exchange) Read(p []byte) (int, error) {
 	n, err := x.body.Read(p)
+	x.read.Add(int64(n))
 	if err == io.EOF {
 		x.finish(nil)
 	} else if err != nil {
@@ -245,6 +255,13 @@ func (x *exchange) finish(err error) {
 			sc = x.span.sc
 		}
 		r.series.record(now.Sub(x.start).Seconds(), sc)
+	}
+	if x.status != 0 {
+		sizes := x.target.sized
+		if x.unsized {
+			sizes = x.target.unsized
+		}
+		sizes.record(float64(x.read.Load()), trace.SpanContext{})
 	}
 	if x.span != nil {
 		x.endSpan(o, gaveUp, err, now)
@@ -315,7 +332,7 @@ func (x *exchange) endSpan(o outcome, gaveUp bool, err error, now time.Time) {
 	t, sc := b.scope.t, x.span.sc
 	t.endSpan(w)
 	if x.span.phases != nil {
-		x.span.phases.write(t, sc, now, failed)
+		x.span.phases.write(t, x.target, sc, now, failed)
 	}
 	if b.o.Body && x.body != nil {
 		w := openSpan(newIdentity(sc, true), kindInternal, spanBody, "", x.span.answered, now)

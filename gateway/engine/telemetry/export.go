@@ -73,9 +73,15 @@ func newMeterProvider(res *resource.Resource, producer sdkmetric.Producer) (*sdk
 // Source: OpenTelemetry specification, metrics SDK, "MetricProducer".
 func (t *Telemetry) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 	now := time.Now()
+	all := t.own.metrics(now)
+	for _, in := range []*instrument{t.sent, t.read, t.phases} {
+		if in.count() > 0 {
+			all = append(all, in.metric(now))
+		}
+	}
 	return []metricdata.ScopeMetrics{{
 		Scope:   instrumentation.Scope{Name: scopeName, Version: binnacle.Version},
-		Metrics: append(t.own.metrics(now), t.server.metric(now), t.client.metric(now)),
+		Metrics: append(all, t.server.metric(now), t.client.metric(now)),
 	}}, nil
 }
 

@@ -25,7 +25,7 @@ const (
 
 // secretWords are parts of the names of headers that carry credentials. Traces
 // are read by more people than those may be.
-var secretWords = []string{"auth", "cookie", "token", "secret", "password", "passwd", "api-key", "apikey", "credential"}
+var secretWords = []string{"auth", "cookie", "token", "secret", "password", "passwd", "-key", "_key", "apikey", "credential", "jwt", "session", "signature", "assertion", "csrf", "xsrf"}
 
 // headerFilter picks the headers for spans. Nil picks none.
 type headerFilter struct{ skip map[string]bool }
@@ -62,6 +62,10 @@ func (f *headerFilter) write(w *spanWriter, prefix string, h http.Header) {
 		if n++; n > maxHeaders {
 			return
 		}
-		w.texts(prefix+lower, h[name])
+		values := slices.Clone(h[name])
+		for i, v := range values {
+			values[i] = maskURLs(v) // Referer, Location and others
+		}
+		w.texts(prefix+lower, values)
 	}
 }

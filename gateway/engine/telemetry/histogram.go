@@ -28,10 +28,12 @@ const (
 	maxExemplars = 8
 )
 
-// instrument is a histogram of durations in seconds with all its series. It is
+// instrument is a histogram with all its series. It is
 // safe for concurrent use.
 type instrument struct {
 	name, description string
+	unit              string
+	scale             int    // at which its series start
 	side              string // of metricAttributeSets
 	log               *slog.Logger
 
@@ -41,8 +43,16 @@ type instrument struct {
 	warned bool
 }
 
+// newInstrument returns a histogram of seconds.
 func newInstrument(name, description, side string, log *slog.Logger) *instrument {
-	return &instrument{name: name, description: description, side: side, log: log, series: map[attribute.Distinct]*series{}}
+	return &instrument{name: name, description: description, unit: "s", scale: maxScale, side: side, log: log, series: map[attribute.Distinct]*series{}}
+}
+
+// coarse sets the unit, and limits the series to four buckets per power of two. That is
+// enough for a chart, and keeps exports small.
+func (in *instrument) coarse(unit string) *instrument {
+	in.unit, in.scale = unit, 2
+	return in
 }
 
 // overflow is the attribute set of all series beyond the limit.
@@ -75,6 +85,7 @@ func (in *instrument) of(set attribute.Set) *series {
 			"side", in.side, "sets", n, "limit", maxAttributeSets)
 	}
 	s := newSeries(set)
+	s.scale = in.scale
 	in.series[set.Equivalent()] = s
 	in.list = append(in.list, s)
 	return s
@@ -98,11 +109,11 @@ func (in *instrument) metric(now time.Time) metricdata.Metrics {
 			points = append(points, p)
 		}
 	}
-	return metricdata.Metrics{Name: in.name, Description: in.description, Unit: "s",
+	return metricdata.Metrics{Name: in.name, Description: in.description, Unit: in.unit,
 		Data: metricdata.ExponentialHistogram[float64]{DataPoints: points, Temporality: metricdata.CumulativeTemporality}}
 }
 
-// series is one exponential histogram: the durations of one attribute set since
+// series is one exponential histogram: the values of one attribute set since
 // the process began.
 type series struct {
 	attrs attribute.Set
@@ -122,7 +133,7 @@ func newSeries(set attribute.Set) *series {
 	return &series{attrs: set, start: time.Now(), scale: maxScale}
 }
 
-// record adds a duration in seconds, not negative. A kept trace becomes an
+// record adds a value that is not negative. A kept trace becomes an
 // exemplar. It allocates nothing, but for new buckets and exemplars.
 func (s *series) record(v float64, sc trace.SpanContext) {
 	s.mu.Lock()

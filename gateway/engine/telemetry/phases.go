@@ -26,6 +26,12 @@ const (
 	keyPeerPort = attribute.Key("network.peer.port")
 )
 
+// metricPhase times the same phases by backend host. keyPhase is the name of the span.
+const (
+	metricPhase = "binnacle.gateway.client.phase.duration"
+	keyPhase    = attribute.Key("phase")
+)
+
 // maxPhases bounds the spans of one exchange: a host can have many addresses.
 const maxPhases = 12
 
@@ -84,7 +90,7 @@ func (p *phases) end(name, detail string, err error) {
 
 // write writes the phases as children of span. What goes on when the exchange has
 // ended is what it waited for: it failed as the exchange did.
-func (p *phases) write(t *Telemetry, span trace.SpanContext, now time.Time, failed string) {
+func (p *phases) write(t *Telemetry, to *target, span trace.SpanContext, now time.Time, failed string) {
 	p.mu.Lock()
 	p.over = true
 	list := p.list
@@ -97,6 +103,7 @@ func (p *phases) write(t *Telemetry, span trace.SpanContext, now time.Time, fail
 		case x.err != nil:
 			errType = errorType(context.Background(), x.err)
 		}
+		t.phases.of(attribute.NewSet(keyServerAddress.String(to.address), keyPhase.String(x.name))).record(max(0, x.end.Sub(x.start).Seconds()), trace.SpanContext{})
 		w := openSpan(newIdentity(span, true), kindInternal, x.name, x.detail, x.start, x.end)
 		switch x.name {
 		case spanDNS:

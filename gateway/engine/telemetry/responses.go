@@ -2,38 +2,79 @@ package telemetry
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/trace"
 )
 
-// metricResponseSize counts the bytes of response bodies by endpoint. It gives
-// throughput and mean size for one atomic addition per request; a third histogram would
-// add half to what a node exports.
-const metricResponseSize = "binnacle.gateway.response.size"
+// Metrics of response bodies. Endpoints get counters only, because a third histogram
+// for each would add half to what a node exports.
+const (
+	metricResponseSize = "binnacle.gateway.response.size"
+	metricIncomplete   = "binnacle.gateway.response.incomplete"
+	metricSentBody     = "binnacle.gateway.server.body.size" // one histogram per node
+	metricReadBody     = "binnacle.gateway.client.body.size" // one per backend host
 
-// responseSizes holds a counter for each endpoint. The counters outlive a swap.
-type responseSizes struct {
-	byEndpoint sync.Map // endpoint to *atomic.Int64
+	// keyContentLength is false for responses without that header.
+	keyContentLength = attribute.Key("content_length")
+)
+
+// endpointCounters holds the counters of all endpoints. They outlive a swap.
+type endpointCounters struct {
+	byEndpoint sync.Map // endpoint to *responseCounters
 }
 
 type endpoint struct{ method, route string }
 
-func (s *responseSizes) of(method, route string) *atomic.Int64 {
-	n, _ := s.byEndpoint.LoadOrStore(endpoint{method, route}, new(atomic.Int64))
-	return n.(*atomic.Int64)
+type responseCounters struct {
+	bytes, incomplete atomic.Int64
+	// merged is set by the first merged response. From then on incomplete is exported,
+	// even at 0, so that rate() sees its first increase.
+	merged atomic.Bool
 }
 
-func (s *responseSizes) register(m metric.Meter) error {
-	_, err := m.Int64ObservableCounter(metricResponseSize, metric.WithUnit("By"), metric.WithDescription("Bytes of response bodies, by endpoint."),
-		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
-			for key, counter := range s.byEndpoint.Range {
-				if e, n := key.(endpoint), counter.(*atomic.Int64).Load(); n > 0 {
-					o.Observe(n, metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route)))
+func (s *endpointCounters) of(method, route string) *responseCounters {
+	c, _ := s.byEndpoint.LoadOrStore(endpoint{method, route}, new(responseCounters))
+	return c.(*responseCounters)
+}
+
+func (s *endpointCounters) register(m metric.Meter) error {
+	bytes, errBytes := m.Int64ObservableCounter(metricResponseSize, metric.WithUnit("By"), metric.WithDescription("Bytes of response bodies, by endpoint."))
+	incomplete, errIncomplete := m.Int64ObservableCounter(metricIncomplete, metric.WithUnit("{response}"),
+		metric.WithDescription("Successful responses that lack the part of a backend, by endpoint."))
+	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
+		for key, value := range s.byEndpoint.Range {
+			e, c := key.(endpoint), value.(*responseCounters)
+			if n := c.bytes.Load(); n > 0 {
+				attrs := metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route))
+				o.ObserveInt64(bytes, n, attrs)
+				if c.merged.Load() {
+					o.ObserveInt64(incomplete, c.incomplete.Load(), attrs)
 				}
 			}
-			return nil
-		}))
-	return err
+		}
+		return nil
+	}, bytes, incomplete)
+	return errors.Join(errBytes, errIncomplete, err)
+}
+
+// countResponse records the body of an endpoint's response.
+func (s *Scope) countResponse(rec *recorder) {
+	c := rec.route.responses
+	if c == nil {
+		return
+	}
+	c.bytes.Add(rec.written)
+	s.sent.record(float64(rec.written), trace.SpanContext{})
+	if !rec.route.Merges || rec.status/100 != 2 {
+		return
+	}
+	c.merged.Store(true)
+	if v := rec.Header()["X-Krakend-Completed"]; len(v) > 0 && v[0] == "false" {
+		c.incomplete.Add(1)
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -27,6 +26,7 @@ type Scope struct {
 	t         *Telemetry
 	o         ScopeOptions
 	unmatched *Route
+	sent      *series // sizes of response bodies
 	headers   *headerFilter
 	// revision is an attribute of all spans of a managed node.
 	revision []byte
@@ -52,7 +52,7 @@ type StaticAttributes struct{ Metrics, Traces []attribute.KeyValue }
 
 // NewScope returns the scope of a generation.
 func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
-	s := &Scope{t: t, o: o, headers: newHeaderFilter(o.Headers)}
+	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), headers: newHeaderFilter(o.Headers)}
 	if t.managed {
 		var w spanWriter
 		w.text(binnacle.AttrRevision, o.Revision.String())
@@ -66,18 +66,21 @@ func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
 type Route struct {
 	// Template is the path in KrakenD's form, /users/{id}.
 	Template string
+	// Merges says that the endpoint has several backends, so a response can be
+	// incomplete. Set it before the first request.
+	Merges bool
 
-	method string
-	table  table
-	bytes  *atomic.Int64 // of its responses; nil for requests without a route
-	span   []byte        // attributes of all its server spans
+	method    string
+	table     table
+	responses *responseCounters // nil for requests without a route
+	span      []byte            // attributes of all its server spans
 }
 
 // NewRoute returns the instruments of one endpoint. template is http.route; the
 // endpoint's own attributes outweigh those of the scope.
 func (s *Scope) NewRoute(method, template string, own StaticAttributes) *Route {
 	rt := s.newRoute(own)
-	rt.Template, rt.method, rt.bytes = template, method, s.t.sizes.of(method, template)
+	rt.Template, rt.method, rt.responses = template, method, s.t.responses.of(method, template)
 	rt.table.fixed = append(rt.table.fixed, keyRoute.String(template))
 	return rt
 }
@@ -185,9 +188,7 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 		o.scheme = "https"
 	}
 	rec.route.table.row(o).series.record(took.Seconds(), rec.sc)
-	if rec.route.bytes != nil {
-		rec.route.bytes.Add(rec.written)
-	}
+	s.countResponse(rec)
 	if rec.sc.IsSampled() {
 		s.writeSpan(rec, r, o, start, start.Add(took))
 	}

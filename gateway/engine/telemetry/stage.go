@@ -42,7 +42,7 @@ func (s *Scope) NewStage(kind, name string, route *Route, o StageOptions) *Stage
 	if route != nil && route.Template != "" {
 		w.text(keyRoute, route.Template)
 	}
-	return &Stage{t: s.t, name: name, raw: w.b, headers: newHeaderFilter(o.Headers)}
+	return &Stage{t: s.t, name: maskTemplate(name), raw: w.b, headers: newHeaderFilter(o.Headers)}
 }
 
 // StageSpan is a stage under way.

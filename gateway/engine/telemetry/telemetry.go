@@ -100,7 +100,9 @@ type Telemetry struct {
 	revision atomic.Uint64
 
 	server, client *instrument
-	sizes          responseSizes
+	sent, read     *instrument // sizes of bodies
+	phases         *instrument
+	responses      endpointCounters
 	canceled       metric.Int64Counter
 	own            *ownCounters
 
@@ -147,6 +149,9 @@ func New(o Options) (*Telemetry, error) {
 	t.SetSampleRatio(-1)
 	t.server = newInstrument(binnacle.MetricServerDuration, "Duration of HTTP server requests.", "server", t.log)
 	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the answer's body.", "client", t.log)
+	t.sent = newInstrument(metricSentBody, "Size of the response bodies of all endpoints.", "server", t.log).coarse("By")
+	t.read = newInstrument(metricReadBody, "Bytes read from the body of a backend's response.", "client", t.log).coarse("By")
+	t.phases = newInstrument(metricPhase, "Duration of the phases of traced backend requests.", "client", t.log).coarse("s")
 	t.own = &ownCounters{set: o.Metrics, start: time.Now()}
 	if t.first {
 		receivers[0].Interval = o.Interval
@@ -244,7 +249,7 @@ func (t *Telemetry) newInstruments(m metric.Meter) error {
 			}
 			return nil
 		}))
-	errs[2] = t.sizes.register(m)
+	errs[2] = t.responses.register(m)
 	return errors.Join(errs[:]...)
 }
 
