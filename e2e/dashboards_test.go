@@ -20,12 +20,29 @@ func stockMore(start, now time.Time, n int) string {
 	metrics := fmt.Sprintf(`{"name":"http.client.request.started.count","sum":{"aggregationTemporality":2,"isMonotonic":true,"dataPoints":[{%s,"asInt":"%d"}]}}`, point, n)
 	for _, name := range []string{
 		"http.server.response.size", "krakend.proxy.duration", "krakend.backend.duration", "http.client.duration", "http.client.response.size",
-		"http.client.request.get-conn.duration", "http.client.request.dns.duration", "http.client.request.tls.duration",
+		"http.client.request.get-conn.duration", "http.client.request.dns.duration", "http.client.request.tls.duration", "http.client.response.read.size-hist b",
 	} {
-		metrics += fmt.Sprintf(`,{"name":%q,"histogram":{"aggregationTemporality":2,"dataPoints":[{%s,
-"count":"%[3]d","sum":1.5,"bucketCounts":["%[3]d","0","0"],"explicitBounds":[0.01,0.1]}]}}`, name, point, n)
+		name, unit, _ := strings.Cut(name, " ")
+		metrics += fmt.Sprintf(`,{"name":%q,"unit":%q,"histogram":{"aggregationTemporality":2,"dataPoints":[{%s,
+"count":"%[4]d","sum":1.5,"bucketCounts":["%[4]d","0","0"],"explicitBounds":[0.01,0.1]}]}}`, name, unit, point, n)
 	}
 	return `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"stock-krakend"}},
+{"key":"service.instance.id","value":{"stringValue":"old-gateway"}}]},"scopeMetrics":[{"metrics":[` + metrics + `]}]}]}`
+}
+
+// stockRuntime returns what a collector makes of KrakenD's Prometheus exporter.
+func stockRuntime(start, now time.Time, n int) string {
+	point := fmt.Sprintf(`"startTimeUnixNano":"%d","timeUnixNano":"%d"`, start.UnixNano(), now.UnixNano())
+	metrics := fmt.Sprintf(`{"name":"go_gc_duration_seconds","summary":{"dataPoints":[{%s,"count":"%d","sum":0.5,"quantileValues":[{"quantile":1,"value":0.01}]}]}}`, point, n)
+	for name := range strings.FieldsSeq(`process_cpu_seconds_total go_goroutines go_threads go_memstats_alloc_bytes_total go_memstats_frees_total
+		go_memstats_heap_alloc_bytes go_memstats_heap_idle_bytes go_memstats_heap_released_bytes go_memstats_heap_objects go_memstats_sys_bytes go_memstats_stack_inuse_bytes`) {
+		kind := `"gauge":{`
+		if strings.HasSuffix(name, "_total") {
+			kind = `"sum":{"aggregationTemporality":2,"isMonotonic":true,`
+		}
+		metrics += fmt.Sprintf(`,{"name":%q,%s"dataPoints":[{%s,"asDouble":%d}]}}`, name, kind, point, n)
+	}
+	return `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"krakend-runtime"}},
 {"key":"service.instance.id","value":{"stringValue":"old-gateway"}}]},"scopeMetrics":[{"metrics":[` + metrics + `]}]}]}`
 }
 
@@ -38,6 +55,7 @@ func checkDashboards(t *testing.T, c *cluster) {
 	for i, n := range []int{10, 30, 60} {
 		for _, body := range []string{
 			fmt.Sprintf(stockExport, began.UnixNano(), began.Add(time.Duration(20+10*i)*time.Second).UnixNano(), n, n),
+			stockRuntime(began, began.Add(time.Duration(20+10*i)*time.Second), n),
 			stockMore(began, began.Add(time.Duration(20+10*i)*time.Second), n),
 		} {
 			resp, err := http.Post(c.otlp+"/v1/metrics", "application/json", strings.NewReader(body))
@@ -52,9 +70,10 @@ func checkDashboards(t *testing.T, c *cluster) {
 	}
 	queries := 0
 	for file, d := range grafana.Dashboards() {
-		for _, p := range d.Panels {
+		for _, p := range d.AllPanels() {
 			for _, q := range p.Targets {
-				if q.Datasource.UID != grafana.MetricsUID {
+				// The nodes of this cluster have no detailed_connection.
+				if q.Datasource.UID != grafana.MetricsUID || strings.Contains(q.Expr, "_phase_duration_") {
 					continue
 				}
 				queries++

@@ -21,14 +21,50 @@ func backend() Dashboard {
 	const pairLegend = "{{node}} → " + backendLegend
 	g.add(table("Node x backend now", "One row for each pair. A backend that is red from every node is broken; red from one node only, that node is cut off from it.",
 		[]column{{"node", "Node", ""}, {"server_address", "Backend", ""}, {"server_port", "Port", ""}, {"Value #A", "Calls/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p99", "s"}},
-		query(named(perSecond(binnacle.RollupNodeBackend, of, pair)), ""),
+		query(named(pairCalls(of, inGroup, pair)), ""),
 		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), ""),
 		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), "")).hide("instance").opens("node", "instance"), 24, 10)
 	g.add(series("Error ratio by node", "All lines of a backend high: it is broken. One alone: that node is cut off.", "percentunit", false,
 		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), pairLegend)).warn(errorLevels()...).opens("node", "instance"), 12, 10)
 	g.add(series("Latency p99 by node", "A node far from its backend shows here.", "s", false,
 		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), pairLegend)).opens("node", "instance"), 12, 10)
+	g.fold("Latency in detail")
+	latencyDetails(&g, "Calls", native{binnacle.RollupBackend, of}, backendColumns, legend, toBackend)
+	backendAnswers(&g)
+	backendBodies(&g)
 	d := dashboard("backend", "Backend", "The services that the gateways call, and from which nodes they fail.", g)
 	d.Templating.List = []Variable{groupVariable, choice("backend", "Backend", "label_values("+binnacle.RollupBackend+`{group=~"$group"}, server_address)`)}
 	return d
+}
+
+// calledByWorkers matches what managed nodes send about the chosen backends.
+const calledByWorkers = ofWorkers + `,server_address=~"$backend"`
+
+func backendAnswers(g *grid) {
+	const of = `{` + calledByWorkers + `}`
+	calls := native{clientDuration, of}
+	g.fold("Status codes and connections, on managed nodes")
+	g.add(series("Answers by status code", "Answers per second of the chosen backends.", "reqps", true,
+		query(calls.count("http_response_status_code", window), "{{status}}")).byStatus(), 16, 9)
+	g.add(statusShares("Status codes", calls), 8, 9)
+	orZero := " or " + calls.count("", window) + " * 0"
+	g.add(series("Calls without an answer", "The failed calls include those that timed out or broke off. A canceled call is not a failure.", "reqps", false,
+		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type!~"[0-9]*"}`, "")+orZero, "failed"),
+		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type="timeout"}`, "")+orZero, "timed out"),
+		query("sum(rate(binnacle_gateway_client_canceled_total"+of+window+"))"+orZero, "canceled")).warn(above(0.001, colorError)).neutral("canceled"), 8, 9)
+	const needs = "Needs detailed_connection in layers.backend.traces."
+	const description = "DNS, connecting, TLS and the wait for the first byte, of the calls that are traced. " + needs
+	phases := native{"binnacle_gateway_client_phase_duration_seconds", of}
+	g.add(series("Connecting: mean", description, "s", false, query(mean(phases, "phase", window), "{{phase}}")).optional(needs), 8, 9)
+	g.add(series("Connecting: p95", description, "s", false, query(phases.quantile("0.95", "phase", window), "{{phase}}")).optional(needs), 8, 9)
+}
+
+func backendBodies(g *grid) {
+	by := labelsOf(backendColumns)
+	read := native{"binnacle_gateway_client_body_size_bytes", `{` + calledByWorkers + `}`}
+	g.fold("Sizes, on managed nodes")
+	sizeDetails(g, "Read", "The bytes that were read from the bodies of the backends' answers.", read, by, backendLegend)
+	g.add(series("Answers without Content-Length", "Such answers come in chunks, or compressed.", "reqps", false,
+		query(perSecond(read.metric, `{`+calledByWorkers+`,content_length="false"}`, by)+" or "+read.count(by, window)+" * 0", backendLegend)), 12, 9)
+	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", rates(read.metric, read.matchers, ""), 1, 64<<20), 12, 9)
 }

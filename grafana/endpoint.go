@@ -26,6 +26,15 @@ func endpoint() Dashboard {
 		query(answers(sent, "http_response_status_code"), "{{status}}")).byStatus(), 12, 10)
 	g.add(series("Mean size of answers", "Bytes in the body of an answer.", "bytes", false,
 		query(meanSize(sent, by), legend)).opens("endpoint", "http_route"), 12, 10)
+	g.fold("Latency in detail")
+	latencyDetails(&g, "Requests", native{binnacle.RollupEndpoint, of}, endpointColumns, legend, toEndpoint)
+	g.fold("Answers and backends, on managed nodes")
+	g.add(statusShares("Status codes", native{serverDuration, sent}), 8, 9)
+	g.add(series("Incomplete answers", "Share of the answers that succeeded but lack the part of a backend.", "percentunit", false,
+		query("(sum by ("+by+") (rate(binnacle_gateway_response_incomplete_total"+sent+window+")) or "+answers(sent, by)+" * 0) / "+answers(sent, by), legend)).warn(errorLevels()...), 8, 9)
+	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
+		query("sum by ("+by+") (rate("+responseBytes+sent+window+"))", legend)), 8, 9)
+	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
 	d := dashboard("endpoint", "Endpoint", "The routes of the gateways.", g)
 	d.Templating.List = []Variable{groupVariable, choice("endpoint", "Endpoint", "label_values("+binnacle.RollupEndpoint+`{group=~"$group"}, http_route)`)}
 	return d

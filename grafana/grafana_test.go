@@ -44,21 +44,13 @@ func TestGolden(t *testing.T) {
 func TestPanels(t *testing.T) {
 	for name, d := range Dashboards() {
 		ids := map[int]bool{}
-		taken := map[[2]int]string{}
-		for _, p := range d.Panels {
+		checkLayout(t, d.Panels)
+		for _, p := range d.AllPanels() {
 			if ids[p.ID] {
 				t.Errorf("%s: two panels have the id %d", name, p.ID)
 			}
 			ids[p.ID] = true
-			for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
-				for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
-					if other := taken[[2]int{x, y}]; other != "" || x >= 24 {
-						t.Fatalf("%s: panel %q lies over %q at %d,%d", name, p.Title, other, x, y)
-					}
-					taken[[2]int{x, y}] = p.Title
-				}
-			}
-			if p.Type == "row" || p.Type == "traces" {
+			if p.Type == "row" || p.Datasource.UID == TracesUID {
 				continue
 			}
 			switch p.Type {
@@ -67,7 +59,7 @@ func TestPanels(t *testing.T) {
 				y, _ := p.Options.(map[string]any)["yAxis"].(map[string]any)
 				low, _ := y["min"].(float64)
 				high, _ := y["max"].(float64)
-				if low <= 0 || high <= low {
+				if p.Targets[0].LegendFormat != "{{le}}" && (low <= 0 || high <= low) {
 					t.Errorf("%s: panel %q: without yAxis.min and max a heatmap of native histograms is blank", name, p.Title)
 				}
 			default: // histogram panels hang browsers on native histograms
@@ -107,6 +99,21 @@ func TestPanels(t *testing.T) {
 		for _, a := range d.Annotations.List {
 			if _, err := parser.NewParser(parser.Options{}).ParseExpr(Substitute(a.Expr)); err != nil {
 				t.Errorf("%s: annotation %q: %v", name, a.Name, err)
+			}
+		}
+	}
+}
+
+func checkLayout(t *testing.T, panels []Panel) {
+	taken := map[[2]int]string{}
+	for _, p := range panels {
+		checkLayout(t, p.Panels)
+		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
+			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
+				if other := taken[[2]int{x, y}]; other != "" || x >= 24 {
+					t.Fatalf("panel %q lies over %q at %d,%d", p.Title, other, x, y)
+				}
+				taken[[2]int{x, y}] = p.Title
 			}
 		}
 	}

@@ -24,11 +24,17 @@ func node() Dashboard {
 	const pair = "instance, server_address, server_port"
 	const legend = "{{node}} → " + backendLegend
 	g.add(series("Calls", "Calls per second by node and backend.", "reqps", false,
-		query(named(perSecond(binnacle.RollupNodeBackend, ofNode, pair)), legend)).opens("backend", "server_address"), 8, 9)
+		query(named(pairCalls(ofNode, ofNode, pair)), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Error ratio of calls", "A line that is high for one node alone is a cut network; high for all, a broken backend.", "percentunit", false,
 		query(named(shareOf(binnacle.RollupNodeBackend, failed, ofNode, pair)), legend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
 	g.add(series("Latency p99 of calls", "99 of 100 calls are answered faster.", "s", false,
 		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, ofNode, pair)), legend)).opens("backend", "server_address"), 8, 9)
+	g.fold("Endpoints and sizes, on managed nodes")
+	const sent = `{` + ofWorkers + `,instance=~"$node"}`
+	g.add(toEndpoint(summary("Requests ranked", native{serverDuration, sent}, endpointColumns...)), 24, 9)
+	bodies := native{"binnacle_gateway_server_body_size_bytes", sent}
+	sizeDetails(&g, "Sent", "The bodies of the chosen nodes' answers.", bodies, "group", "{{group}}")
+	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", rates(bodies.metric, sent, ""), 1, 64<<20), 24, 9)
 	d := dashboard("node", "Node", "Single gateways: their answers, and their calls.", g)
 	d.Templating.List = []Variable{groupVariable, nodeVariable}
 	return d

@@ -17,6 +17,7 @@ const (
 	responseBytes = "binnacle_gateway_response_size_bytes_total"
 	// serverDuration is what managed nodes send: many series, and exemplars.
 	serverDuration = "http_server_request_duration_seconds"
+	clientDuration = "http_client_request_duration_seconds"
 )
 
 // even has the roll-ups to draw in place of those that are written at once, for gates.
@@ -49,6 +50,19 @@ func ofRates(function, metric, matchers, by string) string {
 // perSecond counts the observations of a roll-up per second.
 func perSecond(metric, matchers, by string) string {
 	return ofRates("histogram_count(", metric, matchers, by)
+}
+
+// pairCalls counts calls per second by node and backend. A pair without an even roll-up
+// waves as its node's requests do, since both come from the same exports. So it is scaled
+// by the ratio of the node's even rate to its plain rate. nodes selects those nodes.
+func pairCalls(matchers, nodes, by string) string {
+	plain := func(metric, matchers, by string) string {
+		return "histogram_count(sum by (" + by + ") (rate(" + metric + matchers + window + ")))"
+	}
+	uneven := plain(binnacle.RollupNodeBackend, matchers, by)
+	scale := perSecond(binnacle.RollupNode, nodes, "instance") + " / (" + plain(binnacle.RollupNode, nodes, "instance") + " > 0)"
+	return "(" + plain(binnacle.RollupNodeBackendEven, matchers, by) + " and count by (" + by + ") (" + binnacle.RollupNodeBackendEven + matchers + " offset $__rate_interval)" +
+		" or " + uneven + " * on (instance) group_left () (" + scale + ") or " + uneven + ")"
 }
 
 // answers counts the answers per second from what nodes send, which knows status codes.

@@ -2,9 +2,14 @@ package grafana
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +19,7 @@ import (
 )
 
 // known is what each query of each panel has to show of the week, added up over its
-// series. Panels of one title follow each other.
+// series. Panels of one title follow each other. Totals over the range are given per second.
 var known = map[string]map[string][]float64{
 	"fleet.json": {
 		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Nodes that serve": {2},
@@ -27,14 +32,24 @@ var known = map[string]map[string][]float64{
 	"node.json": { // of gw-1
 		"Requests": {20}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Slow requests and their traces": {0.125},
 		"Latency as a whole": {20}, "Calls": {20}, "Error ratio of calls": {0 + 0.5}, "Latency p99 of calls": {2 * 0.0625},
+		"Requests ranked": {20, 20, 2 * 0.125, 2 * 0.125}, "Sizes as a whole": {20},
+		"Sent: throughput": {20 * 128}, "Sent: mean size": {128}, "Sent: p95 of size": {128},
 	},
 	"backend.json": { // of billing
 		"Calls": {4}, "Error ratio": {0.5}, "Latency p99": {0.0625}, "Latency as a whole": {4},
 		"Node x backend now": {4, 2 * 0.5, 2 * 0.0625}, "Error ratio by node": {2 * 0.5}, "Latency p99 by node": {2 * 0.0625},
+		"Calls in total": {4, 4, 0.0625, 0.0625}, "Calls ranked": {4, 4, 0.0625, 0.0625},
+		"Calls: percentiles": seven(0.0625), "Calls: mean": {0.0625}, "Calls: p95": {0.0625},
+		"Read: throughput": {6 * 1024}, "Read: mean size": {1024}, "Read: p95 of size": {1024},
+		"Answers by status code": {4}, "Status codes": {4, 100}, "Calls without an answer": {2, 1, 0.5},
+		"Connecting: mean": {0.03125}, "Connecting: p95": {0.03125}, "Answers without Content-Length": {2}, "Sizes as a whole": {6},
 	},
 	"endpoint.json": { // of /a, which never fails
 		"Requests": {36}, "Error ratio": {0}, "Client errors": {0}, "Latency p99": {0.125}, "Slow requests and their traces": {0.125},
 		"Latency as a whole": {36}, "Answers by status code": {36}, "Mean size of answers": {100},
+		"Requests in total": {36, 36, 0.125, 0.125}, "Requests ranked": {36, 36, 0.125, 0.125},
+		"Requests: percentiles": seven(0.125), "Requests: mean": {0.125}, "Requests: p95": {0.125},
+		"Status codes": {36, 100}, "Incomplete answers": {0.25}, "Data sent": {3600}, "Calls ranked": {36, 36, 0.0625, 0.0625},
 	},
 	"rollout.json": { // the endpoint is /a
 		"Requests by revision": {40}, "Error ratio by revision": {2 * 0.05}, "Latency p99 by revision": {2 * 0.125},
@@ -55,15 +70,35 @@ var known = map[string]map[string][]float64{
 	"runtime.json": { // of gw-1
 		"CPU": {0.5, 0.01}, "CPU per request": {0.025}, "Memory": {100, 20}, "Goroutines": {30}, "Heap and its goal": {60, 80}, "Allocated": {7},
 		"Workers started": {1}, "Worker crashes": {0}, "Waiting in memory": {3}, "Waiting on disk": {4}, "Lost": {0}, "Lease left": {500}, "Polls": {0.05},
+		"Collections": {2}, "Time paused": {0.004}, "Pauses": {0.002, 0.009}, "Heap": {41, 12, 5}, "Reserved": {65}, "Stacks": {6},
+		"Objects": {700}, "Objects freed": {90}, "Threads": {8},
 	},
-	"stock.json": {
-		"Requests": {10}, "Mean latency": {2}, "Latency p99": {2}, "Data sent": {2560}, "Requests by route": {10}, "Answers by status": {10},
-		"Requests by gateway": {10}, "Latency": {2, 2, 2}, "Latency p99 by route": {2}, "Size of answers p95": {256}, "Routes now": {10, 2, 2, 256},
-		"Latency as a whole": {10}, "Sizes as a whole": {10}, "Stages p95": {1, 0.5}, "Failed and incomplete answers": {0, 0}, "Failed backend steps": {0},
-		"Calls by backend": {10}, "Answers of backends by status": {10}, "Latency p99 by backend": {0.25}, "Backends now": {10, 0.25, 0.25, 512},
-		"Calls without an answer": {0, 0, 0}, "Connecting p95": {0.125, 0.03125, 0.0625}, "Data received": {5120},
+	"stock.json": { // of /c; the runtime of one gateway is scraped
+		"Requests": {10}, "Errors": {0.5}, "Mean latency": {2}, "Latency p99": {2}, "Data sent": {2560}, "Requests by route": {10}, "Answers by status": {10},
+		"Requests by gateway": {10}, "Routes now": {10, 0.5, 2}, "Backends now": {10, 0.5, 0.25},
+		"Requests in total": {10, 10, 2, 2}, "Requests ranked": {10, 10, 2, 2},
+		"Requests: percentiles": seven(2), "Requests: mean": {2}, "Requests: p95": {2},
+		"Latency as a whole": {10}, "Status codes": {10, 100}, "Largest": {256, 256}, "Sizes as a whole": {10},
+		"Sent: throughput": {10 * 256}, "Sent: mean size": {256}, "Sent: p95 of size": {256},
+		"Proxy runs in total": {10, 10, 1, 1}, "Proxy runs ranked": {10, 10, 1, 1},
+		"Proxy runs: percentiles": seven(1), "Proxy runs: mean": {1}, "Proxy runs: p95": {1},
+		"Backend steps in total": {10, 10, 0.5, 0.5}, "Backend steps ranked": {10, 10, 0.5, 0.5},
+		"Backend steps: percentiles": seven(0.5), "Backend steps: mean": {0.5}, "Backend steps: p95": {0.5},
+		"Proxy runs": {10}, "Proxy runs as a whole": {10}, "Failed and incomplete answers": {0.5, 0}, "Failed backend steps": {0.5},
+		"Calls in total": {10, 10, 0.25, 0.25}, "Calls ranked": {10, 10, 0.25, 0.25},
+		"Calls: percentiles": seven(0.25), "Calls: mean": {0.25}, "Calls: p95": {0.25},
+		"Calls by backend": {10}, "Answers of backends by status": {10}, "Status codes of backends": {10, 100}, "Calls as a whole": {10},
+		"Calls without an answer": {0, 0, 2}, "Connecting: mean": {0.125, 0.03125, 0.0625}, "Connecting: p95": {0.125, 0.03125, 0.0625},
+		"Declared: throughput": {10 * 512}, "Declared: mean size": {512}, "Declared: p95 of size": {512},
+		"Read: throughput": {10 * 2048}, "Read: mean size": {2048}, "Read: p95 of size": {2048},
+		"Answers without Content-Length": {6}, "Declared sizes as a whole": {10}, "CPU": {0.7}, "Goroutines": {33}, "Allocated": {17},
+		"Collections": {2}, "Time paused": {0.004}, "Pauses": {0.002, 0.009}, "Heap": {41, 12, 5}, "Reserved": {65}, "Stacks": {6},
+		"Objects": {700}, "Objects freed": {90}, "Threads": {8},
 	},
 }
+
+// seven is what a panel of percentiles shows if all requests take the same time.
+func seven(seconds float64) []float64 { return slices.Repeat([]float64{seconds}, 7) }
 
 // view is a range of time, and the interval to which Grafana rounds an 800th of it.
 type view struct{ span, interval time.Duration }
@@ -71,7 +106,7 @@ type view struct{ span, interval time.Duration }
 var views = []view{{15 * time.Minute, time.Second}, {time.Hour, 5 * time.Second}, {6 * time.Hour, 30 * time.Second}, {7 * 24 * time.Hour, 15 * time.Minute}}
 
 // ask runs a query as Grafana sends it, and returns its series and the number of steps.
-func (w *week) ask(t *testing.T, v view, q Target) (promql.Matrix, int) {
+func (w *week) ask(t testing.TB, v view, q Target) (promql.Matrix, int) {
 	t.Helper()
 	scrape, err := time.ParseDuration(cmp.Or(q.Interval, "10s")) // the data source's timeInterval
 	if err != nil {
@@ -82,8 +117,9 @@ func (w *week) ask(t *testing.T, v view, q Target) (promql.Matrix, int) {
 		start = w.end
 	}
 	expr := Substitute(strings.NewReplacer(
-		"$__rate_interval", model.Duration(max(step+scrape, 4*scrape)).String(), "$__interval", model.Duration(step).String(), "$__range", model.Duration(v.span).String(),
-		"$node", "n-1", "$backend", "billing", "$endpoint", "/a",
+		"$__rate_interval", model.Duration(max(step+scrape, 4*scrape)).String(), "$__interval", model.Duration(step).String(),
+		"$__range_s", fmt.Sprint(v.span.Seconds()), "$__range", model.Duration(v.span).String(),
+		"$node", "n-1", "$backend", "billing", "$endpoint", "/a", "$route", "/c", "$service", "krakend",
 	).Replace(q.Expr))
 	m, err := w.store.QueryRange(t.Context(), expr, start, w.end, step)
 	if err != nil {
@@ -100,7 +136,7 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 			known["membership.json"]["Events"] = []float64{float64(w.checkAnnotations(t, v))}
 			for file, d := range Dashboards() {
 				asked := map[string]int{}
-				for _, p := range d.Panels {
+				for _, p := range d.AllPanels() {
 					for _, q := range p.Targets {
 						if q.Datasource.UID != MetricsUID {
 							continue
@@ -111,12 +147,17 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 						}
 						asked[p.Title]++
 						m, steps := w.ask(t, v, q)
-						if err := cmp.Or(checkValues(m, steps, want[0]), checkLegends(m, q.LegendFormat)); err != nil {
+						value := want[0]
+						if strings.Contains(q.Expr, "$__range_s") {
+							value *= v.span.Seconds()
+						}
+						if err := cmp.Or(checkValues(m, steps, value), checkLegends(m, q.LegendFormat)); err != nil {
 							t.Errorf("%s, %q, query %s: %v\n%s", file, p.Title, q.RefID, err, q.Expr)
 						}
 					}
 				}
 				for _, variable := range d.Templating.List {
+					w.checkChoices(t, v, variable)
 					if expr, ok := strings.CutPrefix(variable.Query, "query_result"); ok {
 						m, _ := w.ask(t, v, Target{Expr: expr, Instant: true})
 						if len(m) != 2 || !regexp.MustCompile(strings.Trim(variable.Regex, "/")).MatchString(m[0].Metric.String()) {
@@ -129,9 +170,34 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 	}
 }
 
+var (
+	labelValues  = regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
+	knownChoices = map[string]string{
+		"group": "edge", "backend": "billing users", "endpoint": "/a /b", "revision": "1 2", "service": "krakend", "route": "/c /other", "gateway": "krakend shop",
+	}
+)
+
+// checkChoices checks a variable that lists the values of a label.
+func (w *week) checkChoices(t *testing.T, v view, variable Variable) {
+	q := labelValues.FindStringSubmatch(Substitute(variable.Query))
+	if q == nil {
+		return
+	}
+	form := url.Values{"match[]": {q[1]}, "start": {fmt.Sprint(w.end.Add(-v.span).Unix())}, "end": {fmt.Sprint(w.end.Unix())}}
+	rec := httptest.NewRecorder()
+	w.api.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/api/label/"+q[2]+"/values?"+form.Encode(), nil))
+	var got struct{ Data []string }
+	if err := json.Unmarshal(rec.Body.Bytes(), &got); err != nil || strings.Join(got.Data, " ") != knownChoices[variable.Name] {
+		t.Errorf("$%s: got %s, %v; want %s", variable.Name, rec.Body, err, knownChoices[variable.Name])
+	}
+}
+
 func checkValues(m promql.Matrix, steps int, want float64) error {
 	sums := map[int64]float64{}
 	for _, s := range m {
+		if le := s.Metric.Get("le"); le != "" && le != "+Inf" { // buckets are cumulative
+			continue
+		}
 		for _, p := range s.Floats {
 			sums[p.T] += p.F
 		}

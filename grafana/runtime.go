@@ -43,6 +43,7 @@ func runtime() Dashboard {
 		query(named("min by (instance) (binnacle_agent_lease_left_seconds"+agent+")"), "{{node}}")).opens("node", "instance"), 12, 8)
 	g.add(series("Polls", "Polls per second by result. Only errors, for one node: it cannot reach the manager.", "reqps", false,
 		query(named("sum by (instance, result) (rate(binnacle_agent_polls_total"+agent+window+"))"), "{{node}} {{result}}")).opens("node", "instance"), 12, 8)
+	managedRuntime(&g)
 	d := dashboard("runtime", "Gateway runtime", "What the processes of the nodes cost: CPU, memory, goroutines, and telemetry on its way.", g)
 	d.Templating.List = []Variable{groupVariable, nodeVariable}
 	return d

@@ -1,131 +1,145 @@
 package grafana
 
-import "strings"
+// stockInterval is KrakenD's default reporting period. Grafana then takes rates over
+// two minutes, which is also enough for a period of one.
+const stockInterval = "30s"
 
-// newerNames are what krakend-otel calls its histograms under "semantic_convention":
-// "1.27". Any program may use these names; stockOnly leaves the others out.
-var newerNames = map[string]string{
-	"http_server_duration":                  serverDuration,
-	"http_server_response_size":             "http_server_response_body_size_bytes",
-	"http_client_duration":                  "http_client_request_duration_seconds",
-	"http_client_response_size":             "http_client_response_body_size_bytes",
-	"http_client_request_get_conn_duration": "http_client_request_get_conn_duration_seconds",
-	"http_client_request_dns_duration":      "http_client_request_dns_duration_seconds",
-	"http_client_request_tls_duration":      "http_client_request_tls_duration_seconds",
-}
-
-const (
-	ofStock   = `instance=~"$instance"`
-	stockOnly = `group="",job!~"binnacle-.*",otel_scope_name=""`
-	// stockInterval is KrakenD's default reporting period. Grafana then takes rates over
-	// two minutes, which is also enough for a period of one.
-	stockInterval = "30s"
+var (
+	stockRequests = ofEndpoints("http_server_duration")
+	stockSent     = ofEndpoints("http_server_response_size")
+	stockCalls    = ofCalls("http_client_duration")
 )
 
-// stockRate adds up the rates of one part of a metric (_count, _sum, _bucket, _total),
-// under both of its names. Classic names are served over native storage too.
-func stockRate(metric, part, by string) string {
-	rate := "rate(" + metric + part + "{" + ofStock + "}" + window + ")"
-	if newer := newerNames[metric]; newer != "" {
-		rate += " or rate(" + newer + part + "{" + ofStock + "," + stockOnly + "}" + window + ")"
-	}
-	return "sum by (" + by + ") (" + rate + ")"
-}
-
-func stockQuantile(q, metric, by string) string {
-	return "histogram_quantile(" + q + ", " + stockRate(metric, "_bucket", strings.TrimSuffix("le, "+by, ", ")) + ")"
-}
-
-// stockShare is the share of a stage's runs that match; 0 where none does.
-func stockShare(metric, matcher, by string) string {
-	all := stockRate(metric, "_count", by)
-	return "(sum by (" + by + ") (rate(" + metric + "_count{" + ofStock + "," + matcher + "}" + window + ")) or " + all + " * 0) / " + all
-}
+// stockCallLabels and stockCallLegend name one call of a backend.
+const stockCallLabels, stockCallLegend = "http_request_method, server_address, http_route", "{{http_request_method}} {{server_address}}{{http_route}}"
 
 // stock reads the names that krakend-otel gives, for gateways that only send OTLP.
 func stock() Dashboard {
 	var g grid
-	stockAnswers(&g)
+	stockOverview(&g)
+	stockEndpoints(&g)
 	stockStages(&g)
 	stockBackends(&g)
-	for _, p := range g.panels {
+	stockBackendBodies(&g)
+	stockRuntime(&g)
+	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, by krakend-otel's names.", g)
+	for _, p := range d.AllPanels() {
 		for i := range p.Targets {
 			p.Targets[i].Interval = stockInterval
 		}
 	}
-	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, by krakend-otel's names.", g)
 	gateways := choice("instance", "Gateway", "query_result("+named("count by (instance) (last_over_time(http_server_duration_count[$__range]) or last_over_time("+serverDuration+"_count{"+stockOnly+"}[$__range]))")+")")
 	gateways.Regex = nodeVariable.Regex
-	d.Templating.List = []Variable{gateways}
+	d.Templating.List = []Variable{
+		choice("service", "Service", "label_values(krakend_proxy_duration_count, job)"),
+		gateways,
+		choice("route", "Endpoint", `label_values(krakend_proxy_duration_count{job=~"$service"}, http_route)`),
+	}
 	return d
 }
 
-func stockAnswers(g *grid) {
-	const duration, size = "http_server_duration", "http_server_response_size"
-	g.add(stat("Requests", "Requests per second that the gateways answer.", "reqps", stockRate(duration, "_count", "")), 6, 4)
-	g.add(stat("Mean latency", "The mean time from request to answer.", "s", stockRate(duration, "_sum", "")+" / "+stockRate(duration, "_count", "")), 6, 4)
-	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", stockQuantile("0.99", duration, "")), 6, 4)
-	g.add(stat("Data sent", "Bytes per second in the bodies of answers.", "Bps", stockRate(size, "_sum", "")), 6, 4)
-	g.add(series("Requests by route", "Requests per second that the gateway answered.", "reqps", false,
-		query(stockRate(duration, "_count", "http_route"), "{{route}}")), 8, 9)
-	g.add(series("Answers by status", "Answers per second by status code.", "reqps", true,
-		query(stockRate(duration, "_count", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
-	g.add(series("Requests by gateway", "Even load shows as lines that lie on each other.", "reqps", false,
-		query(named(stockRate(duration, "_count", "instance")), "{{node}}")).opens("node", "instance"), 8, 9)
-	g.add(series("Latency", "Quantiles of the time to answer. Nothing below 10 ms is told apart.", "s", false,
-		query(stockQuantile("0.5", duration, ""), "p50"),
-		query(stockQuantile("0.95", duration, ""), "p95"),
-		query(stockQuantile("0.99", duration, ""), "p99")).logScale(), 8, 9)
-	g.add(series("Latency p99 by route", "99 of 100 requests are answered faster.", "s", false,
-		query(stockQuantile("0.99", duration, "http_route"), "{{route}}")), 8, 9)
-	g.add(series("Size of answers p95", "95 of 100 answers are smaller.", "bytes", false,
-		query(stockQuantile("0.95", size, "http_route"), "{{route}}")), 8, 9)
-	g.add(stockTable("Routes now", column{"http_route", "Route", ""}, duration, size), 24, 9)
-	g.add(heatmap("Latency as a whole", "How many requests took how long.", "s", stockRate(duration, "", ""), 0.005, 10), 12, 8)
-	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", stockRate(size, "", ""), 64, 64<<20), 12, 8)
+// toStockEndpoint narrows this dashboard. The Endpoint dashboard spells routes differently.
+func toStockEndpoint(p Panel) Panel {
+	return p.links("Show only this endpoint", "stock", "route", "Endpoint")
 }
 
-func stockTable(title string, by column, duration, size string) Panel {
-	return table(title, "The slowest come first. Click a heading to find the fastest, the busiest or the largest.",
-		[]column{by, {"Value #A", "Requests/s", "reqps"}, {"Value #B", "Mean", "s"}, {"Value #C", "p95", "s"}, {"Value #D", "Mean size", "bytes"}},
-		query(stockRate(duration, "_count", by.key), ""),
-		query(stockRate(duration, "_sum", by.key)+" / "+stockRate(duration, "_count", by.key)+" >= 0", ""),
-		query(stockQuantile("0.95", duration, by.key)+" >= 0", ""),
-		query(stockRate(size, "_sum", by.key)+" / "+stockRate(size, "_count", by.key)+" >= 0", "")).sortedBy("p95")
+func stockOverview(g *grid) {
+	const status = "http_response_status_code"
+	m := stockRequests
+	g.add(stat("Requests", "Requests per second that the gateways answer.", "reqps", m.count("", window)), 5, 4)
+	g.add(stat("Errors", "Share of requests that got a 5xx answer.", "percentunit", m.share(status+`=~"5.."`, "")+" >= 0 or "+m.count("", window)+" * 0",
+		append([]Threshold{{Color: colorOK}}, errorLevels()...)...), 5, 4)
+	g.add(stat("Mean latency", "The mean time from request to answer.", "s", mean(m, "", window)), 5, 4)
+	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", m.quantile("0.99", "", window)), 5, 4)
+	g.add(stat("Data sent", "Bytes per second in the bodies of answers.", "Bps", stockSent.sum("", window)), 4, 4)
+	g.add(series("Requests by route", "Requests per second that the gateways answer.", "reqps", false,
+		query(m.count(labelsOf(endpointColumns), window), endpointLegend)).links("Show only this endpoint", "stock", "route", "http_route"), 8, 9)
+	g.add(series("Answers by status", "Answers per second by status code.", "reqps", true,
+		query(m.count(status, window), "{{status}}")).byStatus(), 8, 9)
+	g.add(series("Requests by gateway", "Even load shows as lines that lie on each other.", "reqps", false,
+		query(named(m.count("instance", window)), "{{node}}")).opens("node", "instance"), 8, 9)
+	g.add(toStockEndpoint(stockTable("Routes now", column{"http_route", "Endpoint", ""}, m)), 12, 9)
+	g.add(toBackend(stockTable("Backends now", column{"server_address", "Backend", ""}, stockCalls)), 12, 9)
+}
+
+func stockTable(title string, by column, m stockMetric) Panel {
+	return table(title, "The slowest come first. Errors are 5xx answers and calls without an answer.",
+		[]column{by, {"Value #A", "Requests/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p95", "s"}},
+		query(m.count(by.key, window), ""),
+		query(m.share(`http_response_status_code=~"0|5.."`, by.key)+" >= 0", ""),
+		query(m.quantile("0.95", by.key, window)+" >= 0", "")).sortedBy("p95")
+}
+
+func stockEndpoints(g *grid) {
+	by := labelsOf(endpointColumns)
+	g.fold("Latency and status codes")
+	latencyDetails(g, "Requests", stockRequests, endpointColumns, endpointLegend, toStockEndpoint)
+	g.add(stockRequests.heatmap("Latency as a whole", "How many requests took how long. KrakenD's first bucket ends at 10 ms.", "s"), 16, 9)
+	g.add(statusShares("Status codes", stockRequests), 8, 9)
+	g.fold("Sizes of answers")
+	sizeDetails(g, "Sent", "The bodies of the gateways' answers.", stockSent, by, endpointLegend)
+	g.add(toStockEndpoint(table("Largest", "Over the whole time range.",
+		[]column{endpointColumns[0], endpointColumns[1], {"Value #A", "Mean size", "bytes"}, {"Value #B", "p95", "bytes"}},
+		query(mean(stockSent, by, wholeRange)+" >= 0", ""), query(stockSent.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")), 12, 9)
+	g.add(stockSent.heatmap("Sizes as a whole", "How many answers had which size.", "bytes"), 12, 9)
 }
 
 func stockStages(g *grid) {
-	const proxy, backend = "krakend_proxy_duration", "krakend_backend_duration"
-	g.row("Inside KrakenD")
-	g.add(series("Stages p95", "The proxy stage covers all backends of an endpoint and the merge; a backend step covers one call and its decoding.", "s", false,
-		query(stockQuantile("0.95", proxy, "http_route"), "proxy {{route}}"),
-		query(stockQuantile("0.95", backend, "krakend_endpoint_route"), "backend {{krakend_endpoint_route}}")), 8, 9)
+	proxy, step := ofEndpoints("krakend_proxy_duration"), ofCalls("krakend_backend_duration")
+	g.fold("Proxy stage: all backends of an endpoint, and the merge")
+	latencyDetails(g, "Proxy runs", proxy, endpointColumns, endpointLegend, toStockEndpoint)
+	g.add(series("Proxy runs", "Requests per second that passed the router's checks and limits.", "reqps", false,
+		query(proxy.count(labelsOf(endpointColumns), window), endpointLegend)), 8, 9)
 	g.add(series("Failed and incomplete answers", "Share of an endpoint's answers that failed, or that lack the part of a backend.", "percentunit", false,
-		query(stockShare(proxy, `error="true"`, "http_route"), "{{route}} failed"),
-		query(stockShare(proxy, `complete="false"`, "http_route"), "{{route}} incomplete")).warn(errorLevels()...), 8, 9)
+		query(proxy.share(`error="true"`, "http_route"), "{{route}} failed"),
+		query(proxy.share(`complete="false"`, "http_route"), "{{route}} incomplete")).warn(errorLevels()...), 8, 9)
+	g.add(proxy.heatmap("Proxy runs as a whole", "How many runs took how long.", "s"), 8, 9)
+	g.fold("Backend stage: one call, and its decoding")
+	latencyDetails(g, "Backend steps", step, []column{{"krakend_endpoint_route", "Endpoint", ""}, {"http_route", "Path", ""}},
+		"{{krakend_endpoint_route}} → {{http_route}}", toStockEndpoint)
 	g.add(series("Failed backend steps", "Share of the steps of an endpoint that KrakenD counts as failed, the conversion of answers included.", "percentunit", false,
-		query(stockShare(backend, `error="true"`, "krakend_endpoint_route"), "{{krakend_endpoint_route}}")).warn(errorLevels()...), 8, 9)
+		query(step.share(`error="true"`, "krakend_endpoint_route"), "{{krakend_endpoint_route}}")).warn(errorLevels()...), 24, 9)
 }
 
 func stockBackends(g *grid) {
-	const duration, size = "http_client_duration", "http_client_response_size"
-	g.row("Backends")
+	m := stockCalls
+	g.fold("Calls of backends")
 	g.add(series("Calls by backend", "Calls per second that the gateways make.", "reqps", false,
-		query(stockRate(duration, "_count", "server_address"), "{{server_address}}")).opens("backend", "server_address"), 8, 9)
+		query(m.count(stockCallLabels, window), stockCallLegend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Answers of backends by status", "A call has no answer when it is refused, times out or is canceled.", "reqps", true,
-		query(stockRate(duration, "_count", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
-	g.add(series("Latency p99 by backend", "99 of 100 calls are answered faster.", "s", false,
-		query(stockQuantile("0.99", duration, "server_address"), "{{server_address}}")).opens("backend", "server_address"), 8, 9)
-	g.add(stockTable("Backends now", column{"server_address", "Backend", ""}, duration, size).opens("backend", "Backend"), 24, 9)
+		query(m.count("http_response_status_code", window), "{{status}}")).byStatus(), 8, 9)
+	g.add(statusShares("Status codes of backends", m), 8, 9)
+	latencyDetails(g, "Calls", m, []column{endpointColumns[0], backendColumns[0], {"http_route", "Path", ""}}, stockCallLegend, toBackend)
+	g.add(m.heatmap("Calls as a whole", "How many calls took how long.", "s"), 24, 9)
+
+	g.fold("Connections")
 	ended := func(how, legend string) Target {
-		return query(stockRate("http_client_request_"+how+"_count", "_total", "")+" or "+stockRate("http_client_request_started_count", "_total", "")+" * 0", legend)
+		return query(stockCounter("http_client_request_"+how+"_count", ""), legend)
 	}
-	g.add(series("Calls without an answer", "The failed calls include those that timed out.", "reqps", false,
-		ended("failed", "failed"), ended("timedout", "timed out"), ended("canceled", "canceled")).warn(above(0.001, colorError)), 8, 9)
-	g.add(series("Connecting p95", "KrakenD sends these with detailed_connection.", "s", false,
-		query(stockQuantile("0.95", "http_client_request_get_conn_duration", ""), "getting a connection"),
-		query(stockQuantile("0.95", "http_client_request_dns_duration", ""), "DNS"),
-		query(stockQuantile("0.95", "http_client_request_tls_duration", ""), "TLS")), 8, 9)
-	g.add(series("Data received", "Bytes per second by the Content-Length of the backends' answers.", "Bps", false,
-		query(stockRate(size, "_sum", "server_address"), "{{server_address}}")).opens("backend", "server_address"), 8, 9)
+	g.add(series("Calls without an answer", "The failed calls include those that timed out. A canceled call is not a failure.", "reqps", false,
+		ended("failed", "failed"), ended("timedout", "timed out"), ended("canceled", "canceled")).warn(above(0.001, colorError)).neutral("canceled"), 8, 9)
+	var means, p95s []Target
+	for _, phase := range [][2]string{{"get_conn", "getting a connection"}, {"dns", "DNS"}, {"tls", "TLS"}} {
+		m := ofCalls("http_client_request_" + phase[0] + "_duration")
+		means, p95s = append(means, query(mean(m, "", window), phase[1])), append(p95s, query(m.quantile("0.95", "", window), phase[1]))
+	}
+	const needs = "Needs detailed_connection in layers.backend.metrics."
+	g.add(series("Connecting: mean", needs, "s", false, means...).optional(needs), 8, 9)
+	g.add(series("Connecting: p95", needs, "s", false, p95s...).optional(needs), 8, 9)
+}
+
+// stockCounter is the rate of a counter of calls. It is 0 before the first event.
+func stockCounter(name, by string) string {
+	return ofCalls(name).rate("_total", by, window) + " or " + ofCalls("http_client_request_started_count").rate("_total", by, window) + " * 0"
+}
+
+func stockBackendBodies(g *grid) {
+	declared := ofCalls("http_client_response_size")
+	g.fold("Sizes of the backends' answers")
+	sizeDetails(g, "Declared", "By Content-Length. Answers without that header are left out.", declared, stockCallLabels, stockCallLegend)
+	sizeDetails(g, "Read", "The bytes that were read. Needs read_payload in layers.backend.metrics.",
+		ofCalls("http_client_response_read_size_hist_b"), "krakend_endpoint_route, http_route", "{{krakend_endpoint_route}} → {{http_route}}")
+	g.add(series("Answers without Content-Length", "Such answers come in chunks, or compressed.", "reqps", false,
+		query(stockCounter("http_client_response_no_content_length", stockCallLabels), stockCallLegend)), 12, 9)
+	g.add(declared.heatmap("Declared sizes as a whole", "How many answers had which Content-Length.", "bytes"), 12, 9)
 }

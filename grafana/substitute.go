@@ -6,7 +6,8 @@ import "strings"
 // outside of Grafana.
 func Substitute(expr string) string {
 	return strings.NewReplacer(
-		"$__rate_interval", "2m", "$__interval", "2m", "$__range", "1h",
+		"$__rate_interval", "2m", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
+		"$service", ".*", "$route", ".*",
 		"$group", ".*", "$node", ".*", "$backend", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
 	).Replace(expr)
 }

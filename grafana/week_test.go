@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,8 @@ import (
 // week is the past of a small, steady cluster, written into a real store. The
 // end-to-end test checks that real processes write series of these names.
 type week struct {
-	t      *testing.T
+	t      testing.TB
+	api    http.Handler
 	store  *metrics.Store
 	end    time.Time
 	every  time.Duration // between the samples of the series that are added next
@@ -92,13 +94,17 @@ func newWeek(t *testing.T) *week {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	w := &week{t: t, store: store, end: time.Now().Truncate(time.Hour)}
+	w := &week{t: t, store: store, api: store.Handler("/api"), end: time.Now().Truncate(time.Hour)}
 	w.addNode(1)
 	w.addNode(2)
 	w.addManager("m1")
 	w.addManager("m2")
-	w.addStock("old", func(name string) string { return name })
-	w.addStock("new", func(name string) string { return cmp.Or(newerNames[name], name) })
+	w.addStock("old", `http_response_status_code="200"`, func(name string) string { return name })
+	w.addStock("new", `http_response_status_code="500",error="true"`, func(name string) string { return cmp.Or(newerNames[name], name) })
+	w.numbers(`job="krakend-runtime",instance="old"`, `process_cpu_seconds_total:0.7/s go_goroutines:33 go_threads:8 go_memstats_alloc_bytes_total:17/s
+		go_gc_duration_seconds_count:2/s go_gc_duration_seconds_sum:0.004/s go_gc_duration_seconds,quantile="0.5":0.001 go_gc_duration_seconds,quantile="1":0.009
+		go_memstats_heap_alloc_bytes:41 go_memstats_heap_idle_bytes:17 go_memstats_heap_released_bytes:5 go_memstats_sys_bytes:65
+		go_memstats_stack_inuse_bytes:6 go_memstats_heap_objects:700 go_memstats_frees_total:90/s`)
 	w.every = 15 * time.Second
 	for kind, ago := range weekEvents {
 		w.float(`binnacle_events_total{group="edge",kind="`+kind+`"}`, func(at time.Time) float64 {
@@ -149,9 +155,18 @@ func (w *week) addNode(n int) {
 		}
 		w.histogram(serverDuration, worker+`,http_response_status_code="`+c.status+`",`+route, c.rate, 0.125, false)
 		if c.outcome == "ok" {
-			w.numbers(worker+","+route, responseBytes+":1800/s")
+			w.numbers(worker+","+route, responseBytes+":1800/s binnacle_gateway_response_incomplete_total:4.5/s")
+			w.histogram(clientDuration, worker+`,http_response_status_code="200",`+route+","+backend, c.rate, 0.0625, false)
+		} else {
+			w.histogram(clientDuration, worker+`,error_type="`+[]string{"timeout", "tls_error"}[n-1]+`",`+route+","+backend, c.rate, 0.0625, false)
 		}
 	}
+	billing := worker + `,server_address="billing",server_port="80"`
+	w.histogram("binnacle_gateway_server_body_size_bytes", worker, 20, 128, false)
+	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="true"`, 2, 1024, false)
+	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="false"`, 1, 1024, false)
+	w.histogram("binnacle_gateway_client_phase_duration_seconds", billing+`,phase="DNS lookup"`, 1, 0.03125, false)
+	w.numbers(billing, "binnacle_gateway_client_canceled_total:0.25/s")
 	for outcome, rate := range map[string]float64{"ok": 19, "error": 1} {
 		of := `group="edge",outcome="` + outcome + `",`
 		w.histogram(binnacle.RollupGroup, of+revision, rate, 0.125, false)
@@ -160,7 +175,10 @@ func (w *week) addNode(n int) {
 	}
 	w.numbers(node+`group="edge"`, fmt.Sprintf(`binnacle_node_info,node="gw-%d":1`, n))
 	w.numbers(worker, `process_cpu_time_seconds_total:0.5/s process_memory_usage_bytes:100 go_goroutine_count:30
-		go_memory_used_bytes:60 go_memory_gc_goal_bytes:80 go_memory_allocated_bytes_total:7/s`)
+		go_memory_used_bytes,go_memory_type="stack":6 go_memory_used_bytes,go_memory_type="other":54 go_thread_count:8
+		go_memory_gc_cycles_total:2/s go_memory_gc_pause_time_seconds_total:0.004/s go_memory_gc_pause_max_seconds:0.009
+		go_memory_heap_occupied_bytes:41 go_memory_heap_idle_bytes:12 go_memory_heap_released_bytes:5 go_memory_objects:700 go_memory_frees_total:90/s
+		go_memory_gc_goal_bytes:80 go_memory_allocated_bytes_total:7/s`)
 	w.numbers(node+`job="binnacle-agent",group="edge"`, `process_cpu_seconds_total:0.01/s process_resident_memory_bytes:20
 		binnacle_agent_worker_starts_total:1 binnacle_agent_worker_crashes_total:0 binnacle_agent_relay_queue_bytes:3 binnacle_agent_spool_bytes:4
 		binnacle_agent_relay_dropped_total:0 binnacle_agent_spool_dropped_total:0 binnacle_agent_relay_refused_total:0
@@ -187,16 +205,24 @@ func (w *week) addManager(name string) {
 		binnacle_leases_issued_total:0.01/s binnacle_license_expires_seconds:1000`)
 }
 
-// addStock adds a healthy KrakenD that reports once a minute, with 5 requests a second.
-func (w *week) addStock(instance string, named func(string) string) {
+// addStock adds a KrakenD that reports once a minute, with 5 requests a second on /c.
+// outcome has the labels of all of them.
+func (w *week) addStock(instance, outcome string, named func(string) string) {
 	w.every = time.Minute
-	of := `job="krakend",instance="` + instance + `",http_route="/c",krakend_endpoint_route="/c",server_address="cart",http_response_status_code="200"`
+	of := `job="krakend",instance="` + instance + `",http_request_method="GET",` + outcome
+	for name, value := range map[string]float64{"http_server_duration": 2, "krakend_proxy_duration": 1, "http_server_response_size": 256} {
+		w.histogram(named(name), of+`,http_route="/c"`, 5, value, true)
+		w.histogram(named(name), of+`,http_route="/other"`, 1, value, true)
+	}
+	step := of + `,krakend_endpoint_route="/c",http_route="/items"`
+	w.histogram("krakend_backend_duration", step, 5, 0.5, true)
+	w.histogram("http_client_response_read_size_hist_b", step, 5, 2048, true)
+	call := step + `,server_address="cart"`
 	for name, value := range map[string]float64{
-		"http_server_duration": 2, "krakend_proxy_duration": 1, "krakend_backend_duration": 0.5, "http_client_duration": 0.25,
-		"http_server_response_size": 256, "http_client_response_size": 512,
+		"http_client_duration": 0.25, "http_client_response_size": 512,
 		"http_client_request_get_conn_duration": 0.125, "http_client_request_dns_duration": 0.03125, "http_client_request_tls_duration": 0.0625,
 	} {
-		w.histogram(named(name), of, 5, value, true)
+		w.histogram(named(name), call, 5, value, true)
 	}
-	w.numbers(of, "http_client_request_started_count_total:5/s")
+	w.numbers(call, "http_client_request_started_count_total:5/s http_client_request_canceled_count_total:1/s "+named("http_client_response_no_content_length")+"_total:3/s")
 }

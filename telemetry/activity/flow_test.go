@@ -76,15 +76,17 @@ type steadyFleet struct {
 	nodes []*steadyNode
 	away  time.Time // until when there is no manager
 	spool []func()  // what agents keep for it
+
+	crowded bool // other pairs have taken all even roll-ups
 }
 
-func newSteadyFleet(t *testing.T) *steadyFleet {
+func newSteadyFleet(t testing.TB) *steadyFleet {
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	f := &steadyFleet{t: t, store: store, dir: t.TempDir(), now: time.Now().Add(-30 * time.Minute).Truncate(time.Minute)}
+	f := &steadyFleet{t: t, store: store, dir: t.TempDir(), now: time.Now().Add(-90 * time.Minute).Truncate(time.Minute)}
 	f.start()
 	return f
 }
@@ -95,6 +97,9 @@ func (f *steadyFleet) start() {
 		f.t.Fatal(err)
 	}
 	a.started = f.now
+	if f.crowded {
+		a.evenPairs = maxEvenPairs
+	}
 	a.in.now = func() time.Time { return f.now }
 	if err := a.refill(f.t.Context()); err != nil {
 		f.t.Fatal(err)
@@ -196,7 +201,7 @@ func drawnByPage(t *testing.T) (out []drawn) {
 // drawnByDashboards are those of Grafana, of panels 400 and 800 pixels wide.
 func drawnByDashboards(t *testing.T) (out []drawn) {
 	for _, d := range grafana.Dashboards() {
-		for _, p := range d.Panels {
+		for _, p := range d.AllPanels() {
 			if p.Type != "timeseries" || p.FieldConfig.Defaults.Unit != "reqps" {
 				continue
 			}
@@ -274,6 +279,9 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 			}
 			total += n.rate
 			f.nodes = append(f.nodes, n)
+		}
+		if seed%2 == 0 && len(f.nodes) < 4 { // a report per minute needs smoothing
+			f.crowded, f.a.evenPairs = true, maxEvenPairs
 		}
 		f.pass(3 * time.Minute)
 		what := ""

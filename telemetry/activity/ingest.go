@@ -112,6 +112,7 @@ func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
 		s.group = o.Group
 		s.forgetTargets()
 	}
+	s.revision = o.Revision
 	s.info.LastSeen = time.Unix(0, a.in.wall).UTC()
 	if !s.managed {
 		s.info.ID, s.info.Service, s.info.Version = id, service, strAttr(attrs, "service.version")

@@ -146,7 +146,11 @@ type rollup struct {
 	// wrote is the time of the newest sample in the store, Unix ms; 0 is none.
 	wrote int64
 	ended bool  // the newest sample is a stale marker
-	flow  *flow // of kinds that are written evenly; what follows from here on is for all
+	flow  *flow // nil unless the series is smoothed
+	// withNode has an idle pair written at this tick, as its node's series is. Charts
+	// divide one by the other, so their samples must match where they are irregular:
+	// after the node has left the pair's revision, and when the manager stops.
+	withNode bool
 	// floor is the newest stored value, if the checkpoint is older. after is the
 	// increase that certainly came after the restart. See settle.
 	floor, after *cumulative
@@ -219,7 +223,7 @@ func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSam
 		return out
 	case at-r.fed/1e6 > r.life/1e6:
 		return append(out, RollupSample{Series: r.series, T: at})
-	case early, r.id.kind == rollupNodeBackend && at-r.wrote < keepAlive:
+	case early, r.id.kind == rollupNodeBackend && !r.withNode && at-r.wrote < keepAlive:
 		return out
 	}
 	return append(out, r.sample(at))

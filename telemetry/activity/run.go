@@ -141,6 +141,10 @@ func (a *Aggregator) collectLocked(at time.Time, what writes) (samples []RollupS
 			step = fineStep * 1000
 		}
 		r.settle(over)
+		if r.id.kind == rollupNodeBackend && !r.dirty && !r.ended {
+			s := a.senders[r.id.node]
+			r.withNode = ms%step != 0 || s != nil && s.revision != r.id.revision
+		}
 		n := len(samples)
 		samples = r.next(ms-step, ms, what.news, samples)
 		if len(samples) == n {

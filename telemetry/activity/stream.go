@@ -14,11 +14,12 @@ import (
 // sender is one source of telemetry: a managed node, or an unmanaged process.
 // The aggregator's mutex guards it and all below it.
 type sender struct {
-	id      binnacle.NodeID
-	managed bool
-	group   binnacle.Group
-	info    Sender // LastSeen of all; the rest for the list of unmanaged ones
-	lag     int64  // delay of its increases in smoothed series, ns; see flow
+	id       binnacle.NodeID
+	managed  bool
+	group    binnacle.Group
+	revision binnacle.Revision // of its newest export
+	info     Sender            // LastSeen of all; the rest for the list of unmanaged ones
+	lag      int64             // delay of its increases in smoothed series, ns; see flow
 
 	processes map[string]*process
 	streams   map[uint64]*stream

@@ -1,0 +1,103 @@
+package grafana
+
+import "strings"
+
+// wholeRange is the window of panels that sum up the dashboard's range.
+const wholeRange = `[$__range]`
+
+// A measure writes the queries of one histogram, so that managed and stock gateways share
+// their panels. by lists labels, and over is window or wholeRange.
+type measure interface {
+	count(by, over string) string // observations per second
+	sum(by, over string) string   // their sum per second
+	quantile(q, by, over string) string
+}
+
+// native measures a native histogram: a roll-up, or what managed nodes send.
+type native struct{ metric, matchers string }
+
+func (n native) count(by, over string) string { return n.apply("histogram_count(", by, over) }
+func (n native) sum(by, over string) string   { return n.apply("histogram_sum(", by, over) }
+func (n native) quantile(q, by, over string) string {
+	return n.apply("histogram_quantile("+q+", ", by, over)
+}
+
+func (n native) apply(function, by, over string) string {
+	if over == window {
+		return ofRates(function, n.metric, n.matchers, by)
+	}
+	return function + "sum by (" + by + ") (rate(" + n.metric + n.matchers + over + ")))"
+}
+
+func mean(m measure, by, over string) string { return m.sum(by, over) + " / " + m.count(by, over) }
+func total(m measure, by string) string      { return m.count(by, wholeRange) + " * $__range_s" }
+
+// Columns that name the rows of tables.
+var (
+	endpointColumns = []column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}}
+	backendColumns  = []column{{"server_address", "Backend", ""}, {"server_port", "Port", ""}}
+)
+
+func labelsOf(columns []column) string {
+	var keys []string
+	for _, c := range columns {
+		keys = append(keys, c.key)
+	}
+	return strings.Join(keys, ", ")
+}
+
+// summary is a table of a duration over the whole range, with a row for each value of
+// the columns. Without columns it has one row.
+func summary(title string, m measure, columns ...column) Panel {
+	by := labelsOf(columns)
+	description := "Over the whole time range."
+	if by != "" {
+		description += " The slowest come first. Click a heading to find the fastest or the busiest."
+	}
+	return table(title, description,
+		append(columns[:len(columns):len(columns)], column{"Value #A", "Total", "short"}, column{"Value #B", "Rate", "reqps"}, column{"Value #C", "Mean", "s"}, column{"Value #D", "p95", "s"}),
+		query("round("+total(m, by)+" > 0)", ""),
+		query(m.count(by, wholeRange)+" > 0", ""),
+		query(mean(m, by, wholeRange)+" >= 0", ""),
+		query(m.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")
+}
+
+// statusShares is a table of the status codes of the whole range.
+func statusShares(title string, m measure) Panel {
+	const status = "http_response_status_code"
+	return table(title, "Over the whole time range.",
+		[]column{{"status", "Status", ""}, {"Value #A", "Total", "short"}, {"Value #B", "Share", "percent"}},
+		query("round("+total(m, status)+" > 0)", "{{status}}"),
+		query("100 * "+m.count(status, wholeRange)+" / scalar("+m.count("", wholeRange)+") > 0", "{{status}}")).hide(status).sortedBy("Total")
+}
+
+// percentiles draws the mean and six percentiles of a duration.
+func percentiles(title string, m measure) Panel {
+	targets := []Target{query(mean(m, "", window), "mean")}
+	for _, p := range []string{"50", "75", "90", "95", "99"} {
+		targets = append(targets, query(m.quantile("0."+p, "", window), "p"+p))
+	}
+	targets = append(targets, query(m.quantile("1", "", window), "worst"))
+	return series(title, "The worst is the upper bound of the slowest request's bucket.", "s", false, targets...).logScale()
+}
+
+// latencyDetails adds the same five panels for any duration. what begins their titles.
+// link makes the rows of the ranking clickable.
+func latencyDetails(g *grid, what string, m measure, columns []column, legend string, link func(Panel) Panel) {
+	by := labelsOf(columns)
+	g.add(summary(what+" in total", m), 24, 4)
+	g.add(link(summary(what+" ranked", m, columns...)), 24, 9)
+	g.add(percentiles(what+": percentiles", m), 8, 11)
+	g.add(series(what+": mean", "The mean duration.", "s", false, query(mean(m, by, window), legend)), 8, 11)
+	g.add(series(what+": p95", "95 of 100 are faster.", "s", false, query(m.quantile("0.95", by, window), legend)), 8, 11)
+}
+
+func toEndpoint(p Panel) Panel { return p.opens("endpoint", "Endpoint") }
+func toBackend(p Panel) Panel  { return p.opens("backend", "Backend") }
+
+// sizeDetails adds the throughput, mean and p95 of a size. what begins their titles.
+func sizeDetails(g *grid, what, description string, m measure, by, legend string) {
+	g.add(series(what+": throughput", description, "Bps", false, query(m.sum(by, window), legend)), 8, 9)
+	g.add(series(what+": mean size", description, "bytes", false, query(mean(m, by, window), legend)), 8, 9)
+	g.add(series(what+": p95 of size", description, "bytes", false, query(m.quantile("0.95", by, window), legend)), 8, 9)
+}

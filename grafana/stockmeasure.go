@@ -1,0 +1,58 @@
+package grafana
+
+import "strings"
+
+// newerNames are what krakend-otel calls its metrics under "semantic_convention":
+// "1.27". Any program may use these names; stockOnly leaves the others out.
+var newerNames = map[string]string{
+	"http_server_duration":                   serverDuration,
+	"http_server_response_size":              "http_server_response_body_size_bytes",
+	"http_client_duration":                   clientDuration,
+	"http_client_response_size":              "http_client_response_body_size_bytes",
+	"http_client_response_no_content_length": "http_client_response_no_content_length_bytes",
+	"http_client_request_get_conn_duration":  "http_client_request_get_conn_duration_seconds",
+	"http_client_request_dns_duration":       "http_client_request_dns_duration_seconds",
+	"http_client_request_tls_duration":       "http_client_request_tls_duration_seconds",
+}
+
+const stockOnly = `group="",job!~"binnacle-.*",otel_scope_name=""`
+
+// stockMetric measures one of krakend-otel's metrics, under both of its names. It uses
+// classic names, which work with every setting of --metrics-histograms.
+type stockMetric struct{ name, matchers string }
+
+// ofEndpoints and ofCalls differ in the label that names the endpoint. In the metrics of
+// calls, http_route is the backend's path.
+func ofEndpoints(name string) stockMetric {
+	return stockMetric{name, `job=~"$service",instance=~"$instance",http_route=~"$route"`}
+}
+
+func ofCalls(name string) stockMetric {
+	return stockMetric{name, `job=~"$service",instance=~"$instance",krakend_endpoint_route=~"$route"`}
+}
+
+// rate adds up the rates of one part of the metric: _count, _sum, _bucket or _total.
+func (m stockMetric) rate(part, by, over string) string {
+	rate := "rate(" + m.name + part + "{" + m.matchers + "}" + over + ")"
+	if newer := newerNames[m.name]; newer != "" {
+		rate += " or rate(" + newer + part + "{" + m.matchers + "," + stockOnly + "}" + over + ")"
+	}
+	return "sum by (" + by + ") (" + rate + ")"
+}
+
+func (m stockMetric) count(by, over string) string { return m.rate("_count", by, over) }
+func (m stockMetric) sum(by, over string) string   { return m.rate("_sum", by, over) }
+func (m stockMetric) quantile(q, by, over string) string {
+	return "histogram_quantile(" + q + ", " + m.rate("_bucket", strings.TrimSuffix("le, "+by, ", "), over) + ")"
+}
+
+// share is the share of the observations that match; 0 where none does.
+func (m stockMetric) share(matcher, by string) string {
+	all := m.count(by, window)
+	return "(" + stockMetric{m.name, m.matchers + "," + matcher}.count(by, window) + " or " + all + " * 0) / " + all
+}
+
+// heatmap draws one row for each of KrakenD's buckets.
+func (m stockMetric) heatmap(title, description, unit string) Panel {
+	return bucketMap(title, description, query(m.rate("_bucket", "le", window), "{{le}}"), unit)
+}
