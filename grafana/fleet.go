@@ -30,7 +30,8 @@ func fleet() Dashboard {
 	g.add(series("Answers by status code", "Answers per second of the managed nodes. 499 is a client that left before its answer.", "reqps", true,
 		query(answers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
 	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
-		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).opens("revision", "revision"), 8, 9)
+		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).
+		opens("revision", "revision").overrideBy("byRegexp", "/^unmanaged /", "links", []DataLink{}), 8, 9)
 	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
 		query("sum by (group) (rate("+responseBytes+inGroup+window+"))", "{{group_name}}")), 8, 9)
 

@@ -61,7 +61,7 @@ func stockRuntime(g *grid) {
 		g.add(series(title, description, unit, false, targets...).optional("Needs the scrape job krakend-runtime; see docs/grafana.md."), 8, 9)
 	}
 	g.fold("Go runtime")
-	add("CPU", "Cores that the gateway uses.", "suffix: cores", runtimeLine{stock: rateOf("process_cpu_seconds_total")})
+	add("CPU", "Cores that the gateway uses.", "suffix:cores", runtimeLine{stock: rateOf("process_cpu_seconds_total")})
 	add("Goroutines", "A line that rises while traffic does not is a leak, or a backend that hangs.", "none", runtimeLine{stock: "go_goroutines{}"})
 	add("Allocated", "Bytes allocated per second.", "Bps", runtimeLine{stock: rateOf("go_memstats_alloc_bytes_total")})
 	for _, p := range goRuntimePanels {

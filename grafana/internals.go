@@ -61,7 +61,7 @@ func internals() Dashboard {
 	g.add(series("Alerts not yet delivered", "More than none for long means that a receiver does not take them.", "none", false,
 		query("sum(binnacle_alerts_waiting) or vector(0)", "waiting")).warn(above(0.5, colorError)), 12, 8)
 	g.row("Process")
-	g.add(series("CPU", "Cores that the manager uses.", "suffix: cores", false,
+	g.add(series("CPU", "Cores that the manager uses.", "suffix:cores", false,
 		query(`rate(process_cpu_seconds_total{job="binnacle-manager"}`+window+")", "{{instance}}")), 8, 8)
 	g.add(series("Memory", "Resident memory of the manager.", "bytes", false,
 		query(`process_resident_memory_bytes{job="binnacle-manager"}`, "{{instance}}")), 8, 8)

@@ -25,12 +25,12 @@ func rollout() Dashboard {
 		query(quantileOf("0.5", binnacle.RollupEndpoint, endpoints, route), ""),
 		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), "")).opens("endpoint", "Endpoint"), 24, 10)
 	g.add(series("Error ratio by endpoint and revision", "The lines of one endpoint part where a revision is worse.", "percentunit", false,
-		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), endpointLegend+" {{revision_name}}")).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
+		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), endpointLegend+", "+legend)).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
 	g.add(series("Latency p99 by endpoint and revision", "The lines of one endpoint part where a revision is slower.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), endpointLegend+" {{revision_name}}")).logScale().opens("endpoint", "http_route"), 12, 10)
+		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), endpointLegend+", "+legend)).logScale().opens("endpoint", "http_route"), 12, 10)
 	g.row("Where it stands")
 	g.add(series("Nodes by revision", "Nodes whose requests a revision answered.", "none", false,
-		query("count by (revision) (histogram_count(sum by (instance, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0)", "{{revision_name}}")), 12, 9)
+		query("count by (group, revision) (histogram_count(sum by (instance, group, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0)", legend)), 12, 9)
 	g.add(series("Rollouts under way", "Rollouts that run now.", "none", false,
 		query("max(binnacle_rollouts_running)", "running")), 12, 9)
 	d := dashboard("rollout", "Rollout", "Revisions side by side, with a line where each rollout began and ended.", g)

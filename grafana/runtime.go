@@ -9,7 +9,7 @@ func runtime() Dashboard {
 	by := func(metric, of string) string { return "sum by (instance) (" + metric + of + ")" }
 	rate := func(metric, of string) string { return "sum by (instance) (rate(" + metric + of + window + "))" }
 	g.row("The gateway process (worker)")
-	g.add(series("CPU", "Cores that the gateway uses, by node. At the number of cores of the machine it is saturated.", "suffix: cores", false,
+	g.add(series("CPU", "Cores that the gateway uses, by node. At the number of cores of the machine it is saturated.", "suffix:cores", false,
 		query(named(rate("process_cpu_time_seconds_total", gateway)), "{{node}}")).opens("node", "instance"), 8, 9)
 	g.add(series("CPU per request", "CPU seconds that one request costs. It rises with larger answers, more backends, or a costly script.", "s", false,
 		query(named(rate("process_cpu_time_seconds_total", gateway)+" / "+perSecond("node:http_server_request_duration_seconds", ofNode, "instance")), "{{node}}")).opens("node", "instance"), 8, 9)
@@ -23,7 +23,7 @@ func runtime() Dashboard {
 	g.add(series("Allocated", "Bytes per second that the garbage collector has to clean up after.", "Bps", false,
 		query(named(rate("go_memory_allocated_bytes_total", gateway)), "{{node}}")).opens("node", "instance"), 8, 9)
 	g.row("The agent beside it")
-	g.add(series("CPU", "Cores that the agent uses, by node.", "suffix: cores", false,
+	g.add(series("CPU", "Cores that the agent uses, by node.", "suffix:cores", false,
 		query(named(rate("process_cpu_seconds_total", agent)), "{{node}}")).opens("node", "instance"), 6, 8)
 	g.add(series("Memory", "Resident memory of the agent.", "bytes", false,
 		query(named(by("process_resident_memory_bytes", agent)), "{{node}}")).opens("node", "instance"), 6, 8)
