@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,12 +29,12 @@ stay as they are. The node's group must be of format opaque.
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.Managers, "manager", nil, "`HOST[:PORT]` of the manager's node API; several of one group may be named")
-	f.StringVar(&o.TokenFile, "token-file", "", "`FILE` with the join token, of which the node gets a copy")
+	f.StringVar(&o.TokenFile, "token-file", "", "`FILE` with the join token; the node gets a copy")
 	f.StringVar(&group, "group", "", "the `GROUP` to follow; the token's if not given")
 	f.StringVar(&name, "name", "", "the node's `NAME`; the host's if not given")
-	f.StringVar(&health, "health", "", "`URL` that answers while KrakenD works (default http://127.0.0.1:PORT/__health, with the port of its file)")
+	f.StringVar(&health, "health", "", "`URL` that answers while KrakenD works (by default taken from the unit and its configuration file)")
 	f.StringVar(&advertise, "advertise", "", "`HOST[:PORT]` where others reach it")
-	f.IntVar(&otlpPort, "otlp-port", 0, "`PORT` of loopback that takes its telemetry; a free one if not given")
+	f.IntVar(&otlpPort, "otlp-port", 0, "loopback `PORT` that receives its telemetry; a free one if not given")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if len(o.Managers) == 0 || o.TokenFile == "" {
 			return usageError{fmt.Errorf("name the manager and the join token: --manager HOST --token-file FILE")}
@@ -47,13 +48,14 @@ stay as they are. The node's group must be of format opaque.
 				o.Flags = append(o.Flags, "--"+flag+"="+value)
 			}
 		}
+		slices.Sort(o.Flags)
 		if otlpPort != 0 {
 			o.Flags = append(o.Flags, fmt.Sprintf("--otlp-port=%d", otlpPort))
 		}
 		if err := adopt.Adopt(cmd.Context(), o); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is a supervised node now; `binnacle-gateway release %s` makes it what it was\n", o.Service, o.Service)
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is a supervised node now; `binnacle-gateway release %s` undoes that\n", o.Service, o.Service)
 		return err
 	}
 	return cmd
@@ -63,7 +65,7 @@ func newRelease() *cobra.Command {
 	o := adopt.Options{Units: adopt.DefaultUnits, State: adopt.DefaultState}
 	return &cobra.Command{
 		Use:   "release [SERVICE]",
-		Short: "Make an adopted KrakenD service what it was before",
+		Short: "Restore the original KrakenD service after adopt",
 		Args:  oneService(&o),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := adopt.Release(cmd.Context(), o); err != nil {
@@ -86,7 +88,7 @@ func oneService(o *adopt.Options) cobra.PositionalArgs {
 			o.Service = strings.TrimSuffix(args[0], ".service")
 		}
 		if strings.ContainsAny(o.Service, "/ ") || o.Service == "" {
-			return usageError{fmt.Errorf("%q is no name of a service", o.Service)}
+			return usageError{fmt.Errorf("%q is not a service name", o.Service)}
 		}
 		return nil
 	}

@@ -1,7 +1,7 @@
-// Package adopt turns an installed KrakenD service of systemd into a supervised node,
-// and back. It puts one drop-in beside the unit, which starts binnacle-gateway with
-// the unit's own command behind it. Unit, configuration file and user stay as they
-// are; what the node writes lies in a folder of its own.
+// Package adopt turns an installed KrakenD systemd service into a supervised node, and
+// back. It adds one drop-in, which runs the unit's own command under binnacle-gateway.
+// The unit, its user and its configuration file stay unchanged. The node keeps its
+// state in a separate folder.
 package adopt
 
 import (
@@ -17,8 +17,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/binnacle-project/binnacle/gateway/engine"
-	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
@@ -32,7 +30,7 @@ type Options struct {
 	Managers []string
 	// TokenFile holds the join token; the node gets a copy.
 	TokenFile string
-	// Flags are further ones of binnacle-gateway supervise, each --name=value.
+	// Flags are extra flags for binnacle-gateway supervise, each --name=value.
 	Flags []string
 
 	// Units and State are the folders of systemd: /etc/systemd/system and /var/lib.
@@ -45,7 +43,7 @@ const (
 	DefaultState = "/var/lib"
 )
 
-// dropIn is the name of the one file that makes the difference.
+// dropIn is the name of the file that Adopt adds to the unit.
 const dropIn = "binnacle.conf"
 
 func (o *Options) name() string { return strings.TrimSuffix(o.Service, ".service") }
@@ -57,22 +55,26 @@ func (o *Options) dropIn() string {
 // stateName is the folder of the node below State.
 func (o *Options) stateName() string { return "binnacle-" + o.name() }
 
-// Adopt makes the service a node and restarts it. If it then does not start, all is
-// as it was.
+// Adopt makes the service a node and restarts it. If it fails to start, Adopt restores
+// the original service.
 func Adopt(ctx context.Context, o Options) error {
 	if _, err := os.Stat(o.dropIn()); err == nil {
-		return fmt.Errorf("%s is a node already (%s); `binnacle-gateway release %s` makes it a service of its own again", o.name(), o.dropIn(), o.name())
+		return fmt.Errorf("%s is a node already (%s); `binnacle-gateway release %s` restores the original service", o.name(), o.dropIn(), o.name())
 	}
-	unit, err := systemctl(ctx, "cat", o.name()+".service")
+	text, err := systemctl(ctx, "cat", o.name()+".service")
 	if err != nil {
 		return fmt.Errorf("read the unit of %s: %w", o.name(), err)
 	}
-	c, err := commandOf(unit)
+	c, err := unit(text).command()
 	if err != nil {
 		return fmt.Errorf("the unit of %s: %w", o.name(), err)
 	}
-	if err := o.findHealth(c); err != nil {
-		return err
+	if !hasFlag(o.Flags, "health") {
+		health, err := healthOf(unit(text), c)
+		if err != nil {
+			return fmt.Errorf("find the health address in %s: %w; set it with --health", c.config, err)
+		}
+		o.Flags = append(slices.Clip(o.Flags), "--health="+health)
 	}
 	if err := o.giveToken(); err != nil {
 		return err
@@ -84,16 +86,16 @@ func Adopt(ctx context.Context, o Options) error {
 		return fmt.Errorf("adopt %s: %w", o.name(), err)
 	}
 	if err := o.restart(ctx); err != nil {
-		return errors.Join(fmt.Errorf("%s did not start as a node, and runs as before; `journalctl -u %s` says why: %w", o.name(), o.name(), err), Release(ctx, o))
+		return errors.Join(fmt.Errorf("%s did not start as a node, and runs as before; `journalctl -u %s` says why: %w", o.name(), o.name(), err), Release(context.WithoutCancel(ctx), o))
 	}
 	return nil
 }
 
-// Release makes the service what it was and restarts it. The node's state stays, so
-// that it is the same node should it be adopted again.
+// Release restores the original service and restarts it. It keeps the node's state, so
+// the node has the same identity if it is adopted again.
 func Release(ctx context.Context, o Options) error {
 	if err := os.Remove(o.dropIn()); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is no node: there is no %s", o.name(), o.dropIn())
+		return fmt.Errorf("%s is not a node: %s does not exist", o.name(), o.dropIn())
 	} else if err != nil {
 		return fmt.Errorf("release %s: %w", o.name(), err)
 	}
@@ -101,23 +103,6 @@ func Release(ctx context.Context, o Options) error {
 	if err := o.restart(ctx); err != nil {
 		return fmt.Errorf("restart %s: %w", o.name(), err)
 	}
-	return nil
-}
-
-// findHealth adds the address of KrakenD's health page, unless the flags name one.
-func (o *Options) findHealth(c command) error {
-	if hasFlag(o.Flags, "health") {
-		return nil
-	}
-	raw, err := configfile.Load(c.config, os.Environ())
-	if err != nil {
-		return fmt.Errorf("find the port in %s: %w; name the health page by --health", c.config, err)
-	}
-	settings, err := engine.SettingsOf(raw)
-	if err != nil {
-		return fmt.Errorf("find the port in %s: %w; name the health page by --health", c.config, err)
-	}
-	o.Flags = append(o.Flags, fmt.Sprintf("--health=http://127.0.0.1:%d/__health", settings.Port))
 	return nil
 }
 
@@ -160,7 +145,7 @@ func (o *Options) giveToken() error {
 	return nil
 }
 
-// text is the drop-in.
+// text returns the content of the drop-in.
 func (o *Options) text(c command) string {
 	state := "%S/" + o.stateName()
 	file := state + "/krakend" + filepath.Ext(c.config)
@@ -168,16 +153,16 @@ func (o *Options) text(c command) string {
 		"--state-dir=" + state + "/node", "--config-file=" + file}
 	args = append(args, o.Flags...)
 	if !hasFlag(o.Flags, "check") {
-		args = append(args, "--check="+c.program+" check -tc {}")
+		args = append(args, "--check="+c.check())
 	}
 	for i, a := range args {
 		args[i] = quote(a)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s is a node of a Binnacle cluster. `binnacle-gateway release %s` ends that.\n[Service]\n", o.name(), o.name())
+	fmt.Fprintf(&b, "# %s is a node of a Binnacle cluster. `binnacle-gateway release %s` undoes that.\n[Service]\n", o.name(), o.name())
 	fmt.Fprintf(&b, "Type=notify\nNotifyAccess=main\nStateDirectory=%s\nStateDirectoryMode=0700\n", o.stateName())
-	b.WriteString("# The program serves on should binnacle-gateway die, and the next one takes it over.\nKillMode=process\nRestart=always\nRestartSec=1\nTimeoutStopSec=40\n")
-	fmt.Fprintf(&b, "# The node's own file is a copy, taken again whenever the original is newer.\nExecStartPre=/bin/cp -u %s %s\n", quote(c.config), quote(file))
+	b.WriteString("# If binnacle-gateway dies, the program keeps serving and the next agent takes it over.\nKillMode=process\nRestart=always\nRestartSec=1\nTimeoutStopSec=40\n")
+	fmt.Fprintf(&b, "# The node's own file is a copy, refreshed whenever the original is newer.\nExecStartPre=/bin/cp -u %s %s\n", quote(c.config), quote(file))
 	fmt.Fprintf(&b, "ExecReload=\nExecReload=/bin/cp -u %s %s\nExecReload=/bin/kill -HUP $MAINPID\n", quote(c.config), quote(file))
 	fmt.Fprintf(&b, "ExecStart=\nExecStart=%s -- %s\n", strings.Join(args, " "), c.with(file))
 	return b.String()
@@ -191,14 +176,14 @@ func quote(word string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(word) + `"`
 }
 
-// systemctl runs the command of that name; the error has what it says.
+// systemctl runs systemctl and returns its output. An error includes its standard error.
 func systemctl(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "systemctl", args...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(said.String()))
+		return "", fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return string(out), nil
 }

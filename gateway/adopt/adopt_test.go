@@ -97,7 +97,7 @@ func TestAdoptAndRelease(t *testing.T) {
 	if left, _ := os.ReadDir(o.Units); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
-	if err := Release(t.Context(), o); err == nil || !strings.Contains(err.Error(), "is no node") {
+	if err := Release(t.Context(), o); err == nil || !strings.Contains(err.Error(), "is not a node") {
 		t.Errorf("released again: %v", err)
 	}
 }
@@ -118,6 +118,7 @@ func TestAdoptFails(t *testing.T) {
 		t.Errorf("left behind: %v", left)
 	}
 	for unit, want := range map[string]string{
+		"ExecStart=/usr/bin/docker run krakend run -c /k.json": "inside that container",
 		"[Service]\n":                                               "0 lines",
 		"[Service]\nExecStart=/usr/sbin/nginx\n":                    "does not start KrakenD",
 		"[Service]\nExecStart=/usr/bin/krakend run\n":               "no configuration file",
