@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Flexible is KrakenD's flexible configuration: a file that is a Go template,
@@ -53,7 +54,7 @@ func (f Flexible) RenderWithSources(file string) ([]byte, api.Sources, error) {
 	if err != nil {
 		return nil, s, fmt.Errorf("flexible configuration: %w", err)
 	}
-	s.Files[s.Main] = string(raw)
+	s.Files[s.Main] = decoded(raw)
 	include := func(name string) (string, error) {
 		text, err := f.include(name)
 		s.Files[partialName(name)] = text
@@ -106,7 +107,7 @@ func readFolder(files map[string]string, dir, prefix, suffix string) error {
 		if err != nil {
 			return err
 		}
-		files[prefix+e.Name()] = string(raw)
+		files[prefix+e.Name()] = decoded(raw)
 	}
 	return nil
 }
@@ -129,5 +130,12 @@ func (f Flexible) include(name string) (string, error) {
 		return "", errTooLarge
 	}
 	raw, err := root.ReadFile(name)
-	return string(raw), err
+	return decoded(raw), err
+}
+
+// decoded returns a source file in UTF-8 without a byte order mark, which would
+// otherwise end up in the middle of the rendered text.
+func decoded(raw []byte) string {
+	text, _ := krakendfile.Written(raw)
+	return string(text)
 }

@@ -117,11 +117,26 @@ func TestFunctions(t *testing.T) {
 		`{{ indent 2 "a\nb" }}{{ nindent 1 "c" }}`:                                                                    "  a\n  b\n c",
 		`{{ contains "b" "abc" }}{{ hasPrefix "a" "abc" }}{{ hasSuffix "x" "abc" }}`:                                  "truetruefalse",
 		`{{ regexMatch "^a+$" "aa" }}{{ regexReplaceAll "a" "aba" "c" }}`:                                             "truecbc",
+		`{{ $d := dict "c" 3 "a" 1 "d" 4 "b" 2 }}{{ keys $d }}{{ values $d }}`:                                        "[a b c d][1 2 3 4]",
 		`{{ kindOf 1 }}{{ kindIs "map" (dict) }}`:                                                                     "inttrue",
 	} {
 		raw, err := f.Render(write(t, t.TempDir(), "f", in))
 		if err != nil || string(raw) != want {
 			t.Errorf("%s: got %q, %v; want %q", in, raw, err, want)
 		}
+	}
+}
+
+func TestTemplatesSavedOnWindows(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "version", "\ufeff\"version\": 3")
+	write(t, dir, "port.tmpl", "\ufeff\"port\": 80")
+	utf16 := "\xff\xfe"
+	for _, c := range `{ {{- include "version" }}, {{ template "port.tmpl" -}} }` {
+		utf16 += string(c) + "\x00"
+	}
+	got, err := Flexible{Partials: dir, Templates: dir}.Render(write(t, dir, "main", utf16))
+	if want := `{"version": 3, "port": 80}`; err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"text/template"
 
@@ -32,12 +34,31 @@ func functions(include, env func(name string) (string, error)) template.FuncMap 
 	}
 	m["include"] = include
 	m["marshal"] = func(v any) (string, error) { b, err := json.Marshal(v); return string(b), err }
+	m["keys"], m["values"] = sortedKeys, sortedValues
 	boundLoops(m)
 	return m
 }
 
-// boundLoops puts a bound around the functions that make as much as a number
-// says.
+// sortedKeys replaces sprig's keys, whose random order would make a new revision of
+// each push of the same template.
+func sortedKeys(dicts ...map[string]any) []string {
+	keys := []string{}
+	for _, d := range dicts {
+		keys = append(keys, slices.Sorted(maps.Keys(d))...)
+	}
+	return keys
+}
+
+// sortedValues returns the values of dict in the order of their keys.
+func sortedValues(dict map[string]any) []any {
+	values := []any{}
+	for _, k := range sortedKeys(dict) {
+		values = append(values, dict[k])
+	}
+	return values
+}
+
+// boundLoops limits the functions whose output grows with a numeric argument.
 func boundLoops(m template.FuncMap) {
 	steps := m["untilStep"].(func(from, to, step int) []int)
 	untilStep := func(from, to, step int) ([]int, error) {
