@@ -1,6 +1,7 @@
 package krakendfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -50,12 +52,12 @@ func Read(s *Source, use Use) *File {
 	f := &File{Source: s, Report: Report{source: s}}
 	if err := json.Unmarshal(s.JSON, &f.Document); err != nil || f.Document == nil {
 		f.Document = nil
-		f.Faults = append(f.Faults, *CheckSyntax(s.JSON))
+		f.Faults = append(f.Faults, s.syntaxFault())
 		return f
 	}
 	if use == ToCheck {
 		for _, k := range s.places().twice {
-			f.Warn(k.pointer, "the key %q stands twice in one object: the first one is ignored", k.pointer[strings.LastIndexByte(k.pointer, '/')+1:])
+			f.Warn(k.pointer, "the key %q appears twice in one object: the first one is ignored", k.pointer[strings.LastIndexByte(k.pointer, '/')+1:])
 		}
 		f.fillReferences()
 	}
@@ -105,10 +107,7 @@ func decode(doc map[string]any, into *config.ServiceConfig) error {
 // it stops at the first fault.
 func (f *File) initialize() {
 	cfg := &f.Config
-	if cfg.Version != config.ConfigVersion {
-		f.Fault(StageInit, "/version", "want \"version\": %s, found %d", Known(strconv.Itoa(config.ConfigVersion)), cfg.Version)
-		cfg.Version = config.ConfigVersion
-	}
+	f.checkVersion()
 	if cfg.Address != "" && cfg.Address != placeholder && net.ParseIP(cfg.Address) == nil {
 		f.Fault(StageInit, "/listen_ip", "want an IP address, found %q", cfg.Address)
 	}
@@ -226,7 +225,7 @@ func (f *File) endpointFaults(path string, service *config.ServiceConfig, e *con
 		}
 		return
 	case errors.As(first, &badPath):
-		f.Fault(StageInit, path+"/endpoint", "this path is reserved, or has a * before a dot: found %q", e.Endpoint)
+		f.Fault(StageInit, path+"/endpoint", "this path is reserved, or has a * before its end: found %q", e.Endpoint)
 		return
 	}
 	found := false
@@ -240,19 +239,29 @@ func (f *File) endpointFaults(path string, service *config.ServiceConfig, e *con
 			f.backendFault(fmt.Sprintf("%s/backend/%d", path, j), err)
 		}
 	}
-	if !found {
+	switch {
+	case found:
+	case len(e.Backend) > 1 && cmp.Or(e.OutputEncoding, service.OutputEncoding) == encoding.NOOP:
+		f.Fault(StageInit, path, "a no-op endpoint can have only one backend; choose another output_encoding to merge several")
+	default:
 		f.Fault(StageInit, path, "the endpoint cannot be initialized: %v", first)
 	}
 }
+
+// dynamicParam matches the parameters that only KrakenD Enterprise fills in.
+var dynamicParam = regexp.MustCompile(`^input_(headers|query_strings)\.`)
 
 func (f *File) backendFault(path string, err error) {
 	var undefined *config.UndefinedOutputParamError
 	var many *config.WrongNumberOfParamsError
 	switch {
+	case errors.As(err, &undefined) && dynamicParam.MatchString(undefined.Param),
+		errors.As(err, &many) && slices.ContainsFunc(many.OutputParams, dynamicParam.MatchString):
+		f.Fault(StageInit, path+"/url_pattern", "routing by headers or query strings needs KrakenD Enterprise and is not supported; %s", Supervise)
 	case errors.As(err, &undefined):
-		f.Fault(StageInit, path+"/url_pattern", "a parameter in the url_pattern is none of the endpoint's path: found {%s}", undefined.Param)
+		f.Fault(StageInit, path+"/url_pattern", "url_pattern uses a parameter that the endpoint's path does not have: found {%s}", undefined.Param)
 	case errors.As(err, &many):
-		f.Fault(StageInit, path+"/url_pattern", "a parameter in the url_pattern is none of the endpoint's path: found %q", many.OutputParams)
+		f.Fault(StageInit, path+"/url_pattern", "url_pattern uses a parameter that the endpoint's path does not have: found %q", many.OutputParams)
 	default:
 		f.Fault(StageInit, path, "the backend cannot be initialized: %v", err)
 	}

@@ -54,12 +54,12 @@ line 2, column 10: /host/0: want a host such as
 line 3, column 15: /endpoints/0: want an object, found null
 line 4, column 33: /endpoints/1/backend/0: want an object, found null
 line 5, column 2: /endpoints/2: the endpoint has no backend
-line 6, column 53: /endpoints/3/backend/0/url_pattern: a parameter in the url_pattern is none of the endpoint's path: found {y}
-line 6, column 103: /endpoints/3/backend/2/url_pattern: a parameter
+line 6, column 53: /endpoints/3/backend/0/url_pattern: url_pattern uses a parameter that the endpoint's path does not have: found {y}
+line 6, column 103: /endpoints/3/backend/2/url_pattern: url_pattern uses a parameter
 line 6, column 119: /endpoints/3/backend/2/host: want a host such as
 line 7, column 15: /endpoints/4/endpoint: this path is reserved
 line 8, column 34: /endpoints/5/cache_ttl: want a time with its unit
-line 8, column 69: /endpoints/5/backend/url_pattern: want a text, found ["/"]`},
+line 8, column 69: /endpoints/5/backend/url_pattern: want a string, found ["/"]`},
 		{"references", `{"version": 3, "port": "${env:PORT}", "debug_endpoint": "${env:D}", "timeout": "${env:T}", "host": ["http://${env:HOST}:${env:PORT}", "${env:}", "${file:x}"]}`,
 			`line 1, column 135: /host/1: a reference names no environment variable: found ${env:}
 line 1, column 146: /host/2: a reference names no absolute path: found ${file:x}`},
@@ -84,7 +84,7 @@ func TestFileWarnings(t *testing.T) {
 	faults, got := inspect(t, `{"version": 3, "version": 3, "tiemout": "3s", "$schema": "x", "port": 8080, "listen_ip": "::1", "timeout": 3000,
 "endpoints": [{"endpoint": "/{lang}.json", "@comment": 1, "backend": [{"host": "${env:HOST}", "url_pattern": "/{lang}"}]}]}`)
 	want := `references to ${env:…} and ${file:…} are filled in by each node, and no such value was checked: found 1
-/version: the key "version" stands twice
+/version: the key "version" appears twice
 /tiemout: the key "tiemout" is not known here and is ignored
 /timeout: a time without a unit counts in nanoseconds
 /endpoints/0/endpoint: a parameter is filled in only where it ends its part of the path: found "{lang}.json"`

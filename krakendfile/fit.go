@@ -106,9 +106,24 @@ func (f Fit) fields(path string, m map[string]any, t reflect.Type) {
 		case i >= 0:
 			f.Value(at, m[k], fields[i].Type)
 		case !IsComment(k):
-			f.Report.Warn(at, "the key %q is not known here and is ignored", k)
+			f.Report.Warn(at, "the key %q is not known here and is ignored%s", k, suggestion(k, fields))
 		}
 	}
+}
+
+var separators = strings.NewReplacer("_", "", "-", "")
+
+// suggestion returns a hint for an unknown key, as the end of its warning, or "".
+func suggestion(key string, fields []Field) Known {
+	for _, f := range fields {
+		switch {
+		case f.Key == renamedKeys[key], strings.EqualFold(separators.Replace(f.Key), separators.Replace(key)):
+			return Known("; did you mean " + strconv.Quote(f.Key) + "?")
+		case f.Key == "extra_config" && strings.Contains(key, "/"):
+			return "; a namespace belongs inside extra_config"
+		}
+	}
+	return ""
 }
 
 // scalar compares what is one value. Lists and objects are none.
@@ -173,7 +188,7 @@ func KindName(t reflect.Type) string {
 	case t == durationType:
 		return "a time with its unit, such as \"3s\" or \"500ms\""
 	case t.Kind() == reflect.String:
-		return "a text"
+		return "a string"
 	case t.Kind() == reflect.Bool:
 		return "true or false"
 	case t.Kind() == reflect.Float32, t.Kind() == reflect.Float64:

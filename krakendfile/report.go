@@ -53,7 +53,7 @@ func (r *Report) add(list []api.Fault, stage, path, format string, args []any) [
 	f := api.Fault{Stage: stage, Path: path}
 	f.Line, f.Column = r.source.Place(path)
 	if len(list) == MaxFaults {
-		f, format, args = api.Fault{Stage: stage}, "and more, which show when these are mended", nil
+		f, format, args = api.Fault{Stage: stage}, "and more, which will show once these are fixed", nil
 	}
 	f.Message, f.Detail = describe(format, args)
 	return append(list, f)
@@ -71,7 +71,7 @@ func (r *Report) Sort() {
 var (
 	verb = regexp.MustCompile(`%[#+\-0-9.]*[a-zA-Z]`)
 	// cutOff is an end that says nothing without its value.
-	cutOff = regexp.MustCompile(`(: |, found |, not )?…$`)
+	cutOff = regexp.MustCompile(`([:,] found |: |, not )?\{?…\}?$`)
 	letter = regexp.MustCompile(`[a-z]`)
 )
 

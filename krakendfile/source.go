@@ -23,6 +23,8 @@ type Source struct {
 	// places are looked for when somebody asks for one: a sound file has no
 	// use for them.
 	places func() places
+	// rendered is set for the output of a template, which nobody sees.
+	rendered bool
 }
 
 // NewSource decodes text. The extension of name selects the format, or else the text
@@ -50,12 +52,26 @@ func NewSource(name string, text []byte) (*Source, error) {
 }
 
 // With returns the source with other values and the same line numbers.
-func (s *Source) With(json []byte) *Source { return &Source{JSON: json, places: s.places} }
+func (s *Source) With(json []byte) *Source {
+	return &Source{JSON: json, places: s.places, rendered: s.rendered}
+}
 
 // WithoutPlaces returns the source without line numbers, for rendered templates, whose
 // lines would mislead.
 func (s *Source) WithoutPlaces() *Source {
-	return &Source{JSON: s.JSON, places: func() places { return places{} }}
+	return &Source{JSON: s.JSON, places: func() places { return places{} }, rendered: true}
+}
+
+// syntaxFault says why the JSON of s cannot be decoded.
+func (s *Source) syntaxFault() api.Fault {
+	f := CheckSyntax(s.JSON)
+	if f == nil { // the syntax allows numbers of any size, but the decoder does not
+		return api.Fault{Stage: StageParse, Message: "a number in the file is too large"}
+	}
+	if s.rendered {
+		f.Line, f.Column = 0, 0
+	}
+	return *f
 }
 
 // Place returns the 1-based line and column of the value at a JSON pointer, or
@@ -92,7 +108,7 @@ func toUTF8(text []byte) ([]byte, *api.Fault) {
 		r, n := utf8.DecodeRune(text[i:])
 		if r == utf8.RuneError && n == 1 {
 			line, column := LineColumn(text, i)
-			return nil, &api.Fault{Stage: StageParse, Line: line, Column: column, Message: "the bytes here are no text in UTF-8: save the file as UTF-8"}
+			return nil, &api.Fault{Stage: StageParse, Line: line, Column: column, Message: "the bytes here are not valid UTF-8: save the file as UTF-8"}
 		}
 		i += n
 	}

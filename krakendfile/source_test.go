@@ -68,7 +68,7 @@ func TestBrokenSources(t *testing.T) {
 		{"two documents", "", "version: 3\n---\nversion: 3\n", "cannot be read as YAML"},
 		{"no keys", "a.yaml", "- heron\n", "keys at its top"},
 		{"TOML", "", "version = 3\nport = heron\n", "parse: line 2"},
-		{"Latin 1", "", "{\n \"name\": \"caf\xe9\"}", "line 2, column 14: the bytes here are no text"},
+		{"Latin 1", "", "{\n \"name\": \"caf\xe9\"}", "line 2, column 14: the bytes here are not valid UTF-8"},
 	} {
 		_, err := NewSource(c.file, []byte(c.text))
 		var e *Error
