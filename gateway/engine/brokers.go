@@ -77,7 +77,7 @@ func (b *builder) brokerHostOK(path, host string) bool {
 		return true
 	}
 	if err := broker.CheckHost(host); err != nil {
-		b.fault(path, "%v", err)
+		b.fault(path, "the broker's address is invalid: %v", err)
 		return false
 	}
 	ok := true
@@ -121,7 +121,7 @@ func (b *builder) agents(proxies proxy.Factory) {
 		b.register(path, "async agent "+a.Name, func() {
 			p, err := proxies.New(e)
 			if err != nil {
-				b.fault(path, "%v", err)
+				b.fault(path, "the agent cannot be built: %v", err)
 				return
 			}
 			if !b.dry {

@@ -57,7 +57,7 @@ type buildOptions struct {
 	// dry builds for a check: nothing is looked up on the network. Files are
 	// looked at if the configuration is to run here.
 	dry, here bool
-	// file is the configuration, if somebody has read it already.
+	// file is the configuration to build.
 	file *krakendfile.File
 }
 
@@ -95,7 +95,7 @@ type builder struct {
 // build turns a configuration into a generation with one reference, the caller's, or
 // returns a *BuildError with every fault. When ctx ends first, the build is
 // abandoned, and cleans up after itself whenever it comes back.
-func build(ctx context.Context, s *krakendfile.Source, o buildOptions) (*generation, error) {
+func build(ctx context.Context, o buildOptions) (*generation, error) {
 	setUpLura()
 	type result struct {
 		g   *generation
@@ -109,7 +109,7 @@ func build(ctx context.Context, s *krakendfile.Source, o buildOptions) (*generat
 			done <- result{err: ctx.Err()}
 			return
 		}
-		g, err := buildNow(s, o)
+		g, err := buildNow(o)
 		if err == nil && ctx.Err() != nil {
 			g.release()
 			g, err = nil, ctx.Err()
@@ -130,10 +130,7 @@ func build(ctx context.Context, s *krakendfile.Source, o buildOptions) (*generat
 }
 
 // buildNow runs the steps of a build in order.
-func buildNow(s *krakendfile.Source, o buildOptions) (g *generation, err error) {
-	if o.file == nil {
-		o.file = read(s, krakendfile.ToRun)
-	}
+func buildNow(o buildOptions) (g *generation, err error) {
 	survey := &survey{file: o.file, stored: o.ref.Number != 0}
 	survey.all()
 	if len(o.file.Faults) > 0 && !o.dry { // a check goes on, to find all
@@ -169,7 +166,7 @@ func buildNow(s *krakendfile.Source, o buildOptions) (g *generation, err error) 
 	b.gen.onRelease(b.transport.CloseIdleConnections)
 	if errs := b.lura.drainErrors(); !b.dry || b.here { // else the files are the node's
 		for _, e := range errs {
-			b.fault("/client_tls", "%s", e)
+			b.fault("/client_tls", "the certificates for backends cannot be loaded: %s", e)
 		}
 	}
 	b.chooseFastPath()
@@ -212,7 +209,7 @@ func (b *builder) fault(path, format string, args ...any) {
 // luraErrors turns what Lura logged as errors since the last call into faults.
 func (b *builder) luraErrors(path string) {
 	for _, e := range b.lura.drainErrors() {
-		b.fault(path, "%s", e)
+		b.fault(path, "a module cannot load its settings or files: %s", e)
 	}
 }
 
@@ -225,7 +222,10 @@ func (b *builder) settings() {
 	b.gen.ref = b.ref
 	b.gen.settings = settingsOf(b.cfg)
 	if _, err := b.gen.settings.tlsConfig(); err != nil && (!b.dry || b.here) { // else the files are the node's
-		b.fault("/tls", "%v", err)
+		b.fault("/tls", "the server's certificate cannot be loaded: %v", err)
+	}
+	if b.here && (b.cfg.Port < 0 || b.cfg.Port > 65535) { // a revision's port is never used
+		b.fault("/port", "want a port from 1 to 65535, found %d", b.cfg.Port)
 	}
 	b.readUserAgent()
 	b.gen.logging = b.loggingBlocks()
@@ -234,7 +234,7 @@ func (b *builder) settings() {
 
 	ts, _, err := telemetrySettings(b.cfg.ExtraConfig)
 	if err != nil {
-		b.fault("/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "%v", err)
+		b.fault("/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "the telemetry settings are invalid: %v", err)
 	}
 	b.serviceTelemetry, b.gen.sampleRatio = ts, ts.SampleRatio
 	if b.telemetry != nil {

@@ -53,7 +53,7 @@ func Inspect(ctx context.Context, s *krakendfile.Source, here bool) (faults, war
 	if f.Document == nil {
 		return f.Faults, nil
 	}
-	g, err := build(ctx, s, buildOptions{log: discard, dry: true, here: here, file: f})
+	g, err := build(ctx, buildOptions{log: discard, dry: true, here: here, file: f})
 	if err == nil {
 		g.release()
 	} else if ctx.Err() != nil { // the build may still be at work on f

@@ -32,7 +32,7 @@ var badConfigs = map[string]string{
 	"encoding":        `{"version": 3, "endpoints": [{"endpoint": "/u", "backend": [{"host": ["http://127.0.0.1:10"], "url_pattern": "/x", "encoding": "protobuf"}]}]}`,
 	"trusted proxies": `{"version": 3, "extra_config": {"router": {"trusted_proxies": ["nonsense"]}}}`,
 	"router block":    `{"version": 3, "extra_config": {"router": {"use_h2c": "yes"}}}`,
-	"sample rate":     `{"version": 3, "extra_config": {"telemetry/opentelemetry": {"trace_sample_rate": 7}}}`,
+	"sample rate":     `{"version": 3, "extra_config": {"telemetry/opentelemetry": {"trace_sample_rate": -1}}}`,
 	"health conflict": `{"version": 3, "extra_config": {"router": {"health_path": "/u"}}, "endpoints": [{"endpoint": "/u", ` + okBackend + `}]}`,
 	"invalid path":    `{"version": 3, "endpoints": [{"endpoint": "/__debug/x", ` + okBackend + `}]}`,
 }

@@ -137,7 +137,7 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 	}
 	bctx, cancel := context.WithTimeout(ctx, e.opts.BuildTimeout)
 	defer cancel()
-	g, err := build(bctx, c.file.Source, buildOptions{
+	g, err := build(bctx, buildOptions{
 		file: c.file,
 		log:  e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
 	})

@@ -61,7 +61,8 @@ func (b *builder) loggingBlocks() config.ExtraConfig {
 		case level == "":
 			block["level"] = "DEBUG" // KrakenD's logger without this module has it
 		case !logLevels[strings.ToUpper(level)]:
-			b.fault(b.blockPath("", byName["telemetry/logging"])+"/level", "level %q is not known; use DEBUG, INFO, WARNING, ERROR or CRITICAL", level)
+			b.file.Warn(b.blockPath("", byName["telemetry/logging"])+"/level", "want DEBUG, INFO, WARNING, ERROR or CRITICAL; the gateway logs at INFO: found %q", level)
+			block["level"] = "INFO"
 		}
 	}
 	if block, ok := e[gelf.Namespace].(map[string]any); ok {

@@ -11,8 +11,8 @@ import (
 // that it cannot read; here that is a fault.
 func (b *builder) modified(remote *config.Backend, next client.HTTPRequestExecutor) client.HTTPRequestExecutor {
 	n := byName["modifier/martian"]
-	block, ok := remote.ExtraConfig[n.key()]
-	if !ok {
+	block := remote.ExtraConfig[n.key()]
+	if m, ok := block.(map[string]any); block == nil || ok && len(m) == 0 { // templates leave empty blocks
 		return next
 	}
 	path := b.blockPath(b.backendPaths[remote], n)

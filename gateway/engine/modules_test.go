@@ -168,8 +168,8 @@ func TestLogOfTheConfiguration(t *testing.T) {
 			"endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://127.0.0.1:9999"], "url_pattern": "/"}]}]}`)
 	}
 	e := newEngine(t, logged(`{"level": "ERROR", "prefix": "[ONE]"}`))
-	if err := e.Apply(t.Context(), logged(`{"level": "LOUD"}`), ref(2)); err == nil {
-		t.Fatal("a level that does not exist was applied")
+	if err := e.Apply(t.Context(), logged(`{"level": 1}`), ref(2)); err == nil {
+		t.Fatal("a level of the wrong type was applied")
 	}
 	// Reads messages until one has each of the texts.
 	expect := func(texts ...string) {

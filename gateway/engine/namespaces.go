@@ -217,7 +217,9 @@ func objects(at string, m map[string]any, key string) iter.Seq2[string, map[stri
 var usualPointer = regexp.MustCompile(`^(/(endpoints|async_agent)/\d+(/backend/\d+)?)?/extra_config$`)
 
 func (s *survey) extra(at string, l level, owner map[string]any) {
+	s.include(at, owner)
 	for at, e := range objects(at, owner, keyExtraConfig) {
+		s.include(at, e)
 		// Earlier versions overlooked other spellings, and their revisions go on running.
 		if !s.stored || usualPointer.MatchString(at) {
 			s.blocks(at, l, e)
@@ -236,7 +238,7 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 		case n.support == ignored:
 			s.ignore(path, n.name, "extra_config %q is ignored: %s", krakendfile.Known(n.name), krakendfile.Known(n.note))
 		case n.support == refused:
-			s.file.Fault(krakendfile.StageSchema, path, "extra_config %q is not supported, and without it %s", krakendfile.Known(n.name), krakendfile.Known(n.note))
+			s.file.Fault(krakendfile.StageSchema, path, "extra_config %q is not supported, and without it %s; %s", krakendfile.Known(n.name), krakendfile.Known(n.note), krakendfile.Supervise)
 		case s.enterprise(path, n, e[name]):
 		case n.levels&l == 0:
 			s.ignored = append(s.ignored, n.name)
@@ -259,7 +261,12 @@ func (s *survey) faultUnlessStored(path, format string, args ...any) {
 
 func (s *survey) unknown(path, name string) {
 	if slices.ContainsFunc(families, func(f string) bool { return strings.HasPrefix(name, f) }) {
-		s.faultUnlessStored(path, "this extra_config is not supported, and without it traffic would not be limited, checked or changed as the file says: found %q", name)
+		s.faultUnlessStored(path, "this extra_config is not supported, and its name says that it limits, checks or changes traffic; correct or remove it, or %s: found %q", krakendfile.Supervise, name)
+		return
+	}
+	// The names of KrakenD 1 begin with github.com or github_com, and files often mix them up.
+	if n := byName[strings.NewReplacer("github.com", "github_com", "github_com", "github.com").Replace(name)]; n != nil {
+		s.ignore(path, name, "this extra_config is ignored, as in KrakenD; its name should be %q: found %q", krakendfile.Known(n.name), name)
 		return
 	}
 	s.ignore(path, name, "this extra_config is not known and is ignored: found %q", name)
@@ -271,7 +278,7 @@ func (s *survey) enterprise(path string, n *namespace, block any) (found bool) {
 	m, _ := block.(map[string]any)
 	for _, k := range n.enterpriseKeys {
 		if v := m[k]; v != nil && !reflect.ValueOf(v).IsZero() { // false, 0 and "" turn it off
-			s.faultUnlessStored(path+"/"+k, "%s of %q is of KrakenD's Enterprise Edition and not supported", krakendfile.Known(k), krakendfile.Known(n.name))
+			s.faultUnlessStored(path+"/"+k, "%s of %q needs KrakenD Enterprise and is not supported; remove it, or %s", krakendfile.Known(k), krakendfile.Known(n.name), krakendfile.Supervise)
 			found = true
 		}
 	}
@@ -283,12 +290,11 @@ func (s *survey) block(path string, l level, n *namespace, block any) {
 	if n.name == nsTelemetry {
 		s.telemetry(path, l, block)
 	}
-	if m, _ := block.(map[string]any); n.name == "auth/validator" && l == atService && m["alg"] != nil {
-		s.file.Warn(path, "at the service level this block checks no tokens, and only shared_cache_duration counts; put it into each endpoint to protect")
-	}
+	s.pitfalls(path, l, n, block)
 	if n.shape == nil {
 		return
 	}
+	s.include(path, block)
 	if s.stored && n.faultUnlessStored {
 		return
 	}

@@ -38,7 +38,7 @@ func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.Ha
 		if c.MaxRate > 0 {
 			h = limitgin.NewEndpointRateLimiterMw(ratelimit.NewTokenBucket(c.MaxRate, capacity(c.Capacity, c.MaxRate)))(h)
 		}
-		if c.ClientMaxRate <= 0 {
+		if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
 			return h
 		}
 		extract, err := limitgin.TokenExtractorFromCfg(c)
@@ -78,7 +78,7 @@ func (b *builder) every(path string, block any) {
 		return
 	}
 	if d, err := time.ParseDuration(s); err != nil || d <= 0 {
-		b.fault(path+"/every", "%q is no duration such as 1s, 1m or 24h", s)
+		b.fault(path+"/every", "%q is not a duration such as 1s, 1m or 24h", s)
 	}
 }
 

@@ -54,7 +54,7 @@ func Parse(raw []byte) (*Config, error) {
 	c := &Config{file: read(s, krakendfile.ToRun)}
 	c.Server = settingsOf(c.file.Config)
 	if c.Telemetry, _, err = telemetrySettings(c.file.Config.ExtraConfig); err != nil {
-		c.file.Fault(krakendfile.StageBuild, "/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "%v", err)
+		c.file.Fault(krakendfile.StageBuild, "/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "the telemetry settings are invalid: %v", err)
 	}
 	if len(c.file.Faults) > 0 {
 		(&survey{file: c.file}).all()

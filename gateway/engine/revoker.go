@@ -63,11 +63,11 @@ func checkRevoker(c revokerconfig.Config) error {
 	case c.TTL == 0:
 		return krakendfile.Known("ttl, the life of a token in seconds, is missing")
 	case bloomfilter.HashFactoryNames[c.HashName] == nil:
-		return fmt.Errorf("hash_name %q is not known; use optimal or default", c.HashName)
+		return krakendfile.Known("hash_name must be optimal or default")
 	case c.Port < 0 || c.Port > 65535:
-		return fmt.Errorf("port %d does not exist", c.Port)
+		return krakendfile.Known("port must be between 1 and 65535")
 	case bloomfilter.M(c.N, c.P) > maxRevokerBits:
-		return krakendfile.Known("a filter for so many tokens, n, with so few false positives, p, takes more than 512 MiB three times")
+		return krakendfile.Known("each of the three filters would take more than 512 MiB; lower n or raise p")
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (b *builder) newRouter() *gin.Engine {
 	}
 	if ps := b.router.TrustedProxies; len(ps) > 0 {
 		if err := r.SetTrustedProxies(ps); err != nil {
-			b.fault("/extra_config/router/trusted_proxies", "%v", err)
+			b.fault("/extra_config/router/trusted_proxies", "want IP addresses or CIDR ranges: %v", err)
 		}
 	}
 	b.logAccess(r)
@@ -114,10 +114,14 @@ func (b *builder) endpoints(r *gin.Engine) {
 			continue
 		}
 		b.checkEndpoint(path, e)
+		if strings.HasSuffix(e.Endpoint, "*") {
+			b.fault(path+"/endpoint", "wildcard paths need KrakenD Enterprise and are not supported; use parameters such as /{name}, or %s", krakendfile.Supervise)
+			continue
+		}
 		b.register(path, method+" "+template(e.Endpoint), func() {
 			p, err := proxies.New(e)
 			if err != nil {
-				b.fault(path, "%s %s: %v", method, template(e.Endpoint), err)
+				b.fault(path, "the endpoint cannot be built: %v", err)
 				return
 			}
 			r.Handle(method, e.Endpoint, b.endpointHandlers(path, e, p)...)
@@ -145,8 +149,15 @@ func (b *builder) endpoints(r *gin.Engine) {
 // conflicts, and Lura and its modules on some blocks.
 func (b *builder) register(path, what string, f func()) {
 	defer func() {
-		if r := recover(); r != nil {
-			b.fault(path, "%s: %s", what, panicText(r))
+		r := recover()
+		if r == nil {
+			return
+		}
+		reason := what + ": " + panicText(r)
+		if strings.Contains(reason, "already registered") || strings.Contains(reason, "conflicts with") { // gin's words
+			b.fault(path, "the route conflicts with another one: %s", reason)
+		} else {
+			b.fault(path, "a module rejects these settings: %s", reason)
 		}
 	}()
 	f()
@@ -158,6 +169,11 @@ func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	case http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
 	default:
 		b.fault(path+"/method", "method %q is not supported; use GET, POST, PUT, PATCH or DELETE", e.Method)
+	}
+	switch e.OutputEncoding {
+	case "", encoding.JSON, encoding.STRING, encoding.NOOP, "json-collection", "fast-json", luragin.NEGOTIATE, luragin.XML, luragin.YAML:
+	default:
+		b.file.Warn(path+"/output_encoding", "output_encoding is ignored unless it is json, json-collection, string, no-op, xml, yaml or negotiate: found %q", e.OutputEncoding)
 	}
 	b.checkTelemetry(path, e)
 	for j, remote := range e.Backend {
@@ -184,11 +200,12 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 	}
 	switch strings.ToLower(remote.Encoding) {
 	case "", encoding.JSON, encoding.STRING, encoding.NOOP, "safejson", "fast-json", xml.Name, rss.Name:
-	case "noop", "no_op", "json-collection", "negotiate": // slips that go unnoticed before a JSON backend
+	case "yaml", "grpc", "protobuf", "sse": // reading these as JSON would fail every request
+		b.fault(at+"/encoding", "encoding %q is not supported; use no-op to pass responses through, or %s", krakendfile.Known(remote.Encoding), krakendfile.Supervise)
+	default: // a made-up name does no harm in front of a JSON backend
 		b.file.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; answers are read as json, as in KrakenD: found %q", remote.Encoding)
-	default:
-		b.fault(at+"/encoding", "encoding %q is not supported in this version", remote.Encoding)
 	}
+	b.checkQueryFile(at, remote)
 }
 
 // endpointHandlers returns the chain of one endpoint: bots out, then, each

@@ -165,7 +165,7 @@ func extraSchema(l level) jsonObject {
 		case n.support == ignored:
 			o["description"] = "Ignored: " + n.note
 		case n.support == refused:
-			o["description"] = "Refused, for without it " + n.note
+			o["description"] = "Refused, because without it " + n.note
 		case n.note != "":
 			o["description"] = n.note
 		}

@@ -37,7 +37,7 @@ func (b *builder) luaOK(at, name string, e config.ExtraConfig) bool {
 	}
 	conf, err := lua.Parse(b.lura, e, n.key())
 	if err != nil {
-		b.fault(path, "%v", err)
+		b.fault(path, "the scripts cannot be loaded: %v", err)
 		return false
 	}
 	b.luraErrors(path) // sources that could not be read

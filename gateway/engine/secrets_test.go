@@ -75,7 +75,7 @@ func TestSecretsStayInTheFile(t *testing.T) {
 			}
 			var log bytes.Buffer
 			f := read(source, krakendfile.ToCheck)
-			g, err := build(t.Context(), source, buildOptions{log: slog.New(slog.NewTextHandler(&log, nil)), dry: true, file: f})
+			g, err := build(t.Context(), buildOptions{log: slog.New(slog.NewTextHandler(&log, nil)), dry: true, file: f})
 			if err == nil {
 				g.release()
 			}

@@ -37,13 +37,13 @@ func (b *builder) crossOrigin() (wrap func(http.Handler) http.Handler) {
 // secure adds the header and host checks of security/http.
 func (b *builder) secure(r *gin.Engine) {
 	const n = "security/http"
-	if _, ok := b.cfg.ExtraConfig[httpsecure.Namespace]; !ok {
+	if b.cfg.ExtraConfig[httpsecure.Namespace] == nil {
 		return
 	}
 	path := b.blockPath("", byName[n])
 	b.register(path, n, func() {
 		if err := httpsecuregin.Register(b.cfg.ExtraConfig, r); err != nil {
-			b.fault(path, "%v", err)
+			b.fault(path, "the security settings are invalid: %v", err)
 		}
 	})
 }
@@ -58,12 +58,12 @@ func (b *builder) botDetector(at string, e config.ExtraConfig) gin.HandlerFunc {
 	}
 	path := b.blockPath(at, byName["security/bot-detector"])
 	if err != nil {
-		b.fault(path, "%v", err)
+		b.fault(path, "the bot detector cannot be built: %v", err)
 		return nil
 	}
 	isBot, err := botdetector.New(conf)
 	if err != nil {
-		b.fault(path, "%v", err)
+		b.fault(path, "the bot detector cannot be built: %v", err)
 		return nil
 	}
 	return func(c *gin.Context) {

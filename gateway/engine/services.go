@@ -30,12 +30,15 @@ func (b *builder) services(next proxy.BackendFactory) proxy.BackendFactory {
 
 func (b *builder) lambdaBackend(path string, remote *config.Backend, block any) proxy.Proxy {
 	var c lambda.Config
-	if remarshal(block, &c) != nil || b.dry { // noted with its shape
+	if remarshal(block, &c) != nil { // noted with its shape
+		return nil
+	}
+	if b.dry && !b.here { // the region may come from a node's environment
 		return nil
 	}
 	f, err := lambda.New(b.ctx, c, proxy.NewEntityFormatter(remote))
 	if err != nil {
-		b.fault(path, "%v", err)
+		b.fault(path, "the Lambda client cannot be built: %v", err)
 		return nil
 	}
 	return f.Call

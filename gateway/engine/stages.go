@@ -13,11 +13,11 @@ import (
 // checkTelemetry refuses invalid telemetry blocks of an endpoint and its backends.
 func (b *builder) checkTelemetry(path string, e *config.EndpointConfig) {
 	if _, _, err := endpointTelemetryOf(e.ExtraConfig); err != nil {
-		b.fault(b.blockPath(path, byName[nsTelemetry]), "%v", err)
+		b.fault(b.blockPath(path, byName[nsTelemetry]), "the telemetry settings are invalid: %v", err)
 	}
 	for _, remote := range e.Backend {
 		if _, _, err := backendTelemetryOf(remote.ExtraConfig); err != nil {
-			b.fault(b.blockPath(b.backendPaths[remote], byName[nsTelemetry]), "%v", err)
+			b.fault(b.blockPath(b.backendPaths[remote], byName[nsTelemetry]), "the telemetry settings are invalid: %v", err)
 		}
 	}
 }

@@ -67,6 +67,7 @@ var defaultSkipPaths = []string{"/__health", "/__debug/", "/__echo/", "/__stats/
 // Defaults of krakend-otel for exporters.
 const (
 	defaultReportingPeriod = 30 * time.Second
+	defaultExporterHost    = "localhost"
 	defaultExporterPort    = 4317
 )
 
@@ -117,10 +118,10 @@ func telemetrySettings(e config.ExtraConfig) (s TelemetrySettings, ignored []str
 		return fail("%w", err)
 	}
 	if r := v.SampleRate; r != nil {
-		if *r < 0 || *r > 1 {
+		if *r < 0 {
 			return fail("trace_sample_rate is %v, want 0 to 1", *r)
 		}
-		s.SampleRatio = *r
+		s.SampleRatio = min(*r, 1)
 	}
 	s.ServiceName, s.ServiceVersion, s.Environment = v.ServiceName, v.ServiceVersion, v.DeployEnv
 	if len(v.SkipPaths) > 0 {
@@ -151,13 +152,13 @@ func (v telemetryBlock) exporters() ([]telemetry.Exporter, error) {
 	var out []telemetry.Exporter
 	for i, x := range v.Exporters.OTLP {
 		at := fmt.Sprintf("exporters.otlp[%d]", i)
-		host, scheme := x.Host, "http"
+		host, scheme := cmp.Or(x.Host, defaultExporterHost), "http"
 		if before, after, ok := strings.Cut(host, "://"); ok {
 			scheme, host = before, after
 		}
 		u := url.URL{Scheme: scheme, Host: net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(cmp.Or(x.Port, defaultExporterPort)))}
-		if host == "" || strings.ContainsAny(host, "/ ") || scheme != "http" && scheme != "https" || x.Port < 0 || x.Port > 65535 {
-			return nil, fmt.Errorf("%s: host %q and port %d are no address; write a host's name or IP address, with https:// before it for TLS, and its port", at, x.Host, x.Port)
+		if _, err := url.Parse(u.String()); err != nil || host == "" || strings.ContainsAny(host, "/ ") || scheme != "http" && scheme != "https" || x.Port < 0 || x.Port > 65535 {
+			return nil, fmt.Errorf("%s: host %q and port %d are not an address; set host to a name or IP address, with https:// for TLS, and set port separately", at, x.Host, x.Port)
 		}
 		if x.ReportingPeriod < 0 || v.ReportingPeriod < 0 {
 			return nil, fmt.Errorf("%s: a reporting period below zero", at)
@@ -187,7 +188,7 @@ func without(block any, at string, known []string) []string {
 	for k, v := range m {
 		path := strings.TrimPrefix(at+"/"+k, "/")
 		switch {
-		case slices.Contains(known, path):
+		case slices.Contains(known, path), isComment(k):
 		case slices.ContainsFunc(known, func(p string) bool { return strings.HasPrefix(p, path+"/") }):
 			out = append(out, without(v, path, known)...)
 		default:

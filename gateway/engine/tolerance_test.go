@@ -2,14 +2,20 @@ package engine
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // TestVerdictsOnCommonSlips holds the line between slips that KrakenD serves
 // without harm, which get a warning, and those that would drop a check.
 func TestVerdictsOnCommonSlips(t *testing.T) {
 	const host = `"host": ["http://127.0.0.1:10"], "url_pattern": "/"`
+	const plain = `"backend": [{` + host + `}]`
+	onEndpoint := func(blocks string) string { return plain + `, "extra_config": {` + blocks + `}` }
+	onBackend := func(blocks string) string { return `"backend": [{` + host + `, "extra_config": {` + blocks + `}}]` }
 	for _, c := range []struct{ service, endpoint, fault, warning string }{
 		{endpoint: `"backend": [{` + host + `, "encoding": "noop"}]`, warning: "read as json"},
 		{endpoint: `"backend": [{` + host + `, "sd": "consul"}]`, fault: "consul"},
@@ -22,12 +28,80 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 		{endpoint: `"backend": {` + host + `, "extra_config": {"security/policies": {}}}`, fault: "security/policies"},
 		{endpoint: `"Backend": [{` + host + `, "extra_config": {"security/policies": {}}}]`, fault: "security/policies"},
 		{endpoint: `"backend": [{` + host + `}], "Extra_Config": {"auth/api-keys": {}}`, fault: "auth/api-keys"},
+		{endpoint: `"backend": [{` + host + `, "encoding": "urlencoded"}]`, warning: "read as json"},
+		{endpoint: `"backend": [{` + host + `, "encoding": "grpc"}]`, fault: "supervise"},
+		{endpoint: `"backend": [{` + host + `, "blacklist": ["pin"]}]`, warning: `did you mean "deny"?`},
+		{endpoint: `"backend": [{"host": "a", "url_pattern": "/{input_headers.Tenant}"}]`, fault: "needs KrakenD Enterprise"},
+		{endpoint: `"output_encoding": "no-op", "backend": [{` + host + `}, {` + host + `}]`, fault: "only one backend"},
+		{endpoint: plain + `, "output_encoding": "noop"`, warning: "output_encoding is ignored"},
+		{endpoint: plain + `, "endpoint": "/files/*"`, fault: "wildcard paths need KrakenD Enterprise"},
+		{endpoint: plain + `, "auth/validator": {}`, warning: "inside extra_config"},
+		{endpoint: plain + `, "$ref": "auth.json"`, fault: "$ref needs"},
+		{endpoint: onEndpoint(`"$ref": "auth.json"`), fault: "$ref needs"},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"$ref": "limit.json"}`), fault: "$ref needs"},
+		{endpoint: onEndpoint(`"validation/json-schema": {"$ref": "#/$defs/a", "$defs": {"a": {}}}`)},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"maxRate": 5}`), warning: `did you mean "max_rate"?`},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5}`), warning: "limits nobody"},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5, "strategy": "pi"}`), fault: "use ip"},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5, "strategy": "header"}`), warning: "without a key"},
+		{endpoint: onEndpoint(`"auth/validator": {"alg": "RS256", "jwk_url": "https://127.0.0.1:10", "scopes": ["a"]}`), warning: "scopes_key"},
+		{endpoint: onEndpoint(`"auth/validator": {"alg": "RS256", "disable_jwk_security": true}`), warning: "there are no keys"},
+		{endpoint: onBackend(`"proxy": {"flatmap_filter": [{"type": "delete", "args": ["pin"]}]}`), warning: "move, append or del"},
+		{endpoint: onBackend(`"proxy": {"flatmap_filter": [{"type": "move", "args": ["a"]}]}`), fault: "two args"},
+		{endpoint: onBackend(`"backend/graphql": {"query": "{a}"}`), warning: "query or mutation"},
+		{endpoint: onBackend(`"modifier/martian": {}`)},
+		{endpoint: onBackend(`"plugin/http-client": {}`), fault: "binnacle-gateway supervise"},
+		{endpoint: plain, service: `"security/http": null`},
+		{endpoint: plain, service: `"github.com/devopsfaith/krakend-cors": {}`, warning: `should be "security/cors"`},
+		{endpoint: plain, service: `"telemetry/logging": {"level": "WARN"}`, warning: "logs at INFO"},
+		{endpoint: plain, service: `"telemetry/opentelemetry": {"trace_sample_rate": 100}`, warning: "every request"},
+		{endpoint: plain, service: `"telemetry/opentelemetry": {"@note": "x", "exporters": {"otlp": [{"name": "local"}]}}`},
+		{endpoint: plain, service: `"telemetry/opentelemetry": {"exporters": {"otlp": [{"host": "127.0.0.1:10"}]}}`, fault: "port separately"},
 		{service: `"auth/validator": {"alg": "RS256"}`, endpoint: `"backend": [{` + host + `}]`, warning: "checks no tokens"},
 	} {
 		raw := fmt.Appendf(nil, `{"version": 3, "extra_config": {%s}, "endpoints": [{"endpoint": "/a", %s}]}`, c.service, c.endpoint)
 		faults, warnings := check(t.Context(), raw)
 		if (len(faults) == 0) != (c.fault == "") || !strings.Contains(fmt.Sprint(faults), c.fault) || !strings.Contains(fmt.Sprint(warnings), c.warning) {
 			t.Errorf("%s: got faults %v and warnings %v; want %q and %q", raw, faults, warnings, c.fault, c.warning)
+		}
+		if c.fault == "" && c.warning == "" && len(warnings) > 0 {
+			t.Errorf("%s: got warnings %v; want none", raw, warnings)
+		}
+	}
+}
+
+// Logs and events leave out the values of a file. What remains must still be a reason.
+func TestFaultsHaveAReasonWithoutTheirValues(t *testing.T) {
+	for name, raw := range badConfigs {
+		for _, f := range Check(t.Context(), []byte(raw)) {
+			if f.Message == "this cannot be used as it is" || strings.HasSuffix(strings.TrimRight(f.Message, " {…}"), "found") {
+				t.Errorf("%s: the log would say only %q", name, f.Message)
+			}
+		}
+	}
+}
+
+// A check on the machine itself finds what would stop the start. A check for other
+// machines leaves that to them.
+func TestCheckLooksAtThisMachine(t *testing.T) {
+	none := filepath.Join(t.TempDir(), "none")
+	for name, value := range map[string]string{"AWS_REGION": "", "AWS_DEFAULT_REGION": "", "AWS_PROFILE": "", "AWS_CONFIG_FILE": none, "AWS_SHARED_CREDENTIALS_FILE": none, "AWS_EC2_METADATA_DISABLED": "true"} {
+		t.Setenv(name, value)
+	}
+	for want, raw := range map[string][]byte{
+		"want a port":          []byte(`{"version": 3, "port": 70000}`),
+		"region is missing":    placed("backend/lambda", map[string]any{"function_name": "f"}, atBackend),
+		"query cannot be read": placed("backend/graphql", map[string]any{"type": "query", "query_path": none}, atBackend),
+	} {
+		s, err := krakendfile.NewSource("", raw)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if faults, _ := Inspect(t.Context(), s, true); len(faults) != 1 || !strings.Contains(faults[0].Message, want) {
+			t.Errorf("%s, here: got %v; want %q", raw, faults, want)
+		}
+		if faults, _ := Inspect(t.Context(), s, false); len(faults) > 0 {
+			t.Errorf("%s, for other machines: got %v; want no fault", raw, faults)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (b *builder) readUserAgent() {
 	}
 	name, _ := v.(string)
 	if name == "" || !httpguts.ValidHeaderFieldValue(name) {
-		b.fault(b.blockPath("", byName["router"])+"/"+keyUserAgent, "want a text that can stand in a header, such as \"shop-gateway/2\"")
+		b.fault(b.blockPath("", byName["router"])+"/"+keyUserAgent, "want a string that is valid in a header, such as \"shop-gateway/2\"")
 		return
 	}
 	b.userAgent = name

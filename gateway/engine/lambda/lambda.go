@@ -1,6 +1,6 @@
-// Package lambda lets backends be functions of AWS Lambda, as krakend-lambda
-// does. It belongs to package engine, which reads the configuration. Who may call
-// a function is said by the environment, as the AWS SDK documents it.
+// Package lambda invokes AWS Lambda functions as backends, like krakend-lambda.
+// Package engine reads the configuration. Credentials come from the default chain
+// of the AWS SDK.
 package lambda
 
 import (
@@ -16,28 +16,31 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/lambda"
 	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Config is the block of backend/lambda.
 type Config struct {
 	FunctionName string `json:"function_name"`
 	// FunctionParam names the parameter of the endpoint that holds the
-	// function's name; empty is function.
+	// function's name; the default is "function".
 	FunctionParam string `json:"function_param_name"`
 	Region        string `json:"region"`
 	Endpoint      string `json:"endpoint"`
-	// MaxRetries is how often a call is tried again; nil is three times.
+	// MaxRetries is how often a failed call is retried; the default is 3.
 	MaxRetries *int `json:"max_retries"`
 }
 
-// Function calls functions.
+// Function is a backend that invokes a Lambda function.
 type Function struct {
 	conf   Config
 	client *lambda.Client
 	format proxy.EntityFormatter
 }
 
-// New returns a backend.
+// New reads this machine's AWS settings and returns a backend. Credentials are
+// fetched with the first call.
 func New(ctx context.Context, c Config, format proxy.EntityFormatter) (*Function, error) {
 	retries := 3
 	if c.MaxRetries != nil {
@@ -55,18 +58,18 @@ func New(ctx context.Context, c Config, format proxy.EntityFormatter) (*Function
 		return nil, fmt.Errorf("read the settings for AWS: %w", err)
 	}
 	if settings.Region == "" {
-		return nil, errors.New("region is missing, here and in the environment (AWS_REGION)")
+		return nil, krakendfile.Known("region is missing; set it in the block or in AWS_REGION")
 	}
 	if c.FunctionParam == "" {
 		c.FunctionParam = "function"
 	}
-	// The proxy has parameters with a capital.
+	// Lura capitalizes the first letter of each parameter.
 	c.FunctionParam = strings.ToUpper(c.FunctionParam[:1]) + c.FunctionParam[1:]
 	return &Function{conf: c, client: lambda.NewFromConfig(settings), format: format}, nil
 }
 
-// Call is the proxy of the backend. A GET gives the parameters of the endpoint
-// to the function, all others the body.
+// Call invokes the function. The payload is the endpoint's parameters for a GET
+// request, and the request body for any other method.
 func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 	name := f.conf.FunctionName
 	if name == "" {
@@ -85,7 +88,7 @@ func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response,
 	}
 	data := map[string]any{}
 	if err := json.Unmarshal(result.Payload, &data); err != nil {
-		return nil, errors.New("the function's answer is no JSON object")
+		return nil, errors.New("the function's response is not a JSON object")
 	}
 	headers := map[string][]string{}
 	if v := result.ExecutedVersion; v != nil {

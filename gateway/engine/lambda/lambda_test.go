@@ -50,7 +50,7 @@ func TestCall(t *testing.T) {
 	if err != nil || resp.Data["path"] != "/2015-03-31/functions/order/invocations" || resp.Data["got"].(map[string]any)["n"] != 1.0 {
 		t.Errorf("POST: got %+v, %v", resp, err)
 	}
-	if _, err := call(Config{FunctionName: "text"}, &proxy.Request{Method: http.MethodGet}); err == nil || !strings.Contains(err.Error(), "no JSON object") {
+	if _, err := call(Config{FunctionName: "text"}, &proxy.Request{Method: http.MethodGet}); err == nil || !strings.Contains(err.Error(), "not a JSON object") {
 		t.Errorf("text: got %v", err)
 	}
 }

@@ -1,0 +1,92 @@
+package engine
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/luraproject/lura/v2/transport/http/client/graphql"
+
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// pitfalls reports settings that are well-typed but do not do what they seem to do.
+// KrakenD passes over them in silence. Wrong types are left to the block's shape.
+func (s *survey) pitfalls(path string, l level, n *namespace, block any) {
+	switch n.name {
+	case "auth/validator":
+		s.validatorPitfalls(path, l, block)
+	case "qos/ratelimit/router":
+		s.limitPitfalls(path, block)
+	case "proxy":
+		s.flatmapPitfalls(path, block)
+	case "backend/graphql":
+		var c graphql.Options
+		if remarshal(block, &c) == nil && !strings.EqualFold(string(c.Type), "query") && !strings.EqualFold(string(c.Type), "mutation") {
+			s.file.Warn(path, "the block is ignored unless its type is query or mutation")
+		}
+	case nsTelemetry:
+		var c telemetryBlock
+		if l == atService && remarshal(block, &c) == nil && c.SampleRate != nil && *c.SampleRate > 1 {
+			s.file.Warn(path+"/trace_sample_rate", "the rate is a fraction from 0 to 1; a higher one samples every request")
+		}
+	}
+}
+
+func (s *survey) validatorPitfalls(path string, l level, block any) {
+	var c validatorShape
+	if remarshal(block, &c) != nil {
+		return
+	}
+	if l == atService {
+		if c.Alg != "" {
+			s.file.Warn(path, "at the service level this block checks no tokens, and only shared_cache_duration counts; put it into each endpoint to protect")
+		}
+		return
+	}
+	if len(c.Scopes) > 0 && c.ScopesKey == "" {
+		s.file.Warn(path+"/scopes", "scopes are not checked without scopes_key, as in KrakenD; set it to the claim that holds them")
+	}
+	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
+		s.file.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")
+	}
+}
+
+func (s *survey) limitPitfalls(path string, block any) {
+	var c routerLimitShape
+	if remarshal(block, &c) != nil || c.ClientMaxRate <= 0 {
+		return
+	}
+	switch strategy := strings.ToLower(c.Strategy); {
+	case strategy == "":
+		s.file.Warn(path+"/client_max_rate", "client_max_rate limits nobody without a strategy, as in KrakenD; set strategy to ip, header or param")
+	case c.Key == "" && (strategy == "header" || strategy == "param"):
+		s.file.Warn(path+"/strategy", "this strategy cannot identify any client without a key; set key to the name of the header or parameter")
+	}
+}
+
+func (s *survey) flatmapPitfalls(path string, block any) {
+	var c proxyShape
+	if remarshal(block, &c) != nil {
+		return
+	}
+	for i, op := range c.Flatmap {
+		at := fmt.Sprintf("%s/flatmap_filter/%d", path, i)
+		switch op.Type {
+		case "del":
+		case "move", "append":
+			if len(op.Args) < 2 { // Lura would panic on each response
+				s.faultUnlessStored(at, "%s needs two args: a source and a target", krakendfile.Known(op.Type))
+			}
+		default:
+			s.file.Warn(at, "the operation is ignored unless its type is move, append or del: found %q", op.Type)
+		}
+	}
+}
+
+// include refuses a $ref in object. The key looks like a comment, but KrakenD
+// Enterprise replaces it with another file, which may hold an endpoint's authentication.
+func (s *survey) include(at string, object any) {
+	if m, _ := object.(map[string]any); m["$ref"] != nil {
+		s.faultUnlessStored(at+"/$ref", "$ref needs KrakenD Enterprise and is not supported; put the content of that file here, or %s", krakendfile.Supervise)
+	}
+}
