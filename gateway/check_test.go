@@ -53,6 +53,7 @@ func TestRunSaysWhatCheckSays(t *testing.T) {
 		line int
 	}{
 		"method.yaml": {yaml + "  method: BREW\n", 8},
+		"comma.json":  {"{\"version\": 3,\n}", 2},
 		"host.toml":   {"version = 3\n\nhost = [\"http://a b\"]\n", 3},
 		"schema.json": {"{\"version\": 3,\n\"extra_config\": {\"ai/mcp\": {}}}", 2},
 		"source.json": {`{"version": 3, "listen_ip": "127.0.0.1",

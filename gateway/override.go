@@ -7,12 +7,12 @@ import (
 	"strconv"
 )
 
-// Overrides are keys of the own file that the command line outweighs, as it does in
+// Overrides are keys of the own file that the command line overrides, as it does in
 // KrakenD.
 type Overrides struct {
 	// Port, if not 0, is where traffic comes in.
 	Port int
-	// Debug adds the endpoint /__debug/, which answers with what it was asked.
+	// Debug adds the endpoint /__debug/, which logs each request and answers pong.
 	Debug bool
 }
 

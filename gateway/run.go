@@ -11,6 +11,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
@@ -56,6 +57,9 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	logWarnings(ctx, o.Log, file)
+	if syntax := krakendfile.CheckSyntax(raw); syntax != nil {
+		return asChecked(ctx, file, &krakendfile.Error{Faults: []api.Fault{*syntax}})
+	}
 	block, err := ParseBlock(raw)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)

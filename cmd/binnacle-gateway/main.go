@@ -1,6 +1,6 @@
 // Command binnacle-gateway is the gateway, standalone or as a node of a
 // cluster, as the @cluster block of its file says. It holds flags, signals and
-// output only; what it runs stands in gateway.
+// output only; package gateway does the work.
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -22,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Exit codes.
@@ -69,6 +71,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitUsage
 	}
 	fmt.Fprintf(stderr, "binnacle-gateway: %v\n", err)
+	var refused *krakendfile.Error
+	if errors.As(err, &refused) && slices.ContainsFunc(refused.Faults, func(f api.Fault) bool { return f.Detail != "" }) {
+		fmt.Fprintln(stderr, "Values from the file are left out, because they may be secret. `binnacle-gateway check` shows them.")
+	}
 	return exitFailed
 }
 
@@ -105,12 +111,12 @@ func newRun() *cobra.Command {
 		Args:  noArgs,
 	}
 	file := config(cmd)
-	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "end the worker with this process, whatever ends it (demos and tests); otherwise it serves on until the next start")
-	delay := cmd.Flags().Duration("drain-delay", agent.DefaultOptions().DrainDelay, "how long to serve on after SIGTERM, not ready, so that load balancers notice; outweighs drain_delay of the @cluster block")
+	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "end the worker with this process, whatever ends it (demos and tests); otherwise it keeps serving until the next start")
+	delay := cmd.Flags().Duration("drain-delay", agent.DefaultOptions().DrainDelay, "how long to keep serving after SIGTERM while reporting not ready, so that load balancers notice; overrides drain_delay of the @cluster block")
 	format := cmd.Flags().String("log-format", "text", "text or json")
 	level := cmd.Flags().String("log-level", "info", "debug, info, warn or error")
 	port := cmd.Flags().IntP("port", "p", 0, "the port for traffic, instead of the one in the file")
-	debug := cmd.Flags().CountP("debug", "d", "add the endpoint /__debug/, which answers with what it was asked")
+	debug := cmd.Flags().CountP("debug", "d", "add the endpoint /__debug/, which logs each request and answers pong")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		l, err := logLevel(*format, *level)
 		if err != nil {
@@ -148,9 +154,9 @@ func newCheck() *cobra.Command {
 	format := cmd.Flags().String("format", "text", "text; json: an array of faults on stdout, [] when there are none; or report: an object with faults and warnings")
 	revision := cmd.Flags().Bool("revision", false, "judge standard input as a revision for other machines, whose files and variables are not here")
 	f := cmd.Flags()
-	f.BoolP("test-gin-routes", "t", false, "changes nothing: the routes are always tried, as all the rest")
-	strict := f.BoolP("lint", "l", false, "take warnings, such as unknown keys, for faults")
-	f.BoolVarP(strict, "lint-no-network", "n", false, "the same: no check needs the network")
+	f.BoolP("test-gin-routes", "t", false, "accepted for compatibility; routes are always checked")
+	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as faults")
+	f.BoolVarP(strict, "lint-no-network", "n", false, "the same as --lint; no check uses the network")
 	debug := f.CountP("debug", "d", "list what would be served")
 	verbose := f.BoolP("verbose", "v", false, "say which endpoints take the fast path, and which keys keep the others from it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -68,7 +68,7 @@ func TestCommands(t *testing.T) {
 	f(1, "", "check -c", "audit", "-c", bad)
 	f(2, "", "--severity", "audit", "-c", good, "-s", "SOME")
 	f(2, "", "--manager", "adopt")
-	f(1, "", "is no node", "release", "no-such-service")
+	f(1, "", "is not a node", "release", "no-such-service")
 	f(2, "", "unknown command", "nope")
 	f(2, "", "after --", "supervise")
 	f(2, "", "--stop-signal", "supervise", "--stop-signal", "BYE", "--", "nginx")
