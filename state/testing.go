@@ -22,7 +22,10 @@ func OpenMemory(ctx context.Context, o Options) (*Store, error) {
 // KillAfter makes a store from OpenMemory act as if its process were killed at
 // its n-th write from now, where n is at least 1. From then on every call returns
 // ErrClosed. If kept is true, that write is stored and only its answer is lost.
-func (s *Store) KillAfter(n int, kept bool) { s.eng.(*killable).KillAfter(n, kept) }
+func (s *Store) KillAfter(n int, kept bool) {
+	// Naming killable here would link package killtest into every program.
+	s.eng.(interface{ KillAfter(int, bool) }).KillAfter(n, kept)
+}
 
 // OpenMemoryAgain kills a store from OpenMemory, if it is still alive, and
 // returns a new Store with its contents.
