@@ -42,7 +42,7 @@ func Dashboards() map[string]Dashboard {
 
 // Encode returns a dashboard as its file has it.
 func (d Dashboard) Encode() ([]byte, error) {
-	b, err := json.MarshalIndent(d, "", "  ")
+	b, err := json.MarshalIndent(d, "", " ") // a wider indent would outgrow kubectl apply
 	if err != nil {
 		return nil, fmt.Errorf("encode the dashboard %s: %w", d.UID, err)
 	}

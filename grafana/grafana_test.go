@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,6 +23,10 @@ func TestGolden(t *testing.T) {
 		got, err := d.Encode()
 		if err != nil {
 			t.Fatal(err)
+		}
+		// kubectl apply copies the chart's ConfigMap into an annotation of at most 256 KiB.
+		if n := len(strconv.Quote(string(got))); n > 250<<10 {
+			t.Errorf("%s takes %d bytes as a string; split it", name, n)
 		}
 		file := filepath.Join("dashboards", name)
 		if *update {

@@ -23,6 +23,7 @@ func stock() Dashboard {
 	stockBackendBodies(&g)
 	stockRuntime(&g)
 	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, by krakend-otel's names.", g)
+	d.Refresh = stockInterval
 	for _, p := range d.AllPanels() {
 		for i := range p.Targets {
 			p.Targets[i].Interval = stockInterval

@@ -33,11 +33,16 @@ func ofCalls(name string) stockMetric {
 
 // rate adds up the rates of one part of the metric: _count, _sum, _bucket or _total.
 func (m stockMetric) rate(part, by, over string) string {
-	rate := "rate(" + m.name + part + "{" + m.matchers + "}" + over + ")"
-	if newer := newerNames[m.name]; newer != "" {
-		rate += " or rate(" + newer + part + "{" + m.matchers + "," + stockOnly + "}" + over + ")"
+	sum := func(name, matchers string) string {
+		return "sum by (" + by + ") (rate(" + name + part + "{" + matchers + "}" + over + "))"
 	}
-	return "sum by (" + by + ") (" + rate + ")"
+	older, newer := sum(m.name, m.matchers), newerNames[m.name]
+	if newer == "" {
+		return older
+	}
+	// Each name is summed first, because "or" over all series is several times slower.
+	// The extra label makes "or" keep both sums.
+	return "sum by (" + by + ") (" + older + " or label_replace(" + sum(newer, m.matchers+","+stockOnly) + `, "newer", "1", "", ""))`
 }
 
 func (m stockMetric) count(by, over string) string { return m.rate("_count", by, over) }
