@@ -50,18 +50,15 @@ type part struct {
 }
 
 const (
-	// usualLag is enough for senders that tell every ten seconds: that, and a second for
-	// the way.
+	// usualLag covers an export interval of ten seconds, and one second in transit.
 	usualLag = int64(11 * time.Second)
-	// lagSlack is how much later than just in time a slower sender is shown.
+	// lagSlack is the margin that is added to a slower sender's lag.
 	lagSlack = int64(time.Second)
-	// flowPad is for how many slots a series has its old value before it begins to
-	// rise, and its last one after: the longest range, in slots, within which series
-	// that begin and end still add up to what they are together.
+	// flowPad is how many slots a series stays flat before its first increase and after its
+	// last. Up to that range, the rates of series that begin and end add up correctly.
 	flowPad = 30
-	// flowStamp is how much after the end of its slot a sample stands, in ms. A range
-	// that begins with a slot leaves out a sample at its very begin, and would have to
-	// guess the first two seconds.
+	// flowStamp is a sample's offset from the end of its slot, in ms. A range excludes a
+	// sample at its exact start, so rate() would have to extrapolate two seconds without it.
 	flowStamp = 1
 	// maxParts is enough for a sender that tells every quarter of an hour.
 	maxParts = 512
@@ -74,9 +71,8 @@ func (kd rollupKind) flows() bool {
 	return kd == rollupGroup || kd == rollupBackend || kd == rollupNodeEven || kd == rollupEndpointEven || kd == rollupNodeBackendEven
 }
 
-// every is how many slots lie between two samples. A node's series goes on when it takes
-// another revision, so that nothing begins or ends that rate() would have to guess at,
-// and a fifth of the samples will do: nodes are many.
+// every returns the slots between two samples. A node's series continue across
+// revisions, so they need only a fifth of the samples.
 func (kd rollupKind) every() int32 {
 	if kd == rollupNodeEven || kd == rollupNodeBackendEven {
 		return int32(rollupStep / (fineStep * time.Second))
@@ -84,8 +80,8 @@ func (kd rollupKind) every() int32 {
 	return 1
 }
 
-// pad is for how many slots a series has its old value before it begins to rise. Charts
-// read what was before an even one from the series beside it, and should soon.
+// pad returns how many slots a new series stays flat before it rises. It is short for
+// the kinds that have a plain counterpart, which charts read for the time before.
 func (kd rollupKind) pad() int32 {
 	if kd == rollupNodeEven || kd == rollupEndpointEven || kd == rollupNodeBackendEven {
 		return rollupNodeEven.every()
@@ -155,7 +151,7 @@ func (f *flow) show(at int32) {
 	}
 }
 
-// stored notes that the samples on their way arrived, and refused that they did not.
+// stored records a successful write, and refused undoes a failed one.
 func (f *flow) stored() { f.sending = f.sending[:0] }
 func (f *flow) refused() {
 	f.shown.set(&f.before)
@@ -208,10 +204,9 @@ func shownAt(from, to, lag, written int64) (int64, int64) {
 	return from + lag + late, to + lag + late
 }
 
-// follow keeps the sender's lag to what its pace asks for. An export at the time at
-// tells of what was since the process's last one; what is shown up to written is shown
-// for good. The lag grows at once and goes back slowly, because that is drawn as more
-// requests than there were.
+// follow adapts the sender's lag to its interval, given an export at time at. Samples up
+// to written are final. The lag grows at once but shrinks slowly, because shrinking it
+// inflates the drawn rate.
 func (s *sender) follow(p *process, at, written int64) {
 	if written == 0 { // nothing is shown yet in this life of the manager
 		return
@@ -226,8 +221,9 @@ func (s *sender) follow(p *process, at, written int64) {
 	}
 }
 
-// resume goes on from what the store has, whose newest sample is that of slot wrote:
-// the rest of cum is shown as it was to be, or soon if that was not kept.
+// resume continues from the stored value, whose newest sample is in slot wrote. The rest
+// of cum follows the schedule of the waiting parts, or is spread over one step if there
+// are none.
 func (f *flow) resume(cum, stored *cumulative, wrote int32) {
 	rest := cum.since(stored)
 	f.shown.set(stored)

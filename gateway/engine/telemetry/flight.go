@@ -12,12 +12,10 @@ import (
 // flight is the context of a request on its way to backends. It carries the
 // trace to them, kept or not.
 //
-// It is one allocation, and stands for the context that an unmeasured request
-// has in its place: the text for all headers is in it, and the first call of a
-// backend, which is the only one for most endpoints. None of that can come from
-// a pool. Headers are strings, which the transport goes on to write after an
-// answer; and what reads an answer may close it a second time, long after the
-// request, so that the next user of a pooled one would lose its own.
+// It replaces the context of an unmeasured request, and takes one allocation. That
+// includes the header text and the first backend call, which is the only one for most
+// endpoints. It cannot be pooled: the transport may still write the headers after a
+// response, and a body may be closed again long after the request.
 type flight struct {
 	detached
 	carried
@@ -32,7 +30,7 @@ type identity struct {
 	parent parentSpan
 }
 
-// carried is one span as others are told of it.
+// carried is a span together with its propagation header.
 type carried struct {
 	identity
 	// text is the value of traceparent and traceresponse, and header the same as
@@ -41,7 +39,7 @@ type carried struct {
 	header [1]string
 }
 
-// parentSpan is what a span's parent is known by; the zero value is none.
+// parentSpan identifies a span's parent. The zero value means none.
 type parentSpan struct {
 	id     trace.SpanID
 	remote bool // of another process
@@ -54,7 +52,7 @@ func newIdentity(parent trace.SpanContext, sampled bool) identity {
 	return identity{newSpanContext(parent, sampled), parentSpan{parent.SpanID(), parent.IsRemote()}}
 }
 
-// newFlight returns the context of a span that is i.
+// newFlight returns a context that carries the span i.
 func newFlight(d detached, i identity) *flight {
 	f := &flight{detached: d}
 	f.carry(i)
@@ -99,8 +97,8 @@ func flightOf(ctx context.Context) *flight {
 // any number of times, if the wrappers have Unwrap; nil, or one of no measured
 // request, has no trace.
 //
-// The trace is added here, where backends are called, and not to the request:
-// one with another context is a copy, and handlers before have no use for it.
+// The trace is added here and not to the request, because changing the context of a
+// request copies it.
 func Detach(ctx, values context.Context, w http.ResponseWriter) context.Context {
 	rec := recorderOf(w)
 	if rec == nil {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// HeaderOptions say which headers stand on spans; the zero value is none.
+// HeaderOptions select the headers that spans report. The zero value reports none.
 type HeaderOptions struct {
 	Report bool
-	// Skip names headers that do not, in any case.
+	// Skip lists headers to leave out. Case does not matter.
 	Skip []string
 }
 
@@ -17,14 +17,14 @@ const (
 	requestHeader  = "http.request.header."
 	responseHeader = "http.response.header."
 
-	// maxHeaders of one message stand on a span, the first ones by name, and
-	// maxHeaderValue bytes of each value: a client can send thousands.
+	// A client can send thousands of headers. A span keeps the first maxHeaders of a message
+	// by name, and maxHeaderValue bytes of each value.
 	maxHeaders     = 48
 	maxHeaderValue = 1 << 10
 )
 
-// secretWords are parts of the names of headers that carry credentials. Traces
-// are read by more people than those may be.
+// secretWords are parts of the names of headers that carry credentials. Spans never
+// report those.
 var secretWords = []string{"auth", "cookie", "token", "secret", "password", "passwd", "-key", "_key", "apikey", "credential", "jwt", "session", "signature", "assertion", "csrf", "xsrf"}
 
 // headerFilter picks the headers for spans. Nil picks none.
@@ -34,7 +34,7 @@ func newHeaderFilter(o HeaderOptions) *headerFilter {
 	if !o.Report {
 		return nil
 	}
-	// The trace's own are what the span is known by.
+	// The span's own fields already hold the trace context.
 	f := &headerFilter{skip: map[string]bool{"traceparent": true, "tracestate": true, "traceresponse": true}}
 	for _, name := range o.Skip {
 		f.skip[strings.ToLower(name)] = true

@@ -13,8 +13,8 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 )
 
-// ownCounters tells what the worker counts of itself. A worker has no /metrics
-// of its own: its counters go where its telemetry goes.
+// ownCounters exports the worker's own counters with its telemetry, because a worker has
+// no /metrics.
 type ownCounters struct {
 	set   *metrics.Set
 	start time.Time

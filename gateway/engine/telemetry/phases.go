@@ -35,23 +35,23 @@ const (
 // maxPhases bounds the spans of one exchange: a host can have many addresses.
 const maxPhases = 12
 
-// phase is a part of an exchange. One without an end goes on.
+// phase is a part of an exchange. Its end is zero while it runs.
 type phase struct {
 	name, detail string // detail is the host or host:port
 	start, end   time.Time
 	err          error
 }
 
-// phases are the parts of one exchange. The transport goes on with a dial whose
-// request has found another connection, so that it tells of some when the
-// exchange is over; those are nobody's.
+// phases are the parts of one exchange. The transport continues a dial even if the
+// request has found another connection, so it may report phases after the exchange has
+// ended. Those are ignored.
 type phases struct {
 	mu   sync.Mutex
 	list []phase
 	over bool
 }
 
-// traced returns ctx, with which the transport tells of its connections.
+// traced returns a context that makes the transport report its phases.
 func (p *phases) traced(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		DNSStart:             func(i httptrace.DNSStartInfo) { p.begin(spanDNS, i.Host) },
@@ -73,7 +73,7 @@ func (p *phases) begin(name, detail string) {
 	}
 }
 
-// end ends the last phase of that name that goes on, of that detail unless empty.
+// end ends the newest running phase with that name. If detail is set, it must match too.
 func (p *phases) end(name, detail string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,8 +88,8 @@ func (p *phases) end(name, detail string, err error) {
 	}
 }
 
-// write writes the phases as children of span. What goes on when the exchange has
-// ended is what it waited for: it failed as the exchange did.
+// write records the phases, and writes them as children of span. A phase that is still
+// running gets the exchange's end and error.
 func (p *phases) write(t *Telemetry, to *target, span trace.SpanContext, now time.Time, failed string) {
 	p.mu.Lock()
 	p.over = true

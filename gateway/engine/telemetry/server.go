@@ -15,9 +15,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// statusClientGone is what a request counts as whose client left before it had
-// an answer: nobody saw the status that the gateway would have sent, and it is
-// no error of the service. nginx logs the same number.
+// statusClientGone is recorded for a request whose client left before the response. It
+// is not an error of the service. nginx logs the same number.
 const statusClientGone = 499
 
 // Scope is what one generation of the engine measures with. It is made at
@@ -100,9 +99,8 @@ func (rt *Route) Enter(w http.ResponseWriter) {
 	}
 }
 
-// SetErrorType says why the request answered through w is refused by the
-// gateway itself. It outweighs the error.type that the status gives, and makes
-// no error of the span: the service is well.
+// SetErrorType records why the gateway itself refused the request that w answers. It
+// replaces the error.type of the status, and does not mark the span as failed.
 func SetErrorType(w http.ResponseWriter, errorType string) {
 	if rec := recorderOf(w); rec != nil {
 		rec.errorType = errorType
@@ -253,8 +251,8 @@ type recorder struct {
 	told *carried // once somebody is told of identity
 }
 
-// tell is the request's trace for headers. A request that calls no backend is
-// told of in an allocation of its own: the header outlives the recorder.
+// tell returns the request's trace context as a header value. If the request called no
+// backend, it allocates one, because the header outlives the recorder.
 func (w *recorder) tell() []string {
 	if w.told == nil {
 		w.told = new(carried)

@@ -12,10 +12,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A span is not an object here: what it says is known when it ends, and is then
-// written at once in the form in which it is sent, behind those that wait for
-// the same export. It costs a tenth of the SDK's, which builds each span three
-// times (its own, the exporter's, the protobuf).
+// A span is not an object here. When it ends, it is encoded as protobuf straight into
+// the next export. That costs a tenth of the SDK's way, which builds each span three
+// times.
 
 // Field numbers of opentelemetry.proto.trace.v1.Span, and of what is in it.
 //
@@ -55,7 +54,7 @@ const (
 
 	statusError = 2
 
-	// flagsHasRemote says that flagsRemote is meant: whether the parent is of
+	// flagsHasRemote marks flagsRemote as valid. That flag says whether the parent is in
 	// another process.
 	flagsHasRemote = 0x100
 	flagsRemote    = 0x200
@@ -174,8 +173,8 @@ func (w *spanWriter) failed(description string) {
 	w.b = appendVarint(b, statusCode, statusError)
 }
 
-// encodeAttributes returns kvs as attributes of a span, without those that the
-// conventions' own outweigh; of one key the last counts.
+// encodeAttributes encodes kvs as span attributes. It drops the keys that the
+// conventions reserve. If a key is repeated, the last value counts.
 func encodeAttributes(kvs []attribute.KeyValue) []byte {
 	var w spanWriter
 	for i, kv := range kvs {
@@ -218,8 +217,8 @@ func appendString(b []byte, n protowire.Number, v string) []byte {
 	return protowire.AppendString(appendTag(b, n, protowire.BytesType), v)
 }
 
-// valid returns s without what is no UTF-8: receivers refuse a whole export for
-// one such string, and clients put anything into paths and headers.
+// valid makes s valid UTF-8. Clients put anything into paths and headers, and receivers
+// refuse a whole export for one invalid string.
 func valid(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 func sizeBytes(n protowire.Number, size int) int {

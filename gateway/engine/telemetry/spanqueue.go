@@ -22,7 +22,7 @@ const (
 	maxSpanQueue = 16 << 10
 	// spanBatch is how many spans go into one export.
 	spanBatch = 1024
-	// batchTimeout is how long a span waits for company before it is exported.
+	// batchTimeout is how long a span waits for its batch to fill.
 	batchTimeout = time.Second
 )
 
@@ -99,7 +99,7 @@ func (q *spanQueue) add(span []byte) {
 	}
 }
 
-// buffer returns an empty one, used before if possible.
+// buffer returns an empty buffer, and reuses one if it can.
 func (q *spanQueue) buffer() *spanBuffer {
 	if n := len(q.free); n > 0 {
 		b := q.free[n-1]

@@ -15,10 +15,9 @@ const (
 	keyComplete = attribute.Key("complete")
 )
 
-// Stage records a part of a request's way through the gateway as a span of its
-// own, for who asks for that: everything between the endpoint and its answer, or
-// between a backend's call and what is made of its answer. It is used by all
-// requests of a generation.
+// Stage records a part of a request as an optional span. A proxy stage covers all
+// backends of an endpoint, and a backend stage covers one call and its decoding. All
+// requests of a generation share it.
 type Stage struct {
 	t       *Telemetry
 	name    string
@@ -52,8 +51,8 @@ type StageSpan struct {
 	start time.Time
 }
 
-// Begin returns the context for what is done within the stage, and the span to
-// end; nil, and ctx itself, when the request's trace is not kept.
+// Begin returns the stage's context and its span. If the request is not sampled, it
+// returns ctx and nil.
 func (s *Stage) Begin(ctx context.Context) (context.Context, *StageSpan) {
 	outer := flightOf(ctx)
 	if outer == nil || !outer.sc.IsSampled() {
@@ -73,8 +72,7 @@ type StageResult struct {
 	Request, Response http.Header
 }
 
-// End writes the span. What a stage gives up because the client has left is no
-// error of it.
+// End writes the span. A stage that is canceled because the client left has not failed.
 func (sp *StageSpan) End(r StageResult) {
 	w := openSpan(sp.f.identity, kindInternal, sp.s.name, "", sp.start, time.Now())
 	w.raw(sp.s.raw)

@@ -92,8 +92,7 @@ func writeTraceparent(b *[traceparentLen]byte, sc trace.SpanContext) {
 	}
 }
 
-// sampled decides for a caller's trace what the caller decided, and for a new
-// one by the ratio.
+// sampled follows the caller's decision, or the sample ratio for a new trace.
 func (t *Telemetry) sampled(parent trace.SpanContext) bool {
 	if parent.IsValid() {
 		return parent.IsSampled()
