@@ -63,7 +63,7 @@ load-list: ## The list of 5,000 nodes while they poll, report and send telemetry
 
 .PHONY: sim
 sim: ## Membership simulated at 300 members too: some 20 minutes. SEED=n repeats one.
-	BINNACLE_HEAVY=1 $(GO) test -count=1 -timeout 90m -run TestSim -v ./membership -sim.seed $${SEED:-0}
+	BINNACLE_HEAVY=1 $(GO) test -count=1 -timeout 90m -run TestSim -v ./membership/gossip -sim.seed $${SEED:-0}
 
 .PHONY: test-net
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -43,14 +42,14 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	// A browser tells of a close a moment later: who asks again before that is asked.
 	eval[bool](p, `(() => { document.querySelector('dialog[open]').close(); document.querySelector('[data-testid="drain"]').click(); return true; })()`)
 	p.confirm("move to 2 nodes")
-	testkit.Eventually(t, 15*time.Second, "gw-1 drains", func() error { return draining("gw-1") })
+	testkit.Eventually(t, testkit.Timeout, "gw-1 drains", func() error { return draining("gw-1") })
 	p.wait("the page shows it", shows("node-actions", "Draining"))
 	p.click("undrain")
 	p.confirm("turns ready")
 	p.wait("it serves again", `document.querySelector('[data-testid="drain"]') !== null`)
 	p.click("restart")
 	p.confirm("takes over its sockets")
-	p.waitFor(40*time.Second, "the restart is reported", shows("node-actions", "reports the restart done"))
+	p.waitFor(testkit.Timeout, "the restart is reported", shows("node-actions", "reports the restart done"))
 	p.calm("actions of a node")
 
 	uploadAndRollOut(p, c, b)
@@ -65,7 +64,7 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	p.click("forget")
 	p.confirm("enrolls it anew")
 	p.wait("the list is there", `location.pathname === '/nodes'`)
-	testkit.Eventually(t, 10*time.Second, "gw-2 is forgotten", func() error {
+	testkit.Eventually(t, testkit.Timeout, "gw-2 is forgotten", func() error {
 		for _, n := range must(c.client.Nodes(t.Context())) {
 			if string(n.ID) == ids["gw-2"] {
 				return fmt.Errorf("it is still listed")
@@ -112,7 +111,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	}
 	state := func(want api.RolloutState) {
 		t.Helper()
-		p.waitFor(40*time.Second, "the page says "+string(want), fmt.Sprintf(`document.querySelector('[data-testid="rollout-state"]')?.dataset.value === %q`, want))
+		p.waitFor(testkit.Timeout, "the page says "+string(want), fmt.Sprintf(`document.querySelector('[data-testid="rollout-state"]')?.dataset.value === %q`, want))
 		if r := rollout(); r.State != want {
 			t.Fatalf("rollout %s: got %s (%s); want %s", r.ID, r.State, r.Reason, want)
 		}
@@ -122,13 +121,13 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.click("start-rollout")
 	p.confirm("gets revision 3 first")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/') && document.querySelector('[data-testid="path"]') !== null`)
-	p.waitFor(30*time.Second, "the canary confirmed", `document.querySelector('[data-testid="confirmed"]')?.textContent === '1'`)
+	p.waitFor(testkit.Timeout, "the canary confirmed", `document.querySelector('[data-testid="confirmed"]')?.textContent === '1'`)
 	p.click("pause") // a brake asks nothing
 	state(api.RolloutPaused)
 	p.click("resume")
 	p.confirm("goes on from step 1")
 	state(api.RolloutRunning)
-	p.waitFor(40*time.Second, "the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
+	p.waitFor(testkit.Timeout, "the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
 	p.accessible("a rollout under way")
 	p.click("promote")
 	p.confirm("passes without its gate")

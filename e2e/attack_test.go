@@ -83,9 +83,10 @@ func (p *process) forgetMost(t *testing.T) {
 // once, and wants it to stay small, to refuse by the book, and to take an honest
 // request right after. With BINNACLE_LOAD=full five times as many come at once.
 func TestAttacks(t *testing.T) {
+	testkit.Parallel(t)
 	c := startManager(t)
 	at := 16 // requests at once
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		at = 128
 	}
 	post := func(media, encoding string, body []byte) func(*testing.T) map[string]int {
@@ -148,7 +149,7 @@ func TestAttacks(t *testing.T) {
 					t.Errorf("answers %v; want only %v", got, a.want)
 				}
 			}
-			testkit.Eventually(t, 40*time.Second, "an honest request is taken", func() error {
+			testkit.Eventually(t, testkit.Timeout, "an honest request is taken", func() error {
 				if status, _, body := c.sendTrace(fmt.Sprintf("%032x", 0xa0000+start.UnixNano()%1000), time.Millisecond, false); status != http.StatusOK {
 					return fmt.Errorf("%d %s", status, body)
 				}
@@ -179,7 +180,7 @@ func (c *cluster) checkOwnMetrics(t *testing.T) {
 			shown[name] = true
 		}
 	}
-	testkit.Eventually(t, 40*time.Second, "the own metrics are in the store", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the own metrics are in the store", func() error {
 		var names struct{ Data []string }
 		if err := c.get("/prometheus/api/v1/label/__name__/values?match[]="+url.QueryEscape(`{job="binnacle-manager"}`), c.token("admin.token"), &names); err != nil {
 			return err

@@ -19,6 +19,7 @@ import (
 
 // TestNewNodeStartsFromAPeer kills the manager, adds a node, and brings the manager back.
 func TestNewNodeStartsFromAPeer(t *testing.T) {
+	testkit.Parallel(t)
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Path) }))
 	defer backend.Close()
 	c := startManager(t)
@@ -42,7 +43,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	}
 	tokenFile, peerAddr := textFile(t, c.must("token", "create", "--group", "edge")), testkit.FreeAddr(t)
 	add := func(name, key, addr string) *node {
-		t.Setenv("ZONE", name)
+		c.env = []string{"ZONE=" + name}
 		return c.addNodeWith(name, map[string]any{"version": 3}, func(block map[string]any) {
 			block["token_file"], block["bootstrap"], block["allow"] = tokenFile, map[string]any{key: addr}, map[string]any{"env": []string{"ZONE"}}
 		})
@@ -88,7 +89,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 
 	old.stop(t)
 	c.runManager()
-	c.waitStates(time.Minute, map[string]api.NodeState{"new": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"new": api.Alive})
 	push("two")
 	serves(fresh, "/two/new")
 

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,33 +20,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/gateway/krakendtest"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
-
-// bin is where TestMain built the binaries.
-var bin string
-
-func TestMain(m *testing.M) {
-	krakendtest.RunIfAsked()
-	os.Exit(func() int {
-		// The same folder as `make build`, so that nothing is linked twice.
-		dir, err := filepath.Abs("../bin")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		cmd := exec.Command("go", "build", "-ldflags=-s", "-o", dir+"/", "./cmd/...")
-		cmd.Dir = ".."
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build the binaries: %v\n%s", err, out)
-			return 1
-		}
-		bin = dir
-		return m.Run()
-	}())
-}
 
 // process is a started binary with its own process group.
 type process struct {
@@ -117,8 +93,8 @@ func (p *process) stop(t *testing.T) {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
-	case <-time.After(25 * time.Second):
-		t.Errorf("%s did not stop within 25 s of SIGTERM", p.name)
+	case <-time.After(testkit.Timeout):
+		t.Errorf("%s did not stop within %v of SIGTERM", p.name, testkit.Timeout)
 	}
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 }
@@ -149,6 +125,8 @@ type cluster struct {
 	drainDelay string
 	// programs is the folder that processes are started from; empty is bin.
 	programs string
+	// env has further variables, as KEY=value, for the processes that start next.
+	env []string
 }
 
 // caller reaches the manager.
@@ -191,8 +169,9 @@ func prepareManager(t *testing.T, extra ...string) *cluster {
 
 // start runs one of the cluster's programs on host.
 func (c *cluster) start(host *netHost, name, binary string, args ...string) *process {
-	if c.programs != "" {
-		return startCommand(c.t, name, filepath.Join(c.programs, binary), args...)
+	if host == nil {
+		program := filepath.Join(cmp.Or(c.programs, bin), binary)
+		return startCommand(c.t, name, "env", slices.Concat(c.env, []string{program}, args)...)
 	}
 	return host.start(c.t, name, binary, args...)
 }
@@ -200,7 +179,7 @@ func (c *cluster) start(host *netHost, name, binary string, args ...string) *pro
 func (c *cluster) runManager() {
 	c.t.Helper()
 	c.manager = c.start(c.host, "manager", "binnacle-manager", c.args...)
-	testkit.Eventually(c.t, 2*time.Minute, "the manager is ready", func() error {
+	testkit.Eventually(c.t, testkit.Timeout, "the manager is ready", func() error {
 		resp, err := c.caller().Get(c.base + "/readyz")
 		if err != nil {
 			return err

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 type composeService struct {
@@ -32,6 +34,7 @@ type composeService struct {
 // are there, commands and their flags exist, published ports are listened on,
 // images are pinned, and names that one file uses are those of the other.
 func TestCompose(t *testing.T) {
+	testkit.Parallel(t)
 	b, err := os.ReadFile("../compose.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -198,6 +201,7 @@ func TestCompose(t *testing.T) {
 // TestComposeOverride keeps compose.victoria.yaml and the files that it mounts
 // true to each other and to compose.yaml.
 func TestComposeOverride(t *testing.T) {
+	testkit.Parallel(t)
 	read := func(name string) (text string) {
 		t.Helper()
 		b, err := os.ReadFile("../" + name)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -18,8 +17,9 @@ import (
 // a closed terminal and kill -9. Nothing may go on afterwards, and a second
 // start continues with the data of the first.
 func TestDemo(t *testing.T) {
+	testkit.Parallel(t)
 	dir := t.TempDir()
-	offset := 11000 + os.Getpid()%200*50 // away from a demo that somebody runs, below the ephemeral ports
+	offset := 21000 + os.Getpid()%36*50 // above the ports of testkit.FreePort, below the ephemeral ones
 	args := []string{"demo", "--dir", dir, "--port-offset", strconv.Itoa(offset), "--nodes", "2"}
 
 	var cluster string
@@ -29,7 +29,7 @@ func TestDemo(t *testing.T) {
 	}{{"Ctrl-C", syscall.SIGINT}, {"closed terminal", syscall.SIGHUP}, {"kill -9", syscall.SIGKILL}} {
 		t.Run(end.name, func(t *testing.T) {
 			p := start(t, "demo", "binnacle", args...)
-			testkit.Eventually(t, 60*time.Second, "the demo is ready", func() error {
+			testkit.Eventually(t, testkit.Timeout, "the demo is ready", func() error {
 				select {
 				case <-p.done:
 					t.Fatalf("the demo ended: %s", p.out)
@@ -47,7 +47,7 @@ func TestDemo(t *testing.T) {
 			cluster = status
 			_ = p.cmd.Process.Signal(end.sig)
 			<-p.done
-			testkit.Eventually(t, 20*time.Second, "nothing of the demo goes on", func() error { return nothingUses(dir) })
+			testkit.Eventually(t, testkit.Timeout, "nothing of the demo goes on", func() error { return nothingUses(dir) })
 		})
 	}
 
@@ -55,7 +55,7 @@ func TestDemo(t *testing.T) {
 		// A process that was killed may hold its sockets a moment longer than its
 		// command line.
 		var ln net.Listener
-		testkit.Eventually(t, 10*time.Second, "the port of the last demo is free", func() (err error) {
+		testkit.Eventually(t, testkit.Timeout, "the port of the last demo is free", func() (err error) {
 			ln, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 9897+offset))
 			return err
 		})

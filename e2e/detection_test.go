@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
@@ -88,8 +87,9 @@ func queryNumber(t *testing.T, c *cluster, query string) float64 {
 // roll back, at default settings: with a tenth of requests failing at 100 a second
 // on each side, or with BINNACLE_LOAD=full at 500, down to two in a hundred.
 func TestRollbackIsOrdered(t *testing.T) {
+	testkit.Parallel(t)
 	rate, shares, before := 100, []int{10}, 10*time.Second
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		rate, shares, before = 500, []int{100, 50, 10, 5, 2}, 30*time.Second
 	}
 	c := startManager(t)
@@ -97,7 +97,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 	for i := range 2 {
 		c.addNode(fmt.Sprintf("edge-%d", i+1), b.config("own", nil))
 	}
-	c.waitStates(60*time.Second, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
 	push := func(conf map[string]any, rollout string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "krakend.json")
@@ -115,7 +115,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 		return all[len(all)-1]
 	}
 	push(b.config("base", nil), "all")
-	testkit.Eventually(t, 20*time.Second, "both run the first revision", func() error {
+	testkit.Eventually(t, testkit.Timeout, "both run the first revision", func() error {
 		if r := last(); r.State != api.RolloutCompleted {
 			return fmt.Errorf("%s is %s", r.ID, r.State)
 		}
@@ -136,7 +136,7 @@ func TestRollbackIsOrdered(t *testing.T) {
 		usual := queryNumber(t, c, serverErrors)
 		push(conf, "steps")
 		ro, arrived := api.Rollout{}, badPoint(t, c, usual)
-		testkit.Eventually(t, 2*time.Minute, "it is rolled back", func() error {
+		testkit.Eventually(t, testkit.Timeout, "it is rolled back", func() error {
 			if ro = last(); ro.State != api.RolloutFailed {
 				return fmt.Errorf("%s is %s: %s", ro.ID, ro.State, ro.Reason)
 			}
@@ -149,8 +149,6 @@ func TestRollbackIsOrdered(t *testing.T) {
 			t.Fatalf("%d %% of errors: it failed without a verdict: %s", percent, ro.Reason)
 		}
 		t.Logf("%d %% of requests fail, %d requests/s a side: ordered back %.1f s after the first bad point arrived, at look %d; failed requests by node: %v\n%s", percent, rate, ordered.Sub(arrived).Seconds(), v.Looks, bad, v.Reason)
-		if took := ordered.Sub(arrived); took > 30*time.Second {
-			t.Errorf("%d %% of errors: the order came %v after the first bad point; want 30 s", percent, took)
-		}
+		testkit.Target(t, "the order after the first bad point", ordered.Sub(arrived), 30*time.Second)
 	}
 }

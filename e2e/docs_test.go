@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // runDocs are the documents whose commands are run, in this order, against a
@@ -59,10 +60,11 @@ func commandsOf(t *testing.T, file string) (list []command) {
 // must exist. A comment that begins with "needs" or "as root" says why a line
 // is only checked.
 func TestDocs(t *testing.T) {
+	testkit.Parallel(t)
 	c := startManager(t)
 	c.addNode("gw-1", docsGateway)
 	c.addNode("gw-2", docsGateway)
-	c.waitStates(30*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	d := docs{t: t, c: c, dir: t.TempDir()}
 	d.prepare()
 	for _, file := range runDocs {

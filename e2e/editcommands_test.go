@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // shopConfig is laid out by hand, so that any rewriting shows.
@@ -63,6 +64,7 @@ func (c *cluster) pushTemplates(b *backends) {
 }
 
 func TestEditCommands(t *testing.T) {
+	testkit.Parallel(t)
 	b, c := startBackends(t), startManager(t)
 	c.shell(3, "no revision yet", `binnacle endpoint add /a --backend /a`)
 	c.shell(0, "revision 1", `printf %s '`+shopConfig(b)+`' > krakend.json; binnacle config push krakend.json`)
@@ -109,6 +111,7 @@ func TestEditCommands(t *testing.T) {
 
 // Each manager of a group takes edits, and shows them as soon as it has answered.
 func TestEditThroughAnyManager(t *testing.T) {
+	testkit.Parallel(t)
 	b, g := startBackends(t), newManagerGroup(startManager(t, "--name", "a"))
 	a := g.by["a"]
 	follower := g.invite("b", a)

@@ -23,13 +23,13 @@ import (
 // TestEditorWalk adds an endpoint to a running cluster, rolls it out in steps, sees
 // its first request, changes its backend and takes that back, all on the page.
 func TestEditorWalk(t *testing.T) {
-	if os.Getenv("BINNACLE_LOAD") == "" {
+	if !testkit.FullLoad() {
 		t.Skip("run it with make load-editor")
 	}
 	browser, b, c := openBrowser(t), startBackends(t), startManager(t)
 	c.addNode("gw-1", b.config())
 	c.addNode("gw-2", b.config())
-	c.waitStates(time.Minute, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	must(c.client.CreateRevision(t.Context(), "default", api.NewRevision{Config: []byte(shopConfig(b))}))
 	must(c.client.StartRollout(t.Context(), "default", api.NewRollout{Revision: 1}))
 	trickle(t, c.nodes, "/orders/1")
@@ -50,7 +50,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 		p.typeInto("bake-1", "0")
 		p.click("start-rollout")
 		p.confirm("first")
-		p.waitFor(2*time.Minute, "the rollout is complete", shows("rollout-state", "completed"))
+		p.waitFor(testkit.Timeout, "the rollout is complete", shows("rollout-state", "completed"))
 		p.open(c.base + "/config/default/endpoints")
 	}
 	p.open(c.base + "/config/default")
@@ -70,7 +70,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 		resp.Body.Close()
 		return resp.StatusCode == http.StatusServiceUnavailable
 	})
-	p.waitFor(time.Minute, "its first request is shown", shows(row, "2/m")+fmt.Sprintf(` && document.querySelector('%s [data-col="rate"]').dataset.value > 0`, testid(row)))
+	p.waitFor(testkit.Timeout, "its first request is shown", shows(row, "2/m")+fmt.Sprintf(` && document.querySelector('%s [data-col="rate"]').dataset.value > 0`, testid(row)))
 	p.inspect("endpoints")
 	added, _, _ := c.client.GroupConfig(p.t.Context(), "default", 0)
 
@@ -100,7 +100,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 // costs with 50. Processor time is that of the tab's main thread, which other work
 // on the machine does not lengthen.
 func TestEditorAtSize(t *testing.T) {
-	if os.Getenv("BINNACLE_LOAD") == "" {
+	if !testkit.FullLoad() {
 		t.Skip("run it with make load-editor")
 	}
 	browser, b, c := openBrowser(t), startBackends(t), startManager(t)
@@ -129,11 +129,11 @@ func TestEditorAtSize(t *testing.T) {
 		p.overtype(fmt.Sprintf("/b%d", n-2), "/")
 		p.measureKeys("the/quick/brown/fox/jumps/over/the/lazy/dog")
 		p.click("review")
-		p.waitFor(2*time.Minute, "the diff is shown", shows("sides", "lazy"))
+		p.waitFor(testkit.Timeout, "the diff is shown", shows("sides", "lazy"))
 		own, resident := tabMemory()
 		t.Logf("  after the review: heap %.0f MB, the tab's own memory %d MB, with the browser's shared code %d MB", p.metric("JSHeapTotalSize")/1e6, own/1e6, resident/1e6)
 		p.click("keep")
-		p.waitFor(2*time.Minute, "the draft is a revision", `location.pathname === '/config/default'`)
+		p.waitFor(testkit.Timeout, "the draft is a revision", `location.pathname === '/config/default'`)
 		p.open("about:blank")
 	}
 }

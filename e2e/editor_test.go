@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // inEditor is an expression for an element of CodeMirror, which has a shadow root.
@@ -60,6 +61,7 @@ func (c *cluster) wantConfig(t *testing.T, want string) {
 
 // TestEditor changes configurations on the page, as a person would.
 func TestEditor(t *testing.T) {
+	testkit.Parallel(t)
 	if testing.Short() {
 		t.Skip("needs a browser")
 	}

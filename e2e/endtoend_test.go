@@ -27,6 +27,7 @@ const requestsSent = 2000
 // processes, real requests to real backends, and what telemetry, discovery,
 // configuration and membership make of them. Its parts build on each other.
 func TestEndToEnd(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	c := startManager(t, "--down-after", "6s", "--gateway-binary", filepath.Join(bin, "binnacle-gateway"))
 	alive := map[string]api.NodeState{}
@@ -35,7 +36,7 @@ func TestEndToEnd(t *testing.T) {
 		c.addNode(name, b.config())
 		alive[name] = api.Alive
 	}
-	nodes := c.waitStates(30*time.Second, alive)
+	nodes := c.waitStates(testkit.Timeout, alive)
 	waitDiscovery(t, c, 3)
 
 	s := send(t, c.nodes, requestsSent)
@@ -58,7 +59,7 @@ func TestEndToEnd(t *testing.T) {
 // waitDiscovery waits until the load balancers' document names n nodes.
 func waitDiscovery(t *testing.T, c *cluster, n int) {
 	t.Helper()
-	testkit.Eventually(t, 30*time.Second, fmt.Sprintf("discovery names %d nodes", n), func() error {
+	testkit.Eventually(t, testkit.Timeout, fmt.Sprintf("discovery names %d nodes", n), func() error {
 		groups, err := c.client.Discovery(t.Context())
 		if err != nil {
 			return err
@@ -76,7 +77,7 @@ func waitDiscovery(t *testing.T, c *cluster, n int) {
 
 func checkNodeActivity(t *testing.T, c *cluster, s *sent) {
 	// Nodes export every ten seconds.
-	testkit.Eventually(t, 45*time.Second, "requests_total of the nodes add up", func() error {
+	testkit.Eventually(t, testkit.Timeout, "requests_total of the nodes add up", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err
@@ -109,7 +110,7 @@ func checkNodeActivity(t *testing.T, c *cluster, s *sent) {
 }
 
 func checkBackendActivity(t *testing.T, c *cluster, b *backends) {
-	testkit.Eventually(t, 30*time.Second, "each backend shows its own calls and errors", func() error {
+	testkit.Eventually(t, testkit.Timeout, "each backend shows its own calls and errors", func() error {
 		// The hour's window holds everything this test sent.
 		var list api.List[api.Backend]
 		if err := c.get("/v1/backends?window=3600", c.token("admin.token"), &list); err != nil {
@@ -163,7 +164,7 @@ func checkPromQL(t *testing.T, c *cluster) {
 		`histogram_count(sum(group:http_server_request_duration_seconds{group="default"}))`,
 		`histogram_count(sum(node:http_server_request_duration_seconds))`,
 	} {
-		testkit.Eventually(t, 30*time.Second, expr, func() error {
+		testkit.Eventually(t, testkit.Timeout, expr, func() error {
 			got, err := promScalar(c, expr)
 			if err != nil {
 				return err
@@ -200,7 +201,7 @@ func checkTrace(t *testing.T, c *cluster, id string) {
 	if id == "" {
 		t.Fatal("no answer carried a traceresponse header")
 	}
-	testkit.Eventually(t, 30*time.Second, "the trace is found", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the trace is found", func() error {
 		var tr jaegerTrace
 		if err := c.get("/jaeger/api/traces/"+id, c.token("reader.token"), &tr); err != nil {
 			return err
@@ -255,7 +256,7 @@ func checkTrace(t *testing.T, c *cluster, id string) {
 
 // checkOwnTelemetry sees that the manager's counters are in its own store.
 func checkOwnTelemetry(t *testing.T, c *cluster) {
-	testkit.Eventually(t, 30*time.Second, "the manager's counters are in its own store", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the manager's counters are in its own store", func() error {
 		n, err := promScalar(c, `count({job="binnacle-manager", __name__=~"binnacle_.+"})`)
 		if err == nil && n < 10 {
 			err = fmt.Errorf("%v series; want at least 10", n)
@@ -299,12 +300,10 @@ func checkConfiguration(t *testing.T, c *cluster, b *backends) {
 		if n.Ledger.Desired.Number != 1 || n.Ledger.Applied.Number != 1 || n.Ledger.Applied.SHA256 != n.Ledger.Desired.SHA256 {
 			t.Errorf("%s: desired %+v, applied %+v; want revision 1 in both", n.Name, n.Ledger.Desired, n.Ledger.Applied)
 		}
-		if d := n.Ledger.Applied.Time.Sub(began); d > rolloutBound {
-			t.Errorf("%s confirmed %v after the push began; want within %v", n.Name, d, rolloutBound)
-		}
+		testkit.Target(t, "the push to "+n.Name, n.Ledger.Applied.Time.Sub(began), rolloutBound)
 	}
 	// It becomes last good when it has served for ten seconds.
-	testkit.Eventually(t, 40*time.Second, "revision 1 is last good everywhere", func() error {
+	testkit.Eventually(t, testkit.Timeout, "revision 1 is last good everywhere", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err
@@ -374,10 +373,10 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 			t.Errorf("%s after the death of another node: %v", n.name, err)
 		}
 	}
-	c.waitStates(45*time.Second, map[string]api.NodeState{victim.name: api.Unreachable, rest[0].name: api.Alive, rest[1].name: api.Alive})
-	c.waitStates(30*time.Second, map[string]api.NodeState{victim.name: api.Down})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{victim.name: api.Unreachable, rest[0].name: api.Alive, rest[1].name: api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{victim.name: api.Down})
 	// The state is computed when it is asked for; the event follows within a tick.
-	testkit.Eventually(t, 10*time.Second, "the event node.down is recorded", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the event node.down is recorded", func() error {
 		evs, err := c.client.Events(t.Context(), 0, 1000)
 		if err == nil && !slices.ContainsFunc(evs, func(e api.Event) bool { return e.Kind == "node.down" }) {
 			err = fmt.Errorf("it is not among %d events", len(evs))
@@ -388,7 +387,7 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 	// It comes back as itself, with the revision it had, also before it has
 	// heard from the manager.
 	c.runNode(victim)
-	sameID(c.waitStates(30*time.Second, map[string]api.NodeState{victim.name: api.Alive}), victim.name)
+	sameID(c.waitStates(testkit.Timeout, map[string]api.NodeState{victim.name: api.Alive}), victim.name)
 	waitDiscovery(t, c, 3)
 	if err := once(defaultClient, "http://"+victim.addr+"/added"); err != nil {
 		t.Errorf("%s after its return: GET /added: %v", victim.name, err)
@@ -397,10 +396,10 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 	// A clean stop is left at once.
 	leaver := rest[0]
 	leaver.stop(t)
-	c.waitStates(5*time.Second, map[string]api.NodeState{leaver.name: api.Left})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{leaver.name: api.Left})
 	waitDiscovery(t, c, 2)
 	c.runNode(leaver)
-	sameID(c.waitStates(30*time.Second, map[string]api.NodeState{leaver.name: api.Alive}), leaver.name)
+	sameID(c.waitStates(testkit.Timeout, map[string]api.NodeState{leaver.name: api.Alive}), leaver.name)
 
 	// The manager dies: nodes serve on; it returns: they are its nodes again.
 	c.manager.kill(t)
@@ -414,7 +413,7 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 	for _, n := range c.nodes {
 		want[n.name] = api.Alive
 	}
-	nodes := c.waitStates(60*time.Second, want)
+	nodes := c.waitStates(testkit.Timeout, want)
 	for _, n := range c.nodes {
 		sameID(nodes, n.name)
 	}

@@ -12,6 +12,7 @@ import (
 // TestForwarding passes spans and metrics on to a second manager, over its
 // kill -9 and its absence, during which this one takes more and is restarted.
 func TestForwarding(t *testing.T) {
+	testkit.Parallel(t)
 	remote := startManager(t)
 	c := startManager(t, "--forward-otlp", remote.otlp)
 	id := func(i int) string { return fmt.Sprintf("%032x", 0xf0f000+i) }
@@ -34,12 +35,12 @@ func TestForwarding(t *testing.T) {
 		}
 	}
 	send(0, 10)
-	testkit.Eventually(t, 20*time.Second, "the first are forwarded", arrived(10))
+	testkit.Eventually(t, testkit.Timeout, "the first are forwarded", arrived(10))
 	// A second later they are durable there, too.
 	time.Sleep(time.Second)
 	remote.manager.kill(t)
 	send(10, 20)
-	testkit.Eventually(t, 20*time.Second, "forwarding is tried", func() error {
+	testkit.Eventually(t, testkit.Timeout, "forwarding is tried", func() error {
 		n, err := c.metric(c.token("admin.token"), `binnacle_forward_retries_total{signal="traces"}`)
 		if err == nil && n == 0 {
 			err = fmt.Errorf("no retry")
@@ -50,7 +51,7 @@ func TestForwarding(t *testing.T) {
 	c.runManager()
 	send(20, 30)
 	remote.runManager()
-	testkit.Eventually(t, 60*time.Second, "all is forwarded", arrived(30))
+	testkit.Eventually(t, testkit.Timeout, "all is forwarded", arrived(30))
 	if n, err := c.metric(c.token("admin.token"), `binnacle_forward_items_total{signal="traces",result="dropped"}`); n != 0 || err != nil {
 		t.Errorf("dropped: %v, %v; want 0", n, err)
 	}

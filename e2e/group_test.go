@@ -28,6 +28,7 @@ import (
 // TestManagerGroup runs the drills of docs/manager-group.md one after another, under
 // traffic.
 func TestManagerGroup(t *testing.T) {
+	testkit.Parallel(t)
 	a, backends := startManager(t, "--name", "a"), startBackends(t)
 	g := newManagerGroup(a)
 	a.addNode("gw-1", strictConfig(backends.healthy.URL))
@@ -192,6 +193,7 @@ func checkLoginAcrossManagers(t *testing.T, one, other *cluster) {
 
 // TestManagerGroupRefuses gives new managers what people get wrong.
 func TestManagerGroupRefuses(t *testing.T) {
+	testkit.Parallel(t)
 	secret := strings.Repeat("s3", 16)
 	a, stranger := startManager(t, "--name", "a", "--join-secret-file", textFile(t, secret)), startManager(t)
 	g := newManagerGroup(a)
@@ -252,6 +254,7 @@ func TestManagerGroupRefuses(t *testing.T) {
 // TestManagerGroupOnExternalEtcd moves a cluster into an etcd with its default limits
 // and mutual TLS, and loses a manager and then etcd.
 func TestManagerGroupOnExternalEtcd(t *testing.T) {
+	testkit.Parallel(t)
 	server, flags := startEtcd(t)
 	a := startManager(t, "--name", "a")
 	var ids []string

@@ -24,6 +24,7 @@ import (
 // TestJoinTokens makes join tokens with the command line and has real gateways
 // use them: for a group, once, until they end, and until they are revoked.
 func TestJoinTokens(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	c := startManager(t)
 	create := func(args ...string) (token, id string) {
@@ -49,7 +50,7 @@ func TestJoinTokens(t *testing.T) {
 	if _, secret, _ := strings.Cut(once, "."); strings.Contains(list, secret) {
 		t.Error("the list shows a secret")
 	}
-	testkit.Eventually(t, 5*time.Second, "the short token ends", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the short token ends", func() error {
 		tokens, err := c.client.Tokens(t.Context())
 		if err != nil {
 			return err
@@ -77,7 +78,7 @@ func TestJoinTokens(t *testing.T) {
 		})
 	}
 	join("gw-once", once, "")
-	for _, n := range c.waitStates(30*time.Second, map[string]api.NodeState{"gw-once": api.Alive}) {
+	for _, n := range c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-once": api.Alive}) {
 		if n.Name == "gw-once" && n.Group != "edge" {
 			t.Errorf("gw-once is in group %s; want the token's, edge", n.Group)
 		}
@@ -89,7 +90,7 @@ func TestJoinTokens(t *testing.T) {
 		{"gw-elsewhere", once, "core", "for group"},
 	} {
 		n := join(tc.name, tc.token, tc.group)
-		testkit.Eventually(t, 20*time.Second, tc.name+" is told why it may not join", func() error {
+		testkit.Eventually(t, testkit.Timeout, tc.name+" is told why it may not join", func() error {
 			if !strings.Contains(n.out.String(), tc.reason) {
 				return fmt.Errorf("its log does not say %q", tc.reason)
 			}
@@ -108,7 +109,7 @@ func TestJoinTokens(t *testing.T) {
 // serves waits until a gateway answers, member or not.
 func serves(t *testing.T, n *node) {
 	t.Helper()
-	testkit.Eventually(t, 5*time.Second, n.name+" serves", func() error {
+	testkit.Eventually(t, testkit.Timeout, n.name+" serves", func() error {
 		return once(http.DefaultClient, "http://"+n.addr+"/healthy/1")
 	})
 }
@@ -117,6 +118,7 @@ func serves(t *testing.T, n *node) {
 // once, gets no new lease and no telemetry in, and the gossip key changes without
 // anybody else noticing.
 func TestRevoke(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	c := startManager(t)
 	want := map[string]api.NodeState{}
@@ -124,13 +126,13 @@ func TestRevoke(t *testing.T) {
 		n := c.addNode(fmt.Sprintf("gw-%d", i+1), b.config())
 		want[n.name] = api.Alive
 	}
-	nodes := c.waitStates(60*time.Second, want)
+	nodes := c.waitStates(testkit.Timeout, want)
 	barred, others := c.nodes[3], c.nodes[:3]
 	ids := map[string]api.Node{}
 	for _, n := range nodes {
 		ids[n.Name] = n
 	}
-	testkit.Eventually(t, 30*time.Second, "all see each other", func() error { return agree(c.nodes, allAlive(c.nodes)) })
+	testkit.Eventually(t, testkit.Timeout, "all see each other", func() error { return agree(c.nodes, allAlive(c.nodes)) })
 	key := func(n *node) (string, error) {
 		s, err := statusOf(n)
 		return s.Status.GossipKeyID, err
@@ -179,7 +181,7 @@ func TestRevoke(t *testing.T) {
 	if err := c.get("/v1/discovery/http_sd", c.token("reader.token"), &groups); err != nil || len(groups) != 3 {
 		t.Errorf("discovery lists %d nodes, %v; want 3", len(groups), err)
 	}
-	testkit.Eventually(t, 60*time.Second, "the others have a new gossip key alone", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the others have a new gossip key alone", func() error {
 		for _, n := range others {
 			k, err := key(n)
 			if err != nil {
@@ -192,7 +194,7 @@ func TestRevoke(t *testing.T) {
 		return nil
 	})
 	rotated := time.Since(began)
-	testkit.Eventually(t, 60*time.Second, "nobody sees the revoked node", func() error {
+	testkit.Eventually(t, testkit.Timeout, "nobody sees the revoked node", func() error {
 		for _, n := range others {
 			seen, err := n.sees()
 			if err != nil {

@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -62,7 +61,7 @@ func TestDistImages(t *testing.T) {
 				t.Error("the health check passes before the start")
 			}
 			startCommand(t, name, "unshare", slices.Concat(inside, config.Entrypoint, config.Cmd)...)
-			testkit.Eventually(t, time.Minute, "the health check passes", health)
+			testkit.Eventually(t, testkit.Timeout, "the health check passes", health)
 		})
 	}
 }

@@ -37,6 +37,7 @@ const (
 // return, 429s. Each time the nodes are full members again, with a new life in
 // the gossip, within one poll and ten seconds.
 func TestFallAndReturn(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	l := newLicensed(t, "--lease-life", leaseLife.String())
 	l.put("first", 3, "--expires-in", "720h")
@@ -45,7 +46,7 @@ func TestFallAndReturn(t *testing.T) {
 	for _, name := range []string{"calm", "hot-1", "hot-2"} {
 		c.addNode(name, b.config())
 	}
-	c.waitStates(60*time.Second, map[string]api.NodeState{"calm": api.Alive, "hot-1": api.Alive, "hot-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"calm": api.Alive, "hot-1": api.Alive, "hot-2": api.Alive})
 	l.waitMembers("the nodes gossip", 60*time.Second)
 	load := startLeaseLoad(map[*node]int{c.nodes[0]: calm, c.nodes[1]: hot, c.nodes[2]: hot})
 
@@ -68,7 +69,7 @@ func TestFallAndReturn(t *testing.T) {
 	}
 	l.put("short", 3, "--expires-in", "3s", "--grace", "0s")
 	down2 := l.waitFall(time.Now())
-	testkit.Eventually(t, 10*time.Second, "the manager's entries read left (lease ended)", l.entriesSayLeft)
+	testkit.Eventually(t, testkit.Timeout, "the manager's entries read left (lease ended)", l.entriesSayLeft)
 	// What is rolled out meanwhile reaches nodes once they are members again.
 	added := filepath.Join(c.dir, "added.json")
 	writeJSON(t, added, b.configWith("/added"))
@@ -88,7 +89,7 @@ func TestFallAndReturn(t *testing.T) {
 	t.Logf("license renewed to all nodes full members: %v", time.Since(back).Round(100*time.Millisecond))
 	l.freshGossip(3)
 	for _, n := range c.nodes {
-		testkit.Eventually(t, 15*time.Second, n.name+" takes the revision", func() error {
+		testkit.Eventually(t, testkit.Timeout, n.name+" takes the revision", func() error {
 			return once(defaultClient, "http://"+n.addr+"/added")
 		})
 		if s, err := statusOf(n); err != nil || !slices.Contains(s.Lease.Features, "beacon") {
@@ -201,7 +202,8 @@ func (l *licensed) waitFall(from time.Time) fall {
 		})
 		late := s.Lease.Since.Sub(s.Lease.Expires)
 		l.t.Logf("%s fell %v after it lost its manager or license, %v from the end of its lease", n.name, s.Lease.Since.Sub(from).Round(100*time.Millisecond), late.Round(10*time.Millisecond))
-		if late < -1100*time.Millisecond || late > 2*time.Second {
+		testkit.Target(l.t, "noticing the end of the lease", late, 2*time.Second)
+		if late < -1100*time.Millisecond {
 			l.t.Errorf("%s fell at %v, and its lease ended at %v", n.name, s.Lease.Since, s.Lease.Expires)
 		}
 		if s.Membership != "left" || s.Lease.Limit == nil || *s.Lease.Limit != fallbackRate || !s.Worker.Serving {

@@ -17,6 +17,7 @@ import (
 // promised words and serves as a standalone gateway, until the license is
 // upgraded while everything runs.
 func TestSeats(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	dir := t.TempDir()
 	issuer := filepath.Join(dir, "issuer.key")
@@ -51,23 +52,23 @@ func TestSeats(t *testing.T) {
 
 	c.addNode("gw-1", b.config())
 	c.addNode("gw-2", b.config())
-	c.waitStates(30*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	third := c.addNode("gw-3", b.config())
-	testkit.Eventually(t, 20*time.Second, "the third node is told why", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the third node is told why", func() error {
 		if !strings.Contains(third.out.String(), api.SeatsMessage) {
 			return fmt.Errorf("its log has not the message yet")
 		}
 		return nil
 	})
 	// Refused as a member, it serves all the same.
-	testkit.Eventually(t, 10*time.Second, "the third node serves standalone", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the third node serves standalone", func() error {
 		return once(defaultClient, "http://"+third.addr+"/healthy/1")
 	})
 
 	// A seat that is freed admits it with its next question, half a minute apart.
 	second := c.nodes[1]
 	second.stop(t)
-	for _, n := range c.waitStates(10*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Left}) {
+	for _, n := range c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Left}) {
 		if n.Name == second.name {
 			if err := c.client.Forget(t.Context(), n.ID); err != nil {
 				t.Fatal(err)
@@ -75,13 +76,13 @@ func TestSeats(t *testing.T) {
 		}
 	}
 	freed := time.Now()
-	c.waitStates(40*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-3": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-3": api.Alive})
 	t.Logf("a freed seat admitted the third node after %.1f s", time.Since(freed).Seconds())
 
 	// The one that was forgotten comes back, to a full cluster. Upgrading needs no
 	// restart of anything.
 	c.runNode(second)
-	testkit.Eventually(t, 20*time.Second, "the second node is told why", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the second node is told why", func() error {
 		if !strings.Contains(second.out.String(), api.SeatsMessage) {
 			return fmt.Errorf("its log has not the message yet")
 		}
@@ -89,7 +90,7 @@ func TestSeats(t *testing.T) {
 	})
 	before := c.processes()
 	run("license", "install", issue(3))
-	c.waitStates(90*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
 	if after := c.processes(); !slices.Equal(before, after) {
 		t.Errorf("processes of the nodes before and after the upgrade: %v and %v; want the same", before, after)
 	}

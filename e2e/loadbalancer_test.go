@@ -197,7 +197,7 @@ func (b *balanced) steady(t *testing.T, n int) map[string]int {
 	t.Helper()
 	b.take()
 	total := map[string]int{}
-	testkit.Eventually(t, 60*time.Second, fmt.Sprintf("%d requests are served", n), func() error {
+	testkit.Eventually(t, testkit.Timeout, fmt.Sprintf("%d requests are served", n), func() error {
 		sum := 0
 		for name, k := range b.take() {
 			total[name] += k
@@ -257,7 +257,7 @@ func (h *haproxy) servers() (map[string]string, error) {
 // waitUp waits until exactly those nodes take traffic.
 func (h *haproxy) waitUp(t *testing.T, nodes ...*node) {
 	t.Helper()
-	testkit.Eventually(t, 30*time.Second, "HAProxy uses the right nodes", func() error {
+	testkit.Eventually(t, testkit.Timeout, "HAProxy uses the right nodes", func() error {
 		servers, err := h.servers()
 		if err != nil {
 			return err
@@ -297,13 +297,14 @@ func startHAProxy(t *testing.T, conf string) *haproxy {
 // killed node costing what was in flight on it and no more, and a drain, a
 // rolling restart and a fourth node costing nothing.
 func TestHAProxy(t *testing.T) {
+	testkit.Parallel(t)
 	needCommand(t, "haproxy")
 	b := startBalanced(t)
 	for _, name := range []string{"gw-1", "gw-2", "gw-3"} {
 		b.addNode(name, b.config(name))
 	}
 	alive := map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive}
-	b.waitStates(60*time.Second, alive)
+	b.waitStates(testkit.Timeout, alive)
 	h := startHAProxy(t, documented(t, "haproxy", "10.0.0.5:53535", b.dns, "bind :8000", "bind "+b.front))
 	h.waitUp(t, b.nodes...)
 	load := startFrontLoad("http://" + b.front)
@@ -319,7 +320,7 @@ func TestHAProxy(t *testing.T) {
 	b.killUnderLoad(t, load, b.nodes[1])
 	b.runNode(b.nodes[1])
 	h.waitUp(t, b.nodes...)
-	b.waitStates(30*time.Second, alive)
+	b.waitStates(testkit.Timeout, alive)
 	load.take()
 
 	// A drained node leaves discovery, serves on, and then stops.
@@ -328,7 +329,7 @@ func TestHAProxy(t *testing.T) {
 	if _, stderr, code := b.cli("drain", n.name); code != 0 {
 		t.Fatalf("drain: %s", stderr)
 	}
-	testkit.Eventually(t, 10*time.Second, "the drained node is not discovered any more", func() error { return b.discovered(n, false) })
+	testkit.Eventually(t, testkit.Timeout, "the drained node is not discovered any more", func() error { return b.discovered(n, false) })
 	gone := time.Since(ordered)
 	if err := post(http.DefaultClient, "http://"+n.addr+"/x/1"); err != nil {
 		t.Errorf("a drained node does not serve on: %v", err)
@@ -365,6 +366,7 @@ func TestHAProxy(t *testing.T) {
 // TestNginx balances three gateways by A records with the nginx of Debian, which
 // asks again when an answer is a second old.
 func TestNginx(t *testing.T) {
+	testkit.Parallel(t)
 	path := needCommand(t, "nginx")
 	b := startBalanced(t)
 	port := testkit.FreePorts(t, 1)[0]
@@ -373,7 +375,7 @@ func TestNginx(t *testing.T) {
 		conf["listen_ip"], conf["port"] = fmt.Sprintf("127.0.1.%d", i+1), port
 		b.addNode(name, conf)
 	}
-	b.waitStates(60*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	b.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
 	dir := t.TempDir()
 	file := filepath.Join(dir, "nginx.conf")
 	conf := documented(t, "nginx", "10.0.0.5:53535", b.dns, "listen 8000", "listen "+b.front, ":8080", fmt.Sprintf(":%d", port), "http {", "http {\n    access_log off;")
@@ -381,7 +383,7 @@ func TestNginx(t *testing.T) {
 		t.Fatal(err)
 	}
 	startCommand(t, "nginx", path, "-c", file, "-p", dir, "-e", filepath.Join(dir, "error.log"), "-g", "daemon off; pid "+filepath.Join(dir, "nginx.pid")+";")
-	testkit.Eventually(t, 10*time.Second, "nginx answers", func() error { return post(http.DefaultClient, "http://"+b.front+"/x/1") })
+	testkit.Eventually(t, testkit.Timeout, "nginx answers", func() error { return post(http.DefaultClient, "http://"+b.front+"/x/1") })
 	load := startFrontLoad("http://" + b.front)
 	defer load.stop()
 
@@ -392,7 +394,7 @@ func TestNginx(t *testing.T) {
 	}
 	b.killUnderLoad(t, load, b.nodes[1])
 	b.runNode(b.nodes[1])
-	b.waitStates(30*time.Second, map[string]api.NodeState{"gw-2": api.Alive})
+	b.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-2": api.Alive})
 	took := b.restartNode(t, b.nodes[0])
 	b.steady(t, 500)
 	t.Logf("a node stopped by SIGTERM in %v and was started again: %s; promised none", took.Round(10*time.Millisecond), none(t, load))
@@ -420,7 +422,7 @@ func (b *balanced) killUnderLoad(t *testing.T, load *frontLoad, n *node) {
 		t.Fatal(err)
 	}
 	// The kernel takes a moment to close what a killed process had open.
-	testkit.Eventually(t, 5*time.Second, "its port is closed", func() error {
+	testkit.Eventually(t, testkit.Timeout, "its port is closed", func() error {
 		conn, err := net.DialTimeout("tcp", n.addr, time.Second)
 		if err != nil {
 			return nil
@@ -474,7 +476,7 @@ func (b *balanced) restartNode(t *testing.T, n *node) time.Duration {
 	}
 	took := time.Since(begin)
 	b.runNode(n)
-	b.waitStates(30*time.Second, map[string]api.NodeState{n.name: api.Alive})
+	b.waitStates(testkit.Timeout, map[string]api.NodeState{n.name: api.Alive})
 	return took
 }
 

@@ -72,7 +72,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 		}
 		return strconv.ParseFloat(v, 64)
 	}
-	testkit.Eventually(t, 40*time.Second, "the page shows what the API gives", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the page shows what the API gives", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err

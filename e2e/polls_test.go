@@ -428,7 +428,8 @@ func largeConfig(name string) []byte {
 // and 10,000, which then also stay idle for a minute and come back after the
 // manager was away.
 func TestPolls(t *testing.T) {
-	full := os.Getenv("BINNACLE_LOAD") == "full"
+	testkit.Parallel(t)
+	full := testkit.FullLoad()
 	sizes := []struct {
 		nodes  int
 		within time.Duration
@@ -451,7 +452,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 	before := usageOf(t, c.manager.cmd.Process.Pid)
 	f := newPollFleet(t, c, nodes)
 	held := func() {
-		testkit.Eventually(t, 2*time.Minute, "all polls wait", func() error {
+		testkit.Eventually(t, testkit.Timeout, "all polls wait", func() error {
 			if n, err := waiting(c); err != nil || n < nodes {
 				return fmt.Errorf("%d wait, %v", n, err)
 			}
@@ -486,7 +487,7 @@ func testPolls(t *testing.T, nodes int, within time.Duration, full bool) {
 		case <-time.After(time.Minute):
 			t.Fatalf("%d of %d confirmed within a minute; errors %v", len(f.confirmed), nodes, f.errs)
 		}
-		testkit.Eventually(t, 10*time.Second, "the rollout completes", func() error {
+		testkit.Eventually(t, testkit.Timeout, "the rollout completes", func() error {
 			r, err := c.client.Rollout(t.Context(), ro.ID)
 			if err != nil || r.State != api.RolloutCompleted {
 				return fmt.Errorf("%s, %d confirmed, %v", r.State, len(r.Confirmed), err)
@@ -553,7 +554,7 @@ func outage(t *testing.T, c *cluster, f *pollFleet) time.Duration {
 		}
 		return nil
 	}
-	testkit.Eventually(t, 2*time.Minute, "all are back", held)
+	testkit.Eventually(t, testkit.Timeout, "all are back", held)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	perSecond := map[int]int{}
@@ -585,7 +586,7 @@ func failover(t *testing.T, a *cluster, f *pollFleet, baseline time.Duration) {
 	f.addrs.Store(&[]string{b.nodeAPI, c.nodeAPI})
 	began := time.Now()
 	a.manager.kill(t)
-	testkit.Eventually(t, 2*time.Minute, "all have moved", func() error {
+	testkit.Eventually(t, testkit.Timeout, "all have moved", func() error {
 		atB, errB := waiting(b)
 		atC, errC := waiting(c)
 		if atB+atC < len(f.nodes) {

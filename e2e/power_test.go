@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // shutdownNow is EXT4_IOC_SHUTDOWN, with the flag that drops what is not on disk:
@@ -34,7 +36,7 @@ const gaugeExport = `{"resourceMetrics":[{"resource":{"attributes":[{"key":"serv
 //
 // It needs the right to mount, and some ten seconds a round: `make test-power`.
 func TestPowerLoss(t *testing.T) {
-	if os.Getenv("BINNACLE_LOAD") != "full" {
+	if !testkit.FullLoad() {
 		t.Skip("BINNACLE_LOAD is not full: make test-power runs it")
 	}
 	c := prepareManager(t)

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -34,7 +33,7 @@ import (
 // they are away. Every acknowledged point and span must arrive.
 func TestRemoteOutage(t *testing.T) {
 	outage := 20 * time.Second
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		outage = 10 * time.Minute
 	}
 	for name, start := range realEngines {
@@ -77,7 +76,7 @@ func TestRemoteOutage(t *testing.T) {
 			n := rounds.Load()
 			c.expectNumber(`sum(count_over_time(outage_round[1h]))`, float64(n*roundPoints), float64(n*roundPoints))
 			for i := range n {
-				testkit.Eventually(t, time.Minute, fmt.Sprint("trace ", i+1), func() error {
+				testkit.Eventually(t, testkit.Timeout, fmt.Sprint("trace ", i+1), func() error {
 					var out struct{ Data []jaegerapi.Trace }
 					err := c.get(fmt.Sprintf("/jaeger/api/traces/%032x", i+1), c.token("reader.token"), &out)
 					if err == nil && len(out.Data[0].Spans) != roundSpans {

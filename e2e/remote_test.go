@@ -26,6 +26,7 @@ import (
 // expected numbers, over the embedded store and over each engine. Beside an engine
 // the manager keeps nothing, so every answer is the engine's.
 func TestThePast(t *testing.T) {
+	testkit.Parallel(t)
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}
@@ -63,7 +64,7 @@ func readThePast(t *testing.T, metrics, traces remoteEngine) past {
 	for _, name := range []string{"edge-1", "edge-2"} {
 		p.addNode(name, p.config("own", p.backends.good))
 	}
-	p.waitStates(time.Minute, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
+	p.waitStates(testkit.Timeout, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
 	p.push(p.config("base", p.backends.good), "--rollout=all")
 	p.numbers()
 	p.traces()
@@ -118,7 +119,7 @@ func (p past) push(conf map[string]any, args ...string) {
 // expectNumber waits until a query gives one number from least to most.
 func (c *cluster) expectNumber(query string, least, most float64) {
 	c.t.Helper()
-	testkit.Eventually(c.t, time.Minute, query, func() error {
+	testkit.Eventually(c.t, testkit.Timeout, query, func() error {
 		var out struct {
 			Data struct{ Result []struct{ Value [2]any } }
 		}
@@ -137,7 +138,7 @@ func (c *cluster) expectNumber(query string, least, most float64) {
 // expectText waits until the answer of the API has a text.
 func (c *cluster) expectText(path, want string) {
 	c.t.Helper()
-	testkit.Eventually(c.t, time.Minute, path+" has "+want, func() error {
+	testkit.Eventually(c.t, testkit.Timeout, path+" has "+want, func() error {
 		var out json.RawMessage
 		if err := c.get(path, c.token("admin.token"), &out); err != nil || !strings.Contains(string(out), want) {
 			return fmt.Errorf("got %.2000s, %v", out, err)
@@ -190,7 +191,7 @@ func (p past) traces() {
 		"?lookback=1h&minDuration=150s":               {failed},
 		"?lookback=1h&minDuration=90s&tag=error:true": {failed},
 	} {
-		testkit.Eventually(p.t, time.Minute, "traces"+path, func() error {
+		testkit.Eventually(p.t, testkit.Timeout, "traces"+path, func() error {
 			var out struct{ Data []jaegerapi.Trace }
 			err := p.get("/jaeger/api/traces"+path, p.token("reader.token"), &out)
 			if !slices.EqualFunc(out.Data, want, func(t jaegerapi.Trace, id string) bool { return t.TraceID == id }) {
@@ -308,7 +309,7 @@ func TestRemoteGroup(t *testing.T) {
 	for _, name := range []string{"edge-1", "edge-2"} {
 		p.addNode(name, p.config("own", p.backends.good))
 	}
-	p.waitStates(time.Minute, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
+	p.waitStates(testkit.Timeout, map[string]api.NodeState{"edge-1": api.Alive, "edge-2": api.Alive})
 	served, survivor := countedLoad(t, p.nodes), g.by[g.except(leader)[0]]
 	survivor.expectNumber(requestsEver, 1000, 1e9)
 	g.by[leader].manager.kill(t)

@@ -27,10 +27,11 @@ import (
 // join, die and return. With BINNACLE_LOAD=full, one stays away for a minute and one is
 // paused.
 func TestTelemetryOfAGroup(t *testing.T) {
-	full := os.Getenv("BINNACLE_LOAD") == "full"
-	away, allowed := time.Second, time.Minute // a busy machine may lose more than is promised
+	testkit.Parallel(t)
+	full := testkit.FullLoad()
+	away := time.Second
 	if full {
-		away, allowed = time.Minute, time.Second
+		away = time.Minute
 	}
 	p := &probe{began: time.Now(), acked: map[string]ack{}}
 	flags := func(name string) []string {
@@ -45,13 +46,21 @@ func TestTelemetryOfAGroup(t *testing.T) {
 	stop()
 
 	stop = p.send(t, g, "a", "b", "c")
+	testkit.Eventually(t, groupWithin, "each manager forwards", p.allForward)
+	stop()
+	safe := time.Now() // what b took before this must survive it
+	replicated := func() error { return errors.Join(p.hasSpans(a, safe), p.hasSpans(c, safe)) }
+	testkit.Eventually(t, groupWithin, "its peers have the spans of b", replicated)
+
+	stop = p.send(t, g, "a", "b", "c")
 	time.Sleep(2 * time.Second)
 	b.manager.kill(t)
 	killed := time.Now()
 	stop()
-	testkit.Eventually(t, groupWithin, "the survivors have the spans", func() error {
-		return errors.Join(p.hasSpans(a, killed.Add(-allowed)), p.hasSpans(c, killed.Add(-allowed)))
-	})
+	if full { // a busy machine may lose more than the promised second
+		safe = killed.Add(-time.Second)
+	}
+	testkit.Eventually(t, groupWithin, "the survivors have the spans", replicated)
 	t.Logf("after kill -9: %v", p.hasSpans(a, killed))
 
 	stop = p.send(t, g, "a", "c")
@@ -60,11 +69,10 @@ func TestTelemetryOfAGroup(t *testing.T) {
 	stop()
 	same := func(x, y *cluster, passedOn bool) {
 		t.Helper()
-		testkit.Eventually(t, groupWithin, "equal answers", func() error { return p.compare(x, y, passedOn, killed) })
+		testkit.Eventually(t, groupWithin, "equal answers", func() error { return p.compare(x, y, passedOn, safe.Add(-time.Second), killed) })
 	}
 	same(b, a, false)
 	same(c, a, false)
-	testkit.Eventually(t, groupWithin, "each manager forwards", p.allForward)
 
 	// A manager that cannot tell what it has asks the others.
 	c.manager.stop(t)
@@ -200,10 +208,10 @@ func (p *probe) hasSpans(c *cluster, until time.Time) error {
 	return err
 }
 
-// compare wants the same answers of x and y, before and after the last two seconds of
-// the killed manager. passedOn says whether a peer should answer for x.
-func (p *probe) compare(x, y *cluster, passedOn bool, killed time.Time) error {
-	for _, span := range [][2]time.Time{{p.began, killed.Add(-2 * time.Second)}, {killed.Add(200 * time.Millisecond), time.Now()}} {
+// compare wants the same answers of x and y, except between safe and the death
+// of b. passedOn says whether a peer should answer for x.
+func (p *probe) compare(x, y *cluster, passedOn bool, safe, killed time.Time) error {
+	for _, span := range [][2]time.Time{{p.began, safe}, {killed.Add(200 * time.Millisecond), time.Now()}} {
 		from, to := span[0], span[1]
 		for _, path := range []string{
 			fmt.Sprintf("%s&start=%d&end=%d", probeSpans, from.UnixMicro(), to.UnixMicro()),

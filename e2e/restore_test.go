@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -21,11 +20,12 @@ import (
 // and take what the backup knows, and one that the backup does not know enrolls
 // anew.
 func TestBackupAndRestore(t *testing.T) {
+	testkit.Parallel(t)
 	b := startBackends(t)
 	c := startManager(t)
 	c.addNode("gw-1", b.config())
 	c.addNode("gw-2", b.config())
-	c.waitStates(60*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	run := func(args ...string) string {
 		t.Helper()
 		stdout, stderr, code := c.cli(args...)
@@ -54,7 +54,7 @@ func TestBackupAndRestore(t *testing.T) {
 	// What follows is not in the backup.
 	push("/after")
 	late := c.addNode("gw-3", b.config())
-	before := c.waitStates(60*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	before := c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
 	ids := map[string]binnacle.NodeID{}
 	for _, n := range before {
 		ids[n.Name] = n.ID
@@ -71,14 +71,14 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatalf("restore: exit code %d\n%s", code, restore.out)
 	}
 	c.runManager()
-	nodes := c.waitStates(60*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	nodes := c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
 	for _, n := range nodes {
 		if same := n.ID == ids[n.Name]; same != (n.Name != late.name) {
 			t.Errorf("%s had id %s and has %s; want the same for all that the backup knows", n.Name, ids[n.Name], n.ID)
 		}
 	}
 	for _, n := range c.nodes {
-		testkit.Eventually(t, 20*time.Second, n.name+" runs what the backup wants", func() error {
+		testkit.Eventually(t, testkit.Timeout, n.name+" runs what the backup wants", func() error {
 			s, err := statusOf(n)
 			if err != nil {
 				return err

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 // TestControlWrites prints the writes to the control state that a fleet causes,
 // for docs/scaling.md.
 func TestControlWrites(t *testing.T) {
-	if os.Getenv("BINNACLE_LOAD") != "full" {
+	if !testkit.FullLoad() {
 		t.Skip("a measurement: make bench-scaling")
 	}
 	const nodes = 1000

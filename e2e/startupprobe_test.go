@@ -6,15 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestStartupProbe runs the command by which the chart keeps traffic from a new pod.
 func TestStartupProbe(t *testing.T) {
-	t.Setenv("TEST_NAME", "shop")
+	testkit.Parallel(t)
 	c, b := startManager(t), startBackends(t)
+	c.env = []string{"TEST_NAME=shop"}
 	revision, file := b.config(), filepath.Join(c.dir, "revision.json")
 	revision["name"] = "${env:TEST_NAME}" // only nodes that allow it can apply this
 	writeJSON(t, file, revision)
@@ -24,7 +24,7 @@ func TestStartupProbe(t *testing.T) {
 	f := func(name, key string, value any, want string) {
 		t.Helper()
 		c.addNodeWith(name, b.config(), func(block map[string]any) { block[key] = value })
-		testkit.Eventually(t, time.Minute, name+" says "+want, func() error {
+		testkit.Eventually(t, testkit.Timeout, name+" says "+want, func() error {
 			out, err := exec.Command(filepath.Join(bin, "binnacle-gateway"), "health", "--state-dir", filepath.Join(c.dir, name, "state")).CombinedOutput()
 			if !strings.Contains(string(out), want) || (err == nil) != (want == "ready") {
 				return fmt.Errorf("got %v: %s", err, out)

@@ -14,6 +14,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // tab is one page of a real browser, used as a person would use it: it waits
@@ -83,7 +85,7 @@ const settled = isLive + ` && document.querySelector('main .waiting') === null`
 
 func (p *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, testkit.Timeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		p.t.Fatalf("%v; the page says:\n%s", err, p.text())
@@ -108,7 +110,7 @@ func (p *tab) text() string {
 // wait waits until a JavaScript expression is true, over navigations too.
 func (p *tab) wait(what, expression string) {
 	p.t.Helper()
-	p.waitFor(30*time.Second, what, expression)
+	p.waitFor(testkit.Timeout, what, expression)
 }
 
 func (p *tab) waitFor(within time.Duration, what, expression string) {
@@ -132,7 +134,7 @@ func (p *tab) waitFor(within time.Duration, what, expression string) {
 
 func eval[T any](p *tab, expression string) T {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 60*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, testkit.Timeout)
 	defer cancel()
 	await := true
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression, func(e *runtime.EvaluateParams) { e.AwaitPromise = &await }))
@@ -226,7 +228,7 @@ func (p *tab) accessible(where string) {
 	p.t.Helper()
 	src, err := axe()
 	if err != nil {
-		p.t.Fatalf("axe is not installed: run `make web`: %v", err)
+		p.t.Fatalf("axe is not installed: run `make web/node_modules`: %v", err)
 	}
 	if !eval[bool](p, `typeof axe === 'object'`) {
 		eval[bool](p, src+";true")

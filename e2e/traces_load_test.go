@@ -40,8 +40,9 @@ const (
 // how long Jaeger's queries take over them. `make bench-traces` runs it with ten
 // million spans, BINNACLE_LOAD=N with N; a test run only shows that it works.
 func TestLoadTraces(t *testing.T) {
+	testkit.Parallel(t)
 	requests, rounds, templates := 40, 1, 10
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		requests, rounds, templates = 10_000_000/loadSpans+1, 10, 200
 	}
 	if n, err := strconv.Atoi(os.Getenv("BINNACLE_LOAD")); err == nil {
@@ -58,7 +59,7 @@ func TestLoadTraces(t *testing.T) {
 		before, began := c.manager.cpu(t), time.Now()
 		load.send(t, c.otlp, from, to)
 		// What is left to do of this round's spans is this round's, too.
-		testkit.Eventually(t, time.Minute, "all is written", func() error { return c.idleTraces(reader) })
+		testkit.Eventually(t, testkit.Timeout, "all is written", func() error { return c.idleTraces(reader) })
 		used := c.manager.cpu(t) - before
 		perSpan = append(perSpan, used.Seconds()*1e6/float64(n))
 		spans += n

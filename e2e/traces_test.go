@@ -57,9 +57,10 @@ func (c *cluster) hasTrace(id string) bool {
 // TestTailSampling kills a manager while spans wait for their verdict: all of
 // them are there after the restart, and afterwards what the rules keep.
 func TestTailSampling(t *testing.T) {
+	testkit.Parallel(t)
 	c := startManager(t,
 		"--traces-sample", "errors: service=shop status=error keep=100%; slow: duration>=1s keep=100%", "--traces-sample", "rest: keep=0%",
-		"--traces-sample-window", "4s")
+		"--traces-sample-window", "5m")
 	id := func(i int) string { return fmt.Sprintf("%032x", 0xabc000+i) }
 	kept := func(i int) bool { return i%10 == 0 || i%10 == 1 }
 	for i := range 100 {
@@ -91,7 +92,10 @@ func TestTailSampling(t *testing.T) {
 	if err := count(all); err != nil {
 		t.Errorf("after kill -9 and restart: %v", err)
 	}
-	testkit.Eventually(t, 15*time.Second, "the rules have decided", func() error { return count(kept) })
+	c.manager.kill(t)
+	c.args = append(c.args, "--traces-sample-window", "1s")
+	c.runManager()
+	testkit.Eventually(t, testkit.Timeout, "the rules have decided", func() error { return count(kept) })
 	admin := c.token("admin.token")
 	for name, want := range map[string]float64{
 		`binnacle_traces_sampling_spans_total{rule="errors",verdict="kept"}`:  10,
@@ -109,6 +113,7 @@ func TestTailSampling(t *testing.T) {
 // to the last byte in the middle of writes: spans are refused as retryable,
 // traces stay readable, and spans are taken again when space returns.
 func TestFullDiskOfTraces(t *testing.T) {
+	testkit.Parallel(t)
 	c := prepareManager(t)
 	dir := filepath.Join(c.dir, "manager", "traces")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -133,7 +138,7 @@ func TestFullDiskOfTraces(t *testing.T) {
 	taken := func(want bool) string {
 		t.Helper()
 		last := id()
-		testkit.Eventually(t, 20*time.Second, fmt.Sprintf("spans are taken: %v", want), func() error {
+		testkit.Eventually(t, testkit.Timeout, fmt.Sprintf("spans are taken: %v", want), func() error {
 			last = id()
 			status, retry, body := c.sendTrace(last, time.Millisecond, false)
 			switch {
@@ -213,7 +218,7 @@ func TestFullDiskOfTraces(t *testing.T) {
 	}
 	empty()
 	third := taken(true)
-	testkit.Eventually(t, 20*time.Second, "what was taken is written", func() error { return c.idleTraces(c.token("admin.token")) })
+	testkit.Eventually(t, testkit.Timeout, "what was taken is written", func() error { return c.idleTraces(c.token("admin.token")) })
 	c.manager.kill(t)
 	c.runManager()
 	for i, id := range []string{first, second, third} {

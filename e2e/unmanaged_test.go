@@ -26,6 +26,7 @@ const stockExport = `{"resourceMetrics":[{"resource":{"attributes":[
 // TestUnmanaged: a stock gateway that only sends OTLP shows up as unmanaged,
 // with its activity, and takes no seat; it cannot pretend to be a node.
 func TestUnmanaged(t *testing.T) {
+	testkit.Parallel(t)
 	c := startManager(t)
 	began := time.Now().Add(-time.Minute)
 	post := func(body string) (int, string) {
@@ -51,20 +52,20 @@ func TestUnmanaged(t *testing.T) {
 		}
 	}
 	var found api.Node
-	testkit.Eventually(t, 15*time.Second, "the stock gateway is listed", func() error {
+	testkit.Eventually(t, testkit.Timeout, "the stock gateway is listed", func() error {
 		nodes, err := c.client.Nodes(t.Context())
 		if err != nil {
 			return err
 		}
 		for _, n := range nodes {
-			if n.ID == "old-gateway" {
+			if n.ID == "old-gateway" && n.Activity != nil && n.Activity.RequestsTotal > 10 {
 				found = n
 				return nil
 			}
 		}
 		return fmt.Errorf("have %v", nodes)
 	})
-	if found.Managed || found.State != api.Alive || found.Activity == nil || found.Activity.RequestsTotal != 30 || found.Lease != nil {
+	if found.Managed || found.State != api.Alive || found.Activity.RequestsTotal != 30 || found.Lease != nil {
 		t.Errorf("got %+v with activity %+v; want an unmanaged node, alive, with 30 requests and no lease", found, found.Activity)
 	}
 	cl, err := c.client.Cluster(t.Context())
@@ -87,7 +88,7 @@ func TestUnmanaged(t *testing.T) {
 	// An enrolled node's identity is refused to it, and so is our namespace.
 	b := startBackends(t)
 	c.addNode("gw-1", b.config())
-	c.waitStates(30*time.Second, map[string]api.NodeState{"gw-1": api.Alive})
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive})
 	var id binnacle.NodeID
 	for _, n := range mustNodes(t, c) {
 		if n.Managed {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -23,9 +22,9 @@ func buildReleased(t *testing.T) string {
 	if exec.Command("git", "cat-file", "-e", releasedCommit+"^{commit}").Run() != nil {
 		t.Skipf("the git history lacks the released commit %s: git fetch --unshallow", releasedCommit)
 	}
-	source, out := t.TempDir(), filepath.Join(bin, releasedCommit)
+	source, out := t.TempDir(), must(filepath.Abs("../bin/"+releasedCommit))
 	mustRun(t, "sh", "-c", `git -C .. archive "$0" | tar -x -C "$1"`, releasedCommit, source)
-	if os.Getenv("BINNACLE_LOAD") != "full" {
+	if !testkit.FullLoad() {
 		mustRun(t, "sh", "-c", `cp ../go.mod "$0" && cat ../go.sum >>"$0/go.sum"`, source)
 	}
 	mustRun(t, "env", "CGO_ENABLED=0", "go", "-C", source, "build", "-mod=mod", "-ldflags=-s", "-o", out+"/", "./cmd/binnacle-manager", "./cmd/binnacle-gateway")
@@ -46,6 +45,7 @@ func mustRun(t *testing.T, name string, args ...string) string {
 // back, on one data folder. Under each, nodes of both versions poll, apply a
 // revision and deliver telemetry, and a node of the other version enrolls.
 func TestMixedVersions(t *testing.T) {
+	testkit.Parallel(t)
 	released, b, c := buildReleased(t), startBackends(t), prepareManager(t)
 	alive := map[string]api.NodeState{}
 	for i, step := range []struct{ name, manager, newNode string }{
@@ -60,7 +60,7 @@ func TestMixedVersions(t *testing.T) {
 			n := c.addNode(fmt.Sprint("gw-", i), b.config())
 			alive[n.name] = api.Alive
 		}
-		c.waitStates(2*time.Minute, alive)
+		c.waitStates(testkit.Timeout, alive)
 
 		path, file := "/"+step.name, filepath.Join(c.dir, "revision.json")
 		writeJSON(t, file, b.configWith(path))
@@ -71,7 +71,7 @@ func TestMixedVersions(t *testing.T) {
 				t.Fatalf("%s does not serve the revision of the %s manager: %v", n.name, step.name, err)
 			}
 		}
-		testkit.Eventually(t, 2*time.Minute, "the "+step.name+" manager has every node's request", func() error {
+		testkit.Eventually(t, testkit.Timeout, "the "+step.name+" manager has every node's request", func() error {
 			series, err := c.client.Query(t.Context(), fmt.Sprintf(`count by (instance) (http_server_request_duration_seconds{http_route=%q})`, path), time.Time{}, 0, 0)
 			if err == nil && len(series) != len(c.nodes) {
 				err = fmt.Errorf("got %v; want %d nodes", series, len(c.nodes))

@@ -19,6 +19,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // hostile is a text that must stay one wherever the page shows it. Node and group
@@ -29,6 +30,7 @@ const hostile = `<img src=x onerror="window.owned=1"><script>window.owned=1</scr
 // gateways, under names that try to become markup; clicks every action; and
 // restarts the manager under an open page.
 func TestViews(t *testing.T) {
+	testkit.Parallel(t)
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}
@@ -39,7 +41,7 @@ func TestViews(t *testing.T) {
 	for _, name := range []string{"gw-1", "gw-2", "gw-3"} {
 		c.addNode(name, conf)
 	}
-	nodes := c.waitStates(30*time.Second, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	nodes := c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
 	ids := map[string]string{}
 	for _, n := range nodes {
 		ids[n.Name] = string(n.ID)
@@ -65,7 +67,7 @@ func TestViews(t *testing.T) {
 
 	browser := openBrowser(t)
 	p := newTab(t, browser, c)
-	p.waitFor(40*time.Second, "the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
+	p.waitFor(testkit.Timeout, "the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
 	p.calm("the first view")
 	t.Run("views", func(t *testing.T) {
 		checkViews(newTab(t, browser, c), c, b, ids, rollout.ID)
@@ -262,7 +264,7 @@ func restartUnderPage(p *tab, c *cluster) {
 	}
 	p.accessible("a page whose manager is away")
 	c.runManager()
-	p.waitFor(60*time.Second, "the page is live again", `document.querySelector('[data-testid="stale"]') === null && `+settled)
+	p.waitFor(testkit.Timeout, "the page is live again", `document.querySelector('[data-testid="stale"]') === null && `+settled)
 	p.forgive()
 }
 

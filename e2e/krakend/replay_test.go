@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	_ "github.com/binnacle-project/binnacle/gateway" // so that a result is not taken from the cache when the gateway has changed
+	_ "github.com/binnacle-project/binnacle/gateway"
 )
 
 // program is the gateway.
@@ -40,7 +40,7 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "binnacle-gateway")
-	if out, err := exec.Command("go", "build", "-o", program, "../../cmd/binnacle-gateway").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", program, "../../cmd/binnacle-gateway").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build the gateway: %v\n%s", err, out)
 		return 1
 	}

@@ -19,6 +19,7 @@ import (
 )
 
 func TestEnrollApplyStop(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	n.which("own")
@@ -65,6 +66,7 @@ func TestEnrollApplyStop(t *testing.T) {
 // TestTelemetryCarriesTheRevision looks for an export under the revision that
 // was left and one under the revision that came, at once at the swap.
 func TestTelemetryCarriesTheRevision(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -82,6 +84,7 @@ func TestTelemetryCarriesTheRevision(t *testing.T) {
 }
 
 func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	stop := n.load(16)
@@ -97,6 +100,7 @@ func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -123,6 +127,7 @@ func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestBrokenRevisionChangesNothing(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
@@ -153,6 +158,7 @@ func twice(raw []byte) string {
 }
 
 func TestForgedRevisionsAreRefused(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
@@ -188,6 +194,7 @@ func TestForgedRevisionsAreRefused(t *testing.T) {
 }
 
 func TestOlderPlanIsRefused(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	m.plan.Epoch, m.plan.Serial = 3, 50
 	n := newNode(t, m).run()
@@ -201,6 +208,7 @@ func TestOlderPlanIsRefused(t *testing.T) {
 }
 
 func TestWorkerKilled(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
@@ -219,6 +227,7 @@ func TestWorkerKilled(t *testing.T) {
 
 // TestCrashLoopFallsBack kills the worker twice within a minute of an apply.
 func TestCrashLoopFallsBack(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
@@ -253,6 +262,7 @@ func TestCrashLoopFallsBack(t *testing.T) {
 }
 
 func TestBootsFromLastGoodWithoutManager(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
@@ -281,6 +291,7 @@ func TestBootsFromLastGoodWithoutManager(t *testing.T) {
 }
 
 func TestManagerAwayAtFirstStart(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	m.stop()
 	n := newNode(t, m).run()
@@ -293,6 +304,7 @@ func TestManagerAwayAtFirstStart(t *testing.T) {
 }
 
 func TestFullClusterIsAskedAgain(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	m.refusal = &api.Problem{Title: "Forbidden", Status: http.StatusForbidden, Detail: api.SeatsMessage}
 	n := newNode(t, m).run()
@@ -305,6 +317,7 @@ func TestFullClusterIsAskedAgain(t *testing.T) {
 }
 
 func TestForgottenNodeEnrollsAnew(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -321,6 +334,7 @@ func TestForgottenNodeEnrollsAnew(t *testing.T) {
 }
 
 func TestDrainOrder(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.change(func(p *api.Plan) { p.Serial++; p.Drain = true })
@@ -348,6 +362,7 @@ func TestDrainOrder(t *testing.T) {
 
 // TestOwnKeysWin pushes a revision that sets what belongs to the node.
 func TestOwnKeysWin(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.configAt(1, "one", "")))
@@ -359,6 +374,7 @@ func TestOwnKeysWin(t *testing.T) {
 
 // TestOwnFileAgain moves the node to another port while it serves.
 func TestOwnFileAgain(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -379,6 +395,7 @@ func TestOwnFileAgain(t *testing.T) {
 }
 
 func TestStateCutInHalf(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
@@ -412,6 +429,7 @@ func TestStateCutInHalf(t *testing.T) {
 // clients until they stay away: whoever turns away within a second of the news
 // meets no closed port.
 func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
 	n.delay = 20 * time.Second
@@ -459,7 +477,8 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 		t.Errorf("the last word is %+v; want leaving", s)
 	}
 	after := time.Since(last)
-	if after < control.QuietEnough/2 || after > 15*time.Second { // of the second, the last request itself took some
+	testkit.Target(t, "the stop after the last request", after, 15*time.Second)
+	if after < control.QuietEnough/2 { // of the second, the last request itself took some
 		t.Errorf("it stopped %v after the last request; want a second or somewhat more", after)
 	}
 	t.Logf("%d requests in the %v after the news, none failed; it stopped %v after the last", requests, last.Sub(began).Round(time.Millisecond), after.Round(time.Millisecond))
@@ -467,6 +486,7 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 
 // Clients that never turn away do not hold the end up for longer than the delay.
 func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
 	n.delay = 1500 * time.Millisecond
@@ -501,6 +521,7 @@ func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
 }
 
 func TestStateFolderAfterAStop(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -535,6 +556,7 @@ func TestStateFolderAfterAStop(t *testing.T) {
 }
 
 func TestExpiredCertificateIsRenewed(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	ref := m.push(1, n.config("one"))
@@ -554,6 +576,7 @@ func TestExpiredCertificateIsRenewed(t *testing.T) {
 // TestKnownAgain has a manager deny a node that no token can bring back, and
 // then remember it.
 func TestKnownAgain(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.applied(m.push(1, n.config("one")))
@@ -574,6 +597,7 @@ func TestKnownAgain(t *testing.T) {
 // TestDeathWhileApplying ends the worker while it builds a large revision: the
 // one before is served again, and the large one is not tried once more.
 func TestDeathWhileApplying(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
@@ -604,6 +628,7 @@ func TestDeathWhileApplying(t *testing.T) {
 }
 
 func TestGossip(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	id, err := m.auth.ManagerIdentity("m1")
 	if err != nil {

@@ -21,13 +21,9 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// fullLoad makes the load tests as large as issue and documents say, instead of
-// as large as a test run bears: `make load-swap`, `make load-restart`.
-var fullLoad = os.Getenv("BINNACLE_LOAD") == "full"
-
 // scale picks between a full and a reduced size.
 func scale(full, reduced int) int {
-	if fullLoad {
+	if testkit.FullLoad() {
 		return full
 	}
 	return reduced
@@ -191,6 +187,7 @@ func (n *node) footprint() footprint {
 // once with a worker that records no telemetry. Then come more swaps without load,
 // for what each might leave behind.
 func TestLoadSwap(t *testing.T) {
+	testkit.Parallel(t)
 	t.Run("telemetry", func(t *testing.T) { loadSwap(t, true) })
 	t.Run("without", func(t *testing.T) { loadSwap(t, false, silentWorker) })
 }
@@ -241,6 +238,7 @@ func loadSwap(t *testing.T, telemetry bool, workerArgs ...string) {
 // TestLoadRestart orders restart after restart of a node under load: each time
 // another process takes over the listening socket.
 func TestLoadRestart(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := mixedNode(t, m)
 	clients, restarts := scale(200, 32), scale(10, 3)
@@ -264,6 +262,7 @@ func TestLoadRestart(t *testing.T) {
 
 // TestStopWithIdleClients ends a node whose clients keep connections.
 func TestStopWithIdleClients(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	for range 20 {
@@ -281,9 +280,5 @@ func TestStopWithIdleClients(t *testing.T) {
 	if err := n.stop(); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 6*time.Second {
-		t.Errorf("the stop took %v; want about two seconds", took)
-	} else {
-		t.Logf("the stop took %v", took.Round(time.Millisecond))
-	}
+	testkit.Target(t, "the stop", time.Since(began), 6*time.Second)
 }

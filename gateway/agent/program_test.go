@@ -79,6 +79,7 @@ func (n *node) file2() string {
 // one that passes the check and does not serve, a crash, a restart order, a
 // change by hand, and the end.
 func TestSuperviseNginx(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNginx(t, m).run()
 	n.which("own")
@@ -162,6 +163,7 @@ func TestSuperviseNginx(t *testing.T) {
 // TestSuperviseBootsFromLastGood starts without a manager, and with a file that
 // something else wrote to.
 func TestSuperviseBootsFromLastGood(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNginx(t, m).run()
 	ref := m.push(1, n.nginx("one", ""))

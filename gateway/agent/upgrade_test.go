@@ -12,6 +12,7 @@ import (
 )
 
 func TestUpgradeDue(t *testing.T) {
+	testkit.Parallel(t)
 	var u upgrade
 	old, grown, whole := programFile{inode: 1, size: 9}, programFile{inode: 2, size: 4}, programFile{inode: 2, size: 10}
 	u.runs = old
@@ -66,6 +67,7 @@ func install(t *testing.T, from, path string) {
 // TestWorkerUpgrade replaces the program on disk under load, first by one that
 // does not run, then by one that does.
 func TestWorkerUpgrade(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
 	exe, err := os.Executable()
@@ -102,6 +104,7 @@ func TestWorkerUpgrade(t *testing.T) {
 // TestDrainDelay stops a node: while requests come it serves on, and says that it is
 // not ready.
 func TestDrainDelay(t *testing.T) {
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
 	n.delay = time.Hour // what ends it is that no request comes any more

@@ -1,21 +1,17 @@
 // Package testkit holds the helpers that tests of many packages need: waiting
-// for a condition, finding a free port, and logging into the test's output.
-// Only tests import it, and it imports nothing of Binnacle.
+// for a condition, finding a free port, sizing a load, and logging into the test's
+// output. Only tests import it, and it imports nothing of Binnacle.
 package testkit
 
 import (
-	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 )
 
 // Timeout is how long WaitFor waits. It is generous because only a failing
 // test reaches it.
-const Timeout = time.Minute
+const Timeout = 2 * time.Minute
 
 // WaitFor polls a cheap condition until it holds, and fails the test after
 // Timeout. what names the condition in the failure.
@@ -43,46 +39,6 @@ func poll(timeout, interval time.Duration, cond func() bool) bool {
 		}
 	}
 	return true
-}
-
-// Free ports lie below those that the kernel gives to outgoing connections, so none is
-// taken before its test listens. Each process counts on from a random one.
-const firstPort, portCount = 12000, 13000
-
-var (
-	portStart  = rand.Int64N(portCount)
-	portsTried atomic.Int64
-)
-
-// FreePort returns a loopback TCP port that was free a moment ago, and never
-// the same one twice. Prefer listening on port 0 where the code allows it.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	for n := portsTried.Add(1); n <= portCount; n = portsTried.Add(1) {
-		port := firstPort + int((portStart+n)%portCount)
-		if ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			ln.Close()
-			return port
-		}
-	}
-	t.Fatal("no port is free")
-	return 0
-}
-
-// FreePorts returns n ports from FreePort.
-func FreePorts(t testing.TB, n int) []int {
-	t.Helper()
-	ports := make([]int, n)
-	for i := range ports {
-		ports[i] = FreePort(t)
-	}
-	return ports
-}
-
-// FreeAddr returns "127.0.0.1:PORT" with a port from FreePort.
-func FreeAddr(t testing.TB) string {
-	t.Helper()
-	return fmt.Sprintf("127.0.0.1:%d", FreePort(t))
 }
 
 // Log returns a logger that writes Info and above to the test's output.

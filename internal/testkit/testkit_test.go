@@ -28,7 +28,7 @@ func TestWaiting(t *testing.T) {
 		Eventually(r, time.Second, "it works", func() error { return fmt.Errorf("broken at %v", time.Since(start)) })
 		expect("waited 1s until it works: broken at 1s")
 		WaitFor(r, "a miracle", func() bool { return false })
-		expect("waited 1m0s for: a miracle")
+		expect("waited 2m0s for: a miracle")
 
 		start, r.failure = time.Now(), ""
 		WaitFor(r, "half a minute", func() bool { return time.Since(start) > 30*time.Second })

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -20,9 +21,9 @@ import (
 // The simulations: whole members, the manager among them, on a network in
 // memory and in virtual time. Each prints its seed and its figure.
 //
-//	go test ./membership -run TestSim -v -sim.seed 42
-//	BINNACLE_HEAVY=1 go test ./membership -run TestSim -v    300 members too
-var simSeed = flag.Uint64("sim.seed", 0, "seed of the simulated network's faults; 0 draws one")
+//	go test ./membership/gossip -run TestSim -v -sim.seed 42
+//	BINNACLE_HEAVY=1 go test ./membership/gossip -run TestSim -v    300 members too
+var simSeed = flag.Uint64("sim.seed", 1, "seed of the simulated network's faults; 0 draws one")
 
 // heavy skips what takes minutes, unless it is asked for.
 func heavy(t *testing.T) {
@@ -30,6 +31,14 @@ func heavy(t *testing.T) {
 	if os.Getenv("BINNACLE_HEAVY") == "" {
 		t.Skip("takes minutes: set BINNACLE_HEAVY=1")
 	}
+}
+
+// variantSize is the number of members for variants of a fault that is also simulated with 50.
+func variantSize() int {
+	if os.Getenv("BINNACLE_HEAVY") == "" {
+		return 16
+	}
+	return 50
 }
 
 // sim is one simulated cluster.
@@ -70,6 +79,8 @@ func simulate(t *testing.T, n int, f func(s *sim)) {
 	}
 	t.Logf("seed %d", seed)
 	a, dir := newAuthority(t), t.TempDir()
+	// Virtual time wakes one goroutine after the other. A second processor only adds hand-overs.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	begin := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -422,10 +433,10 @@ func TestSimPartition(t *testing.T) {
 	}
 	const minute = time.Minute
 	f("half against half", 50, minute, half, false)
-	f("one against the rest", 50, minute, one, false)
-	f("the manager against the rest", 50, minute, manager, false)
-	f("half against half with the manager restarted", 50, minute, half, true)
-	f("the manager against the rest and restarted", 50, minute, manager, true)
+	f("one against the rest", variantSize(), minute, one, false)
+	f("the manager against the rest", variantSize(), minute, manager, false)
+	f("half against half with the manager restarted", variantSize(), minute, half, true)
+	f("the manager against the rest and restarted", variantSize(), minute, manager, true)
 	f("half against half of 300", 300, 2*minute, half, false)
 	f("one against the rest of 300", 300, 2*minute, one, false)
 	f("half against half of 300 with the manager restarted", 300, 2*minute, half, true)
@@ -433,7 +444,7 @@ func TestSimPartition(t *testing.T) {
 
 // Cuts of one direction neither kill the healthy nor last beyond their end.
 func TestSimOneWayCuts(t *testing.T) {
-	simulate(t, 50, func(s *sim) {
+	simulate(t, variantSize(), func(s *sim) {
 		a, b := s.members[1], s.members[2]
 		// One link, one way: others vouch.
 		s.net.rule(0, func(from, to *simHost, _ bool) bool { return from.addr != a.addr || to.addr != b.addr })

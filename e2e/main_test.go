@@ -1,0 +1,38 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/gateway/krakendtest"
+)
+
+// bin is the folder of the programs under test.
+var bin string
+
+func TestMain(m *testing.M) {
+	krakendtest.RunIfAsked()
+	if err := buildAndRun(m); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func buildAndRun(m *testing.M) (err error) {
+	if bin, err = os.MkdirTemp("", "binnacle-e2e-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(bin)
+	// This builds where `make build` does, so that nothing is linked twice. The tests run
+	// copies, because agents replace their workers when another build touches the program.
+	build := exec.Command("sh", "-c", `CGO_ENABLED=0 go build -ldflags=-s -o bin/ ./cmd/... &&
+		cp bin/binnacle bin/binnacle-manager bin/binnacle-gateway "$0"`, bin)
+	build.Dir = ".."
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build the programs: %w\n%s", err, out)
+	}
+	m.Run() // package testing exits with its result
+	return nil
+}

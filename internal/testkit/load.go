@@ -1,0 +1,29 @@
+package testkit
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+// FullLoad reports whether this run is a measurement: scripts/load runs a test at its
+// full size, on a machine that does nothing else.
+func FullLoad() bool { return os.Getenv("BINNACLE_LOAD") == "full" }
+
+// Parallel lets the test run beside others, unless the run is a measurement.
+func Parallel(t *testing.T) {
+	if !FullLoad() {
+		t.Parallel()
+	}
+}
+
+// Target logs how long something took. Only a measurement fails when it misses the
+// target, because an ordinary run shares its machine with other work.
+func Target(t testing.TB, what string, took, target time.Duration) {
+	t.Helper()
+	report := t.Logf
+	if FullLoad() && took > target {
+		report = t.Errorf
+	}
+	report("%s took %v; the target is %v", what, took.Round(time.Millisecond), target)
+}
