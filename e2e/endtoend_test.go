@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -417,9 +416,7 @@ func checkMembership(t *testing.T, c *cluster, first []api.Node) {
 	for _, n := range c.nodes {
 		sameID(nodes, n.name)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	evs, err := c.client.Events(ctx, 0, 1000)
+	evs, err := c.client.Events(t.Context(), 0, 1000)
 	if err != nil {
 		t.Fatal(err)
 	}

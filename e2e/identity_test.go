@@ -236,7 +236,7 @@ func asNode(t *testing.T, c *cluster, n *node, method, path string) (status int,
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
+	client := &http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
 		Certificates: []tls.Certificate{cert}, InsecureSkipVerify: true, // this test asks who it is, and not who answers
 	}}}
 	u := url.URL{Scheme: "https", Host: c.nodeAPI, Path: path}

@@ -326,7 +326,7 @@ func startLeaseLoad(rates map[*node]int) *leaseLoad {
 		for w := range workers {
 			l.wg.Go(func() {
 				// Half of the workers open a new connection for each request.
-				client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: w%2 == 1}}
+				client := &http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{DisableKeepAlives: w%2 == 1}}
 				defer client.CloseIdleConnections()
 				tick := time.NewTicker(workers * time.Second / time.Duration(rate))
 				defer tick.Stop()

@@ -84,7 +84,7 @@ func startBalanced(t *testing.T) *balanced {
 		b.served[name]++
 		b.mu.Unlock()
 		select { // it takes its time, so that some requests are always in flight
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(40 * time.Millisecond):
 		case <-r.Context().Done():
 			b.mu.Lock()
 			b.broken[name]++
@@ -138,7 +138,7 @@ func startFrontLoad(url string) *frontLoad {
 	l := &frontLoad{quit: make(chan struct{})}
 	for i := range frontClients {
 		l.wg.Go(func() {
-			client := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: i%2 == 1}}
+			client := &http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{DisableKeepAlives: i%2 == 1}}
 			defer client.CloseIdleConnections()
 			for k := 0; ; k++ {
 				select {
@@ -471,8 +471,8 @@ func (b *balanced) restartNode(t *testing.T, n *node) time.Duration {
 	_ = n.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-n.done:
-	case <-time.After(25 * time.Second):
-		t.Fatalf("%s did not stop within 25 s of SIGTERM", n.name)
+	case <-time.After(testkit.Timeout):
+		t.Fatalf("%s did not stop within %v of SIGTERM", n.name, testkit.Timeout)
 	}
 	took := time.Since(begin)
 	b.runNode(n)

@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-var defaultClient = &http.Client{Timeout: 5 * time.Second}
+var defaultClient = &http.Client{Timeout: testkit.Timeout}
 
 // browser starts headless Chromium, or skips where there is none.
 func browser(t *testing.T, width, height int) context.Context {

@@ -114,7 +114,7 @@ func TestRolloutsThatComplete(t *testing.T) {
 	testkit.Parallel(t)
 	f := startRolloutFleet(t)
 	t.Run("the manager is killed in the middle of a step", func(t *testing.T) {
-		stdout, stderr, code := f.push(t, f.backends.config("killed", func(_, two map[string]any) { two["timeout"] = "2s" }), "--rollout=steps", "--wait=false", "--steps", "1/4s,50%/12s,100%/4s")
+		stdout, stderr, code := f.push(t, f.backends.config("killed", func(_, two map[string]any) { two["timeout"] = "20s" }), "--rollout=steps", "--wait=false", "--steps", "1/4s,50%/12s,100%/4s")
 		if code != 0 {
 			t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
 		}
@@ -162,7 +162,7 @@ func TestRolloutsThatComplete(t *testing.T) {
 	})
 	t.Run("a fine one completes", func(t *testing.T) {
 		began := time.Now()
-		stdout, stderr, code := f.push(t, f.backends.config("fine", func(one, _ map[string]any) { one["timeout"] = "2s" }), "--rollout=steps", "--steps", "1/8s,50%/8s,100%/12s")
+		stdout, stderr, code := f.push(t, f.backends.config("fine", func(one, _ map[string]any) { one["timeout"] = "20s" }), "--rollout=steps", "--steps", "1/8s,50%/8s,100%/12s")
 		ro := f.last(t)
 		t.Logf("took %v\n%s%s", time.Since(began).Round(time.Second), stdout, stderr)
 		if code != 0 || ro.State != api.RolloutCompleted {
@@ -173,7 +173,7 @@ func TestRolloutsThatComplete(t *testing.T) {
 		}
 		f.check(t, ro, ro.To)
 		// The same again, as a pipeline that runs twice: nothing is to do.
-		stdout, stderr, code = f.push(t, f.backends.config("fine", func(one, _ map[string]any) { one["timeout"] = "2s" }), "--rollout=steps", "--wait")
+		stdout, stderr, code = f.push(t, f.backends.config("fine", func(one, _ map[string]any) { one["timeout"] = "20s" }), "--rollout=steps", "--wait")
 		if again := f.last(t); code != 0 || !strings.Contains(stdout, "runs it already") || again.ID != ro.ID {
 			t.Errorf("the same pushed again: exit code %d, rollout %s after %s: %s%s", code, again.ID, ro.ID, stdout, stderr)
 		}

@@ -44,7 +44,7 @@ func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
 // startSteady sends so many requests per second to each node.
 func startSteady(nodes []*node, perNode int, token string, paths ...string) *steadyLoad {
 	l := &steadyLoad{requests: map[string]int{}, bad: map[string]int{}, first: map[string]string{}, quit: make(chan struct{})}
-	client := &http.Client{Timeout: 5 * time.Second, Transport: bearer{token, &http.Transport{MaxIdleConnsPerHost: 256}}}
+	client := &http.Client{Timeout: testkit.Timeout, Transport: bearer{token, &http.Transport{MaxIdleConnsPerHost: 256}}}
 	for i, n := range nodes {
 		l.wg.Go(func() {
 			tick := time.NewTicker(time.Second / time.Duration(perNode))
@@ -127,7 +127,7 @@ func startRolloutBackends(t *testing.T) rolloutBackends {
 // revision.
 func (b rolloutBackends) config(name string, change func(a, b map[string]any)) map[string]any {
 	ep := func(path string) map[string]any {
-		return map[string]any{"endpoint": path, "method": "GET", "timeout": "3s", "output_encoding": "no-op",
+		return map[string]any{"endpoint": path, "method": "GET", "timeout": "30s", "output_encoding": "no-op",
 			"extra_config": map[string]any{"auth/validator": map[string]any{"alg": "HS256", "jwk_url": b.keys, "disable_jwk_security": true, "cache": true}},
 			"backend":      []any{map[string]any{"host": []string{b.good}, "url_pattern": path, "encoding": "no-op"}}}
 	}

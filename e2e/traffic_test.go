@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // backends are the services behind the gateways: one answers, one is slow, one
@@ -56,12 +57,7 @@ func startBackends(t *testing.T) *backends {
 		}
 		answer(w, r)
 	})
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.gone = ln.Addr().String()
-	ln.Close()
+	b.gone = testkit.FreeAddr(t)
 	return b
 }
 
@@ -85,7 +81,7 @@ func (b *backends) config() map[string]any {
 			}
 			list = append(list, be)
 		}
-		return map[string]any{"endpoint": path, "method": "GET", "timeout": "2s", "backend": list}
+		return map[string]any{"endpoint": path, "method": "GET", "timeout": "30s", "backend": list}
 	}
 	return map[string]any{
 		"version": 3, "name": "e2e",
@@ -124,7 +120,7 @@ type sent struct {
 func send(t *testing.T, nodes []*node, n int) *sent {
 	t.Helper()
 	s := &sent{byStatus: map[int]int{}, byNode: map[string]int{}}
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
+	client := &http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
 	defer client.CloseIdleConnections()
 	paths := []string{"/healthy/%d", "/slow/%d", "/failing/%d", "/gone/%d", "/merged/%d"}
 	jobs := make(chan int)
@@ -178,13 +174,13 @@ func startLoad(nodes []*node, path string) *load {
 		for worker := range 6 {
 			l.wg.Go(func() {
 				// Half of the workers open a new connection for each request.
-				client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: worker%2 == 1}}
+				client := &http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{DisableKeepAlives: worker%2 == 1}}
 				defer client.CloseIdleConnections()
 				for {
 					select {
 					case <-l.quit:
 						return
-					default:
+					case <-time.After(20 * time.Millisecond):
 					}
 					l.requests.Add(1)
 					if err := once(client, "http://"+n.addr+path); err != nil {

@@ -27,7 +27,7 @@ func WaitFor(t testing.TB, what string, cond func() bool) {
 func Eventually(t testing.TB, timeout time.Duration, what string, check func() error) {
 	t.Helper()
 	var err error
-	if !poll(timeout, 100*time.Millisecond, func() bool { err = check(); return err == nil }) {
+	if !poll(timeout, 250*time.Millisecond, func() bool { err = check(); return err == nil }) {
 		t.Fatalf("waited %v until %s: %v", timeout, what, err)
 	}
 }
