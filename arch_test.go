@@ -27,7 +27,7 @@ var layers = [][]string{
 	{"events"},
 	{"krakendfile"},
 	{"api", "state", "otlp/wire"},
-	{"", "internal/testkit"}, // "" is the root package
+	{"", "internal/ratelimit", "internal/testkit"}, // "" is the root package
 }
 
 // allowed are the imports within a layer that are wanted.

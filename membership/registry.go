@@ -70,7 +70,7 @@ const defaultSeatHold = 10 * time.Minute
 type Registry struct {
 	o        RegistryOptions
 	log      *slog.Logger
-	limiter  *peerLimiter
+	limiter  peerLimiter
 	refusals *refusalLog
 	count    registryCounters
 	follower *state.Follower

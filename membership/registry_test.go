@@ -759,8 +759,8 @@ func TestPeerLimiter(t *testing.T) {
 	for i := range 3 * maxLimitedPeers {
 		l.failed(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), now)
 	}
-	if len(l.peers) > maxLimitedPeers {
-		t.Errorf("%d peers remembered; at most %d", len(l.peers), maxLimitedPeers)
+	if l.Len() > maxLimitedPeers {
+		t.Errorf("%d peers remembered; at most %d", l.Len(), maxLimitedPeers)
 	}
 	if err := l.allow(netip.Addr{}, now); err != nil {
 		t.Errorf("an unknown peer: %v", err)

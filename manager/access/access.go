@@ -49,7 +49,7 @@ type Access struct {
 	secure     bool
 	anonymous  *Role // nil: viewer from loopback
 	log        *slog.Logger
-	limiter    *loginLimiter
+	limiter    loginLimiter
 	neighbours neighbours
 
 	mu       sync.Mutex         // guards the maps, which mirror the store

@@ -3,19 +3,14 @@ package access
 import (
 	"net/http"
 	"net/netip"
-	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
+	"github.com/binnacle-project/binnacle/internal/ratelimit"
 )
 
 // loginLimiter slows down guessing: each address has a few failed logins a
 // minute. A success costs nothing.
-type loginLimiter struct {
-	mu   sync.Mutex // guards by
-	by   map[netip.Addr]*rate.Limiter
-	most int
-}
+type loginLimiter struct{ *ratelimit.Failures }
 
 // Failed logins an address may make at once, and per minute.
 const (
@@ -23,46 +18,26 @@ const (
 	loginPerMinute = 5
 )
 
-func newLoginLimiter() *loginLimiter {
-	return &loginLimiter{by: map[netip.Addr]*rate.Limiter{}, most: 10_000}
+// maxLoginNetworks bounds the memory of the limiter.
+const maxLoginNetworks = 10_000
+
+func newLoginLimiter() loginLimiter {
+	return loginLimiter{ratelimit.NewFailures(loginBurst, time.Minute/loginPerMinute, maxLoginNetworks)}
 }
 
-func (l *loginLimiter) of(r *http.Request) *rate.Limiter {
-	peer := networkOf(r.RemoteAddr)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lim := l.by[peer]
-	if lim == nil {
-		if len(l.by) >= l.most { // bounded memory before fairness
-			clear(l.by)
-		}
-		lim = rate.NewLimiter(rate.Every(time.Minute/loginPerMinute), loginBurst)
-		l.by[peer] = lim
-	}
-	return lim
+func (l loginLimiter) allow(r *http.Request) bool { return l.Allow(remoteAddr(r), time.Now()) }
+func (l loginLimiter) failed(r *http.Request)     { l.Record(remoteAddr(r), time.Now()) }
+
+// remoteAddr returns a request's source address, or the zero Addr if it has none.
+func remoteAddr(r *http.Request) netip.Addr {
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return peer.Addr().Unmap()
 }
 
-// networkOf returns the address of a peer, for IPv6 its /64: whoever has one of
-// its addresses has them all.
-func networkOf(remote string) netip.Addr {
-	peer, _ := netip.ParseAddrPort(remote)
-	addr := peer.Addr().Unmap()
-	if addr.Is6() {
-		if p, err := addr.WithZone("").Prefix(64); err == nil {
-			return p.Addr()
-		}
-	}
-	return addr
-}
-
-// peerOf returns the address that a request comes from, "" where there is none.
+// peerOf returns a request's source address as text, or "" if it has none.
 func peerOf(r *http.Request) string {
-	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return ""
+	if addr := remoteAddr(r); addr.IsValid() {
+		return addr.String()
 	}
-	return peer.Addr().Unmap().String()
+	return ""
 }
-
-func (l *loginLimiter) allow(r *http.Request) bool { return l.of(r).Tokens() >= 1 }
-func (l *loginLimiter) failed(r *http.Request)     { l.of(r).Allow() }
