@@ -35,7 +35,23 @@ func endpoint() Dashboard {
 	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
 		query("sum by ("+by+") (rate("+responseBytes+sent+window+"))", legend)), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
+	endpointStages(&g)
 	d := dashboard("endpoint", "Endpoint", "The routes of the gateways.", g)
 	d.Templating.List = []Variable{groupVariable, choice("endpoint", "Endpoint", "label_values("+binnacle.RollupEndpoint+`{group=~"$group"}, http_route)`)}
 	return d
+}
+
+func endpointStages(g *grid) {
+	g.fold("Stages of traced requests, on managed nodes")
+	for _, s := range []struct{ title, kind, needs string }{
+		{"Proxy runs", "proxy", `Needs "disable_traces": false in layers.proxy.`},
+		{"Backend steps", "backend", `Needs "disable_stage": false in layers.backend.traces.`},
+	} {
+		m := native{"binnacle_gateway_stage_duration_seconds", `{` + ofWorkers + `,http_route=~"$endpoint",krakend_stage="` + s.kind + `"}`}
+		g.add(percentiles(s.title+": percentiles", m).optional(s.needs), 8, 11)
+		g.add(table(s.title+" ranked", "Over the whole time range. "+s.needs,
+			[]column{{"span_name", "Stage", ""}, {"Value #A", "Mean", "s"}, {"Value #B", "p95", "s"}},
+			query(mean(m, "span_name", wholeRange)+" >= 0", ""), query(m.quantile("0.95", "span_name", wholeRange)+" >= 0", "")).sortedBy("p95"), 8, 11)
+		g.add(heatmap(s.title+" as a whole", "How many took how long. "+s.needs, "s", rates(m.metric, m.matchers, ""), 0.0001, 10), 8, 11)
+	}
 }

@@ -161,6 +161,8 @@ func (w *week) addNode(n int) {
 			w.histogram(clientDuration, worker+`,error_type="`+[]string{"timeout", "tls_error"}[n-1]+`",`+route+","+backend, c.rate, 0.0625, false)
 		}
 	}
+	w.histogram("binnacle_gateway_stage_duration_seconds", worker+`,http_route="/a",krakend_stage="proxy",span_name="proxy /a"`, 2, 0.125, false)
+	w.histogram("binnacle_gateway_stage_duration_seconds", worker+`,http_route="/a",krakend_stage="backend",span_name="backend /u"`, 2, 0.0625, false)
 	billing := worker + `,server_address="billing",server_port="80"`
 	w.histogram("binnacle_gateway_server_body_size_bytes", worker, 20, 128, false)
 	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="true"`, 2, 1024, false)

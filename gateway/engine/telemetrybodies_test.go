@@ -59,6 +59,9 @@ func TestTelemetryOfBodiesAndQueries(t *testing.T) {
 	if n := len(s.points(t, "binnacle.gateway.client.phase.duration")); n != 2 {
 		t.Errorf("got %d phases; want connecting and waiting", n)
 	}
+	if n := len(s.points(t, "binnacle.gateway.stage.duration")); n != 4 {
+		t.Errorf("got %d stages; want one for each of the four backends", n)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var spans strings.Builder

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
 )
 
 // Names of a stage's attributes, those of krakend-otel.
@@ -15,14 +16,21 @@ const (
 	keyComplete = attribute.Key("complete")
 )
 
+// metricStage times the stages that have a span. keySpanName is the name of that span.
+const (
+	metricStage = "binnacle.gateway.stage.duration"
+	keySpanName = attribute.Key("span.name")
+)
+
 // Stage records a part of a request as an optional span. A proxy stage covers all
 // backends of an endpoint, and a backend stage covers one call and its decoding. All
 // requests of a generation share it.
 type Stage struct {
-	t       *Telemetry
-	name    string
-	raw     []byte
-	headers *headerFilter
+	t         *Telemetry
+	name      string
+	raw       []byte
+	headers   *headerFilter
+	durations *series
 }
 
 // StageOptions say what a stage's spans carry beside their times.
@@ -38,10 +46,13 @@ func (s *Scope) NewStage(kind, name string, route *Route, o StageOptions) *Stage
 	w.raw(encodeAttributes(o.Static))
 	w.raw(s.revision)
 	w.text(keyStage, kind)
+	name = maskTemplate(name)
+	attrs := []attribute.KeyValue{keyStage.String(kind), keySpanName.String(name)}
 	if route != nil && route.Template != "" {
 		w.text(keyRoute, route.Template)
+		attrs = append(attrs, keyRoute.String(route.Template))
 	}
-	return &Stage{t: s.t, name: maskTemplate(name), raw: w.b, headers: newHeaderFilter(o.Headers)}
+	return &Stage{t: s.t, name: name, raw: w.b, headers: newHeaderFilter(o.Headers), durations: s.t.stages.of(attribute.NewSet(attrs...))}
 }
 
 // StageSpan is a stage under way.
@@ -74,7 +85,9 @@ type StageResult struct {
 
 // End writes the span. A stage that is canceled because the client left has not failed.
 func (sp *StageSpan) End(r StageResult) {
-	w := openSpan(sp.f.identity, kindInternal, sp.s.name, "", sp.start, time.Now())
+	now := time.Now()
+	sp.s.durations.record(now.Sub(sp.start).Seconds(), trace.SpanContext{})
+	w := openSpan(sp.f.identity, kindInternal, sp.s.name, "", sp.start, now)
 	w.raw(sp.s.raw)
 	if r.Status != 0 {
 		w.number(keyStatus, r.Status)

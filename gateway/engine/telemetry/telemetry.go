@@ -101,7 +101,7 @@ type Telemetry struct {
 
 	server, client *instrument
 	sent, read     *instrument // sizes of bodies
-	phases         *instrument
+	phases, stages *instrument
 	responses      endpointCounters
 	canceled       metric.Int64Counter
 	own            *ownCounters
@@ -152,6 +152,7 @@ func New(o Options) (*Telemetry, error) {
 	t.sent = newInstrument(metricSentBody, "Size of the response bodies of all endpoints.", "server", t.log).coarse("By")
 	t.read = newInstrument(metricReadBody, "Bytes read from the body of a backend's response.", "client", t.log).coarse("By")
 	t.phases = newInstrument(metricPhase, "Duration of the phases of traced backend requests.", "client", t.log).coarse("s")
+	t.stages = newInstrument(metricStage, "Duration of the stages of traced requests.", "server", t.log).coarse("s")
 	t.own = &ownCounters{set: o.Metrics, start: time.Now()}
 	if t.first {
 		receivers[0].Interval = o.Interval
