@@ -36,8 +36,7 @@ func TestForwarding(t *testing.T) {
 	}
 	send(0, 10)
 	testkit.Eventually(t, testkit.Timeout, "the first are forwarded", arrived(10))
-	// A second later they are durable there, too.
-	time.Sleep(time.Second)
+	remote.awaitStoredSpans()
 	remote.manager.kill(t)
 	send(10, 20)
 	testkit.Eventually(t, testkit.Timeout, "forwarding is tried", func() error {

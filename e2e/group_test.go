@@ -33,7 +33,7 @@ func TestManagerGroup(t *testing.T) {
 	g := newManagerGroup(a)
 	a.addNode("gw-1", strictConfig(backends.healthy.URL))
 	a.addNode("gw-2", strictConfig(backends.healthy.URL))
-	a.waitStates(groupWithin, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
+	a.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	// push rolls a new revision out through c, and waits until all nodes run it.
 	revision := binnacle.Revision(0)
 	push := func(c *cluster) {
@@ -47,7 +47,7 @@ func TestManagerGroup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		testkit.Eventually(t, groupWithin, "all nodes confirm", func() error {
+		testkit.Eventually(t, testkit.Timeout, "all nodes confirm", func() error {
 			got, err := c.client.Rollout(t.Context(), ro.ID)
 			if err != nil {
 				t.Fatalf("the manager that was asked does not have the change: %v", err)
@@ -84,7 +84,7 @@ func TestManagerGroup(t *testing.T) {
 	checkLoginAcrossManagers(t, b, c)
 
 	t.Log("move the lead")
-	testkit.Eventually(t, groupWithin, "b takes the lead", func() error { _, err := c.client.MoveLead(t.Context(), "b"); return err })
+	testkit.Eventually(t, testkit.Timeout, "b takes the lead", func() error { _, err := c.client.MoveLead(t.Context(), "b"); return err })
 	c.refuses("the group has", "managers", "lead", "x")
 
 	t.Log("restart one after another, as for an upgrade")
@@ -107,7 +107,7 @@ func TestManagerGroup(t *testing.T) {
 	if err = errors.Join(err, paused.Signal(syscall.SIGCONT)); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, groupWithin, "the old leader follows", func() error { return g.by[leader].hasTokens(missed.ID) })
+	testkit.Eventually(t, testkit.Timeout, "the old leader follows", func() error { return g.by[leader].hasTokens(missed.ID) })
 
 	t.Log("kill the leader")
 	leader = g.await("any one may fail", g.except()...)

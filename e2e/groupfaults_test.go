@@ -226,7 +226,7 @@ func (l *faultLab) run(f groupFault, run int, sum *faultResult) {
 		t.Errorf("want %s, the next change within 10 s, and at most a second of spans missing; %v are", want, window)
 	}
 	for _, other := range l.except(name) {
-		testkit.Eventually(t, groupWithin, "all acknowledged changes", func() error { return l.by[other].hasTokens(changes...) })
+		testkit.Eventually(t, testkit.Timeout, "all acknowledged changes", func() error { return l.by[other].hasTokens(changes...) })
 	}
 	for _, load := range l.loads {
 		calls := load.take()

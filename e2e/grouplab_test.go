@@ -16,9 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// groupWithin bounds what takes seconds on an idle machine.
-const groupWithin = 90 * time.Second
-
 // managerGroup is several managers of one cluster, by name. They share the tokens
 // of the first, a, which also starts the nodes.
 type managerGroup struct {
@@ -53,7 +50,7 @@ func (p *process) endsWith(t *testing.T, words string) {
 	t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(groupWithin):
+	case <-time.After(testkit.Timeout):
 		t.Fatalf("%s still runs; want it to end with %q", p.name, words)
 	}
 	if code := p.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(p.out.String(), words) {
@@ -95,7 +92,7 @@ func (g *managerGroup) invite(name string, via *cluster, flags ...string) *clust
 // leader. It returns the leader's name.
 func (g *managerGroup) await(words string, names ...string) (leader string) {
 	g.t.Helper()
-	testkit.Eventually(g.t, groupWithin, words, func() error {
+	testkit.Eventually(g.t, testkit.Timeout, words, func() error {
 		leaders := map[string]bool{}
 		for _, name := range names {
 			s, err := g.by[name].client.Managers(g.t.Context())

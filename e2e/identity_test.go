@@ -151,7 +151,7 @@ func TestRevoke(t *testing.T) {
 			select {
 			case <-quit:
 				return
-			case <-time.After(100 * time.Millisecond):
+			case <-time.After(500 * time.Millisecond):
 			}
 			looks++
 			if err := agree(others, allAlive(others)); err != nil {

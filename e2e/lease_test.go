@@ -47,7 +47,7 @@ func TestFallAndReturn(t *testing.T) {
 		c.addNode(name, b.config())
 	}
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"calm": api.Alive, "hot-1": api.Alive, "hot-2": api.Alive})
-	l.waitMembers("the nodes gossip", 60*time.Second)
+	l.waitMembers("the nodes gossip")
 	load := startLeaseLoad(map[*node]int{c.nodes[0]: calm, c.nodes[1]: hot, c.nodes[2]: hot})
 
 	// The manager dies. Nodes count their leases down on their own.
@@ -57,8 +57,8 @@ func TestFallAndReturn(t *testing.T) {
 	l.observe(load, down, 4*time.Second)
 	back := time.Now()
 	c.runManager()
-	l.waitMembers("the nodes are members again after the manager's return", pollAndTen)
-	t.Logf("manager back to all nodes full members: %v", time.Since(back).Round(100*time.Millisecond))
+	l.waitMembers("the nodes are members again after the manager's return")
+	testkit.Target(t, "the return after the outage", time.Since(back), pollAndTen)
 	l.freshGossip(2)
 	up := time.Now()
 
@@ -85,8 +85,8 @@ func TestFallAndReturn(t *testing.T) {
 	}
 	back = time.Now()
 	l.put("renewed", 3, "--expires-in", "720h", "--feature", "beacon")
-	l.waitMembers("the nodes are members again with a renewed license", pollAndTen)
-	t.Logf("license renewed to all nodes full members: %v", time.Since(back).Round(100*time.Millisecond))
+	l.waitMembers("the nodes are members again with a renewed license")
+	testkit.Target(t, "the return after the renewal", time.Since(back), pollAndTen)
 	l.freshGossip(3)
 	for _, n := range c.nodes {
 		testkit.Eventually(t, testkit.Timeout, n.name+" takes the revision", func() error {
@@ -159,9 +159,9 @@ func statusOf(n *node) (agent.NodeStatus, error) {
 
 // waitMembers waits until each node calls itself a member, without a limit, and
 // sees the others and the manager in the gossip, and the manager agrees.
-func (l *licensed) waitMembers(what string, within time.Duration) {
+func (l *licensed) waitMembers(what string) {
 	l.t.Helper()
-	testkit.Eventually(l.t, within, what, func() error {
+	testkit.Eventually(l.t, testkit.Timeout, what, func() error {
 		for _, n := range l.nodes {
 			s, err := statusOf(n)
 			if err != nil {
@@ -194,7 +194,7 @@ func (l *licensed) waitFall(from time.Time) fall {
 	var f fall
 	for _, n := range l.nodes {
 		var s agent.NodeStatus
-		testkit.Eventually(l.t, leaseLife+20*time.Second, n.name+" falls", func() (err error) {
+		testkit.Eventually(l.t, testkit.Timeout, n.name+" falls", func() (err error) {
 			if s, err = statusOf(n); err == nil && (s.Lease.State != licensing.LeaseFallen || s.Gossip.On) {
 				err = fmt.Errorf("lease %s, gossip %+v", s.Lease.State, s.Gossip)
 			}
@@ -228,20 +228,19 @@ func (l *licensed) observe(load *leaseLoad, f fall, d time.Duration) {
 		begin = settled // the second's worth that the limit begins with is used up
 	}
 	end := begin.Add(d)
-	testkit.Eventually(l.t, time.Until(end)+10*time.Second, "requests came for a while", func() error {
-		if time.Now().Before(end) {
-			return errors.New("not yet")
-		}
-		return nil
-	})
+	time.Sleep(time.Until(end)) // of load
 	for _, n := range l.nodes {
 		ok, limited := load.between(n.name, begin, end)
 		l.t.Logf("%s, fallen: in %v %d answers and %d times 429", n.name, d, ok, limited)
 		allowed := fallbackRate * d.Seconds()
-		if float64(ok) > 1.1*allowed+2 {
+		burst := 2.0
+		if !testkit.FullLoad() {
+			burst = 2 * fallbackRate // after a stall, the limit has filled up and answers come late
+		}
+		if float64(ok) > 1.1*allowed+burst {
 			l.t.Errorf("%s gave %d answers in %v; want at most %g/s", n.name, ok, d, float64(fallbackRate))
 		}
-		if float64(ok+limited) > 1.5*allowed && float64(ok) < 0.8*allowed {
+		if float64(ok+limited) > 1.5*allowed && float64(ok) < max(1, 0.8*allowed-burst) {
 			l.t.Errorf("%s gave only %d answers in %v while %d were refused; want %g/s", n.name, ok, d, limited, float64(fallbackRate))
 		}
 		for range 40 {
@@ -321,7 +320,7 @@ type interval struct{ from, to time.Time }
 
 func startLeaseLoad(rates map[*node]int) *leaseLoad {
 	l := &leaseLoad{quit: make(chan struct{})}
-	const workers = 4
+	const workers = 8
 	for n, rate := range rates {
 		for w := range workers {
 			l.wg.Go(func() {

@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"syscall"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
@@ -24,7 +26,18 @@ func buildAndRun(m *testing.M) (err error) {
 	if bin, err = os.MkdirTemp("", "binnacle-e2e-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(bin)
+	// The janitor acts when its input closes, so it also cleans up after an interrupt or a time-out.
+	janitor := exec.Command("sh", "-c", `cat; pkill -KILL -f "^$0/"; rm -rf "$0"`, bin)
+	janitor.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	running, err := janitor.StdinPipe()
+	if err != nil {
+		return err
+	}
+	if err := janitor.Start(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, running.Close(), janitor.Wait()) }()
+
 	// This builds where `make build` does, so that nothing is linked twice. The tests run
 	// copies, because agents replace their workers when another build touches the program.
 	build := exec.Command("sh", "-c", `CGO_ENABLED=0 go build -ldflags=-s -o bin/ ./cmd/... &&

@@ -15,7 +15,7 @@ import (
 // the canary at most and are rolled back, without a failed request on any other node.
 func TestRolloutsInSteps(t *testing.T) {
 	testkit.Parallel(t)
-	f := startRolloutFleet(t)
+	f := startRolloutFleet(t, startRolloutBackends(t))
 	for _, tc := range []struct {
 		name   string
 		change func(one, two map[string]any)
@@ -74,7 +74,7 @@ func TestRolloutsInSteps(t *testing.T) {
 // TestRolloutThatCrashesAllNodes wants it failed, and no node to try the revision again.
 func TestRolloutThatCrashesAllNodes(t *testing.T) {
 	testkit.Parallel(t)
-	f := startRolloutFleet(t)
+	f := startRolloutFleet(t, startRolloutBackends(t))
 	conf := f.backends.config("crashes at once", func(one, _ map[string]any) {
 		one["extra_config"].(map[string]any)["modifier/lua-endpoint"] = map[string]any{"allow_open_libs": true, "pre": "os.exit(3)"}
 	})
@@ -112,7 +112,10 @@ func TestRolloutThatCrashesAllNodes(t *testing.T) {
 // TestRolloutsThatComplete rolls out good revisions, also over a kill of the manager.
 func TestRolloutsThatComplete(t *testing.T) {
 	testkit.Parallel(t)
-	f := startRolloutFleet(t)
+	// The last step is compared with the past. Beside 800 ms, a machine that gets busy makes no difference.
+	b := startRolloutBackends(t)
+	b.good = b.slow
+	f := startRolloutFleet(t, b)
 	t.Run("the manager is killed in the middle of a step", func(t *testing.T) {
 		stdout, stderr, code := f.push(t, f.backends.config("killed", func(_, two map[string]any) { two["timeout"] = "20s" }), "--rollout=steps", "--wait=false", "--steps", "1/4s,50%/12s,100%/4s")
 		if code != 0 {

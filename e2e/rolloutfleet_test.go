@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -157,11 +158,11 @@ type rolloutFleet struct {
 
 const baseRevision binnacle.Revision = 1
 
-func startRolloutFleet(t *testing.T) *rolloutFleet {
+func startRolloutFleet(t *testing.T, b rolloutBackends) *rolloutFleet {
 	if testing.Short() {
 		t.Skip("takes two minutes")
 	}
-	f := &rolloutFleet{cluster: startManager(t), backends: startRolloutBackends(t), names: map[binnacle.NodeID]string{}}
+	f := &rolloutFleet{cluster: startManager(t), backends: b, names: map[binnacle.NodeID]string{}}
 	for i := range 5 {
 		f.addNodeWith(fmt.Sprintf("edge-%d", i+1), f.backends.config("own", nil), func(block map[string]any) {
 			block["allow"] = map[string]any{"lua_libs": true} // a script ends the worker
@@ -177,9 +178,9 @@ func startRolloutFleet(t *testing.T) *rolloutFleet {
 	if _, stderr, code := f.push(t, f.backends.config("base", nil), "--rollout=all"); code != 0 {
 		t.Fatalf("the first revision: exit code %d: %s", code, stderr)
 	}
-	f.load = startSteady(f.nodes, 40, f.backends.token, "/a/%d", "/b/%d")
+	f.load = startSteady(f.nodes, 25, f.backends.token, "/a/%d", "/b/%d")
 	t.Cleanup(f.load.stop)
-	time.Sleep(15 * time.Second) // of traffic, which the gates use as their baseline
+	f.expectNumber(allRequests, 1000, math.Inf(1)) // the baseline of the gates
 	if bad, first := f.load.take(); len(bad) > 0 {
 		t.Fatalf("before any rollout: failures %v: %v", bad, first)
 	}

@@ -59,7 +59,7 @@ func TestLoadTraces(t *testing.T) {
 		before, began := c.manager.cpu(t), time.Now()
 		load.send(t, c.otlp, from, to)
 		// What is left to do of this round's spans is this round's, too.
-		testkit.Eventually(t, testkit.Timeout, "all is written", func() error { return c.idleTraces(reader) })
+		c.awaitStoredSpans()
 		used := c.manager.cpu(t) - before
 		perSpan = append(perSpan, used.Seconds()*1e6/float64(n))
 		spans += n

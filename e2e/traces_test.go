@@ -54,6 +54,12 @@ func (c *cluster) hasTrace(id string) bool {
 	return err == nil
 }
 
+// awaitStoredSpans waits until the spans that the manager has acknowledged would survive a kill.
+func (c *cluster) awaitStoredSpans() {
+	c.t.Helper()
+	testkit.Eventually(c.t, testkit.Timeout, "all spans are written", func() error { return c.idleTraces(c.token("reader.token")) })
+}
+
 // TestTailSampling kills a manager while spans wait for their verdict: all of
 // them are there after the restart, and afterwards what the rules keep.
 func TestTailSampling(t *testing.T) {
@@ -72,7 +78,6 @@ func TestTailSampling(t *testing.T) {
 			t.Fatalf("status %d: %s", status, body)
 		}
 	}
-	acknowledged := time.Now()
 	count := func(want func(int) bool) error {
 		for i := range 100 {
 			if got := c.hasTrace(id(i)); got != want(i) {
@@ -85,8 +90,7 @@ func TestTailSampling(t *testing.T) {
 	if err := count(all); err != nil {
 		t.Errorf("before the decision: %v", err)
 	}
-	// The promise is a second after the acknowledgment.
-	time.Sleep(time.Until(acknowledged.Add(time.Second)))
+	c.awaitStoredSpans()
 	c.manager.kill(t)
 	c.runManager()
 	if err := count(all); err != nil {

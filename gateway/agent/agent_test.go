@@ -514,9 +514,10 @@ func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
 	if failed == 0 {
 		failed = took // it closed between two requests, at the very end
 	}
-	if failed < n.delay || took > n.delay+8*time.Second {
-		t.Errorf("the port closed after %v, the stop took %v; want both soon after %v", failed, took, n.delay)
+	if failed < n.delay {
+		t.Errorf("the port closed after %v; want it open for %v", failed, n.delay)
 	}
+	testkit.Target(t, "the stop", took, n.delay+8*time.Second)
 	t.Logf("the port closed %v after SIGTERM; the delay is %v", failed.Round(time.Millisecond), n.delay)
 }
 

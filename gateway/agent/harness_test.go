@@ -387,7 +387,7 @@ func (n *node) config(name string) []byte { return n.configAt(n.port, name, "") 
 
 func (n *node) configAt(port int, name, more string) []byte {
 	return fmt.Appendf(nil, `{
-  "version": 3, "port": %d, "listen_ip": "127.0.0.1", "timeout": "5s"%s,
+  "version": 3, "port": %d, "listen_ip": "127.0.0.1", "timeout": "1m"%s,
   "endpoints": [ { "endpoint": "/which", "output_encoding": "no-op", "input_query_strings": ["wait"],
     "backend": [ { "host": [%q], "url_pattern": "/%s", "encoding": "no-op" } ] } ]
 }`, port, more, n.backend.URL, name)
@@ -497,7 +497,7 @@ func (n *node) load(clients int) (stop func() (sent int, failed []error)) {
 	var failed []error
 	for i := range clients {
 		wg.Go(func() {
-			c := &http.Client{Transport: &http.Transport{DisableKeepAlives: i%4 == 3}, Timeout: 20 * time.Second}
+			c := &http.Client{Transport: &http.Transport{DisableKeepAlives: i%4 == 3}, Timeout: testkit.Timeout}
 			defer c.CloseIdleConnections()
 			url := fmt.Sprintf("http://127.0.0.1:%d/which", n.port)
 			if i%4 == 1 {
@@ -507,7 +507,7 @@ func (n *node) load(clients int) (stop func() (sent int, failed []error)) {
 				select {
 				case <-done:
 					return
-				default:
+				case <-time.After(thinkTime()):
 				}
 				resp, err := c.Get(url)
 				if err == nil {

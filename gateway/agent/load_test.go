@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +30,9 @@ func scale(full, reduced int) int {
 	return reduced
 }
 
+// thinkTime is a client's pause between requests. Only a measurement may take the whole machine.
+func thinkTime() time.Duration { return time.Duration(scale(0, 20)) * time.Millisecond }
+
 // traffic is load of all kinds at once: kept and new connections, GET and POST,
 // some requests of 300 ms. Its clients are strict: they send nothing twice, as
 // net/http's do, and a connection that ends without having said so is a loss.
@@ -46,7 +50,7 @@ func (n *node) mixed(name string) []byte {
 		return fmt.Sprintf(`{ "endpoint": %q, "method": %q, "output_encoding": "no-op", "input_query_strings": ["*"],
       "backend": [ { "host": [%q], "url_pattern": %q, "method": %[2]q, "encoding": "no-op" } ] }`, path, method, n.backend.URL, backend)
 	}
-	return fmt.Appendf(nil, `{ "version": 3, "port": %d, "listen_ip": "127.0.0.1", "timeout": "5s", "name": %q, "endpoints": [ %s, %s ] }`,
+	return fmt.Appendf(nil, `{ "version": 3, "port": %d, "listen_ip": "127.0.0.1", "timeout": "1m", "name": %q, "endpoints": [ %s, %s ] }`,
 		n.port, name, ep("/which", "GET", "/"+name), ep("/post", "POST", "/"+name))
 }
 
@@ -85,7 +89,7 @@ func (l *traffic) client(addr, req string) {
 				c.Close()
 			}
 			return
-		default:
+		case <-time.After(thinkTime()):
 		}
 		err := func() error {
 			var err error
@@ -95,7 +99,7 @@ func (l *traffic) client(addr, req string) {
 				}
 				r = bufio.NewReader(c)
 			}
-			c.SetDeadline(time.Now().Add(20 * time.Second))
+			c.SetDeadline(time.Now().Add(testkit.Timeout))
 			if _, err = io.WriteString(c, req); err != nil {
 				return err
 			}
@@ -209,8 +213,12 @@ func loadSwap(t *testing.T, telemetry bool, workerArgs ...string) {
 	took := time.Since(began)
 	sent := l.end(t)
 	t.Logf("%d swaps in %v under %d clients: %d requests, %d failed", swaps, took.Round(time.Millisecond), clients, sent, len(l.failed))
-	if exported := m.count(func() int { return len(m.exports) }) > 0; exported != telemetry {
-		t.Errorf("telemetry arrived: %v; want %v", exported, telemetry)
+	// The agent's own metrics arrive in any case, but only the worker's carry a revision.
+	exported := func() bool { return m.count(func() int { return slices.Index(m.exports, "/v1/metrics 3") }) >= 0 }
+	if telemetry {
+		testkit.WaitFor(t, "the worker's metrics", exported)
+	} else if exported() {
+		t.Error("a worker without telemetry has exported metrics")
 	}
 
 	// The first hundred bring the heap to its size.
