@@ -196,7 +196,7 @@ func (s *supervisor) recordApplied(next *prepared) {
 	s.run = next
 	s.healthy, s.unhealthy = true, 0
 	s.ledger.recordApplied(next.ref, now.UTC())
-	if s.ledger.Attempted == nil || s.ledger.Attempted.RevisionRef != next.ref {
+	if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !s.ledger.failureIsFinal() {
 		s.ledger.recordAttempt(next.ref, now.UTC())
 	}
 	s.report() // first, so that a slow disk does not delay the report

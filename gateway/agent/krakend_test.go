@@ -92,6 +92,7 @@ func TestSuperviseKrakenD(t *testing.T) {
 	testkit.WaitFor(t, "the restart", func() bool { return m.last().RestartDone == "r1" })
 	n.stop()
 	n.run()
+	testkit.WaitFor(t, "a report of the new agent", func() bool { s := m.last(); return s.Serving && !s.Draining })
 	again(func(p *api.Plan) { p.Drain = true })
 	testkit.WaitFor(t, "the drain", func() bool { return m.last().Draining })
 	if got := m.last().Attempted.Time; !got.Equal(first) {

@@ -69,6 +69,12 @@ func (l *ledger) recordRefusal(ref api.RevisionRef, at time.Time, why string) {
 	l.Attempted = &api.LedgerEntry{RevisionRef: ref, Time: at, Error: why}
 }
 
+// failureIsFinal reports whether the last attempt failed and is not repeated without a new
+// order. Its record must then outlast a restart, because nothing else has the reason.
+func (l *ledger) failureIsFinal() bool {
+	return l.Attempted != nil && l.Attempted.Error != "" && l.StoppedFor != nil && l.StoppedFor.RevisionRef == l.Attempted.RevisionRef
+}
+
 // recordApplied records that ref serves.
 func (l *ledger) recordApplied(ref api.RevisionRef, at time.Time) {
 	l.Applied = &api.LedgerEntry{RevisionRef: ref, Time: at}
