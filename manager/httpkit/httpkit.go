@@ -103,11 +103,23 @@ func WriteList[T any](w http.ResponseWriter, items []T) error {
 	return WriteJSON(w, api.List[T]{Items: items})
 }
 
-// ReadJSON decodes a bounded body strictly.
+// ReadJSON decodes a bounded body, and refuses unknown fields as typing errors.
 func ReadJSON[T any](w http.ResponseWriter, r *http.Request) (T, error) {
+	return readJSON[T](w, r, true)
+}
+
+// ReadJSONLenient is ReadJSON for senders that may be of a later version: it ignores
+// unknown fields.
+func ReadJSONLenient[T any](w http.ResponseWriter, r *http.Request) (T, error) {
+	return readJSON[T](w, r, false)
+}
+
+func readJSON[T any](w http.ResponseWriter, r *http.Request, strict bool) (T, error) {
 	var v T
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
-	d.DisallowUnknownFields()
+	if strict {
+		d.DisallowUnknownFields()
+	}
 	if err := d.Decode(&v); err != nil {
 		var tooBig *http.MaxBytesError
 		if errors.As(err, &tooBig) {

@@ -64,7 +64,7 @@ func (a *API) node(h nodeFunc) httpkit.HandlerFunc {
 }
 
 func (a *API) handleEnroll(w http.ResponseWriter, r *http.Request) error {
-	req, err := httpkit.ReadJSON[api.EnrollRequest](w, r)
+	req, err := httpkit.ReadJSONLenient[api.EnrollRequest](w, r)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (a *API) recordEnrollment(r *http.Request, req api.EnrollRequest, rec membe
 }
 
 func (a *API) handleRenew(w http.ResponseWriter, r *http.Request) error {
-	req, err := httpkit.ReadJSON[api.RenewRequest](w, r)
+	req, err := httpkit.ReadJSONLenient[api.RenewRequest](w, r)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (p *poll) write(w http.ResponseWriter, plan api.Plan, etag, lease string) e
 }
 
 func (a *API) handleStatus(w http.ResponseWriter, r *http.Request, n membership.Record) error {
-	st, err := httpkit.ReadJSON[api.Status](w, r)
+	st, err := httpkit.ReadJSONLenient[api.Status](w, r)
 	if err != nil {
 		return err
 	}
