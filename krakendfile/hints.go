@@ -5,9 +5,6 @@ import "bytes"
 // hint names a common cause of a syntax error in the given line, as a suffix for the
 // parser's message. It returns "" if it sees none. Line 0, for unknown, is the first.
 func hint(form string, text []byte, line int) string {
-	if len(bytes.TrimSpace(text)) == 0 {
-		return ": the file is empty"
-	}
 	for ; line > 1; line-- {
 		_, text, _ = bytes.Cut(text, []byte("\n"))
 	}

@@ -20,8 +20,7 @@ type Source struct {
 	// when that is JSON in UTF-8.
 	JSON []byte
 
-	// places are looked for when somebody asks for one: a sound file has no
-	// use for them.
+	// places are computed on demand, since a valid file does not need them.
 	places func() places
 	// rendered is set for the output of a template, which nobody sees.
 	rendered bool
@@ -123,13 +122,19 @@ const (
 )
 
 var (
-	// tomlLine begins a document of TOML: a table, or a key with its value.
-	tomlLine = regexp.MustCompile(`^(\[+\s*[A-Za-z_]|[\w.'-]+\s*=)`)
-	// yamlLine begins one of YAML: a mark, or a key.
-	yamlLine = regexp.MustCompile(`^(---|%|['\w$@.-]+\s*:(\s|$))`)
+	// tomlLine matches the first line of a TOML document: a table or an assignment.
+	tomlLine = regexp.MustCompile(`^(\[+\s*[A-Za-z_]|[\w.'"$@-]+[\s\pZ]*=)`)
+	// yamlLine matches the first line of a YAML document: a marker or a key. A quoted key
+	// on a line that ends like JSON is more likely JSON without its first brace.
+	yamlLine = regexp.MustCompile(`^(---|%|['\w$@.-]+\s*:([\s\pZ]|$)|"[^"]*"\s*:(\s.*[^,{\[])?$)`)
 )
 
+// form returns the format of a file. A push has no file name, so the text alone should
+// lead to the same format as the extension, even if the text is broken.
 func form(name string, text []byte) string {
+	if len(bytes.TrimSpace(text)) == 0 {
+		return formJSON
+	}
 	switch strings.ToLower(filepath.Ext(name)) {
 	case ".json":
 		return formJSON
@@ -141,7 +146,7 @@ func form(name string, text []byte) string {
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)
 		switch {
-		case len(line) == 0 || line[0] == '#':
+		case len(line) == 0 || line[0] == '#' || bytes.HasPrefix(line, []byte("```")):
 			continue
 		case tomlLine.Match(line):
 			return formTOML

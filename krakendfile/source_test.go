@@ -77,3 +77,21 @@ func TestBrokenSources(t *testing.T) {
 		}
 	}
 }
+
+// Check knows the name of a file, but a push does not. Both must read it alike.
+func TestFormWithoutAName(t *testing.T) {
+	for name, text := range map[string]string{
+		"quoted.yaml":    "\"$schema\": https://a.example/s.json\nversion: 3\n",
+		"quoted.toml":    "\"$schema\" = \"https://a.example/s.json\"\nversion = 3\n",
+		"fenced.yaml":    "```yaml\nversion: 3\n```\n",
+		"fenced.toml":    "```\nversion = 3\n```\n",
+		"fenced.json":    "```json\n{}\n```\n",
+		"no-break.yaml":  "version:\u00a03\n",
+		"empty.toml":     "\n",
+		"braceless.json": "\"version\": 3,\n\"port\": 80}",
+	} {
+		if got, want := form("", []byte(text)), form(name, []byte(text)); got != want {
+			t.Errorf("%s: read as %s without its name, and as %s with it", name, got, want)
+		}
+	}
+}
