@@ -27,7 +27,7 @@ type File struct {
 	// Document is the whole configuration as encoding/json decodes it.
 	Document map[string]any
 	// Config is the configuration as Lura has it after its initialization,
-	// without what has faults.
+	// without the parts that have faults.
 	Config config.ServiceConfig
 	// Endpoints has, for each endpoint of Config, its index in the document.
 	Endpoints []int
@@ -41,8 +41,7 @@ type Use int
 const (
 	// ToRun reads a configuration whose references are filled in.
 	ToRun Use = iota
-	// ToCheck takes references for filled in, and looks for keys that stand
-	// twice as well.
+	// ToCheck assumes that references resolve, and also looks for duplicate keys.
 	ToCheck
 )
 
@@ -73,8 +72,8 @@ func Read(s *Source, use Use) *File {
 	return f
 }
 
-// decode converts values as KrakenD's parser does. An empty time is none: Lura's
-// own parser takes it so, and templates make it.
+// decode converts values as KrakenD's parser does. An empty duration is zero, as in
+// Lura's own parser; templates often produce one.
 func decode(doc map[string]any, into *config.ServiceConfig) error {
 	d, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
 		WeaklyTypedInput: true,
@@ -165,8 +164,8 @@ func (f *File) initialize() {
 	}
 }
 
-// withinSegment is a parameter with more behind it, such as {lang}.json: routes
-// take all of it for the name.
+// withinSegment matches a parameter with a suffix, such as {lang}.json. The router
+// treats the suffix as part of the parameter's name.
 var withinSegment = regexp.MustCompile(`\{[^/{}]+\}[^/?]+`)
 
 // initialized calls Lura, which panics on some inputs.
@@ -197,7 +196,7 @@ func (f *File) hosts(path string, hosts []string) []string {
 		good = append(good, h)
 	}
 	if len(hosts) > 0 && len(good) == 0 {
-		good = []string{"http://" + placeholder} // so that only this is said of it
+		good = []string{"http://" + placeholder} // avoids a second fault about a missing host
 	}
 	return good
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Fit compares values with the Go types that they will be decoded into. Decoders
-// stop at the first that does not fit, or go without it; Fit finds all of them,
+// stop at the first that does not fit, or skip it; Fit finds all of them,
 // and the keys that nothing reads.
 type Fit struct {
 	Report *Report
@@ -126,7 +126,7 @@ func suggestion(key string, fields []Field) Known {
 	return ""
 }
 
-// scalar compares what is one value. Lists and objects are none.
+// scalar checks a value that must not be a list or an object.
 func (f Fit) scalar(path string, v any, t reflect.Type) {
 	s, isText := v.(string)
 	n, isNumber := v.(float64)
@@ -211,7 +211,7 @@ type Field struct {
 
 // Fields returns what the tags of a struct name: those of Lura's configuration
 // (mapstructure) or of JSON. Fields without a tag are read under their own name
-// by JSON, and are none of a configuration.
+// by JSON, and are not keys of a configuration.
 func Fields(t reflect.Type, configuration bool) []Field {
 	var out []Field
 	for i := range t.NumField() {
@@ -235,6 +235,5 @@ func Fields(t reflect.Type, configuration bool) []Field {
 	return out
 }
 
-// IsComment reports whether KrakenD sets a key aside for others, as it does the
-// cluster block's.
+// IsComment reports whether KrakenD treats a key as a comment, as it does "@cluster".
 func IsComment(key string) bool { return key != "" && strings.IndexByte("@$_#", key[0]) >= 0 }

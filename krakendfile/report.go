@@ -14,9 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/api/configschema"
 )
 
-// Report collects what is wrong with a configuration, and what of it is only to
-// be known. All faults are described here, so that what everybody may read of
-// them never holds a value of the configuration.
+// Report collects the faults and warnings of a configuration. It words all of them, so
+// that their public messages never contain a value from the file.
 type Report struct {
 	Faults   []api.Fault
 	Warnings []api.Fault
@@ -27,12 +26,11 @@ type Report struct {
 // NewReport returns an empty report about a configuration.
 func NewReport(s *Source) *Report { return &Report{source: s} }
 
-// Known is a text of ours in the arguments of a fault, such as the name of a
-// block from a table, or an error without values. All other arguments count as
-// values.
+// Known marks an argument of a fault as safe to publish, such as a name from one of our
+// tables. All other arguments count as values from the file, which may be secret.
 type Known string
 
-// Error lets a text of ours be an error, which faults then name.
+// Error makes Known usable as an error whose text is public.
 func (k Known) Error() string { return string(k) }
 
 // Fault adds a reason to refuse the configuration, at a JSON pointer. The values
@@ -41,7 +39,7 @@ func (r *Report) Fault(stage, path, format string, args ...any) {
 	r.Faults = r.add(r.Faults, stage, path, format, args)
 }
 
-// Warn adds what is taken, but not as its author may think.
+// Warn adds a warning: the setting is accepted, but may not do what its author expects.
 func (r *Report) Warn(path, format string, args ...any) {
 	r.Warnings = r.add(r.Warnings, StageSchema, path, format, args)
 }
@@ -70,7 +68,7 @@ func (r *Report) Sort() {
 
 var (
 	verb = regexp.MustCompile(`%[#+\-0-9.]*[a-zA-Z]`)
-	// cutOff is an end that says nothing without its value.
+	// cutOff matches the end of a message that is meaningless without its value.
 	cutOff = regexp.MustCompile(`([:,] found |: |, not )?\{?…\}?$`)
 	letter = regexp.MustCompile(`[a-z]`)
 )
@@ -108,7 +106,7 @@ func describe(format string, args []any) (message, detail string) {
 	return message, detail
 }
 
-// knownKeys are all keys that a configuration can have and that are no values.
+// knownKeys are the keys of the schema, which are safe to publish.
 var knownKeys = sync.OnceValue(func() map[string]bool {
 	var schema any
 	if err := json.Unmarshal(configschema.JSON, &schema); err != nil {
@@ -137,8 +135,8 @@ var knownKeys = sync.OnceValue(func() map[string]bool {
 	return known
 })
 
-// Public returns what everybody may read of faults: without details, and with
-// paths that end before a key that somebody made up.
+// Public returns faults in a form that is safe for logs and events. It removes their
+// details, and cuts each path before the first key that is not in the schema.
 func Public(faults []api.Fault) []api.Fault {
 	out := slices.Clone(faults)
 	for i := range out {

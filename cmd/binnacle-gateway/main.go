@@ -70,11 +70,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "binnacle-gateway: %v\n", err)
 		return exitUsage
 	}
-	fmt.Fprintf(stderr, "binnacle-gateway: %v\n", err)
 	var refused *krakendfile.Error
 	if errors.As(err, &refused) && slices.ContainsFunc(refused.Faults, func(f api.Fault) bool { return f.Detail != "" }) {
-		fmt.Fprintln(stderr, "Values from the file are left out, because they may be secret. `binnacle-gateway check` shows them.")
+		fmt.Fprintln(stderr, "The following error leaves out values from the file, because they may be secret. `binnacle-gateway check` shows them.")
 	}
+	fmt.Fprintf(stderr, "binnacle-gateway: %v\n", err)
 	return exitFailed
 }
 

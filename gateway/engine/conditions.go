@@ -15,7 +15,7 @@ import (
 const nsConditions = "validation/cel"
 
 // conditionsAt compiles the conditions of an endpoint or a backend. KrakenD
-// goes without what it cannot read; here that is a fault.
+// skips invalid ones; here that is a fault.
 func (b *builder) conditionsAt(at string, e config.ExtraConfig) *condition.Set {
 	s := &condition.Set{}
 	n := byName[nsConditions]

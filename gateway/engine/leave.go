@@ -9,7 +9,7 @@ import (
 )
 
 // Leave holds the permissions on this machine of a configuration written by others. The
-// zero value is nothing.
+// zero value permits nothing.
 type Leave struct {
 	// LuaLibs lets Lua scripts use the functions that reach files, processes
 	// and the environment, and that load other Lua files. Most of them need
@@ -22,9 +22,9 @@ type Leave struct {
 	Files []string
 }
 
-// mayName reports whether the configuration may name the file or folder, which
-// stands at path in it. If not there is a fault. What is judged for other
-// machines has a warning: their owners decide.
+// mayName reports whether the configuration may name the file or folder, and
+// records a fault at path if not. A check for other machines only warns, because
+// their owners decide.
 func (b *builder) mayName(path, file string) bool {
 	if b.dry && !b.here && file != "" {
 		b.file.Warn(path, "nodes run this only if they have the file, and name it in allow.files of their cluster block: found %q", file)

@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/modifier"
 )
 
-// modified puts the backend's modifiers around next. KrakenD goes without those
+// modified puts the backend's modifiers around next. KrakenD skips those
 // that it cannot read; here that is a fault.
 func (b *builder) modified(remote *config.Backend, next client.HTTPRequestExecutor) client.HTTPRequestExecutor {
 	n := byName["modifier/martian"]

@@ -89,8 +89,7 @@ type namespace struct {
 	// faultUnlessStored says that earlier versions did not compare the block with its
 	// shape: revisions of that time go on running.
 	faultUnlessStored bool
-	// enterpriseKeys are of KrakenD's Enterprise Edition, and limit or change
-	// traffic.
+	// enterpriseKeys are keys of KrakenD Enterprise that limit or change traffic.
 	enterpriseKeys []string
 }
 
@@ -101,7 +100,7 @@ func (n *namespace) key() string {
 	return n.name
 }
 
-// names returns all that the block may be called in a file.
+// names returns every name that the block can have in a file.
 func (n *namespace) names() []string {
 	return append([]string{n.name, n.key()}, n.aliases...)
 }
@@ -147,7 +146,7 @@ func (b *builder) blockPath(at string, n *namespace) string {
 	return at
 }
 
-// families are the beginnings of namespaces that limit, check or change traffic,
+// families are the prefixes of namespaces that limit, check or change traffic,
 // or reach backends. KrakenD gets new ones with each release, so one that is not
 // in the table is refused as well.
 var families = []string{"auth/", "security/", "qos/", "validation/", "modifier/", "plugin/", "backend/", "ai/", "governance/"}
@@ -156,8 +155,8 @@ var families = []string{"auth/", "security/", "qos/", "validation/", "modifier/"
 // must not be ignored or has the wrong shape, and says what has no effect.
 type survey struct {
 	file *krakendfile.File
-	// stored is a revision that was taken before: it goes on running with what
-	// earlier versions did not refuse.
+	// stored marks a revision that was accepted earlier. It keeps running even if
+	// this version has stricter rules.
 	stored bool
 	// ignored are the names of the blocks without effect. One warning for each
 	// is enough.

@@ -25,7 +25,7 @@ const (
 // routerLimit wraps next in the rate limits of endpoints. It does what the
 // module's handler factory does, with stores that end with their generation:
 // the module's run for ever. A strategy that does not exist is a fault; the
-// module goes without the limit.
+// module skips the limit.
 func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
 		h := next(e, p)

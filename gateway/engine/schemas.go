@@ -12,8 +12,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// validated wraps next in the JSON schemas of endpoints. The module goes
-// without a schema that does not compile.
+// validated wraps next in the JSON schemas of endpoints. The module skips
+// a schema that does not compile.
 func (b *builder) validated(next proxy.Factory) proxy.Factory {
 	validated := krakendschema.ProxyFactory(b.lura, next)
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {

@@ -49,7 +49,7 @@ func (b *builder) secure(r *gin.Engine) {
 }
 
 // botDetector returns a handler that answers bots with 403, or nil if e has no
-// detector. The module's own handlers go without a detector that cannot be made, and
+// detector. The module's own handlers skip an invalid detector, and
 // log each bot.
 func (b *builder) botDetector(at string, e config.ExtraConfig) gin.HandlerFunc {
 	conf, err := botdetectorconfig.ParseConfig(e)

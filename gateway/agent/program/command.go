@@ -49,7 +49,7 @@ func (pr *Program) shell(ctx context.Context, command string, env ...string) err
 	return fmt.Errorf("%s: %w: %s", command, err, text)
 }
 
-// SignalNamed knows a signal by its name, with or without SIG.
+// SignalNamed looks up a signal by name, with or without SIG.
 func SignalNamed(s string) (syscall.Signal, bool) {
 	sig, ok := map[string]syscall.Signal{
 		"HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT, "TERM": syscall.SIGTERM,

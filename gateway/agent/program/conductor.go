@@ -29,8 +29,8 @@ func (c *conductor) current() binnacle.Revision {
 	return binnacle.Revision(c.revision.Load())
 }
 
-// Apply puts the configuration in place and makes the program read it. When it
-// then does not work, the configuration before is put back.
+// Apply puts the configuration in place and makes the program read it. If the
+// program then fails, Apply restores the previous configuration.
 func (c *conductor) Apply(ctx context.Context, ref api.RevisionRef, effective []byte) error {
 	before := c.loaded
 	if before != nil && bytes.Equal(before, effective) {

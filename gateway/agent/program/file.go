@@ -38,11 +38,11 @@ func (pr *Program) changedByHand() (b []byte, changed bool, err error) {
 }
 
 // install makes b the program's configuration file, atomically, with the mode and
-// the owner of the one before.
+// the owner of the previous file.
 func (pr *Program) install(b []byte) error {
 	hash := hashOf(b)
 	if len(pr.written) == 0 || pr.written[0] != hash {
-		// Known as ours before it is there; the one before is there still.
+		// Record the hash first, and keep the previous one in case of a crash.
 		pr.written = append([]string{hash}, pr.written[:min(len(pr.written), 3)]...)
 		if err := pr.saveJSON(fileWritten, pr.written); err != nil {
 			return err
@@ -88,8 +88,8 @@ var textReference = regexp.MustCompile(`\$?\$\{(?:env|file|relay):[^{}"\\\n]*\}`
 // relayPort is the reference to the port for telemetry.
 var relayPort = []byte("${relay:port}")
 
-// Fill replaces the references in a text of any format by what lookup says. From
-// then on the program's files are for their user alone.
+// Fill replaces the references in a text of any format with the values of lookup. From
+// then on the program's files are no longer world-readable.
 func (pr *Program) Fill(raw []byte, lookup func(kind, name string) (string, error)) ([]byte, error) {
 	var errs []error
 	secret := false

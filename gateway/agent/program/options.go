@@ -23,12 +23,12 @@ type Options struct {
 	// $BINNACLE_CONFIG_FILE. Empty restarts it.
 	Reload string
 	// Health is where it answers while it works: http://host:port/path (any
-	// status below 400) or tcp://host:port. Empty takes a running process for a
-	// working one.
+	// status below 400) or tcp://host:port. If it is empty, a running process counts
+	// as healthy.
 	Health string
-	// StopSignal asks it to end in order; 0 is SIGTERM.
+	// StopSignal asks it to stop gracefully; 0 is SIGTERM.
 	StopSignal syscall.Signal
-	// OTLPPort is where on loopback the program's telemetry is taken (OTLP over
+	// OTLPPort is the loopback port for the program's telemetry (OTLP over
 	// HTTP); 0 is a free one, which stays the same over restarts where it can.
 	OTLPPort int
 	// Settle is how long it may take to answer at Health after a start or a
@@ -39,7 +39,7 @@ type Options struct {
 const (
 	// aliveFor is how long a program must live to count as started or reloaded.
 	aliveFor = time.Second
-	// callTime bounds one question at the health address.
+	// callTime bounds one health probe.
 	callTime = 5 * time.Second
 	// maxCheckText is how much of a command's output is reported.
 	maxCheckText = 4 << 10
@@ -47,7 +47,7 @@ const (
 	maxProgramConfig = 8 << 20
 )
 
-// Validate fills in what is empty and says what is wrong.
+// Validate sets defaults and reports invalid options.
 func (o *Options) Validate() error {
 	if o.StopSignal == 0 {
 		o.StopSignal = syscall.SIGTERM

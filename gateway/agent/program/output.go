@@ -55,7 +55,7 @@ func (pr *Program) startOutput(instance string) (*output, error) {
 	return o, nil
 }
 
-// last returns what the program said last.
+// last returns the end of the program's output.
 func (o *output) last() string {
 	select {
 	case <-o.ended:

@@ -3,7 +3,7 @@
 // over its control socket is done with files, commands and signals; what those
 // cannot do (two at a time on one socket, a drain) is left out.
 //
-// When to start the program, and with which configuration, decides the agent.
+// The agent decides when to start the program, and with which configuration.
 package program
 
 import (
@@ -70,8 +70,8 @@ type Program struct {
 	written []string
 }
 
-// New returns the program and the node's own file: what stood in the file before
-// an agent wrote to it, or what was put there by hand since.
+// New returns the program and the node's own file: its content before an agent
+// first wrote to it, or the latest manual edit.
 func New(o Options, host Host) (*Program, []byte, error) {
 	pr := &Program{Options: o, host: host, log: host.Log.With("part", "program"), file: host.ConfigFile}
 	if err := pr.loadJSON(fileWritten, &pr.written); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -131,7 +131,7 @@ func (pr *Program) revision() binnacle.Revision {
 // Close closes the port for telemetry.
 func (pr *Program) Close() { pr.relayPort.Close() }
 
-// KeepOwn keeps the node's own file, which a revision may take the place of.
+// KeepOwn keeps the node's own file, which a revision may replace.
 func (pr *Program) KeepOwn(b []byte) error {
 	// Twice: it is written rarely, and must have a version before it as well.
 	if err := pr.host.State.Save(fileOwnConfig, b); err != nil {
@@ -140,7 +140,7 @@ func (pr *Program) KeepOwn(b []byte) error {
 	return pr.host.State.Save(fileOwnConfig, b)
 }
 
-// Reread looks whether somebody changed the configuration file by hand. If so,
+// Reread checks whether somebody changed the configuration file by hand. If so,
 // the file is put back as it was, runs, and its new content is returned.
 func (pr *Program) Reread(runs []byte) (b []byte, changed bool, err error) {
 	if b, changed, err = pr.changedByHand(); err != nil || !changed {

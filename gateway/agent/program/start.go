@@ -26,7 +26,7 @@ type savedProgram struct {
 	SHA256   string            `json:"sha256"` // of the configuration it runs
 }
 
-// start runs the program on what stands in the file.
+// start runs the program with the current configuration file.
 func (pr *Program) start(effective []byte) (*process.Process, error) {
 	p := process.New()
 	c := &conductor{pr: pr, p: p, loaded: effective}
@@ -40,7 +40,7 @@ func (pr *Program) start(effective []byte) (*process.Process, error) {
 	cmd := exec.Command(pr.Command[0], pr.Command[1:]...)
 	cmd.Env = append(pr.environment(p), "BINNACLE_CONFIG_FILE="+pr.file)
 	cmd.Stdout, cmd.Stderr = out.in, out.in
-	// Signals of a terminal must not take it away under its agent.
+	// A terminal's signals must reach only the agent.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := p.Start(cmd, pr.host.DieWithParent, func(err error) error {
 		p.ClearGroup()
@@ -67,8 +67,8 @@ func (pr *Program) start(effective []byte) (*process.Process, error) {
 }
 
 // environment lets the program's telemetry find the agent, and names it.
-// What the operator has set in the agent's environment is kept, but for the
-// way to the agent and the name of the process.
+// What the operator has set in the agent's environment is kept, except for the
+// OTLP endpoint and the name of the process.
 func (pr *Program) environment(p *process.Process) []string {
 	var env []string
 	attrs, named := "", false

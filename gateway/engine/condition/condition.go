@@ -1,6 +1,6 @@
-// Package condition lets requests, answers and tokens pass by conditions in the
-// Common Expression Language, as validation/cel of KrakenD does. What stands in
-// a file is read by package engine, which also puts the checks around proxies.
+// Package condition checks requests, responses and tokens with the Common Expression
+// Language, like KrakenD's validation/cel. Package engine reads the configuration
+// and wraps its proxies in the checks.
 package condition
 
 import (
@@ -21,13 +21,13 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// Set is the conditions of one block by what they look at. The zero value lets
+// Set holds the conditions of one block, grouped by subject. The zero value lets
 // everything pass. It is safe for concurrent use.
 type Set struct {
 	request, answer, token []cel.Program
 }
 
-// language is what all conditions may name.
+// language declares the variables and functions that conditions may use.
 var language = sync.OnceValues(func() (*cel.Env, error) {
 	texts := cel.MapType(cel.StringType, cel.ListType(cel.StringType))
 	values := cel.MapType(cel.StringType, cel.DynType)
@@ -48,11 +48,11 @@ var language = sync.OnceValues(func() (*cel.Env, error) {
 	)
 })
 
-// adapter takes the numbers of an answer for the texts that they are there, as
+// adapter presents the numbers of a response as strings, as
 // KrakenD does: files say int(resp_data.id) == 7 or resp_data.id == '7'.
 type adapter struct{ types.Adapter }
 
-// NativeToValue is asked for each value that a condition reads.
+// NativeToValue converts each value that a condition reads.
 func (a adapter) NativeToValue(value any) ref.Val {
 	switch v := value.(type) {
 	case json.Number:
@@ -65,14 +65,13 @@ func (a adapter) NativeToValue(value any) ref.Val {
 	return a.Adapter.NativeToValue(value)
 }
 
-// interruptEvery is how many steps of a loop pass between two looks at whether
-// the request is over.
+// interruptEvery is the number of loop steps between checks for a canceled request.
 const interruptEvery = 1000
 
-// Add compiles a condition, which is asked of what it names: the request, the
-// answer, the token. One that names two of them is asked twice, and fails for
-// want of the other's values; one that names none is never asked. The error
-// says where in the text it is wrong.
+// Add compiles a condition. Its variables decide whether it is evaluated on the
+// request, the response or the token. A condition that uses two of these is evaluated
+// twice, each time without the other's values. One that uses none is never evaluated.
+// An error has the position in the text.
 func (s *Set) Add(text string) error {
 	env, err := language()
 	if err != nil {
@@ -108,7 +107,7 @@ func (s *Set) Add(text string) error {
 	return nil
 }
 
-// Proxy asks the conditions about what goes into next and what comes out.
+// Proxy checks the requests to next and its responses.
 func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 	if len(s.request)+len(s.answer) == 0 {
 		return next
@@ -139,8 +138,7 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 	}
 }
 
-// Len counts the questions: a condition about two things is two, and one about
-// nothing is none.
+// Len counts each condition once for each subject that it uses.
 func (s *Set) Len() int { return len(s.request) + len(s.answer) + len(s.token) }
 
 // AsksToken reports whether a condition is about the token.
