@@ -86,7 +86,9 @@ func uploading(p proxy.Proxy) proxy.Proxy {
 				telemetry.SetTimedOut(c.Writer)
 			}
 		}
-		if u.underWay() && c.Request.ProtoMajor == 1 {
+		// A streamed response can arrive before the transport's first Read.
+		pending := resp != nil && resp.Io != nil && !u.ended.Load()
+		if (pending || u.underWay()) && c.Request.ProtoMajor == 1 {
 			c.Header("Connection", "close")
 		}
 		return resp, err

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/luraproject/lura/v2/proxy"
 )
 
 func TestUploadStaysAtItsEnd(t *testing.T) {
@@ -42,7 +46,7 @@ func TestAnswersBeforeTheBodyEnds(t *testing.T) {
 	}))
 	t.Cleanup(backend.Close)
 	_, url := serve(t, newEngine(t, conf(
-		`{"endpoint": "/passed", "method": "POST", "input_headers": ["*"], "output_encoding": "no-op",
+		`{"endpoint": "/passed", "method": "POST", "input_headers": ["*"], "output_encoding": "no-op", "timeout": "1m",
 		  "backend": [{"host": ["`+backend.URL+`"], "url_pattern": "/", "encoding": "no-op"}]}`,
 	)), ServerSettings{H2C: true})
 	h2 := new(http.Protocols)
@@ -58,6 +62,7 @@ func TestAnswersBeforeTheBodyEnds(t *testing.T) {
 				t.Fatal(err)
 			}
 			req.ContentLength = length
+			defer time.AfterFunc(client.Timeout, func() { pw.Close() }).Stop() // the client cannot time out while it reads
 			go pw.Write(half)
 			resp, err := client.Do(req) // the header is here, half of the body is not
 			if err != nil {
@@ -126,6 +131,27 @@ func TestEachBackendGetsTheWholeBody(t *testing.T) {
 			if !slices.Equal(bodies, want) {
 				t.Errorf("sequential %s: the backends got %q; want %q", sequential, bodies, want)
 			}
+		}
+	}
+}
+
+// A backend can answer before the transport has read the first byte of the body. The
+// server must leave that body to the transport, which it does if the connection closes.
+func TestStreamBeforeTheUploadBegins(t *testing.T) {
+	for want, read := range map[string]bool{"close": false, "": true} {
+		c, _ := gin.CreateTestContext(httptest.NewRecorder())
+		c.Request = httptest.NewRequest(http.MethodPost, "/", strings.NewReader("cargo"))
+		p := uploading(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			if read {
+				io.Copy(io.Discard, r.Body)
+			}
+			return &proxy.Response{Io: strings.NewReader("")}, nil
+		})
+		if _, err := p(c, &proxy.Request{Body: c.Request.Body}); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Writer.Header().Get("Connection"); got != want {
+			t.Errorf("body read %v: Connection is %q; want %q", read, got, want)
 		}
 	}
 }
