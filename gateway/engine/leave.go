@@ -22,6 +22,18 @@ type Leave struct {
 	Files []string
 }
 
+// permits returns nil if l allows the file or folder. A nil Leave allows everything.
+func (l *Leave) permits(file string) error {
+	if l == nil || file == "" {
+		return nil
+	}
+	abs, err := filepath.Abs(file)
+	if err == nil {
+		_, err = krakendfile.AllowList{Files: l.Files}.FindFile(abs)
+	}
+	return err
+}
+
 // mayName reports whether the configuration may name the file or folder, and
 // records a fault at path if not. A check for other machines only warns, because
 // their owners decide.
@@ -29,13 +41,7 @@ func (b *builder) mayName(path, file string) bool {
 	if b.dry && !b.here && file != "" {
 		b.file.Warn(path, "nodes run this only if they have the file, and name it in allow.files of their cluster block: found %q", file)
 	}
-	if b.leave == nil || file == "" {
-		return true
-	}
-	abs, err := filepath.Abs(file)
-	if err == nil {
-		_, err = krakendfile.AllowList{Files: b.leave.Files}.FindFile(abs)
-	}
+	err := b.leave.permits(file)
 	if err != nil {
 		b.fault(path, "a file is named that nodes do not open for revisions (allow.files of the cluster block): %s: %v", file, err)
 	}

@@ -86,8 +86,8 @@ type namespace struct {
 	shape any
 	// exact says that the module reads keys in their exact case.
 	exact bool
-	// faultUnlessStored says that earlier versions did not compare the block with its
-	// shape: revisions of that time go on running.
+	// faultUnlessStored says that earlier versions did not check or refuse the block.
+	// Revisions that they accepted keep running.
 	faultUnlessStored bool
 	// enterpriseKeys are keys of KrakenD Enterprise that limit or change traffic.
 	enterpriseKeys []string
@@ -236,6 +236,8 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 			s.unknown(path, name)
 		case n.support == ignored:
 			s.ignore(path, n.name, "extra_config %q is ignored: %s", krakendfile.Known(n.name), krakendfile.Known(n.note))
+		case n.support == refused && n.faultUnlessStored && s.stored:
+			s.ignore(path, n.name, "extra_config %q is not supported and is ignored", krakendfile.Known(n.name))
 		case n.support == refused:
 			s.file.Fault(krakendfile.StageSchema, path, "extra_config %q is not supported, and without it %s; %s", krakendfile.Known(n.name), krakendfile.Known(n.note), krakendfile.Supervise)
 		case s.enterprise(path, n, e[name]):

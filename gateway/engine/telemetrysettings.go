@@ -151,6 +151,9 @@ func (v telemetryBlock) exporters() ([]telemetry.Exporter, error) {
 	}
 	var out []telemetry.Exporter
 	for i, x := range v.Exporters.OTLP {
+		if x.DisableMetrics && x.DisableTraces {
+			continue
+		}
 		at := fmt.Sprintf("exporters.otlp[%d]", i)
 		host, scheme := cmp.Or(x.Host, defaultExporterHost), "http"
 		if before, after, ok := strings.Cut(host, "://"); ok {
@@ -170,9 +173,7 @@ func (v telemetryBlock) exporters() ([]telemetry.Exporter, error) {
 		if x.ReportingPeriod >= 1 {
 			e.Interval = time.Duration(x.ReportingPeriod * float64(time.Second))
 		}
-		if e.Metrics || e.Traces {
-			out = append(out, e)
-		}
+		out = append(out, e)
 	}
 	return out, nil
 }

@@ -105,3 +105,18 @@ func TestCheckLooksAtThisMachine(t *testing.T) {
 		}
 	}
 }
+
+// Earlier versions ran these revisions, so a node must still start with them.
+func TestStoredRevisionsKeepRunning(t *testing.T) {
+	for name, block := range map[string]any{
+		"$ref":   "limits.json",
+		"ai/llm": map[string]any{},
+		"proxy":  map[string]any{"flatmap_filter": []any{map[string]any{"type": "move"}}},
+	} {
+		raw := placed(name, block, atBackend)
+		if len(Check(t.Context(), raw)) == 0 {
+			t.Errorf("%s: a new push is accepted", name)
+		}
+		newEngine(t, raw)
+	}
+}
