@@ -16,6 +16,6 @@ func TestReportOfALaterVersion(t *testing.T) {
 		}
 		n.answer(want)
 	}
-	report(`{"version": "99.0.0", "serving": true, "added_later": {"a": 1}}`, http.StatusNoContent)
+	report(`{"version": "99.0.0", "address": "127.0.0.1:8080", "added_later": {"a": 1}}`, http.StatusNoContent)
 	report(`{"serving": "yes"}`, http.StatusBadRequest)
 }
