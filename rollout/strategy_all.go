@@ -55,6 +55,9 @@ type allView struct {
 	// Failing describes the errors if most requests fail with the revision. It is checked
 	// only when the rollout would otherwise complete.
 	Failing string
+	// Unchecked is set if that check has not run. The last report may have arrived just
+	// after it was skipped; that report then causes another decision.
+	Unchecked bool
 	// Away are nodes that have been gone for awayAfter.
 	Away map[binnacle.NodeID]bool
 }
@@ -95,7 +98,7 @@ func (v allView) next() decision {
 	case away > 0 && v.Confirmed == 0:
 		// Wait until a live node has shown that the revision works.
 		return decision{State: api.RolloutRunning, Reason: left}
-	case v.Unproven > 0:
+	case v.Unproven > 0, v.Unchecked:
 		return decision{State: api.RolloutRunning, Reason: waitsForProof}
 	case v.Failing != "":
 		return decision{State: api.RolloutFailed, Reason: v.Failing, Back: true}
@@ -119,7 +122,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 	}
 	return s.db.commit(ctx, r.name(), func(c *change) error {
 		v := s.viewLocked(r, at)
-		v.Failing = failing
+		v.Failing, v.Unchecked = failing, !completes
 		d := v.next()
 		d.Reason = c.withNamesLocked(d.Reason)
 		if !r.unstored && d.State == r.rec.State && d.Reason == r.rec.Reason {
