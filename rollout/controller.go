@@ -155,7 +155,7 @@ func (ct *controller) reconcile(ctx context.Context) {
 	ct.db.mu.Unlock()
 	for _, r := range under {
 		if err := ct.advanceRollout(ctx, r, now()); err != nil && ctx.Err() == nil {
-			ct.log.Warn("a rollout stands still", "rollout", rolloutID(r.number), "err", err)
+			ct.log.Warn("could not advance a rollout; retrying", "rollout", rolloutID(r.number), "err", err)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 	}
 	traffic, err := measure.EndpointTraffic(ctx, df.telemetry, g, d.TrafficFrom, d.TrafficTo)
 	if err != nil {
-		df.log.Warn("the traffic beside a diff could not be read", "group", g, "err", err)
+		df.log.Warn("could not read the endpoint traffic for a diff", "group", g, "err", err)
 		d.Note = strings.TrimPrefix(d.Note+"; the traffic could not be read", "; ")
 		return d, nil
 	}

@@ -109,7 +109,7 @@ func (e *evaluator) evaluate(ctx context.Context, r *rollout, cache *bakeCache) 
 		return // the manager is stopping
 	}
 	if err != nil && !cache.warned {
-		e.log.Warn("a gate could not look at the telemetry; it is inconclusive until it can", "rollout", rec.ID, "err", err)
+		e.log.Warn("could not query telemetry; the gate is inconclusive until a query succeeds", "rollout", rec.ID, "err", err)
 	}
 	cache.warned = err != nil
 

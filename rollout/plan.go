@@ -122,7 +122,7 @@ func (pl *planner) register(id binnacle.NodeID, g binnacle.Group) {
 	defer cancel()
 	err := pl.db.commitOrder(ctx, id, func(o *orderRecord) { o.Group = g })
 	if err != nil {
-		pl.log.Warn("a node's change of group could not be stored; its plan stays that of the old group", "node", id, "group", g, "err", err)
+		pl.log.Warn("could not store a node's new group; it keeps the plan of its old group", "node", id, "group", g, "err", err)
 	}
 }
 

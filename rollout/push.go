@@ -261,7 +261,7 @@ func (rs *revisionStore) dropBlobs(ctx context.Context, old ...*storedRevision) 
 				continue
 			}
 			if err := rs.blobs.Delete(context.WithoutCancel(ctx), ref); err != nil {
-				rs.log.Warn("the bytes of a dropped revision stay behind", "group", r.Group, "revision", r.Number, "err", err)
+				rs.log.Warn("could not delete the content of an old revision", "group", r.Group, "revision", r.Number, "err", err)
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
 		err := rp.db.commit(ctx, "group "+string(g), func(c *change) error { c.dropGivenUp(g, alive, at); return nil })
 		rp.db.writeMu.Unlock()
 		if err != nil && ctx.Err() == nil {
-			rp.log.Warn("a revision that nodes gave up is still that of their group", "group", g, "err", err)
+			rp.log.Warn("could not withdraw a revision that crashes workers; retrying", "group", g, "err", err)
 		}
 	}
 }

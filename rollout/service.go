@@ -117,7 +117,7 @@ func (s *Service) Run(ctx context.Context) error {
 			}
 		case <-s.planner.gossipChanged:
 			if err := s.planner.renewCommon(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("the new gossip plan reaches no node yet", "err", err)
+				s.log.Warn("could not store the new gossip plan; retrying", "err", err)
 				s.planner.markGossipChanged() // retry after a pause
 				wait(ctx, flushEvery)
 			}
@@ -134,7 +134,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.repairer.withdrawGivenUp(ctx, now())
 			s.repairer.retryDrifted(ctx, now())
 			if err := s.ledgers.flush(ctx); err != nil && ctx.Err() == nil {
-				s.log.Warn("ledgers are in memory only, for now", "err", err)
+				s.log.Warn("could not store the node ledgers; retrying", "err", err)
 			}
 		}
 	}

@@ -164,10 +164,10 @@ func (a *Agent) loadState() error {
 	}
 	id, err := a.state.loadIdentity(key, want)
 	if err != nil {
-		a.log.Warn("the node's identity cannot be read; it enrolls anew, and keeps its id if the manager knows its key", "err", err)
+		a.log.Warn("could not read the node's identity; enrolling again, with the same id if the manager knows its key", "err", err)
 	}
 	if err := a.state.loadJSON(fileLedger, &a.supervisor.ledger); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.log.Warn("the ledger cannot be read; the node begins with its own file", "err", err)
+		a.log.Warn("could not read the ledger; starting with the node's own file", "err", err)
 		a.supervisor.ledger = ledger{}
 	}
 	if err := a.loadExempt(); err != nil {
@@ -183,7 +183,7 @@ func (a *Agent) loadState() error {
 	case err == nil:
 		a.setPlan(&p)
 	case !errors.Is(err, fs.ErrNotExist):
-		a.log.Warn("the plan cannot be read; the next poll brings it", "err", err)
+		a.log.Warn("could not read the stored plan; the next poll will fetch it", "err", err)
 	}
 	a.join, a.joinDetail = joinAway, "no manager has answered yet"
 	return nil
@@ -264,7 +264,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		fcancel() // it goes to the spool at once
 	}
 	if err := a.relay.Flush(fctx); err != nil && a.identity.Load() != nil {
-		a.log.Warn("the last telemetry is lost", "err", err)
+		a.log.Warn("could not send or save the remaining telemetry at shutdown", "err", err)
 	}
 	fcancel()
 	if !silent {
@@ -275,7 +275,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	cancel()
 	wg.Wait()
 	if stopErr != nil {
-		a.log.Warn("the worker did not end cleanly", "err", stopErr)
+		a.log.Warn("the worker did not exit cleanly", "err", stopErr)
 	}
 	a.log.Info("stopped")
 	return nil
@@ -295,7 +295,7 @@ func (a *Agent) reportAtStop(ctx context.Context, s api.Status) error {
 	defer cancel()
 	err := a.reporter.send(ctx)
 	if err != nil {
-		a.log.Warn("the manager was not told of the stop; it will see the node as unreachable, then down", "err", err)
+		a.log.Warn("could not report the shutdown; the manager will see the node as unreachable, then down", "err", err)
 	}
 	return err
 }
@@ -340,7 +340,7 @@ func (a *Agent) runMembership(ctx context.Context) {
 		if !errors.Is(err, errForgotten) {
 			return
 		}
-		a.log.Warn("enrolling anew", "err", err)
+		a.log.Warn("enrolling again", "err", err)
 		a.setJoin(joinWaiting, err.Error())
 		// The identity stays on disk until an enrollment replaces it.
 		former = a.identity.Swap(nil)

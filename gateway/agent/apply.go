@@ -84,7 +84,7 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 
 // refuse records that a desired revision cannot run. The current one keeps serving.
 func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
-	s.log.Error("the desired revision cannot be run; what ran before runs on", "revision", ref.Number, "err", err)
+	s.log.Error("could not apply the desired revision; keeping the previous configuration", "revision", ref.Number, "err", err)
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
 	s.ledger.recordRefusal(ref, time.Now().UTC(), err.Error())
 	s.refused = refusal{ref, p.Epoch, p.Serial}
@@ -132,7 +132,7 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, er
 		return config{}, fmt.Errorf("the manager sent %d bytes with hash %s for configuration %s", len(raw), got, ref.SHA256)
 	}
 	if err := s.a.state.saveConfig(ref.SHA256, raw); err != nil {
-		s.log.Error("a configuration could not be kept on disk; it runs, but a restart without a manager will not find it", "err", err)
+		s.log.Error("could not save a configuration; after a restart, the node will need a manager to fetch it again", "err", err)
 	}
 	return config{ref, raw}, nil
 }
@@ -157,7 +157,7 @@ func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
 			s.recordApplied(next)
 			return nil
 		case control.HasCode(err, control.CodeRestart):
-			s.log.Info("this revision takes a new process", "revision", c.ref.Number, "why", err)
+			s.log.Info("this revision requires a new process", "revision", c.ref.Number, "why", err)
 		case errors.Is(err, control.ErrClosed):
 			return s.diedApplying(err)
 		default:

@@ -27,14 +27,14 @@ func (s *supervisor) boot(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s.log.Error("this configuration cannot be started with", "revision", ref.Number, "err", err)
+		s.log.Error("could not start with this configuration", "revision", ref.Number, "err", err)
 		errs = append(errs, err)
 	}
 	if s.run == nil {
 		return fmt.Errorf("no configuration can be started with: %w", errors.Join(errs...))
 	}
 	for _, p := range replaced {
-		s.log.Info("a worker of an earlier agent is replaced; it finishes what it has in flight", "worker_pid", p.PID)
+		s.log.Info("replacing a previous agent's worker; it will finish its requests in flight", "worker_pid", p.PID)
 		s.retire(p)
 	}
 	return nil
@@ -49,10 +49,10 @@ func (s *supervisor) reread(ctx context.Context) {
 	own, renew, err := s.runner.reread(s.run)
 	switch {
 	case errors.Is(err, errUnchanged):
-		s.log.Info("the node's own file is as it was; nothing changes", "file", file)
+		s.log.Info("the node's own file is unchanged", "file", file)
 		return
 	case err != nil:
-		s.log.Error("the node's own file cannot be used; the one read before goes on", "file", file, "err", err)
+		s.log.Error("could not load the node's own file; keeping the previous version", "file", file, "err", err)
 		return
 	}
 	before := s.own
@@ -62,16 +62,16 @@ func (s *supervisor) reread(ctx context.Context) {
 		c = s.own
 	} else if !renew {
 		s.runner.saveOwn(own)
-		s.log.Warn("the configuration file was changed by hand while a revision runs; it was put back, and the change is the node's own file for the time without a revision",
+		s.log.Warn("the configuration file was changed by hand; restored the running revision, and saved the edited file for when no revision is assigned",
 			"file", file, "revision", c.ref.Number)
 		return
 	}
 	if err := s.apply(ctx, c, renew); err != nil {
 		s.own = before
-		s.log.Error("the node's own file cannot be run; the one read before goes on", "file", file, "err", err)
+		s.log.Error("could not apply the node's own file; keeping the previous version", "file", file, "err", err)
 		return
 	}
 	s.runner.saveOwn(own)
 	s.refused = refusal{}
-	s.log.Info("the node's own file was read again", "file", file, "note", "a changed @cluster block counts from the next start of the agent")
+	s.log.Info("reloaded the node's own file", "file", file, "note", "changes to the @cluster block take effect when the agent restarts")
 }

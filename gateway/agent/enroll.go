@@ -160,7 +160,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 		return nil, fmt.Errorf("renew the certificate: the answer cannot be used: %w", err)
 	}
 	if err := a.state.saveIdentity(next); err != nil {
-		a.log.Error("the renewed certificate could not be kept on disk", "err", err)
+		a.log.Error("could not save the renewed certificate", "err", err)
 	}
 	a.setIdentity(next)
 	a.log.Info("the node's certificate was renewed", "until", next.cert.Leaf.NotAfter)

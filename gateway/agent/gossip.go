@@ -71,7 +71,7 @@ func (g *gossiper) run(ctx context.Context) {
 		var retry <-chan time.Time
 		if err := g.reconcile(ctx); err != nil && ctx.Err() == nil {
 			if failures == 0 {
-				g.log.Warn("gossip does not work; the node goes on with polls alone", "err", err)
+				g.log.Warn("gossip failed; continuing with polls only", "err", err)
 			}
 			retry = time.After(retryDelay(failures, 0, 0))
 			failures++
@@ -187,7 +187,7 @@ func (g *gossiper) end(leave, final bool) {
 		err = session.Close()
 	}
 	if err != nil {
-		g.log.Debug("gossip did not end cleanly", "err", err)
+		g.log.Debug("gossip did not shut down cleanly", "err", err)
 	}
 }
 

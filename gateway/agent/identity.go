@@ -123,12 +123,12 @@ func (s *stateDir) loadIdentity(key ed25519.PrivateKey, want binnacle.ClusterID)
 		return nil, err
 	}
 	if want != "" && saved.Cluster != want {
-		s.log.Warn("the join token is for another cluster than the one this node was in; it enrolls anew", "was", saved.Cluster, "token", want)
+		s.log.Warn("the join token is for another cluster; enrolling in that cluster", "was", saved.Cluster, "token", want)
 		return nil, nil
 	}
 	id, err := newIdentity(saved, key)
 	if err != nil {
-		s.log.Warn("what an earlier enrollment left cannot be used; the node enrolls anew", "err", err)
+		s.log.Warn("the stored identity is unusable; enrolling again", "err", err)
 		return nil, nil
 	}
 	return id, nil

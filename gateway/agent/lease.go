@@ -96,7 +96,7 @@ func (l *leaseHolder) load(id *identity) {
 	var s savedLease
 	if err := l.state.loadJSON(fileLease, &s); err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			l.log.Warn("the lease on disk cannot be read; the next poll brings one", "err", err)
+			l.log.Warn("could not read the stored lease; the next poll will fetch a new one", "err", err)
 		}
 		return
 	}
@@ -104,7 +104,7 @@ func (l *leaseHolder) load(id *identity) {
 	l.mu.Lock()
 	if err != nil {
 		l.fail = err.Error()
-		l.log.Warn("the lease on disk is not valid for this node; the next poll brings one", "err", err)
+		l.log.Warn("the stored lease is not valid for this node; the next poll will fetch a new one", "err", err)
 	} else {
 		l.token, l.lease, l.tenure = s.Token, &lease, s.Tenure
 		l.countLocked()
@@ -129,7 +129,7 @@ func (l *leaseHolder) offer(token string, id *identity, epoch uint64, date time.
 		l.countLocked()
 		l.tenure = l.tenure.Confirm(*l.lease, date)
 		if before > 0 {
-			l.log.Info("the manager's clock settled how much of the lease is gone", "claimed", before, "gone", l.tenure.Run)
+			l.log.Info("corrected the elapsed lease time from the manager's clock", "claimed", before, "gone", l.tenure.Run)
 			l.saveLocked()
 		}
 	}
@@ -151,7 +151,7 @@ func (l *leaseHolder) acceptLocked(token string, id *identity, epoch uint64) {
 	}
 	if err != nil {
 		if l.fail != err.Error() {
-			l.log.Warn("a lease that the manager sent is not taken; the one held goes on", "err", err)
+			l.log.Warn("rejected a lease from the manager; keeping the current one", "err", err)
 		}
 		l.fail = err.Error()
 		return
@@ -186,7 +186,7 @@ func (l *leaseHolder) saveLocked() {
 		return
 	}
 	if err := l.state.saveJSON(fileLease, savedLease{l.token, l.tenure}); err != nil {
-		l.log.Error("the lease could not be kept on disk: after a failure of this machine the node is under its fallback rate until it reaches a manager", "err", err)
+		l.log.Error("could not save the lease; if this machine crashes, the node will be limited to its fallback rate until it reaches a manager", "err", err)
 	}
 }
 
@@ -238,13 +238,13 @@ func (l *leaseHolder) notifyChange() {
 	switch {
 	case now.State == licensing.LeaseFallen && was.Member():
 		l.falls.Inc()
-		l.log.Error("the lease has ended: the node serves under its fallback rate, without gossip and remote configuration, and asks its manager on", "expires", end, "fallback_rate", rateText(now.Limit))
+		l.log.Error("the lease has ended: until a manager renews it, the node is limited to its fallback rate, without gossip or remote configuration", "expires", end, "fallback_rate", rateText(now.Limit))
 	case now.State == licensing.LeaseFallen:
-		l.log.Warn("there is no valid lease: the node is under its fallback rate until a manager gives one", "expires", end, "fallback_rate", rateText(now.Limit))
+		l.log.Warn("there is no valid lease: the node is limited to its fallback rate until a manager grants one", "expires", end, "fallback_rate", rateText(now.Limit))
 	case now.State == licensing.LeaseRestored && !was.Member():
-		l.log.Info("a lease was given again: the node is a full member", "expires", end)
+		l.log.Info("received a new lease; the node is a full member again", "expires", end)
 	case now.State == licensing.LeaseWarning && now.Notice > was.Notice:
-		l.log.Warn("the lease runs out and no manager has renewed it", "left", now.Left.Round(time.Second), "expires", end)
+		l.log.Warn("the lease expires soon and no manager has renewed it", "left", now.Left.Round(time.Second), "expires", end)
 	}
 	l.changed()
 }

@@ -44,7 +44,7 @@ func leftBehind(ctx context.Context, s *stateDir, r *relay.Relay, known []*proce
 		err = c.Call(ctx, control.MethodStatus, nil, &st)
 		cancel()
 		if err != nil {
-			log.Warn("a worker of an earlier agent does not answer; it is left alone", "socket", path, "err", err)
+			log.Warn("a previous agent's worker does not respond; ignoring it", "socket", path, "err", err)
 			c.Close()
 			continue
 		}
@@ -52,7 +52,7 @@ func leftBehind(ctx context.Context, s *stateDir, r *relay.Relay, known []*proce
 		p.Conductor = workerConductor{client: c} // needs no permissions, because it only drains
 		if addr, ok := strings.CutPrefix(st.Relay, "http://"); ok {
 			if p.Relay, err = r.Open(addr, nil); err != nil {
-				log.Warn("the telemetry of a worker of an earlier agent is lost, as another program has its port", "worker_pid", p.PID, "err", err)
+				log.Warn("cannot receive telemetry from a previous agent's worker: another program uses the port", "worker_pid", p.PID, "err", err)
 			}
 		}
 		go func() {

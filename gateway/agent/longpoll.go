@@ -50,7 +50,7 @@ func (l *longPolls) ask(ctx context.Context, c *api.NodeClient, id binnacle.Node
 	longest := cmp.Or(p.Wait, pollWait)
 	p.Wait = l.path.Wait(pollWait, time.Now())
 	if p.Wait < pollWait && (p.Wait-l.logged).Abs() > pollSpacing {
-		l.log.Info("something on the way to the manager closes idle connections; polls are shorter from now on", "manager", c.Addr(), "wait", p.Wait)
+		l.log.Info("a proxy or firewall closes idle connections to the manager; using shorter polls", "manager", c.Addr(), "wait", p.Wait)
 		l.logged = p.Wait
 	}
 	p.Wait = min(p.Wait, longest)

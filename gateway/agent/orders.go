@@ -36,7 +36,7 @@ func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
 	defer cancel()
 	if p.Drain != s.ordered.draining {
 		if err := s.worker.Drain(ctx, p.Drain); err != nil {
-			s.log.Warn("the worker did not take the order to drain or undrain", "err", err)
+			s.log.Warn("could not change the worker's drain state", "err", err)
 		} else {
 			s.ordered.draining = p.Drain
 			s.log.Info("draining changed", "draining", p.Drain)
@@ -44,7 +44,7 @@ func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
 	}
 	if d := s.interval(); d != s.ordered.interval {
 		if err := s.worker.SetInterval(ctx, d); err != nil {
-			s.log.Warn("the worker did not take a new export interval", "err", err)
+			s.log.Warn("could not set the worker's export interval", "err", err)
 		} else {
 			s.ordered.interval = d
 		}
@@ -60,9 +60,9 @@ func (s *supervisor) sendLimit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if err := s.worker.SetLimit(ctx, limit); err != nil {
-		s.log.Warn("the worker did not take the fallback rate", "err", err)
+		s.log.Warn("could not set the worker's fallback rate", "err", err)
 		return
 	}
 	s.ordered.limit = limit
-	s.log.Info("the worker's limit changed", "limit", rateText(limit))
+	s.log.Info("the worker's rate limit changed", "limit", rateText(limit))
 }

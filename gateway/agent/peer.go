@@ -68,7 +68,7 @@ func (p *peer) serve(ctx context.Context) {
 			err = srv.Serve(ctx, ln)
 		}
 		if err != nil && failures == 0 {
-			a.log.Error("new nodes cannot start from this one; check bootstrap.listen", "err", err)
+			a.log.Error("cannot serve bootstrap requests from new nodes; check bootstrap.listen", "err", err)
 		}
 		if sleep(ctx, retryDelay(failures, 0, 0)) != nil {
 			return
@@ -97,7 +97,7 @@ func (p *peer) renew(ctx context.Context) {
 		return // deleted before
 	}
 	// An older bundle must not come back with a restart.
-	p.a.log.Warn("the bootstrap bundle is deleted from the disk", "err", errors.Join(err, p.a.state.remove(fileBundle)))
+	p.a.log.Warn("deleting the stored bootstrap bundle", "err", errors.Join(err, p.a.state.remove(fileBundle)))
 }
 
 // managerAnswers reports whether any manager with quorum answers this node now.

@@ -27,7 +27,7 @@ func (a *Agent) loadExempt() error {
 		return nil
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		a.log.Warn("it is not known which revisions ran before the allow block decided about Lua; all need its leave", "err", err)
+		a.log.Warn("could not load the Lua exemptions of older revisions; the allow block applies to all revisions", "err", err)
 		return nil
 	}
 	a.exempt = []string{}

@@ -196,7 +196,7 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 		return errors.Join(errForgotten, cause)
 	}
 	if p.failures == 0 {
-		a.log.Warn("the manager does not answer polls; going on with the plan held", "manager", l.addr, "err", cause)
+		a.log.Warn("the manager does not answer polls; keeping the current plan", "manager", l.addr, "err", cause)
 	}
 	a.setJoin(joinAway, cause.Error())
 	a.managers.failed(l, cause)
@@ -243,7 +243,7 @@ func (a *Agent) acceptPlan(p api.Plan) planOrder {
 	case planNew:
 		if err := a.state.saveJSON(filePlan, p); err != nil {
 			// Apply it anyway. Only the next start needs the file.
-			a.log.Error("the plan could not be kept on disk; the next start will not know it", "err", err)
+			a.log.Error("could not save the plan; it will be lost on restart", "err", err)
 		}
 		a.setPlan(&p)
 		a.log.Info("new plan", "epoch", p.Epoch, "serial", p.Serial, "revision", planRevision(p), "drain", p.Drain)

@@ -50,7 +50,7 @@ func (s *supervisor) recordProbe(r probeResult) {
 	if s.run.ref.Number != 0 {
 		// Store the bytes before the ledger refers to them.
 		if err := s.a.state.saveConfig(s.run.ref.SHA256, s.run.raw); err != nil {
-			s.log.Error("the last good configuration could not be kept on disk", "err", err)
+			s.log.Error("could not save the last good configuration", "err", err)
 			s.run.streak = probeStreak{} // and try again
 			return
 		}
@@ -58,7 +58,7 @@ func (s *supervisor) recordProbe(r probeResult) {
 	s.ledger.recordGood(s.run.ref, time.Now().UTC())
 	s.saveLedger()
 	s.a.state.pruneConfigs(s.configsInUse())
-	s.log.Info("this configuration has served and is the last good one now", "revision", s.run.ref.Number)
+	s.log.Info("marked this configuration as the last good one", "revision", s.run.ref.Number)
 }
 
 // killIfUnhealthy kills a process that has failed too many health checks in a row. That
@@ -74,7 +74,7 @@ func (s *supervisor) killIfUnhealthy(r probeResult) {
 	case 1:
 		s.log.Warn("the program does not answer at its health address", "revision", s.run.ref.Number, "err", r.err)
 	case failureThreshold:
-		s.log.Error("the program is ended: it does not answer at its health address", "times", s.unhealthy, "revision", s.run.ref.Number, "err", r.err)
+		s.log.Error("stopping the program: it does not answer at its health address", "times", s.unhealthy, "revision", s.run.ref.Number, "err", r.err)
 		r.worker.Kill()
 	}
 }

@@ -52,7 +52,7 @@ func (r *programRunner) launch(_ context.Context, next, current *prepared, old *
 			return
 		}
 		if err := r.program.PutBack(current.effective); err != nil {
-			r.log.Error("the configuration that ran before could not be put back", "err", err)
+			r.log.Error("could not restore the previous configuration", "err", err)
 		}
 	}
 	p, err := r.program.Launch(next.effective, old, r.drainTimeout)
@@ -73,7 +73,7 @@ func (r *programRunner) reread(current *prepared) ([]byte, bool, error) {
 
 func (r *programRunner) saveOwn(own []byte) {
 	if err := r.program.KeepOwn(own); err != nil {
-		r.log.Error("the node's own file could not be kept", "err", err)
+		r.log.Error("could not save a copy of the node's own file", "err", err)
 	}
 }
 

@@ -77,7 +77,7 @@ func (e *stoppedForError) Unwrap() error { return e.error }
 func (s *supervisor) activate(ctx context.Context, p *process.Process, next *prepared, o *orders) error {
 	if o.limit != nil { // before it serves
 		if err := p.SetLimit(ctx, o.limit); err != nil {
-			s.log.Warn("a new worker did not take the fallback rate", "err", err)
+			s.log.Warn("could not set a new worker's fallback rate", "err", err)
 			o.limit = nil // so that sendLimit retries
 		}
 	}
@@ -119,7 +119,7 @@ func (s *supervisor) retire(p *process.Process) {
 	limit := s.drainLimit()
 	s.retiring.Go(func() {
 		if err := p.Stop(limit); err != nil {
-			s.log.Warn("a replaced worker did not end cleanly", "worker_pid", p.PID, "err", err)
+			s.log.Warn("a replaced worker did not exit cleanly", "worker_pid", p.PID, "err", err)
 		}
 		p.Release()
 	})
@@ -142,7 +142,7 @@ func (s *supervisor) restart(ctx context.Context, id string) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.log.Error("the ordered restart failed; the worker that ran runs on", "order", id, "err", err)
+		s.log.Error("the requested restart failed; keeping the old worker", "order", id, "err", err)
 		s.ledger.recordRefusal(s.run.ref, time.Now().UTC(), "restart order "+id+": "+err.Error())
 	}
 	// An order is tried only once, even if it fails. The ledger has the error.

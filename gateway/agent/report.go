@@ -86,7 +86,7 @@ func (r *reporter) run(ctx context.Context) {
 			r.dirty = true
 			r.mu.Unlock()
 			if failures == 0 {
-				r.a.log.Warn("the node's status was not taken; trying again", "err", err)
+				r.a.log.Warn("could not report the node's status; retrying", "err", err)
 			}
 			// The poller wakes us earlier if the manager comes back.
 			t := time.NewTimer(retryDelay(failures, r.a.phase(), rand.Float64()))

@@ -132,7 +132,7 @@ func (s *supervisor) reconcile(ctx context.Context) {
 func (s *supervisor) saveLedger() {
 	s.ledger = redactAll(s.a.redactor, s.ledger) // the next agent may not know the values
 	if err := s.a.state.saveJSON(fileLedger, s.ledger); err != nil {
-		s.log.Error("the ledger could not be kept on disk", "err", err)
+		s.log.Error("could not save the ledger", "err", err)
 	}
 }
 
@@ -168,7 +168,7 @@ func (s *supervisor) drainBeforeStop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.a.opts.DrainDelay)
 	defer cancel()
 	if err := s.worker.Drain(ctx, true); err != nil {
-		s.log.Warn("the worker did not take the order to drain", "err", err)
+		s.log.Warn("could not drain the worker", "err", err)
 	}
 	tick := time.NewTicker(control.QuietEnough / 10)
 	defer tick.Stop()

@@ -65,6 +65,6 @@ func (s *supervisor) upgradeWorker(ctx context.Context) {
 		s.a.metric(`binnacle_agent_worker_upgrades_total{result="ok"}`).Inc()
 	case ctx.Err() == nil:
 		s.a.metric(`binnacle_agent_worker_upgrades_total{result="failed"}`).Inc()
-		s.log.Error("the changed program does not serve; the worker of the one before runs on", "err", err)
+		s.log.Error("could not start a worker from the new binary; the old worker keeps serving", "err", err)
 	}
 }

@@ -161,7 +161,7 @@ func (r *workerRunner) outdated(now time.Time) bool {
 		return false
 	}
 	r.upgrade.runs = file // try each version only once
-	r.log.Info("the program on disk has changed; a worker of the new one takes over", "file", r.launcher.command[0])
+	r.log.Info("the binary on disk has changed; starting a new worker from it", "file", r.launcher.command[0])
 	return true
 }
 

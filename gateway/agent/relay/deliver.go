@@ -136,7 +136,7 @@ func (r *Relay) deliver(ctx context.Context, d *delivery, e export, backlog bool
 	case err == nil:
 		if d.failures > 0 {
 			n, bytes := r.spool.size()
-			r.Log.Info("telemetry goes to the manager again", "failures", d.failures, "backlog", n, "backlog_bytes", bytes)
+			r.Log.Info("resumed sending telemetry to the manager", "failures", d.failures, "backlog", n, "backlog_bytes", bytes)
 		}
 		d.failures, d.retryAt, d.member, d.noDisk = 0, time.Time{}, true, false
 		r.sent.Inc()
@@ -145,7 +145,7 @@ func (r *Relay) deliver(ctx context.Context, d *delivery, e export, backlog bool
 		return false
 	case errors.As(err, &lost):
 		r.refused.Inc()
-		r.Log.Warn("the manager refused an export for good; it is dropped", "backlog", backlog, "received", e.received, "err", err)
+		r.Log.Warn("the manager permanently rejected an export; dropping it", "backlog", backlog, "received", e.received, "err", err)
 		return true
 	case errors.Is(err, errNotMember):
 		d.member, d.retryAt = false, time.Now().Add(notMemberPause)
@@ -153,7 +153,7 @@ func (r *Relay) deliver(ctx context.Context, d *delivery, e export, backlog bool
 	}
 	d.member = true
 	if d.failures == 0 {
-		r.Log.Warn("telemetry waits: the manager does not take it", "err", err)
+		r.Log.Warn("could not send telemetry to the manager; buffering it", "err", err)
 	}
 	d.retryAt = time.Now().Add(max(wait, r.Pause(d.failures)))
 	d.failures++
@@ -167,7 +167,7 @@ func (r *Relay) moveToSpool(e export, d *delivery) bool {
 		return true
 	}
 	if !d.noDisk && !errors.Is(err, errNoSpool) {
-		r.Log.Warn("telemetry cannot be kept on disk; it waits in memory, the oldest goes first", "err", err)
+		r.Log.Warn("could not write to the telemetry spool; buffering in memory and dropping the oldest exports when full", "err", err)
 	}
 	d.noDisk = true
 	return false

@@ -30,11 +30,11 @@ func (b *lazySpool) open(log *slog.Logger) {
 	}
 	s, err := openSpool(b.dir, b.max, log, b.m)
 	if err != nil {
-		log.Error("telemetry will wait in memory only while the manager is away", "err", err)
+		log.Error("could not open the telemetry spool; buffering in memory only", "err", err)
 		return
 	}
 	if n, bytes := s.size(); n > 0 {
-		log.Info("telemetry of an earlier time waits in the spool", "exports", n, "bytes", bytes)
+		log.Info("found unsent telemetry in the spool", "exports", n, "bytes", bytes)
 	}
 	b.mu.Lock()
 	b.s = s
