@@ -34,10 +34,9 @@ func (r *Reader) peakErrors(ctx context.Context, s Cohort, window time.Duration,
 			break
 		}
 		w := gate.Spell{Seconds: length.Seconds(), Endpoints: map[string]float64{}}
-		for _, expr := range []string{
-			peakErrorQuery("", s.longRange(), length, window),
-			peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window),
-		} {
+		total := peakErrorQuery("", s.longRange(), length, window)
+		byEndpoint := peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window)
+		for _, expr := range []string{total, byEndpoint} {
 			v, err := r.t.Query(ctx, expr, at)
 			if err != nil {
 				return nil, err
@@ -48,7 +47,7 @@ func (r *Reader) peakErrors(ctx context.Context, s Cohort, window time.Duration,
 				case math.IsNaN(share) || share <= 0:
 				case name != "":
 					w.Endpoints[name] = share
-				case x.Metric.IsEmpty():
+				case expr == total:
 					w.All = share
 				}
 			}

@@ -41,17 +41,16 @@ func (r *Reader) thresholds(ctx context.Context, s Cohort, window time.Duration,
 func (r *Reader) quantiles(ctx context.Context, s Cohort, window time.Duration, at time.Time) (map[string][2]float64, error) {
 	out := make(map[string][2]float64)
 	for i, quantile := range []float64{0.5, 0.99} {
-		for _, expr := range []string{
-			fmt.Sprintf(`histogram_quantile(%g, sum(increase(%s[%s])))`, quantile, s.all(), promDuration(window)),
-			fmt.Sprintf(`histogram_quantile(%g, sum by (%s, %s) (increase(%s[%s])))`, quantile, labelMethod, labelRoute, s.endpoints(""), promDuration(window)),
-		} {
+		total := fmt.Sprintf(`histogram_quantile(%g, sum(increase(%s[%s])))`, quantile, s.all(), promDuration(window))
+		byEndpoint := fmt.Sprintf(`histogram_quantile(%g, sum by (%s, %s) (increase(%s[%s])))`, quantile, labelMethod, labelRoute, s.endpoints(""), promDuration(window))
+		for _, expr := range []string{total, byEndpoint} {
 			v, err := r.t.Query(ctx, expr, at)
 			if err != nil {
 				return nil, err
 			}
 			for _, x := range v {
 				name := endpointName(x.Metric)
-				if math.IsNaN(x.F) || name == "" && !x.Metric.IsEmpty() {
+				if math.IsNaN(x.F) || name == "" && expr == byEndpoint { // requests without a route
 					continue
 				}
 				q := out[name]
@@ -85,7 +84,7 @@ func (r *Reader) resolution(ctx context.Context, s Cohort, window time.Duration,
 // eight.
 const finest int32 = 3
 
-// roundUpToBucket rounds v up to a bucket bound, with fineness buckets per power of two.
+// roundUpToBucket rounds v up to a bucket bound, with resolution buckets per power of two.
 func roundUpToBucket(v, resolution float64) float64 {
 	return math.Exp2(math.Ceil(resolution*math.Log2(v)-1e-6) / resolution)
 }
