@@ -117,10 +117,19 @@ func (w *writer) linkFamily(res *resource, f *family) {
 // maxFamilies bounds the metrics of one resource that are cached.
 const maxFamilies = 10_000
 
-// point returns the cached point for dp. For a new one it calls resolve to fill in
+// point is findPoint, but refuses a second point for the same series and time.
+func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, resolve func(*point) error) (*point, error) {
+	p, err := w.findPoint(res, fam, dp, shaped, resolve)
+	if err != nil {
+		return nil, err
+	}
+	return p, w.claims.add(fam, p.series, dp)
+}
+
+// findPoint returns the cached point for dp. For a new one it calls resolve to fill in
 // the series, and adds a shape if shaped is true. The result is valid at least until
 // the next call.
-func (w *writer) point(res *resource, fam *family, dp *wire.Point, shaped bool, resolve func(*point) error) (*point, error) {
+func (w *writer) findPoint(res *resource, fam *family, dp *wire.Point, shaped bool, resolve func(*point) error) (*point, error) {
 	p := fam.first
 	if w.prevPoint != nil {
 		p = w.prevPoint.after

@@ -94,6 +94,9 @@ func (r *rejections) message(o Options) string {
 			what = fmt.Sprintf("more than %s ahead of the manager's clock, check the sender's clock", o.MaxAhead.Round(time.Second))
 		case duplicate:
 			what = "another value is stored for the same time, two senders may share one identity"
+			if errors.Is(r.first[why], errCollision) {
+				what = "another point of this request has the same series and time, check for names that differ only in punctuation"
+			}
 		case lateDelta:
 			what = "delta points out of order or sent twice"
 		case seriesLimit:

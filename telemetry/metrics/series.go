@@ -23,6 +23,7 @@ type Series struct {
 	// start is the newest start time (Unix ms) for which a zero sample was
 	// tried, see writer.begin.
 	start atomic.Int64
+	mark  atomic.Uint64 // of the last point written; see claims
 
 	// The rest is for series in the table: those made by senders.
 	owner  *owner

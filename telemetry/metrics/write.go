@@ -66,6 +66,7 @@ type writer struct {
 	now    time.Time
 	limit  int64 // newest allowed time, Unix ms
 
+	claims        claims
 	rejected      rejections
 	points        int
 	hits, misses  int
@@ -90,7 +91,7 @@ var writers = sync.Pool{New: func() any { return &writer{room: new(pointArena)} 
 
 func (w *writer) begin(s *Store, o binnacle.Origin, now time.Time) {
 	w.s, w.origin = s, o
-	w.now = now
+	w.now, w.claims = now, newClaims()
 	w.limit = w.now.Add(s.opts.MaxAhead).UnixMilli()
 }
 
