@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
-	"go.opentelemetry.io/collector/pdata/pmetric"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // An export request is a list of resources and nothing else, so requests are
@@ -65,12 +66,14 @@ func halve(s signal, r record) []record {
 
 // countItems returns the points or spans of a request, 0 if it is malformed.
 func countItems(s signal, body []byte) int {
+	// The receiver has applied its limits already.
+	lim := wire.Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Events: math.MaxInt, Depth: math.MaxInt}
 	if s == metricsSignal {
-		if md, err := new(pmetric.ProtoUnmarshaler).UnmarshalMetrics(body); err == nil {
-			return md.DataPointCount()
+		if m := new(wire.Metrics); m.Read(body, lim) == nil {
+			return m.Points()
 		}
-	} else if td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(body); err == nil {
-		return td.SpanCount()
+	} else if t := new(wire.Traces); t.Read(body, lim) == nil {
+		return t.Spans()
 	}
 	return 0
 }

@@ -1,14 +1,12 @@
 package wire
 
 import (
+	"encoding/base64"
 	"iter"
 	"math"
 	"strconv"
 	"strings"
 	"unsafe"
-
-	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Attr is one attribute. Its strings point into the request.
@@ -64,33 +62,17 @@ func (v Value) View() string {
 		return strconv.FormatInt(int64(v.num), 10)
 	case Empty:
 		return ""
+	case Double:
+		return doubleText(v)
+	case Bytes:
+		return base64.StdEncoding.EncodeToString(v.Raw())
 	}
-	return asPdata(v)
+	return jsonText(v)
 }
 
 // String returns a copy of v as text: numbers, arrays and maps as JSON, and bytes in
 // base64.
 func (v Value) String() string { return strings.Clone(v.View()) }
-
-// asPdata formats a value of a rare type with pdata. It wraps the value in a
-// request, because pdata decodes nothing smaller.
-func asPdata(v Value) string {
-	b := []byte(v.data)
-	if v.Type == Double {
-		b = protowire.AppendFixed64(protowire.AppendTag(nil, 4, protowire.Fixed64Type), v.num)
-	}
-	for _, field := range []protowire.Number{2, 1, 1, 1} { // KeyValue, Resource, ResourceMetrics, request
-		b = protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), b)
-	}
-	req := pmetricotlp.NewExportRequest()
-	if err := req.UnmarshalProto(b); err != nil {
-		return "" // unreachable: Read accepts only what pdata accepts
-	}
-	for _, value := range req.Metrics().ResourceMetrics().At(0).Resource().Attributes().All() {
-		return value.AsString()
-	}
-	return ""
-}
 
 // Raw returns a view of the contents of a Bytes value.
 func (v Value) Raw() []byte {

@@ -3,7 +3,6 @@ package wire
 import (
 	"math"
 
-	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -34,15 +33,10 @@ func (m *Metrics) AppendRequest(b []byte) ([]byte, error) {
 	for i := range m.Resources {
 		res := &m.Resources[i]
 		whole := appendResource(nil, res.Attrs, res.desc, res.raw)
-		if !res.filtered {
-			b = appendMessage(b, 1, whole)
-			continue
+		if res.filtered {
+			whole = withoutReservedPoints(whole)
 		}
-		thin, err := withoutReserved(appendMessage(nil, 1, whole))
-		if err != nil {
-			return nil, err
-		}
-		b = append(b, thin...)
+		b = appendMessage(b, 1, whole)
 	}
 	return b, nil
 }
@@ -86,39 +80,4 @@ func appendFieldsExcept(b, message []byte, but protowire.Number) []byte {
 		message = message[n:]
 	}
 	return b
-}
-
-// withoutReserved takes the points with reserved attributes out of a request.
-func withoutReserved(b []byte) ([]byte, error) {
-	req := pmetricotlp.NewExportRequest()
-	if err := req.UnmarshalProto(b); err != nil {
-		return nil, err
-	}
-	bad := func(attrs pcommon.Map) bool {
-		for k := range attrs.All() {
-			if reserved(k) {
-				return true
-			}
-		}
-		return false
-	}
-	for _, rm := range req.Metrics().ResourceMetrics().All() {
-		for _, sm := range rm.ScopeMetrics().All() {
-			for _, m := range sm.Metrics().All() {
-				switch m.Type() {
-				case pmetric.MetricTypeGauge:
-					m.Gauge().DataPoints().RemoveIf(func(p pmetric.NumberDataPoint) bool { return bad(p.Attributes()) })
-				case pmetric.MetricTypeSum:
-					m.Sum().DataPoints().RemoveIf(func(p pmetric.NumberDataPoint) bool { return bad(p.Attributes()) })
-				case pmetric.MetricTypeHistogram:
-					m.Histogram().DataPoints().RemoveIf(func(p pmetric.HistogramDataPoint) bool { return bad(p.Attributes()) })
-				case pmetric.MetricTypeExponentialHistogram:
-					m.ExponentialHistogram().DataPoints().RemoveIf(func(p pmetric.ExponentialHistogramDataPoint) bool { return bad(p.Attributes()) })
-				case pmetric.MetricTypeSummary:
-					m.Summary().DataPoints().RemoveIf(func(p pmetric.SummaryDataPoint) bool { return bad(p.Attributes()) })
-				}
-			}
-		}
-	}
-	return req.MarshalProto()
 }

@@ -31,36 +31,10 @@ func (t *Traces) AppendRequest(b []byte) ([]byte, error) {
 	for i := range t.Resources {
 		res := &t.Resources[i]
 		whole := appendResource(nil, res.Attrs, res.desc, res.raw)
-		if !res.filtered {
-			b = appendMessage(b, 1, whole)
-			continue
+		if res.filtered {
+			whole = withoutReservedSpans(whole)
 		}
-		thin, err := withoutReservedSpans(appendMessage(nil, 1, whole))
-		if err != nil {
-			return nil, err
-		}
-		b = append(b, thin...)
+		b = appendMessage(b, 1, whole)
 	}
 	return b, nil
-}
-
-// withoutReservedSpans takes the spans with reserved attributes out of a request.
-func withoutReservedSpans(b []byte) ([]byte, error) {
-	req := ptraceotlp.NewExportRequest()
-	if err := req.UnmarshalProto(b); err != nil {
-		return nil, err
-	}
-	for _, rs := range req.Traces().ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
-			ss.Spans().RemoveIf(func(s ptrace.Span) bool {
-				for k := range s.Attributes().All() {
-					if reserved(k) {
-						return true
-					}
-				}
-				return false
-			})
-		}
-	}
-	return req.MarshalProto()
 }

@@ -48,8 +48,8 @@ func (v Varints) Next() (uint64, Varints) {
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // varint reads a varint at b[i:] and returns the offset after it. The offset is
-// negative if the varint is truncated or longer than ten bytes. Bits beyond 64 are
-// dropped, as in pdata.
+// negative if the varint is truncated or has more than 64 bits. pdata drops such bits,
+// but the decoders that get a forwarded request may refuse all of it.
 func varint(b []byte, i int) (n uint64, next int) {
 	for shift := uint(0); shift < 64; shift += 7 {
 		if i >= len(b) {
@@ -58,7 +58,7 @@ func varint(b []byte, i int) (n uint64, next int) {
 		c := b[i]
 		i++
 		n |= uint64(c&0x7f) << shift
-		if c < 0x80 {
+		if c < 0x80 && (shift < 63 || c <= 1) {
 			return n, i
 		}
 	}

@@ -117,7 +117,7 @@ func plainValue(v []byte) bool {
 				return false
 			}
 		}
-		return len(v) <= 11 && v[len(v)-1] < 0x80
+		return len(v) <= 10 && v[len(v)-1] < 0x80 // ten bytes could overflow
 	case tagDouble:
 		return len(v) == 9
 	}
@@ -167,11 +167,20 @@ func (c *checker) anyValue(b []byte, depth int) error {
 	return w.err("value")
 }
 
+// manyValues is the encoded size above which the text of an array or a map counts
+// toward the memory limit.
+const manyValues = 4 << 10
+
 // values checks an ArrayValue or KeyValueList message.
 func (c *checker) values(b []byte, isMap bool, depth int) error {
 	if depth > c.lim.Depth {
 		c.exceed("levels of nested values", c.lim.Depth)
 		return errTooDeep
+	}
+	if depth == 1 && len(b) > manyValues {
+		if err := c.reserve(textCost * int64(len(b))); err != nil {
+			return err
+		}
 	}
 	c.pdataCost += listCost
 	attributes := 0

@@ -81,8 +81,14 @@ func (c *checker) longTag(b []byte, i int) (tag uint64, next int) {
 
 // skip returns the offset after the unknown field at b[i:], or a negative number if
 // the field is malformed.
+//
+// A group counts as malformed. OTLP has none, and pdata skips only a group's first
+// field: it would decode the others, which no limit has seen.
 func (c *checker) skip(b []byte, i int) (next int) {
 	c.unusual = true
+	if protowire.Type(b[i]&7) == protowire.StartGroupType {
+		return -1
+	}
 	_, _, n := protowire.ConsumeField(b[i:])
 	if n < 0 {
 		return -1
