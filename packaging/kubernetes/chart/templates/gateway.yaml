@@ -79,7 +79,7 @@ spec:
           # A new pod gets no traffic until it runs the revision of its group.
           startupProbe:
             exec:
-              command: [binnacle-gateway, health, --state-dir=/data/gateway]
+              command: [binnacle-gateway, health, {{ print "--state-dir=" (dig "extra_config" "@cluster" "state_dir" "" $config) | quote }}]
             periodSeconds: 3
             timeoutSeconds: 5
             failureThreshold: 1200
