@@ -34,22 +34,13 @@ export function draftOf(base: Snapshot, files: Files, message: string): Draft {
 /** The files of a draft, or undefined if it was not made on this base. */
 export function restore(draft: Draft, base: Snapshot): Files | undefined {
   if (draft.checksum !== checksum(base.files)) return undefined;
+  // The checksum does not notice a renamed file.
+  if (Object.keys(draft.changes).some((name) => !Object.hasOwn(base.files, name))) return undefined;
   return Object.fromEntries(Object.entries(base.files).map(([name, text]) => [name, applyChanges(text, draft.changes[name] ?? [])]));
 }
 
 /** What was typed, for a draft whose base is gone. */
 export const typedLines = (draft: Draft): string => Object.values(draft.changes).flat().map((c) => c.lines.join("\n")).join("\n…\n");
-
-/** Stores a draft, or removes it. Reports whether the browser allowed that. */
-export function storeDraft(key: string, draft: Draft | undefined): boolean {
-  try {
-    if (draft) localStorage.setItem(PREFIX + key, JSON.stringify(draft));
-    else localStorage.removeItem(PREFIX + key);
-    return true;
-  } catch {
-    return draft === undefined;
-  }
-}
 
 function read(key: string): Draft | undefined {
   try {
@@ -60,12 +51,47 @@ function read(key: string): Draft | undefined {
   }
 }
 
-/** Returns a stored draft, and removes all that are older than a week. */
-export function storedDraft(key: string): Draft | undefined {
-  try {
-    for (const k of Object.keys(localStorage)) if (k.startsWith(PREFIX) && !read(k)) localStorage.removeItem(k);
-  } catch {
-    // The browser gives this page no storage.
+/**
+ * Where one visit stores its draft. Tabs share the storage, so a visit replaces or
+ * removes only what it has read or written itself. If another tab wrote there since,
+ * it moves to a key of its own, and both drafts are kept.
+ */
+export class DraftSlot {
+  readonly #firstKey: string;
+  #key: string;
+  /** What this visit last read or wrote at its key. */
+  #seen: string | null = null;
+
+  constructor(name: string) {
+    this.#firstKey = this.#key = PREFIX + name;
   }
-  return read(PREFIX + key);
+
+  /** Returns this tab's draft, or else the newest. Removes all that are older than a week. */
+  load(): Draft | undefined {
+    try {
+      for (const k of Object.keys(localStorage)) if (k.startsWith(PREFIX) && !read(k)) localStorage.removeItem(k);
+      const keys = Object.keys(localStorage).filter((k) => k === this.#firstKey || k.startsWith(`${this.#firstKey}\n`));
+      keys.sort((a, b) => (read(b)?.saved ?? 0) - (read(a)?.saved ?? 0));
+      this.#key = keys.find((k) => k === sessionStorage.getItem(this.#firstKey)) ?? keys[0] ?? this.#firstKey;
+      this.#seen = localStorage.getItem(this.#key);
+    } catch {
+      // The browser gives this page no storage.
+    }
+    return read(this.#key);
+  }
+
+  /** Stores a draft, or removes it. Reports whether the browser allowed that. */
+  store(draft: Draft | undefined): boolean {
+    try {
+      if (localStorage.getItem(this.#key) !== this.#seen) this.#key = `${this.#firstKey}\n${Math.random()}`;
+      const text = draft ? JSON.stringify(draft) : null;
+      if (text) localStorage.setItem(this.#key, text);
+      else localStorage.removeItem(this.#key);
+      this.#seen = text;
+      sessionStorage.setItem(this.#firstKey, this.#key);
+      return true;
+    } catch {
+      return draft === undefined;
+    }
+  }
 }

@@ -50,7 +50,7 @@ export function Editor(p: EditorProps) {
     <>
       {base.revision === 0 && <p class="note">The nodes of {name} run their own files, which the manager does not know. Paste one here: the first revision replaces all their endpoints.</p>}
       {source && !p.readOnly && <p class="note">This configuration is made from {source === "template" ? "templates" : source.toUpperCase()}. <a href={editHref(name)}>Change it there</a>, so that nothing of what was written is lost.</p>}
-      {orphan && <div class="note" role="alert"><p>You left a draft whose revision is no longer kept. You had typed these lines. <button type="button" class="linkish" onClick={() => session.discard()}>Discard the draft</button></p><pre class="excerpt">{orphan}</pre></div>}
+      {orphan && <div class="note" role="alert"><p>You left a draft whose revision is no longer kept. You had typed these lines. <button type="button" class="linkish" onClick={() => session.discardOrphan()}>Discard the draft</button></p><pre class="excerpt">{orphan}</pre></div>}
       {newer && <Newer session={session} base={base} newer={newer} />}
       <Workbench {...p} readOnly={p.readOnly || Boolean(source)} session={session} base={base} />
       {review && <Review store={p.store} group={name} session={session} base={base} />}

@@ -3,7 +3,7 @@
 
 import type { Edited, Fault } from "../api";
 import { CallError, send } from "../client";
-import { draftOf, restore, storeDraft, storedDraft, typedLines } from "./drafts";
+import { draftOf, DraftSlot, restore, typedLines } from "./drafts";
 import { type Finding, ownFindings, withFaults } from "./findings";
 import { merge } from "./merge";
 import type { Schema } from "./schema";
@@ -46,7 +46,7 @@ export class Session {
   state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, saving: false, problem: "", unstored: false, orphan: "" };
   readonly #subject: Subject;
   /** Undefined for a visit that only reads. */
-  readonly #draftKey: string | undefined;
+  readonly #slot: DraftSlot | undefined;
   readonly #onChange: () => void;
   readonly #closed = new AbortController();
   #loading = new AbortController();
@@ -58,7 +58,7 @@ export class Session {
   /** author is undefined for a visit that only reads. */
   constructor(subject: Subject, author: string | undefined, onChange: () => void) {
     this.#subject = subject;
-    this.#draftKey = author === undefined ? undefined : `${author} ${subject.key}`;
+    this.#slot = author === undefined ? undefined : new DraftSlot(`${author} ${subject.key}`);
     this.#onChange = onChange;
   }
 
@@ -101,7 +101,7 @@ export class Session {
   }
 
   async #restore(current: Snapshot, signal: AbortSignal): Promise<void> {
-    const draft = this.#draftKey === undefined ? undefined : storedDraft(this.#draftKey);
+    const draft = this.#slot?.load();
     if (!draft) return;
     let [base, files] = [current, restore(draft, current)];
     if (!files) {
@@ -135,6 +135,11 @@ export class Session {
     this.#change({ base, files: base?.files ?? {}, newer: undefined, message: "", orphan: "" });
   }
 
+  /** Discards the draft whose revision is gone, and keeps what was typed since. */
+  discardOrphan(): void {
+    this.#change({ orphan: "" });
+  }
+
   /** Has the manager check the draft and compare it with what the group runs. */
   async review(): Promise<void> {
     this.#stopChecking();
@@ -147,7 +152,7 @@ export class Session {
     this.#store();
     this.#set({ saving: true });
     const made = await this.#send({ message: this.state.message }, new AbortController().signal);
-    if (made && this.#draftKey !== undefined) storeDraft(this.#draftKey, undefined);
+    if (made && this.#slot) this.#slot.store(undefined);
     else this.#set({ saving: false, review: undefined });
     return made;
   }
@@ -176,9 +181,9 @@ export class Session {
 
   #store(): void {
     const { base, files, message } = this.state;
-    if (!this.#toStore || !base || this.#draftKey === undefined) return;
+    if (!this.#toStore || !base || !this.#slot) return;
     this.#toStore = false;
-    this.#set({ unstored: !storeDraft(this.#draftKey, same(base.files, files) ? undefined : draftOf(base, files, message)) });
+    this.#set({ unstored: !this.#slot.store(same(base.files, files) ? undefined : draftOf(base, files, message)) });
   }
 
   /** Stores the draft, and reports whether it is worth sending. */
