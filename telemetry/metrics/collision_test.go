@@ -1,13 +1,10 @@
 package metrics
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pmetric"
-
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 func TestPointsOnOneSeriesAreReported(t *testing.T) {
@@ -27,14 +24,7 @@ func TestPointsOnOneSeriesAreReported(t *testing.T) {
 			dp.SetTimestamp(stamp(at))
 			dp.SetCount(count + 1)
 		}
-		var m wire.Metrics
-		if err := m.Read(encode(md), wire.Limits{Elements: 1000, Attributes: 100, Depth: 10}); err != nil {
-			t.Fatal(err)
-		}
-		rejected, message, err := s.WriteMetrics(t.Context(), stranger, &m)
-		if rejected != 3 || !strings.Contains(message, "by_attribute") || !strings.Contains(message, "this request") || err != nil {
-			t.Errorf("got %d rejected, %q, %v; want 3 and the reason", rejected, message, err)
-		}
+		refused(t, s, stranger, md, 3, "another point of this request")
 	}
 	wantQuery(t, s, `sum(by_attribute) + sum(by_name) + sum(twice_count)`, now, `{} 6`)
 }
