@@ -55,7 +55,7 @@ var errNotUp = errors.New("the gateway did not start")
 func (s *Stage) start(t *testing.T, files []txtar.File) (*Gateway, error) {
 	t.Helper()
 	s.Broker.reset()
-	g := &Gateway{addr: freeAddress(t), extra: freeAddress(t), dir: t.TempDir(), done: make(chan struct{})}
+	g := &Gateway{addr: testkit.FreeAddr(t), extra: testkit.FreeAddr(t), dir: t.TempDir(), done: make(chan struct{})}
 	if err := s.fill(g, files); err != nil {
 		t.Fatal(err)
 	}
@@ -75,12 +75,12 @@ func (s *Stage) start(t *testing.T, files []txtar.File) (*Gateway, error) {
 	}()
 	t.Cleanup(g.stop)
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
+	for end := time.Now().Add(testkit.Timeout); time.Now().Before(end); {
 		select {
 		case <-g.done:
 			text, _ := os.ReadFile(log.Name())
 			return g, fmt.Errorf("%w: %s", errNotUp, strings.ReplaceAll(string(text), g.dir+"/", ""))
-		case <-time.After(10 * time.Millisecond):
+		case <-time.After(40 * time.Millisecond):
 		}
 		if resp, err := client.Get("http://" + g.addr + "/__health"); err == nil { // any answer will do
 			resp.Body.Close()
@@ -139,13 +139,4 @@ func (s *Stage) fill(g *Gateway, files []txtar.File) error {
 		}
 	}
 	return nil
-}
-
-// freeAddress finds a port of five digits, so that lengths do not depend on it.
-func freeAddress(t *testing.T) string {
-	for {
-		if a := testkit.FreeAddr(t); len(a) == len("127.0.0.1:12345") {
-			return a
-		}
-	}
 }

@@ -12,6 +12,7 @@ import (
 // Free ports lie below those that the kernel gives to outgoing connections, so none is
 // taken before its test listens. A process reserves a block of them by listening on the
 // block's first port. No other test process then takes the port of a server that restarts.
+// All have five digits, which the lengths in recorded answers rely on.
 const firstPort, endPort, blockSize = 12000, 25000, 50
 
 var ports struct {
