@@ -37,13 +37,15 @@ func TestConnectionLimit(t *testing.T) {
 				if err := <-done; !errors.Is(err, http.ErrServerClosed) {
 					t.Error(err)
 				}
-				if n := limited.open.Load(); n != 0 || len(limited.peers) != 0 {
-					t.Errorf("after the end: %d open, peers %v", n, limited.peers)
-				}
+				testkit.WaitFor(t, "all connections to be released", func() bool {
+					limited.mu.Lock()
+					defer limited.mu.Unlock()
+					return limited.open.Load() == 0 && len(limited.peers) == 0
+				})
 			})
 			// alive says whether the server answers on a connection.
 			alive := func(c net.Conn) bool {
-				c.SetDeadline(time.Now().Add(5 * time.Second))
+				c.SetDeadline(time.Now().Add(testkit.Timeout))
 				fmt.Fprint(c, "GET /v1/traces HTTP/1.1\r\nHost: x\r\n\r\n")
 				_, err := io.ReadFull(c, make([]byte, 12))
 				return err == nil

@@ -109,8 +109,8 @@ type rig struct {
 	grpc string // host:port
 }
 
-func newRig(t *testing.T, o Options, identify Identify) *rig {
-	t.Helper()
+// newBareRig returns a rig that listens nowhere.
+func newBareRig(t *testing.T, o Options) *rig {
 	sink := &memSink{}
 	if o.Sink == nil {
 		o.Sink = sink
@@ -118,7 +118,12 @@ func newRig(t *testing.T, o Options, identify Identify) *rig {
 	set := metrics.NewSet()
 	o.Metrics = set
 	o.Log = testkit.Log(t)
-	r := New(o)
+	return &rig{Receiver: New(o), sink: sink, set: set}
+}
+
+func newRig(t *testing.T, o Options, identify Identify) *rig {
+	t.Helper()
+	r := newBareRig(t, o)
 	hs := httptest.NewServer(r.HTTPHandler(identify))
 	t.Cleanup(hs.Close)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -129,7 +134,8 @@ func newRig(t *testing.T, o Options, identify Identify) *rig {
 	done := make(chan error, 1)
 	go func() { done <- gs.Serve(ln) }()
 	t.Cleanup(func() { gs.Stop(); <-done })
-	return &rig{Receiver: r, sink: sink, set: set, http: hs.URL, grpc: ln.Addr().String()}
+	r.http, r.grpc = hs.URL, ln.Addr().String()
+	return r
 }
 
 func (r *rig) counter(name string) uint64 { return r.set.GetOrCreateCounter(name).Get() }

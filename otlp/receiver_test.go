@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -313,12 +314,8 @@ func TestHTTPOnly(t *testing.T) {
 			t.Errorf("GET: got %d, Allow %q; want 405, POST", resp.StatusCode, resp.Header.Get("Allow"))
 		}
 	})
-	if got := r.budget.used.Load(); got != 0 {
-		t.Errorf("%d bytes of the decoding budget were not given back", got)
-	}
-	if got := r.admission.inFlight.Load(); got != 0 {
-		t.Errorf("%d requests did not leave", got)
-	}
+	testkit.WaitFor(t, "the decoding budget to be given back", func() bool { return r.budget.used.Load() == 0 })
+	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight.Load() == 0 })
 }
 
 func TestLogsOverGRPC(t *testing.T) {
@@ -395,57 +392,57 @@ func TestEveryRequestIsCounted(t *testing.T) {
 			}
 		}
 	}
-	if got := r.admission.inFlight.Load(); got != 0 {
-		t.Errorf("%d requests did not leave", got)
-	}
+	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight.Load() == 0 })
 }
 
 func TestBudget(t *testing.T) {
-	busy := newBusyMeters(metrics.NewSet())
-	waits := 0
-	b := newBudget(100<<20, 20*time.Millisecond, &busy, func(time.Time) { waits++ })
-	peer := func(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, n}) }
-	one := b.reserve(peer(1))
-	if err := one.grow(t.Context(), 80<<20); err != nil {
-		t.Fatal(err)
-	}
-	two := b.reserve(peer(2))
-	err := two.grow(t.Context(), 30<<20)
-	if ref := classify(err); ref.retry == 0 || busy.decoding.Get() != 1 || waits != 1 {
-		t.Errorf("over the budget: got %v, counted %d, %d waits; want a retryable refusal, counted once", err, busy.decoding.Get(), waits)
-	}
-	one.release()
-	one.release()
-	if err := two.grow(t.Context(), 1000<<20); err != nil || two.held != 100<<20 {
-		t.Errorf("more than the budget: got %v, held %d; want all of it", err, two.held)
-	}
-	two.release()
-	if b.used.Load() != 0 {
-		t.Errorf("used is %d; want 0", b.used.Load())
-	}
-	// One peer gets half, in requests of any number.
-	var shares []*share
-	for err = nil; err == nil && len(shares) < 10; {
-		s := b.reserve(peer(3))
-		shares = append(shares, s)
-		err = s.grow(t.Context(), 20<<20)
-	}
-	if waits != 2 {
-		t.Errorf("%d waits; want the third request to have waited for the first two", waits)
-	}
-	if len(shares) != 3 || classify(err).retry == 0 || busy.peer.Get() != 1 {
-		t.Errorf("request %d of one peer: %v, counted %d; want the third refused, as retryable", len(shares), err, busy.peer.Get())
-	}
-	other := b.reserve(peer(4))
-	if err := other.grow(t.Context(), 20<<20); err != nil {
-		t.Errorf("another peer: %v", err)
-	}
-	for _, s := range append(shares, other) {
-		s.release()
-	}
-	if len(b.peers) != 0 || b.used.Load() != 0 {
-		t.Errorf("after all: peers %v, used %d; want none", b.peers, b.used.Load())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		busy := newBusyMeters(metrics.NewSet())
+		waits := 0
+		b := newBudget(100<<20, 20*time.Millisecond, &busy, func(time.Time) { waits++ })
+		peer := func(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, n}) }
+		one := b.reserve(peer(1))
+		if err := one.grow(t.Context(), 80<<20); err != nil {
+			t.Fatal(err)
+		}
+		two := b.reserve(peer(2))
+		err := two.grow(t.Context(), 30<<20)
+		if ref := classify(err); ref.retry == 0 || busy.decoding.Get() != 1 || waits != 1 {
+			t.Errorf("over the budget: got %v, counted %d, %d waits; want a retryable refusal, counted once", err, busy.decoding.Get(), waits)
+		}
+		one.release()
+		one.release()
+		if err := two.grow(t.Context(), 1000<<20); err != nil || two.held != 100<<20 {
+			t.Errorf("more than the budget: got %v, held %d; want all of it", err, two.held)
+		}
+		two.release()
+		if b.used.Load() != 0 {
+			t.Errorf("used is %d; want 0", b.used.Load())
+		}
+		// One peer gets half, in requests of any number.
+		var shares []*share
+		for err = nil; err == nil && len(shares) < 10; {
+			s := b.reserve(peer(3))
+			shares = append(shares, s)
+			err = s.grow(t.Context(), 20<<20)
+		}
+		if waits != 2 {
+			t.Errorf("%d waits; want the third request to have waited for the first two", waits)
+		}
+		if len(shares) != 3 || classify(err).retry == 0 || busy.peer.Get() != 1 {
+			t.Errorf("request %d of one peer: %v, counted %d; want the third refused, as retryable", len(shares), err, busy.peer.Get())
+		}
+		other := b.reserve(peer(4))
+		if err := other.grow(t.Context(), 20<<20); err != nil {
+			t.Errorf("another peer: %v", err)
+		}
+		for _, s := range append(shares, other) {
+			s.release()
+		}
+		if len(b.peers) != 0 || b.used.Load() != 0 {
+			t.Errorf("after all: peers %v, used %d; want none", b.peers, b.used.Load())
+		}
+	})
 }
 
 func TestTooManyInFlight(t *testing.T) {
