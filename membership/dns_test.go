@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var dnsTestNodes = []api.Node{
@@ -46,7 +46,7 @@ func TestDNS(t *testing.T) {
 		if change != nil {
 			change(q)
 		}
-		a, _, err := (&dns.Client{Net: network, Timeout: 5 * time.Second}).Exchange(q, d.Addr())
+		a, _, err := (&dns.Client{Net: network, Timeout: testkit.Timeout}).Exchange(q, d.Addr())
 		if err != nil {
 			t.Fatalf("%s %s: %v", name, dns.TypeToString[qtype], err)
 		}
@@ -112,7 +112,7 @@ func TestDNSLongAnswers(t *testing.T) {
 		if size > 0 {
 			q.SetEdns0(size, false)
 		}
-		a, _, err := (&dns.Client{Net: network, Timeout: 5 * time.Second}).Exchange(q, d.Addr())
+		a, _, err := (&dns.Client{Net: network, Timeout: testkit.Timeout}).Exchange(q, d.Addr())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -93,7 +93,7 @@ func certOf(r *Registry, rec Record, err error) string {
 
 // call posts v, or gets when v is nil, and decodes a success into out.
 func call(ctx context.Context, conf *tls.Config, url string, v, out any) (int, error) {
-	tr := &http.Transport{TLSClientConfig: conf, DialContext: (&net.Dialer{Timeout: 5 * time.Second}).DialContext}
+	tr := &http.Transport{TLSClientConfig: conf, DialContext: (&net.Dialer{Timeout: testkit.Timeout}).DialContext}
 	defer tr.CloseIdleConnections()
 	method, body := http.MethodGet, io.Reader(nil)
 	if v != nil {

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -51,11 +51,14 @@ func (h *heardEvents) has(id binnacle.NodeID, kind Kind) bool {
 	return slices.ContainsFunc(h.list, func(e Event) bool { return e.Member.ID == id && e.Kind == kind })
 }
 
-// gossipTest starts members of one cluster on loopback.
+// gossipTest starts members of one cluster.
 type gossipTest struct {
 	t    *testing.T
 	a    *pki.Authority
 	keys []api.GossipKey
+
+	net   *simNet // nil means loopback
+	hosts int     // on net so far
 }
 
 func newGossipTest(t *testing.T) *gossipTest {
@@ -65,12 +68,26 @@ func newGossipTest(t *testing.T) *gossipTest {
 	return &gossipTest{t: t, a: newAuthority(t), keys: []api.GossipKey{NewKey()}}
 }
 
+// inBubble runs f in virtual time on a simulated network. On real sockets, the quick
+// profile would take a stall of the machine for a death.
+func inBubble(t *testing.T, f func(*testing.T, *gossipTest)) {
+	a := newAuthority(t)
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // running probes end by themselves
+		f(t, &gossipTest{t: t, a: a, keys: []api.GossipKey{NewKey()}, net: newSimNet(1)})
+	})
+}
+
 func (gt *gossipTest) options(id pki.Identity, change func(*Options)) Options {
 	o := Options{
 		Identity: id, Cluster: gt.a.Cluster(), CAPub: gt.a.PublicKey(),
 		Bind: "127.0.0.1:0", Keys: gt.keys, Meta: Metadata{Address: "127.0.0.1:8080", Serving: true},
 		Log:  testkit.LogAt(gt.t, slog.LevelDebug),
 		tune: quick, rejoin: 500 * time.Millisecond,
+	}
+	if gt.net != nil {
+		gt.hosts++
+		o.network = gt.net.host(simAddr(0, gt.hosts)).network
 	}
 	if change != nil {
 		change(&o)
@@ -156,53 +173,55 @@ func sees(g *Gossip, id binnacle.NodeID, s Kind) bool {
 }
 
 func TestGossipLife(t *testing.T) {
-	gt := newGossipTest(t)
-	m, heard := gt.manager(nil)
-	one, two := identity(t, gt.a, "n-one"), identity(t, gt.a, "n-two")
-	g1, g2 := gt.start(one, seedOf(m)), gt.start(two, seedOf(m))
-	testkit.WaitFor(t, "all three see each other", func() bool {
-		return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive)
+	inBubble(t, func(t *testing.T, gt *gossipTest) {
+		m, heard := gt.manager(nil)
+		one, two := identity(t, gt.a, "n-one"), identity(t, gt.a, "n-two")
+		g1, g2 := gt.start(one, seedOf(m)), gt.start(two, seedOf(m))
+		testkit.WaitFor(t, "all three see each other", func() bool {
+			return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive)
+		})
+		if members := g1.Members(); len(members) != 2 || !members[0].Manager || members[1].Manager || members[1].Meta.Address != "127.0.0.1:8080" {
+			t.Errorf("n-one sees %+v; want the manager and n-two", members)
+		}
+
+		// News spreads.
+		if err := g1.SetMeta(Metadata{Address: "127.0.0.1:8080", Revision: 7, Draining: true}); err != nil {
+			t.Fatal(err)
+		}
+		testkit.WaitFor(t, "n-two knows the new revision of n-one", func() bool {
+			return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.Meta.Revision == 7 && m.Meta.Draining })
+		})
+
+		// A crash is found out.
+		if err := g1.Close(); err != nil {
+			t.Fatal(err)
+		}
+		testkit.WaitFor(t, "n-one is dead to all", func() bool { return sees(m, "n-one", Dead) && sees(g2, "n-one", Dead) })
+		synctest.Wait()
+		if !heard.has("n-one", Dead) || heard.has("n-one", Left) {
+			t.Error("the manager did not hear of a death, or of a good-bye")
+		}
+
+		// It comes back at another address with a new life.
+		g1 = gt.start(one, seedOf(m))
+		testkit.WaitFor(t, "n-one is back at its new address", func() bool {
+			return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.State == Alive && m.Gossip == g1.Addr() })
+		})
+
+		// A good-bye is no death.
+		if err := g1.Leave(5 * time.Second); err != nil {
+			t.Errorf("Leave: %v", err)
+		}
+		testkit.WaitFor(t, "n-one left for all", func() bool { return sees(m, "n-one", Left) && sees(g2, "n-one", Left) })
+		testkit.WaitFor(t, "the manager heard of it", func() bool { return heard.has("n-one", Left) })
+		if err := g1.Close(); err != nil {
+			t.Errorf("Close after Leave: %v", err)
+		}
+
+		// And it can come back from that, too.
+		g1 = gt.start(one, seedOf(m))
+		testkit.WaitFor(t, "n-one is back", func() bool { return sees(m, "n-one", Alive) && sees(g1, "n-two", Alive) })
 	})
-	if members := g1.Members(); len(members) != 2 || !members[0].Manager || members[1].Manager || members[1].Meta.Address != "127.0.0.1:8080" {
-		t.Errorf("n-one sees %+v; want the manager and n-two", members)
-	}
-
-	// News spreads.
-	if err := g1.SetMeta(Metadata{Address: "127.0.0.1:8080", Revision: 7, Draining: true}); err != nil {
-		t.Fatal(err)
-	}
-	testkit.WaitFor(t, "n-two knows the new revision of n-one", func() bool {
-		return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.Meta.Revision == 7 && m.Meta.Draining })
-	})
-
-	// A crash is found out.
-	if err := g1.Close(); err != nil {
-		t.Fatal(err)
-	}
-	testkit.WaitFor(t, "n-one is dead to all", func() bool { return sees(m, "n-one", Dead) && sees(g2, "n-one", Dead) })
-	if !heard.has("n-one", Dead) || heard.has("n-one", Left) {
-		t.Error("the manager did not hear of a death, or of a good-bye")
-	}
-
-	// It comes back at another address with a new life.
-	g1 = gt.start(one, seedOf(m))
-	testkit.WaitFor(t, "n-one is back at its new address", func() bool {
-		return slices.ContainsFunc(g2.Members(), func(m Member) bool { return m.ID == "n-one" && m.State == Alive && m.Gossip == g1.Addr() })
-	})
-
-	// A good-bye is no death.
-	if err := g1.Leave(5 * time.Second); err != nil {
-		t.Errorf("Leave: %v", err)
-	}
-	testkit.WaitFor(t, "n-one left for all", func() bool { return sees(m, "n-one", Left) && sees(g2, "n-one", Left) })
-	testkit.WaitFor(t, "the manager heard of it", func() bool { return heard.has("n-one", Left) })
-	if err := g1.Close(); err != nil {
-		t.Errorf("Close after Leave: %v", err)
-	}
-
-	// And it can come back from that, too.
-	g1 = gt.start(one, seedOf(m))
-	testkit.WaitFor(t, "n-one is back", func() bool { return sees(m, "n-one", Alive) && sees(g1, "n-two", Alive) })
 }
 
 // A gossip key makes no member: strangers, thieves and the forgotten are not
@@ -265,43 +284,44 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 }
 
 func TestGossipKeyRotation(t *testing.T) {
-	gt := newGossipTest(t)
-	old, next := gt.keys[0], NewKey()
-	m, heard := gt.manager(nil)
-	nodes := []*Gossip{m}
-	for _, id := range []binnacle.NodeID{"n-one", "n-two"} {
-		nodes = append(nodes, gt.start(identity(t, gt.a, id), seedOf(m)))
-	}
-	whole := func() bool {
-		return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(nodes[1], "n-two", Alive)
-	}
-	testkit.WaitFor(t, "whole", whole)
-	for _, keys := range [][]api.GossipKey{{old, next}, {next, old}, {next}} {
-		for _, g := range nodes {
-			if err := g.SetKeys(keys); err != nil {
-				t.Fatalf("SetKeys(%s): %v", KeyID(keys), err)
-			}
-			if g.KeyID() != KeyID(keys) {
-				t.Errorf("KeyID is %s; want %s", g.KeyID(), KeyID(keys))
-			}
-			time.Sleep(300 * time.Millisecond) // members hold different rings for a while
+	inBubble(t, func(t *testing.T, gt *gossipTest) {
+		old, next := gt.keys[0], NewKey()
+		m, heard := gt.manager(nil)
+		nodes := []*Gossip{m}
+		for _, id := range []binnacle.NodeID{"n-one", "n-two"} {
+			nodes = append(nodes, gt.start(identity(t, gt.a, id), seedOf(m)))
 		}
-	}
-	if heard.has("n-one", Dead) || heard.has("n-two", Dead) || !whole() {
-		t.Error("a member was lost while the key changed")
-	}
-	// Who has only the old key stays out.
-	late := gt.start(identity(t, gt.a, "n-late"), seedOf(m))
-	testkit.WaitFor(t, "the old key is refused", func() bool { return late.count.joinFailures.Get() > 0 })
-	if sees(m, "n-late", Alive) {
-		t.Error("a member with the removed key joined")
-	}
-	if err := m.SetKeys([]api.GossipKey{old, next, NewKey()}); err == nil {
-		t.Error("three keys were accepted")
-	}
-	if err := m.SetKeys(nil); err == nil {
-		t.Error("no key was accepted")
-	}
+		whole := func() bool {
+			return sees(m, "n-one", Alive) && sees(m, "n-two", Alive) && sees(nodes[1], "n-two", Alive)
+		}
+		testkit.WaitFor(t, "whole", whole)
+		for _, keys := range [][]api.GossipKey{{old, next}, {next, old}, {next}} {
+			for _, g := range nodes {
+				if err := g.SetKeys(keys); err != nil {
+					t.Fatalf("SetKeys(%s): %v", KeyID(keys), err)
+				}
+				if g.KeyID() != KeyID(keys) {
+					t.Errorf("KeyID is %s; want %s", g.KeyID(), KeyID(keys))
+				}
+				time.Sleep(300 * time.Millisecond) // members hold different rings for a while
+			}
+		}
+		if heard.has("n-one", Dead) || heard.has("n-two", Dead) || !whole() {
+			t.Error("a member was lost while the key changed")
+		}
+		// Who has only the old key stays out.
+		late := gt.start(identity(t, gt.a, "n-late"), seedOf(m))
+		testkit.WaitFor(t, "the old key is refused", func() bool { return late.count.joinFailures.Get() > 0 })
+		if sees(m, "n-late", Alive) {
+			t.Error("a member with the removed key joined")
+		}
+		if err := m.SetKeys([]api.GossipKey{old, next, NewKey()}); err == nil {
+			t.Error("three keys were accepted")
+		}
+		if err := m.SetKeys(nil); err == nil {
+			t.Error("no key was accepted")
+		}
+	})
 }
 
 // Every change of a ring ends with the keys asked for, first the one in use.
@@ -325,96 +345,56 @@ func TestSetRing(t *testing.T) {
 	}
 }
 
-// udpSwitch is a transport whose packets can be dropped, both ways.
-type udpSwitch struct {
-	memberlist.NodeAwareTransport
-	off *atomic.Bool
-	in  chan *memberlist.Packet
-}
-
-func newUDPSwitch(t memberlist.Transport, off *atomic.Bool, done <-chan struct{}) *udpSwitch {
-	s := &udpSwitch{NodeAwareTransport: t.(memberlist.NodeAwareTransport), off: off, in: make(chan *memberlist.Packet)}
-	go func() {
-		for {
-			select {
-			case p := <-t.PacketCh():
-				if !off.Load() {
-					select {
-					case s.in <- p:
-					case <-done:
-						return
-					}
-				}
-			case <-done:
-				return
-			}
-		}
-	}()
-	return s
-}
-
-func (s *udpSwitch) PacketCh() <-chan *memberlist.Packet { return s.in }
-
-func (s *udpSwitch) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	if s.off.Load() {
-		return time.Now(), nil
-	}
-	return s.NodeAwareTransport.WriteToAddress(b, a)
-}
-
 // Blocked UDP is reported as such, and its end too. This holds memberlist to
 // the wording of its log, which is the only place where it says so.
 func TestGossipFindsBlockedUDP(t *testing.T) {
-	gt := newGossipTest(t)
-	m, heard := gt.manager(nil)
-	var off atomic.Bool
-	done := make(chan struct{})
-	t.Cleanup(func() { close(done) }) // after the member: its transport waits for a reader
-	gt.start(identity(t, gt.a, "n-one"), func(o *Options) {
-		seedOf(m)(o)
-		o.tune = func(c *memberlist.Config) { quick(c); c.Transport = newUDPSwitch(c.Transport, &off, done) }
+	inBubble(t, func(t *testing.T, gt *gossipTest) {
+		m, heard := gt.manager(nil)
+		gt.start(identity(t, gt.a, "n-one"), seedOf(m))
+		testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
+		gt.net.rule(0, func(_, _ *simHost, udp bool) bool { return !udp })
+		testkit.WaitFor(t, "blocked UDP is heard of", func() bool { return heard.has("n-one", UDPBlocked) })
+		gt.net.rule(0, nil)
+		testkit.WaitFor(t, "its end is heard of", func() bool { return heard.has("n-one", UDPOpen) })
+		if heard.has("n-one", Dead) {
+			t.Error("a member that answers over TCP was called dead")
+		}
 	})
-	testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
-	off.Store(true)
-	testkit.WaitFor(t, "blocked UDP is heard of", func() bool { return heard.has("n-one", UDPBlocked) })
-	off.Store(false)
-	testkit.WaitFor(t, "its end is heard of", func() bool { return heard.has("n-one", UDPOpen) })
-	if heard.has("n-one", Dead) {
-		t.Error("a member that answers over TCP was called dead")
-	}
 }
 
 // The first doubt is heard of before the death. This too holds memberlist to
 // its wording.
 func TestGossipTellsSuspicion(t *testing.T) {
-	gt := newGossipTest(t)
-	m, heard := gt.manager(func(o *Options) {
-		o.tune = func(c *memberlist.Config) { quick(c); c.SuspicionMult = 10 }
+	inBubble(t, func(t *testing.T, gt *gossipTest) {
+		m, heard := gt.manager(func(o *Options) {
+			o.tune = func(c *memberlist.Config) { quick(c); c.SuspicionMult = 10 }
+		})
+		g := gt.start(identity(t, gt.a, "n-one"), seedOf(m))
+		testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
+		if err := g.Close(); err != nil {
+			t.Fatal(err)
+		}
+		testkit.WaitFor(t, "n-one is suspect", func() bool { return heard.has("n-one", Suspect) })
+		testkit.WaitFor(t, "n-one is dead", func() bool { return heard.has("n-one", Dead) })
 	})
-	g := gt.start(identity(t, gt.a, "n-one"), seedOf(m))
-	testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
-	if err := g.Close(); err != nil {
-		t.Fatal(err)
-	}
-	testkit.WaitFor(t, "n-one is suspect", func() bool { return heard.has("n-one", Suspect) })
-	testkit.WaitFor(t, "n-one is dead", func() bool { return heard.has("n-one", Dead) })
 }
 
 // Without the manager, a restarted node finds the others by what it remembers.
 func TestGossipRejoinsByMemory(t *testing.T) {
-	gt := newGossipTest(t)
-	m, _ := gt.manager(nil)
-	file := filepath.Join(t.TempDir(), "peers.json")
-	one := identity(t, gt.a, "n-one")
-	remember := func(o *Options) { seedOf(m)(o); o.PeersFile = file }
-	g1, g2 := gt.start(one, remember), gt.start(identity(t, gt.a, "n-two"), seedOf(m))
-	testkit.WaitFor(t, "they know each other", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
-	if err := errors.Join(g1.Close(), m.Close()); err != nil {
-		t.Fatal(err)
-	}
-	testkit.WaitFor(t, "n-two is alone", func() bool { return sees(g2, "n-one", Dead) })
-	g1 = gt.start(one, remember)
-	testkit.WaitFor(t, "n-one and n-two are together", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
+	inBubble(t, func(t *testing.T, gt *gossipTest) {
+		m, _ := gt.manager(nil)
+		file := filepath.Join(t.TempDir(), "peers.json")
+		one := identity(t, gt.a, "n-one")
+		remember := func(o *Options) { seedOf(m)(o); o.PeersFile = file }
+		g1, g2 := gt.start(one, remember), gt.start(identity(t, gt.a, "n-two"), seedOf(m))
+		testkit.WaitFor(t, "they know each other", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
+		if err := errors.Join(g1.Close(), m.Close()); err != nil {
+			t.Fatal(err)
+		}
+		testkit.WaitFor(t, "n-two is alone", func() bool { return sees(g2, "n-one", Dead) })
+		g1 = gt.start(one, remember)
+		testkit.WaitFor(t, "n-one and n-two are together", func() bool { return sees(g1, "n-two", Alive) && sees(g2, "n-one", Alive) })
+	})
 }
 
 func TestGossipRefusesToStart(t *testing.T) {
@@ -455,9 +435,7 @@ func TestGossipClosesWhileItDials(t *testing.T) {
 	if err := g.Close(); err != nil {
 		t.Error(err)
 	}
-	if d := time.Since(begin); d > 5*time.Second {
-		t.Errorf("Close took %v", d)
-	}
+	testkit.Target(t, "Close", time.Since(begin), 5*time.Second)
 }
 
 func TestJoinTargets(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -68,7 +69,7 @@ func TestScale(t *testing.T) {
 	// All at once; who is not heard says so again, as nodes do.
 	begin := time.Now()
 	missing, rounds := scaleNodes, 0
-	for ; missing > 0 && rounds < 20; rounds++ {
+	for ; missing > 0 && time.Since(begin) < testkit.Timeout; rounds++ {
 		for _, s := range stubs {
 			if !knows(g, binnacle.NodeID(s.name)) {
 				s.sayAlive(managerAddr)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func newAuthority(t testing.TB) *Authority {
@@ -118,17 +119,17 @@ func handshake(t *testing.T, server, client *tls.Config) (seen tls.ConnectionSta
 			return
 		}
 		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(testkit.Timeout))
 		tc := tls.Server(conn, server)
 		if serverErr = tc.Handshake(); serverErr == nil {
 			seen = tc.ConnectionState()
 			_, serverErr = tc.Write([]byte("x"))
 		}
 	}()
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 10 * time.Second}, "tcp", ln.Addr().String(), client)
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: testkit.Timeout}, "tcp", ln.Addr().String(), client)
 	clientErr = err
 	if err == nil {
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(testkit.Timeout))
 		// In TLS 1.3 the client learns of a refusal with its first read, which
 		// also takes in session tickets.
 		_, clientErr = conn.Read(make([]byte, 1))
