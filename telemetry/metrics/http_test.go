@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -147,7 +148,7 @@ func TestAPIBadQuery(t *testing.T) {
 
 func TestAPILimits(t *testing.T) {
 	s := openStore(t, func(o *Options) {
-		o.Query = QueryLimits{MaxSamples: 50, MaxSeries: 3, Concurrency: 1, Timeout: time.Second}
+		o.Query = QueryLimits{MaxSamples: 50, MaxSeries: 3, Concurrency: 1}
 	})
 	for step := range 20 {
 		md, ms := gateway("n-1")
@@ -177,7 +178,9 @@ func TestAPILimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	rec := httptest.NewRecorder()
-	h.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/x/query?query=1", nil))
+	synctest.Test(t, func(*testing.T) { // it waits for the whole query timeout
+		h.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/x/query?query=1", nil))
+	})
 	if rec.Code != http.StatusServiceUnavailable || rec.Header().Get("Retry-After") == "" {
 		t.Errorf("a query while all places are taken: %d; want 503 with Retry-After", rec.Code)
 	}

@@ -8,23 +8,28 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
+// spansPerSecond is the pace of the process that TestKill kills.
+const spansPerSecond = 200
+
 // TestKill kills a process that writes, again and again, and wants each span
-// that was acknowledged more than a second before to be there afterwards.
+// that was acknowledged more than a second before to be there afterwards. The
+// process writes to a real disk in virtual time, so a stall does not use up that second.
 func TestKill(t *testing.T) {
 	if dir := os.Getenv("BINNACLE_TEST_KILL"); dir != "" {
-		writeUntilKilled(t, dir)
+		synctest.Test(t, func(t *testing.T) { writeUntilKilled(t, dir) })
 		return
 	}
 	if testing.Short() {
 		t.Skip("runs other processes for seconds")
 	}
-	dir, now, seen := t.TempDir(), time.Now(), uint64(0)
+	dir, now, seen := t.TempDir(), base, uint64(0)
 	for round := range 3 {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestKill$", "-test.count=1")
 		cmd.Env = append(os.Environ(), "BINNACLE_TEST_KILL="+dir, fmt.Sprint("BINNACLE_TEST_FROM=", seen))
@@ -35,39 +40,24 @@ func TestKill(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		type ack struct {
-			n  uint64
-			at time.Time
-		}
-		var acks []ack
-		end := time.Now().Add(1500*time.Millisecond + rand.N(700*time.Millisecond))
-		for lines := bufio.NewScanner(out); lines.Scan() && time.Now().Before(end); {
-			var n uint64
-			if _, err := fmt.Sscanf(lines.Text(), "acknowledged %d", &n); err == nil {
-				acks = append(acks, ack{n, time.Now()})
+		first, killAt := seen+1, seen+spansPerSecond*3/2+rand.Uint64N(spansPerSecond)
+		for lines := bufio.NewScanner(out); lines.Scan(); {
+			if _, err := fmt.Sscanf(lines.Text(), "acknowledged %d", &seen); err == nil && seen == killAt {
+				_ = cmd.Process.Kill()
 			}
 		}
-		killed := time.Now()
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+		if err := cmd.Wait(); seen < killAt {
+			t.Fatalf("round %d: the process ended by itself after span %d: %v", round, seen, err)
+		}
 		s := openStore(t, vfs.Default, &now, func(o *Options) { o.Dir = dir })
-		durable := 0
-		for _, a := range acks {
-			if killed.Sub(a.at) <= time.Second {
-				continue
+		for n := first; n < seen-spansPerSecond; n++ {
+			if _, err := s.Trace(t.Context(), numbered(n)); err != nil {
+				t.Fatalf("round %d: span %d of %d acknowledged: %v", round, n, seen, err)
 			}
-			durable++
-			if _, err := s.Trace(t.Context(), numbered(a.n)); err != nil {
-				t.Fatalf("round %d: span %d, acknowledged %v before the kill: %v", round, a.n, killed.Sub(a.at), err)
-			}
-		}
-		if durable == 0 {
-			t.Errorf("round %d: no span was acknowledged a second before the kill", round)
 		}
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
-		seen = acks[len(acks)-1].n
 	}
 }
 
@@ -78,7 +68,8 @@ func numbered(n uint64) pcommon.TraceID {
 }
 
 func writeUntilKilled(t *testing.T, dir string) {
-	s, err := Open(Options{Dir: dir})
+	began := time.Now()
+	s, err := Open(Options{Dir: dir, now: func() time.Time { return base.Add(time.Since(began)) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,6 +82,6 @@ func writeUntilKilled(t *testing.T, dir string) {
 		td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).SetTraceID(numbered(n))
 		write(t, s, td)
 		fmt.Printf("acknowledged %d\n", n)
-		time.Sleep(time.Millisecond) // a rate that leaves the parent time to read
+		time.Sleep(time.Second / spansPerSecond)
 	}
 }

@@ -194,18 +194,22 @@ func sampled(rules Rules, set *metrics.Set) func(*Options) {
 
 func counter(set *metrics.Set, name string) uint64 { return set.GetOrCreateCounter(name).Get() }
 
-// TestSampling sends traces in pieces over time: everything is readable until
-// the window is over; afterwards what the rules keep is whole and the rest is
-// gone and counted, late spans included.
-func TestSampling(t *testing.T) {
-	// The channels of the compressor, which all tests share, must not belong to
-	// the bubble.
+// inBubble runs f in virtual time. It uses the compressor first, because all tests
+// share its channels, which therefore must not belong to the bubble.
+func inBubble(t *testing.T, f func(*testing.T)) {
 	b := block.New()
 	add(b, spantest.Gateway(rand.New(rand.NewPCG(1, 2)), 50, base))
 	if _, err := block.Decode(block.Encode(nil, b)); err != nil {
 		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	synctest.Test(t, f)
+}
+
+// TestSampling sends traces in pieces over time: everything is readable until
+// the window is over; afterwards what the rules keep is whole and the rest is
+// gone and counted, late spans included.
+func TestSampling(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		rules, set := mustRules(t, testRules), metrics.NewSet()
 		s := openStore(t, vfs.NewMem(), nil, sampled(rules, set))
 		ctx, cancel := context.WithCancel(t.Context())

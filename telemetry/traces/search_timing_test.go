@@ -3,7 +3,6 @@ package traces
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
@@ -19,7 +19,7 @@ import (
 // else, and reports processor time.
 func BenchmarkSearch(b *testing.B) {
 	requests := 200
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		requests = 10_000_000 / 510
 	}
 	r := rand.New(rand.NewPCG(1, 2))

@@ -268,25 +268,28 @@ func TestSearchAgainstScan(t *testing.T) {
 // power fail at a moment of its own: whatever was acknowledged more than a
 // second before must be there afterwards.
 func TestDurableWithinASecond(t *testing.T) {
-	fs := vfs.NewCrashableMem()
-	now := base
-	s := openStore(t, fs, &now)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- s.Run(ctx) }()
-	acked := map[byte]time.Time{}
-	stop := time.Now().Add(2500 * time.Millisecond)
-	for id := byte(1); time.Now().Before(stop); id++ {
-		write(t, s, makeTraces(spec{service: "a", name: "b", trace: id, id: 1}))
-		acked[id] = time.Now()
-		time.Sleep(20 * time.Millisecond) // a steady sender
-	}
-	crashed := time.Now()
-	after := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rand.New(rand.NewPCG(1, 1))})
-	cancel()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	now, acked := base, map[byte]time.Time{}
+	var crashed time.Time
+	var after vfs.FS
+	inBubble(t, func(t *testing.T) {
+		fs := vfs.NewCrashableMem()
+		s := openStore(t, fs, &now)
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- s.Run(ctx) }()
+		stop := time.Now().Add(2500 * time.Millisecond)
+		for id := byte(1); time.Now().Before(stop); id++ {
+			write(t, s, makeTraces(spec{service: "a", name: "b", trace: id, id: 1}))
+			acked[id] = time.Now()
+			time.Sleep(20 * time.Millisecond) // a steady sender
+		}
+		crashed = time.Now()
+		after = fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rand.New(rand.NewPCG(1, 1))})
+		cancel()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	})
 	s2 := openStore(t, after, &now)
 	kept, lost := 0, 0
 	for id, at := range acked {
