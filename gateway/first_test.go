@@ -36,18 +36,19 @@ func TestProcessOne(t *testing.T) {
 			first := p.cmd.Process.Pid // as it is called out here
 
 			// As a command of the container's health check leaves them.
-			for range 5 {
+			testkit.WaitFor(t, "orphans of process 1", func() bool {
 				out, err := exec.Command(enter, "-t", strconv.Itoa(first), "-p", "-m", "/bin/sh", "-c", "(sleep 0.1 & sleep 0.2 &); echo $$").CombinedOutput()
 				if err != nil {
 					t.Fatalf("%s: %v: %s", enter, err, out)
 				}
-			}
-			testkit.WaitFor(t, "orphans of process 1", func() bool { return len(children(t, first, "Z")) > 0 })
+				return len(children(t, first, "Z")) > 0
+			})
 			if kind == "member" {
-				workers := children(t, first, "S")
-				if len(workers) != 1 {
-					t.Fatalf("process 1 has the live children %v; want the worker", workers)
-				}
+				var workers []int
+				testkit.WaitFor(t, "the worker to be the only live child", func() bool {
+					workers = children(t, first, "S")
+					return len(workers) == 1
+				})
 				syscall.Kill(workers[0], syscall.SIGKILL)
 				testkit.WaitFor(t, "another worker", func() bool {
 					now := children(t, first, "S")

@@ -123,7 +123,7 @@ func (p *gatewayProc) wait() error {
 	select {
 	case <-p.ended:
 		return p.err
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Timeout):
 		p.t.Fatal("the process does not end")
 		return nil
 	}
@@ -164,7 +164,7 @@ func (s *site) lonely() string {
 
 func (s *site) get() (string, error) {
 	// A connection of its own: an idle one that is kept holds a drain up.
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	resp, err := c.Get(fmt.Sprintf("http://127.0.0.1:%d/which", s.port))
 	if err != nil {
 		return "", err

@@ -1,14 +1,16 @@
 package gateway
 
 import (
-	"fmt"
 	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // notifySocket listens as a service manager does.
@@ -23,7 +25,7 @@ func notifySocket(t *testing.T) (path string, next func() string) {
 	return path, func() string {
 		t.Helper()
 		b := make([]byte, 1024)
-		c.SetReadDeadline(time.Now().Add(30 * time.Second))
+		c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		n, err := c.Read(b)
 		for err == nil && strings.HasPrefix(string(b[:n]), "FDSTORE") { // package systemd tests these
 			n, err = c.Read(b)
@@ -82,26 +84,29 @@ func TestReapOrphans(t *testing.T) {
 		t.Skipf("this process cannot be a reaper: %v", errno)
 	}
 	defer syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 0, 0)
-	ctx := t.Context()
-	done := make(chan struct{})
-	go func() { reapOrphans(ctx, 50*time.Millisecond); close(done) }()
 
-	// Children with somebody who waits for them keep their status, orphans go.
-	for i := range 20 {
-		out, err := exec.Command("/bin/sh", "-c", "(exec sleep 0.01) & (exec sleep 0.02) & echo hello; exit 3").Output()
-		var exit *exec.ExitError
-		if e, ok := err.(*exec.ExitError); ok {
-			exit = e
-		}
-		if exit == nil || exit.ExitCode() != 3 || string(out) != "hello\n" {
-			t.Fatalf("child %d: got %q, %v; want exit status 3", i, out, err)
-		}
+	// The child leaves an orphan, which ends when its input does.
+	child := exec.Command("/bin/sh", "-c", "exec 3<&0; cat <&3 & exit 3")
+	input, err := child.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
 	}
-	deadline := time.Now().Add(20 * time.Second)
-	for left := deadChildren(); len(left) > 0; left = deadChildren() {
-		if time.Now().After(deadline) {
-			t.Fatalf("orphans were left: %s", fmt.Sprint(left))
-		}
-		time.Sleep(20 * time.Millisecond)
+	if err := child.Start(); err != nil {
+		t.Fatal(err)
 	}
+	testkit.WaitFor(t, "the child to end", func() bool { return deadChildren()[child.Process.Pid] != "" })
+	input.Close()
+	testkit.WaitFor(t, "the orphan to end", func() bool { return len(deadChildren()) >= 2 })
+
+	synctest.Test(t, func(t *testing.T) {
+		go reapOrphans(t.Context(), reapEvery)
+		time.Sleep(reapEvery * 3 / 2) // the reaper has seen both once
+		if err := child.Wait(); child.ProcessState.ExitCode() != 3 {
+			t.Errorf("the child: got %v; want exit status 3", err)
+		}
+		time.Sleep(reapEvery)
+		if left := deadChildren(); len(left) > 0 {
+			t.Errorf("orphans were left: %v", left)
+		}
+	})
 }

@@ -51,7 +51,7 @@ func (s *site) certificate(serial int64) (cert, key string) {
 // serial asks over TLS and returns the serial number of the certificate, 0 when
 // there is no answer.
 func (s *site) serial() int64 {
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, Timeout: 10 * time.Second}
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}, Timeout: testkit.Timeout}
 	resp, err := c.Get(fmt.Sprintf("https://127.0.0.1:%d/which", s.port))
 	if err != nil {
 		return 0
@@ -137,12 +137,25 @@ func TestSignalToTheGroupWithDelay(t *testing.T) {
 				block = s.lonely()
 			}
 			s.write("one", block)
-			p := startProc(t, s.file, envDelay+"=1s")
-			s.serves("one")
-			began := time.Now()
-			if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM); err != nil {
-				t.Fatal(err)
+			terminate := func(delay time.Duration) (*gatewayProc, time.Time) {
+				p := startProc(t, s.file, envDelay+"="+delay.String())
+				s.serves("one")
+				began := time.Now()
+				if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM); err != nil {
+					t.Fatal(err)
+				}
+				return p, began
 			}
+			p, began := terminate(time.Second)
+			if err := p.wait(); err != nil {
+				t.Errorf("end: got %v; want a clean one", err)
+			}
+			if took := time.Since(began); took < time.Second {
+				t.Errorf("the stop took %v; want at least 1s", took)
+			}
+
+			// This delay outlasts the test, so the requests cannot miss it.
+			terminate(testkit.Timeout)
 			ready := func() int {
 				resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/__health", s.port))
 				if err != nil {
@@ -154,12 +167,6 @@ func TestSignalToTheGroupWithDelay(t *testing.T) {
 			testkit.WaitFor(t, "the health page to say so", func() bool { return ready() == 503 })
 			if got, err := s.get(); err != nil || got != "/one" {
 				t.Errorf("in the delay: got %q, %v", got, err)
-			}
-			if err := p.wait(); err != nil {
-				t.Errorf("end: got %v; want a clean one", err)
-			}
-			if took := time.Since(began); took < time.Second {
-				t.Errorf("the stop took %v; want at least 1s", took)
 			}
 		})
 	}

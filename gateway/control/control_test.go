@@ -194,7 +194,7 @@ func TestListenersTravel(t *testing.T) {
 	ln.Close()
 	select {
 	case <-waiting:
-	case <-time.After(5 * time.Second):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the first owner hangs in accept")
 	}
 	go func() {

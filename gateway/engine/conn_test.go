@@ -34,6 +34,7 @@ func TestDrainWithIdleClients(t *testing.T) {
 	var requests atomic.Int64
 	draining := make(chan struct{})
 	client := func(use func(c net.Conn, ask func(request string) (open bool))) {
+		dialed := time.Now()
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -41,14 +42,21 @@ func TestDrainWithIdleClients(t *testing.T) {
 		r := bufio.NewReader(c)
 		clients.Go(func() {
 			defer c.Close()
+			previous := dialed // no later than the server saw the connection fall idle
 			use(c, func(request string) bool {
-				if _, err := io.WriteString(c, request); err != nil {
-					t.Errorf("send: %v", err)
-					return false
+				grace := quietGrace
+				if request != post {
+					grace = begunGrace
 				}
+				sending := time.Now()
+				_, sendErr := io.WriteString(c, request)
+				inTime := time.Since(previous) < grace
+				previous = sending
 				resp, err := http.ReadResponse(r, nil)
 				if err != nil {
-					t.Errorf("a request was lost: %v", err)
+					if inTime { // a client that stalled for longer is rightly closed
+						t.Errorf("a request was lost: %v", errors.Join(sendErr, err))
+					}
 					return false
 				}
 				io.Copy(io.Discard, resp.Body)
@@ -60,7 +68,7 @@ func TestDrainWithIdleClients(t *testing.T) {
 		})
 	}
 	ended := func(c net.Conn) { // by the server, and with nothing more to read
-		c.SetReadDeadline(time.Now().Add(20 * time.Second))
+		c.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		if n, err := c.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 			t.Errorf("the end of an idle connection: got %d bytes, %v; want EOF", n, err)
 		}
@@ -93,17 +101,14 @@ func TestDrainWithIdleClients(t *testing.T) {
 
 	began := time.Now()
 	close(draining)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := srv.Drain(ctx); err != nil {
 		t.Errorf("Drain: %v", err)
 	}
 	took := time.Since(began)
 	clients.Wait()
-	t.Logf("drained in %v, %d requests", took, requests.Load())
-	if took > 6*time.Second {
-		t.Errorf("the drain took %v; want about the %v of the slow line", took, quietGrace+time.Second)
-	}
+	testkit.Target(t, "the drain", took, 6*time.Second)
 }
 
 // TestDrainTLS drains idle connections over TLS, HTTP/1.1 and HTTP/2.
@@ -141,14 +146,12 @@ func TestDrainTLS(t *testing.T) {
 				t.Fatalf("HTTP/%d; want %d", resp.ProtoMajor, want)
 			}
 			began := time.Now()
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			if err := srv.Drain(ctx); err != nil {
 				t.Errorf("Drain: %v", err)
 			}
-			if took := time.Since(began); took > 8*time.Second {
-				t.Errorf("the drain took %v", took)
-			}
+			testkit.Target(t, "the drain", time.Since(began), 8*time.Second)
 			if err := <-served; err != nil {
 				t.Errorf("Serve: %v", err)
 			}

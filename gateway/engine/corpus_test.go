@@ -240,7 +240,7 @@ func gelfReceiver(t *testing.T) string {
 // revoke calls the RPC as KrakenD's client does.
 func revoke(t *testing.T, port int, elem string) {
 	t.Helper()
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(testkit.Timeout)
 	for {
 		c, err := revokerclient.New(fmt.Sprintf("127.0.0.1:%d", port))
 		if err == nil {
@@ -298,7 +298,7 @@ type corpusBackend struct {
 // calls returns the count of path, which may take a moment to reach n: nobody
 // waits for a shadow.
 func (b *corpusBackend) calls(path string, n int) int {
-	deadline := time.Now().Add(2 * time.Second)
+	deadline := time.Now().Add(testkit.Timeout)
 	for {
 		b.mu.Lock()
 		got := b.counts[path]

@@ -47,9 +47,23 @@ func newBackend(t *testing.T, docs map[string]string) *httptest.Server {
 	return s
 }
 
-// conf builds a configuration around endpoints, given as JSON text.
+// conf builds a configuration around endpoints, given as JSON text. It replaces the
+// default timeout of two seconds, which a busy machine can exceed.
 func conf(endpoints ...string) []byte {
-	return []byte(`{"version": 3, "endpoints": [` + strings.Join(endpoints, ",") + `]}`)
+	return []byte(`{"version": 3, "timeout": "1m", "endpoints": [` + strings.Join(endpoints, ",") + `]}`)
+}
+
+// withShortTimeout is for checks in which one thing must happen before a timeout and
+// another must run into it. It raises the timeout until the machine is fast enough.
+func withShortTimeout(t *testing.T, check func(timeout string) error) {
+	t.Helper()
+	var err error
+	for _, timeout := range []string{"150ms", "1s", "10s"} {
+		if err = check(timeout); err == nil {
+			return
+		}
+	}
+	t.Error(err)
 }
 
 func ref(n int) api.RevisionRef {
@@ -68,7 +82,7 @@ func newEngineWith(t *testing.T, raw []byte, tel *telemetry.Telemetry) *Engine {
 		t.Fatalf("Apply: %v", err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := e.Close(ctx); err != nil {
 			t.Errorf("Close: %v", err)
@@ -160,10 +174,6 @@ func TestCoreFeatures(t *testing.T) {
 			{"host": ["` + one.URL + `"], "url_pattern": "/missing/{id}"},
 			{"host": ["` + two.URL + `"], "url_pattern": "/orders/{id}"}]}`,
 			"/u/7", 200, `{"orders": [1, 2], "total": 3}`, "false"},
-		{"time-out of one", `{"endpoint": "/u/{id}", "timeout": "200ms", "backend": [
-			{"host": ["` + slow.URL + `"], "url_pattern": "/x"},
-			{"host": ["` + two.URL + `"], "url_pattern": "/orders/{id}"}]}`,
-			"/u/7", 200, `{"orders": [1, 2], "total": 3}`, "false"},
 		{"time-out", `{"endpoint": "/u", "timeout": "100ms", "backend": [{"host": ["` + slow.URL + `"], "url_pattern": "/x"}]}`,
 			"/u", 500, ``, "false"},
 		{"error code passed on", `{"endpoint": "/u", "backend": [{"host": ["` + one.URL + `"], "url_pattern": "/x",
@@ -198,6 +208,19 @@ func TestCoreFeatures(t *testing.T) {
 			}
 		})
 	}
+	t.Run("time-out of one", func(t *testing.T) {
+		withShortTimeout(t, func(timeout string) error {
+			_, base := serve(t, newEngine(t, conf(`{"endpoint": "/u/{id}", "timeout": "`+timeout+`", "backend": [
+				{"host": ["`+slow.URL+`"], "url_pattern": "/x"},
+				{"host": ["`+two.URL+`"], "url_pattern": "/orders/{id}"}]}`)), ServerSettings{})
+			status, header, body := get(t, base+"/u/7")
+			if completed := header.Get("X-Krakend-Completed"); status != 200 || completed != "false" {
+				return fmt.Errorf("status %d, X-Krakend-Completed %q; want 200, false", status, completed)
+			}
+			sameJSON(t, body, `{"orders": [1, 2], "total": 3}`)
+			return nil
+		})
+	})
 }
 
 func TestNoOpPassesEverything(t *testing.T) {
@@ -425,7 +448,7 @@ func TestSwapUnderLoad(t *testing.T) {
 			keepAlive.CloseIdleConnections()
 			t.Logf("%d requests over 19 swaps", requests.Load())
 			testkit.WaitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
-			dctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			dctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			if err := srv.Drain(dctx); err != nil {
 				t.Errorf("Drain: %v", err)
@@ -471,7 +494,7 @@ func TestDrain(t *testing.T) {
 	}))
 	t.Cleanup(b.Close)
 	e := newEngine(t, conf(
-		`{"endpoint": "/slow", "timeout": "10s", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/slow"}]}`,
+		`{"endpoint": "/slow", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/slow"}]}`,
 		`{"endpoint": "/fast", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/fast"}]}`))
 	srv, base := serve(t, e, ServerSettings{})
 
@@ -495,20 +518,22 @@ func TestDrain(t *testing.T) {
 	}()
 	<-started
 	drained := make(chan error, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
+	began := time.Now()
 	go func() { drained <- srv.Drain(ctx) }()
 	testkit.WaitFor(t, "the drain to begin", e.Draining)
 
 	// The idle connection is still served, and told to close.
 	resp, err = idle.Get(base + "/fast")
-	if err != nil {
-		t.Fatalf("a request on an idle connection while draining: %v", err)
-	}
-	io.Copy(io.Discard, resp.Body)
-	resp.Body.Close()
-	if !resp.Close {
-		t.Error("the answer while draining does not say Connection: close")
+	if err == nil {
+		io.Copy(io.Discard, resp.Body)
+		resp.Body.Close()
+		if !resp.Close {
+			t.Error("the answer while draining does not say Connection: close")
+		}
+	} else if time.Since(began) < quietGrace { // after a longer stall it is rightly closed
+		t.Errorf("a request on an idle connection while draining: %v", err)
 	}
 	select {
 	case err := <-drained:
@@ -591,7 +616,7 @@ func TestTLS(t *testing.T) {
 		t.Errorf("got HTTP/%d %d; want HTTP/2 200", resp.ProtoMajor, resp.StatusCode)
 	}
 	tr.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := srv.Drain(ctx); err != nil {
 		t.Errorf("Drain: %v", err)

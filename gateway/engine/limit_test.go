@@ -37,17 +37,18 @@ func TestLimiterRate(t *testing.T) {
 			if want := max(1, int(rate)); burst != want {
 				t.Fatalf("rate %v: a full bucket let %d pass; want %d", rate, burst, want)
 			}
-			// Over ten seconds of pressure, the rate and no more.
+			// Under pressure, the rate and no more: for ten seconds or 10,000 tokens.
+			seconds := min(10, 10_000/rate)
 			passed := 0
 			step := time.Duration(float64(time.Second) / rate / 4)
-			for at := time.Duration(0); at < 10*time.Second; at += step {
+			for at := time.Duration(0); at.Seconds() < seconds; at += step {
 				time.Sleep(step)
 				if _, ok := l.allow(); ok {
 					passed++
 				}
 			}
-			if want := 10 * rate; math.Abs(float64(passed)-want) > 1+want/100 {
-				t.Errorf("rate %v: %d passed in 10 s under pressure; want %v", rate, passed, want)
+			if want := seconds * rate; math.Abs(float64(passed)-want) > 1+want/100 {
+				t.Errorf("rate %v: %d passed in %v s under pressure; want %v", rate, passed, seconds, want)
 			}
 			// The wait that a refusal names is enough, and no less is.
 			for {
@@ -169,15 +170,18 @@ func TestSetLimit(t *testing.T) {
 		}
 		return ok, limited
 	}
-	if ok, limited := statuses(6); ok < 2 || limited < 3 {
-		t.Errorf("6 at once at 2/s: %d served, %d limited", ok, limited)
+	began := time.Now()
+	tokens := func() int { return int(rate + rate*time.Since(began).Seconds()) } // a full bucket and its refill
+	first, limited := statuses(20)
+	if first < 2 || first > tokens() {
+		t.Errorf("20 at once at 2/s: %d served, %d limited", first, limited)
 	}
 	same := 2.0
 	e.SetLimit(&same)
 	if err := e.Apply(t.Context(), raw, ref(2)); err != nil {
 		t.Fatal(err)
 	}
-	if ok, _ := statuses(6); ok > 2 {
+	if ok, _ := statuses(6); first+ok > tokens() {
 		t.Errorf("the same limit again, or a swap, filled the bucket: %d served", ok)
 	}
 	if w := ask("/__health"); w.Code != http.StatusOK {

@@ -146,11 +146,11 @@ func TestRevocationsSurviveSwaps(t *testing.T) {
 
 // The port of a revoker may still be another's; it is taken when it is free.
 func TestRevokerWaitsForItsPort(t *testing.T) {
-	ln, err := net.Listen("tcp", ":0")
+	port := testkit.FreePort(t)
+	ln, err := net.Listen("tcp", fmt.Sprint(":", port))
 	if err != nil {
 		t.Fatal(err)
 	}
-	port := ln.Addr().(*net.TCPAddr).Port
 	newEngine(t, withModules(t, newCorpusBackend(t).URL, port))
 	ln.Close()
 	revoke(t, port, "jti-x")
@@ -174,7 +174,7 @@ func TestLogOfTheConfiguration(t *testing.T) {
 	// Reads messages until one has each of the texts.
 	expect := func(texts ...string) {
 		t.Helper()
-		sock.SetReadDeadline(time.Now().Add(5 * time.Second))
+		sock.SetReadDeadline(time.Now().Add(testkit.Timeout))
 		buf := make([]byte, 64<<10)
 		for len(texts) > 0 {
 			n, _, err := sock.ReadFrom(buf)

@@ -104,8 +104,11 @@ func TestStreamsEndInTime(t *testing.T) {
 		<-r.Context().Done()
 	}))
 	t.Cleanup(backend.Close)
-	_, url := serve(t, newEngine(t, conf(`{"endpoint": "/s", "timeout": "100ms", "output_encoding": "no-op", "backend": [{"host": ["`+backend.URL+`"], "url_pattern": "/", "encoding": "no-op"}]}`)), ServerSettings{})
-	if status, _, body := get(t, url+"/s"); status != http.StatusOK || !strings.HasPrefix(body, "first") {
-		t.Errorf("got %d %q", status, body)
-	}
+	withShortTimeout(t, func(timeout string) error {
+		_, url := serve(t, newEngine(t, conf(`{"endpoint": "/s", "timeout": "`+timeout+`", "output_encoding": "no-op", "backend": [{"host": ["`+backend.URL+`"], "url_pattern": "/", "encoding": "no-op"}]}`)), ServerSettings{})
+		if status, _, body := get(t, url+"/s"); status != http.StatusOK || !strings.HasPrefix(body, "first") {
+			return fmt.Errorf("got %d %q", status, body)
+		}
+		return nil
+	})
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // telemetryConf is a configuration with a telemetry block.
@@ -155,12 +157,11 @@ func TestDetail(t *testing.T) {
 
 // TestDetailOfFailures: what a call that fails was waiting for says so.
 func TestDetailOfFailures(t *testing.T) {
-	gone := httptest.NewServer(http.NotFoundHandler())
-	gone.Close()
+	gone := "http://" + testkit.FreeAddr(t)
 	s := newSink(t)
 	tel := newTelemetry(t, s, 1)
 	e := newEngineWith(t, telemetryConf(`{"layers": {"backend": {"traces": {"detailed_connection": true, "read_payload": true, "disable_stage": false}}}}`,
-		`{"endpoint": "/gone", "backend": [{"host": ["`+gone.URL+`"], "url_pattern": "/"}]}`), tel)
+		`{"endpoint": "/gone", "backend": [{"host": ["`+gone+`"], "url_pattern": "/"}]}`), tel)
 	_, base := serve(t, e, ServerSettings{})
 	get(t, base+"/gone")
 	flush(t, tel)

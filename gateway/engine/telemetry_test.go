@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -77,7 +78,7 @@ func newTelemetry(t *testing.T, s *sink, ratio float64) *telemetry.Telemetry {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := tel.Shutdown(ctx); err != nil {
 			t.Errorf("telemetry: %v", err)
@@ -360,38 +361,40 @@ func TestFailuresAreClassed(t *testing.T) {
 		panic(http.ErrAbortHandler)
 	}))
 	t.Cleanup(cut.Close)
-	gone := httptest.NewServer(nil)
-	gone.Close()
+	gone := "http://" + testkit.FreeAddr(t)
 
-	s := newSink(t)
-	tel := newTelemetry(t, s, 0)
-	endpoint := func(path, url string) string {
-		return `{"endpoint": "` + path + `", "timeout": "150ms", "backend": [{"host": ["` + url + `"], "url_pattern": "/x"}]}`
-	}
-	e := newEngineWith(t, conf(endpoint("/slow", slow.URL), endpoint("/trickle", trickle.URL), endpoint("/cut", cut.URL),
-		endpoint("/gone", gone.URL), endpoint("/dns", "http://no-such-host.invalid")), tel)
-	_, base := serve(t, e, ServerSettings{})
-	for _, p := range []string{"/slow", "/trickle", "/cut", "/gone", "/dns"} {
-		if code, _, _ := get(t, base+p); code != 500 {
-			t.Errorf("GET %s: %d; want 500", p, code)
+	withShortTimeout(t, func(timeout string) error {
+		s := newSink(t)
+		tel := newTelemetry(t, s, 0)
+		endpoint := func(path, url string) string {
+			return `{"endpoint": "` + path + `", "timeout": "` + timeout + `", "backend": [{"host": ["` + url + `"], "url_pattern": "/x"}]}`
 		}
-	}
-	flush(t, tel)
-	got := map[string]string{}
-	for _, p := range s.points(t, "http.client.request.duration") {
-		a := attrs(p.Attributes())
-		got[a["http.route"]] = a["http.response.status_code"] + " " + a["error.type"]
-	}
-	for path, want := range map[string]string{
-		"/slow": " timeout", "/trickle": "200 timeout", "/cut": "200 connection_error", "/gone": " connection_error",
-	} {
-		if got[path] != want {
-			t.Errorf("%s: status and error.type %q; want %q", path, got[path], want)
+		e := newEngineWith(t, conf(endpoint("/slow", slow.URL), endpoint("/trickle", trickle.URL), endpoint("/cut", cut.URL),
+			endpoint("/gone", gone), endpoint("/dns", "http://empty..label.invalid")), tel) // fails without a name server
+		_, base := serve(t, e, ServerSettings{})
+		for _, p := range []string{"/slow", "/trickle", "/cut", "/gone", "/dns"} {
+			if code, _, _ := get(t, base+p); code != 500 {
+				t.Errorf("GET %s: %d; want 500", p, code)
+			}
 		}
-	}
-	if got["/dns"] != " name_resolution_error" && got["/dns"] != " timeout" {
-		t.Errorf("/dns: %q; want name_resolution_error or timeout", got["/dns"])
-	}
+		flush(t, tel)
+		got := map[string]string{}
+		for _, p := range s.points(t, "http.client.request.duration") {
+			a := attrs(p.Attributes())
+			got[a["http.route"]] = a["http.response.status_code"] + " " + a["error.type"]
+		}
+		for path, want := range map[string]string{
+			"/slow": " timeout", "/trickle": "200 timeout", "/cut": "200 connection_error", "/gone": " connection_error",
+		} {
+			if got[path] != want {
+				return fmt.Errorf("%s: status and error.type %q; want %q", path, got[path], want)
+			}
+		}
+		if got["/dns"] != " name_resolution_error" && got["/dns"] != " timeout" {
+			t.Errorf("/dns: %q; want name_resolution_error or timeout", got["/dns"])
+		}
+		return nil
+	})
 }
 
 // TestGivenUpCallsAreNoErrors: of concurrent calls the slower is canceled, and

@@ -28,6 +28,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // envRole makes the test binary one of the processes that TestNodeCPU measures
@@ -196,13 +197,13 @@ func (r role) cpu(t *testing.T) time.Duration {
 func ask(t *testing.T, url string, conns int, d time.Duration) int {
 	tr := &http.Transport{MaxIdleConnsPerHost: conns}
 	defer tr.CloseIdleConnections()
-	c := &http.Client{Transport: tr, Timeout: 30 * time.Second}
+	c := &http.Client{Transport: tr, Timeout: testkit.Timeout}
 	var sent atomic.Int64
 	var wg sync.WaitGroup
 	end := time.Now().Add(d)
 	for i := range conns {
 		wg.Go(func() {
-			for time.Now().Before(end) {
+			for sent.Load() == 0 || time.Now().Before(end) {
 				resp, err := c.Get(url + "/doc/" + strconv.Itoa(i))
 				if err != nil {
 					t.Errorf("GET: %v", err)
@@ -259,9 +260,6 @@ func TestNodeGC(t *testing.T) {
 	compareCPU(t, "GOGC=100", cs)
 }
 
-// fullLoad makes the comparisons as long as figures need.
-var fullLoad = os.Getenv("BINNACLE_LOAD") == "full"
-
 // contender is one of the processes compared.
 type contender struct {
 	name string
@@ -272,7 +270,7 @@ type contender struct {
 // by round.
 func compareCPU(t *testing.T, base string, cs []contender) {
 	rounds, window, warm := 1, 200*time.Millisecond, 50*time.Millisecond
-	if fullLoad {
+	if testkit.FullLoad() {
 		// Each window has one export of metrics in it, which in production is
 		// one in two.
 		rounds, window, warm = 12, 2*time.Second, time.Second

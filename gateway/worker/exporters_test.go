@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // receiver collects what an exporter sends, over HTTP or gRPC: for each metric
@@ -125,11 +126,11 @@ func TestExportersOfAConfiguration(t *testing.T) {
       { "name": "h", "host": "127.0.0.1", "port": %s, "use_http": true, "custom_metric_reporting_period": 3600 },
       { "name": "t", "host": "http://127.0.0.1", "port": %s, "use_http": true, "disable_metrics": true },
       { "name": "g", "host": "127.0.0.1", "port": %s },
-      { "name": "absent", "host": "127.0.0.1", "port": 1 } ] },
+      { "name": "absent", "host": "127.0.0.1", "port": %d } ] },
     "layers": {
       "global": { "metrics_static_attributes": [ {"key": "zone", "value": "a"}, {"key": "http.route", "value": "/mine"} ], "traces_static_attributes": [ {"key": "zone", "value": "b"} ] },
       "backend": { "metrics": { "static_attributes": [ {"key": "tier", "value": "c"} ] }, "traces": { "static_attributes": [ {"key": "tier", "value": "d"} ] } } } } },
-  "endpoints": [ { "endpoint": "/u", "backend": [ { "host": [%q], "url_pattern": "/x" } ] } ] }`, port(hs.URL), port(ts.URL), port(gl.Addr().String()), backend.URL)
+  "endpoints": [ { "endpoint": "/u", "backend": [ { "host": [%q], "url_pattern": "/x" } ] } ] }`, port(hs.URL), port(ts.URL), port(gl.Addr().String()), testkit.FreePort(t), backend.URL)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -152,9 +153,7 @@ func TestExportersOfAConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("three swaps took %v", took)
-	}
+	testkit.Target(t, "three swaps", time.Since(began), 3*time.Second)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	tr.Stop(ctx) //nolint:errcheck // one receiver is absent

@@ -45,7 +45,7 @@ func config(backend, path, more string) []byte {
 
 func get(t *testing.T, url string) string {
 	t.Helper()
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testkit.Timeout}
 	resp, err := c.Get(url)
 	if err != nil {
 		t.Fatal(err)

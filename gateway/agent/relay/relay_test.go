@@ -125,7 +125,7 @@ func TestRelayKeepsOrderOverAnOutage(t *testing.T) {
 	for len(s.all()) < len(want) {
 		select {
 		case <-s.came:
-		case <-time.After(20 * time.Second):
+		case <-time.After(testkit.Timeout):
 			t.Fatalf("got %q; want %q", s.all(), want)
 		}
 	}

@@ -309,7 +309,7 @@ func (f *fakeReceiver) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestAnHourAway(t *testing.T) {
 	dir := t.TempDir()
 	size := 1
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		size = 10
 	}
 	synctest.Test(t, func(t *testing.T) {

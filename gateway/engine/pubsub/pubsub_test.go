@@ -12,6 +12,8 @@ import (
 	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/proxy"
 	_ "gocloud.dev/pubsub/mempubsub"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func request(body string) *proxy.Request {
@@ -30,7 +32,7 @@ func TestMessages(t *testing.T) {
 	if _, err := s.Next(soon, nil); err == nil { // makes the subscription
 		t.Error("an answer without a message")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	for _, body := range []string{`{"n": 1, "m": 2}`, `no JSON`} {
 		if _, err := p.Publish(t.Context(), request(body)); err != nil {

@@ -28,8 +28,9 @@ func TestFinestIndex(t *testing.T) {
 	f(math.Nextafter(bounds[7], 2), 7)
 	f(math.SmallestNonzeroFloat64, -1074<<maxScale-1)
 	f(math.MaxFloat64, 1024<<maxScale-1)
+	random := rand.New(rand.NewPCG(1, 2))
 	for range 100_000 {
-		v := math.Exp((rand.Float64() - 0.5) * 40)
+		v := math.Exp((random.Float64() - 0.5) * 40)
 		i := float64(finestIndex(v))
 		// The bounds of math.Exp2 are good to one unit in the last place.
 		if lo, hi := math.Exp2(i/256), math.Exp2((i+1)/256); v < lo*(1-1e-15) || v > hi*(1+1e-15) {
@@ -41,12 +42,13 @@ func TestFinestIndex(t *testing.T) {
 // TestSeriesKeepsAll records what spreads further and further: counts and sum
 // stay exact, and each value is in the bucket of its scale.
 func TestSeriesKeepsAll(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
 	for _, spread := range []float64{0, 0.1, 1, 10, 100, 1000} {
 		s := newSeries(attribute.Set{})
 		var values []float64
 		sum := 0.0
 		for i := range 2000 {
-			v := math.Exp2((rand.Float64() - 0.5) * spread * float64(i) / 2000)
+			v := math.Exp2((random.Float64() - 0.5) * spread * float64(i) / 2000)
 			if i%100 == 0 {
 				v = 0
 			}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // newTest returns a Telemetry that exports to a server which counts exports of
@@ -39,7 +41,7 @@ func newTest(t testing.TB, o Options) (*Telemetry, *atomic.Int64) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if err := tel.Shutdown(ctx); err != nil {
 			t.Errorf("Shutdown: %v", err)
@@ -69,19 +71,12 @@ func TestTheIntervalChangesAtOnce(t *testing.T) {
 	tel.SetInterval(0) // ignored
 	tel.SetInterval(time.Hour)
 	tel.SetInterval(10 * time.Millisecond)
-	deadline := time.Now().Add(10 * time.Second)
-	for exports.Load() < 3 {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d exports in ten seconds; want one each 10 ms", exports.Load())
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	testkit.WaitFor(t, "three exports", func() bool { return exports.Load() >= 3 })
 }
 
 func TestAnAbsentReceiverCostsNothing(t *testing.T) {
-	gone := httptest.NewServer(nil)
-	gone.Close()
-	tel, err := New(Options{Endpoint: gone.URL, SampleRatio: 1})
+	gone := "http://" + testkit.FreeAddr(t)
+	tel, err := New(Options{Endpoint: gone, SampleRatio: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
