@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -34,7 +34,7 @@ func TestListUnderLoad(t *testing.T) {
 		t.Skip("not short")
 	}
 	size, during := 1000, 3*time.Second
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		size, during = 5000, 20*time.Second
 	}
 	m := startTest(t, nil)
@@ -76,7 +76,7 @@ func TestListUnderLoad(t *testing.T) {
 
 	var walls []time.Duration
 	bytes := int64(0)
-	for begin := time.Now(); time.Since(begin) < during; {
+	for begin := time.Now(); len(walls) == 0 || time.Since(begin) < during; {
 		one := time.Now()
 		resp, err := http.Get("http://" + m.HTTPAddr() + "/v1/nodes")
 		if err != nil {
@@ -99,9 +99,9 @@ func TestListUnderLoad(t *testing.T) {
 	cpu := cpuOf(func() { h.ServeHTTP(discard{}, list) })
 	t.Logf("GET /v1/nodes of %d nodes under load, %d bytes, %d times: fastest %v, median %v, 95 %% within %v, slowest %v; %v of CPU each; promised %v at 5000",
 		size, bytes, len(walls), round(walls[0]), round(median), round(walls[len(walls)*95/100]), round(walls[len(walls)-1]), round(cpu), listLimit)
-	// The slowest are other work of the machine as often as not.
-	if cpu > listLimit || median > listLimit {
-		t.Errorf("it takes %v of CPU, %v in the median; want under %v", cpu, median, listLimit)
+	testkit.Target(t, "the median list", median, listLimit)
+	if cpu > listLimit {
+		t.Errorf("it takes %v of CPU; want under %v", cpu, listLimit)
 	}
 	var cluster api.Cluster
 	getJSON(t, m, "/v1/cluster", &cluster)

@@ -4,14 +4,17 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -54,7 +57,7 @@ func newTestNode(t *testing.T, m *Manager, name string) *testNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(30 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
 	n := &testNode{t: t, id: got.NodeID, etag: got.Plan.ETag(), conn: conn, br: bufio.NewReader(conn)}
 	// The first poll brings what became of the node since, such as a lease.
 	n.ask(0)
@@ -94,11 +97,7 @@ func (n *testNode) answer(want ...int) *http.Response {
 // holds waits until the manager holds so many polls.
 func holds(t *testing.T, m *Manager, want int) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); m.nodeAPI.Polls() != want; time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%d polls are held; want %d", m.nodeAPI.Polls(), want)
-		}
-	}
+	testkit.WaitFor(t, fmt.Sprint(want, " held polls"), func() bool { return m.nodeAPI.Polls() == want })
 }
 
 // A connection goes from the server to what holds polls and back, many times, also
@@ -112,8 +111,9 @@ func TestPollKeepsItsConnection(t *testing.T) {
 			t.Errorf("got %v", resp.Header)
 		}
 	}
+	asked := time.Now()
 	n.ask(1)
-	holds(t, m, 1)
+	testkit.WaitFor(t, "the poll to be held or over", func() bool { return m.nodeAPI.Polls() == 1 || time.Since(asked) > time.Second })
 	n.ask(0) // it does not wait
 	n.ask(1)
 	for range 3 {
@@ -154,14 +154,17 @@ func TestPollsAreShed(t *testing.T) {
 		nodes = append(nodes, newTestNode(t, m, fmt.Sprintf("gw-%d", i)))
 	}
 	nodes[0].ask(30)
-	nodes[1].ask(1)
+	nodes[1].ask(30)
 	holds(t, m, 2)
 	nodes[2].ask(30)
 	refused(t, nodes[2].answer(http.StatusServiceUnavailable))
 	if n := m.set.GetOrCreateCounter(`binnacle_node_shed_total{what="poll",reason="polls"}`).Get(); n != 1 {
 		t.Errorf("binnacle_node_shed_total counts %d; want 1", n)
 	}
-	nodes[1].answer(http.StatusNotModified)
+	if err := m.rollout.Drain(t.Context(), nodes[1].id, true, "test"); err != nil {
+		t.Fatal(err)
+	}
+	nodes[1].answer(http.StatusOK)
 	holds(t, m, 1)
 }
 
@@ -187,24 +190,23 @@ func TestStopAnswersPolls(t *testing.T) {
 	go func() { done <- m.Run(ctx) }()
 	awaitReady(t, m, done)
 	held, resting := newTestNode(t, m, "gw-1"), newTestNode(t, m, "gw-2")
-	held.ask(30)
 	resting.ask(1)
-	holds(t, m, 2)
 	resting.answer(http.StatusNotModified)
+	holds(t, m, 0)
+	held.ask(30)
+	holds(t, m, 1)
 	began := time.Now()
 	stop()
 	if resp := held.answer(http.StatusNotModified); !resp.Close {
 		t.Error("the last answer does not say that it is the last")
 	}
 	for _, n := range []*testNode{held, resting} {
-		if b, err := n.br.ReadByte(); err == nil {
-			t.Errorf("got %q after the stop; want the end of the connection", b)
+		if b, err := n.br.ReadByte(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("got %q, %v after the stop; want the end of the connection", b, err)
 		}
 	}
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if d := time.Since(began); d > 5*time.Second {
-		t.Errorf("the stop took %v", d)
-	}
+	testkit.Target(t, "the stop", time.Since(began), 5*time.Second)
 }

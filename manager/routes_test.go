@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership"
 )
 
@@ -38,8 +39,8 @@ func startTest(t *testing.T, change func(*Options)) *Manager {
 			if err != nil {
 				t.Errorf("stop the manager: %v", err)
 			}
-		case <-time.After(30 * time.Second):
-			t.Error("the manager did not stop within 30 s")
+		case <-time.After(testkit.Timeout):
+			t.Error("the manager did not stop")
 		}
 	})
 	awaitReady(t, m, done)

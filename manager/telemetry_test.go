@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	_ "google.golang.org/grpc/encoding/gzip"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // way is how a request is sent: "grpc", "protobuf" or "json", and compressed.
@@ -422,7 +424,7 @@ func TestActivityAtTheBorder(t *testing.T) {
 	} {
 		sendMetrics(t, m, way{"protobuf", "gzip"}, export(step.start, step.at, step.count))
 		var total, within int64
-		for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		for deadline := time.Now().Add(testkit.Timeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 			var list struct {
 				Items []struct {
 					ID       string
@@ -443,7 +445,7 @@ func TestActivityAtTheBorder(t *testing.T) {
 			}
 		}
 		if total != step.total || within != step.within {
-			t.Errorf("%s: %d requests in all, %d in five minutes; want %d, %d", step.what, total, within, step.total, step.within)
+			t.Fatalf("%s: %d requests in all, %d in five minutes; want %d, %d", step.what, total, within, step.total, step.within)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -611,7 +611,7 @@ func TestHistories(t *testing.T) { checkHistories(t, 1) }
 
 func checkHistories(t *testing.T, managers int) {
 	n, seed := 40, uint64(1)
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		n, seed = 1000, uint64(time.Now().UnixNano())
 	}
 	ops, kills, polls, unknown := 0, 0, 0, 0
@@ -649,7 +649,7 @@ func checkHistories(t *testing.T, managers int) {
 // may complete, so that no rollback leads to it.
 func TestHistoriesOfAKiller(t *testing.T) {
 	n, seed := 40, uint64(1)
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		n, seed = 1000, uint64(time.Now().UnixNano())
 	}
 	sum := sha256.Sum256(config(modelConfigs - 1))

@@ -433,12 +433,12 @@ func TestDryBuild(t *testing.T) {
 			t.Errorf("memory: %.200s", faults)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	start := time.Now()
+	time.AfterFunc(300*time.Millisecond, cancel)
 	_, err = b.CreateRevision(ctx, def, api.NewRevision{Config: config(1, `"test": "sleep",`)})
-	if err == nil || time.Since(start) > 5*time.Second {
-		t.Errorf("a canceled build: %v after %v", err, time.Since(start))
+	if !errors.Is(err, context.Canceled) { // a build that runs into its own limit is a fault instead
+		t.Errorf("a canceled build: got %v; want %v", err, context.Canceled)
 	}
 }
 

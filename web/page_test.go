@@ -20,6 +20,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // The built page in a real browser, under the manager's content security
@@ -236,7 +237,7 @@ func openBrowser(t *testing.T) context.Context {
 }
 
 // tabLife bounds what a test does in one tab.
-const tabLife = 90 * time.Second
+const tabLife = 3 * testkit.Timeout
 
 func open(t *testing.T, browser context.Context, url string, width, height int64) *tab {
 	t.Helper()
@@ -272,7 +273,7 @@ func open(t *testing.T, browser context.Context, url string, width, height int64
 // wait waits until a JavaScript expression is true, over navigations too.
 func (p *tab) wait(what, expression string) {
 	p.t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(testkit.Timeout)
 	for {
 		ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](expression))
 		if err == nil && ok {
@@ -437,19 +438,11 @@ func TestLeavingLetsGo(t *testing.T) {
 	if err := chromedp.Do(p.ctx, chromedp.Navigate(f.URL+"/login")); err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(10 * time.Second)
-	for {
+	testkit.WaitFor(t, "the page to close its stream", func() bool {
 		f.mu.Lock()
-		n := f.streams
-		f.mu.Unlock()
-		if n == 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d streams are open 10 s after the page was left; want none", n)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		defer f.mu.Unlock()
+		return f.streams == 0
+	})
 	eval[chromedp.Void](p, `history.back()`) // may bring the kept page back, which loads nothing
 	p.wait("the page is live again on the way back", live)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // wicked is what a stranger may have written into any text that the manager
@@ -172,7 +173,7 @@ func TestTextStaysText(t *testing.T) {
 					args = append(args, firstOf(arguments[word], wicked))
 				}
 				var stdout, stderr bytes.Buffer
-				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 				code := run(ctx, args, &stdout, &stderr)
 				if ctx.Err() != nil {
 					t.Errorf("%q goes on for ever", args)

@@ -3,10 +3,10 @@ package gate
 import (
 	"fmt"
 	"math"
-	"os"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // bestPossible bounds the power of any test of x and y from above, randomized
@@ -113,7 +113,7 @@ func powerOf(from []int, n, m int, canary, control float64) float64 {
 // on a fine grid of errors of both sides.
 func TestExactPower(t *testing.T) {
 	controls, shares := []int{500}, []float64{0, 0.001}
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		controls, shares = []int{500, 2000}, []float64{0, 0.0001, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05}
 	}
 	for _, m := range controls {

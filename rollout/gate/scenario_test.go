@@ -3,12 +3,12 @@ package gate
 import (
 	"math"
 	"math/rand/v2"
-	"os"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // fleet is what befalls a simulated group: the share of errors of a node at a second
@@ -148,7 +148,7 @@ func (p *played) play(seed uint64, extra float64, looks int, blind bool) (outcom
 // whatever happens to both sides. One with 2 points more errors is found as often as
 // computed.
 func TestScenarios(t *testing.T) {
-	full := os.Getenv("BINNACLE_LOAD") == "full"
+	full := testkit.FullLoad()
 	gates, pasts, every, seed := 16, 2, 4, uint64(7)
 	if full {
 		gates, pasts, every, seed = 10_000, 50, 10, uint64(time.Now().UnixNano())

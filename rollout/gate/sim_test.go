@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // quality is how the requests of a simulated side turn out, as shares.
@@ -142,7 +142,7 @@ func play(seed uint64, canary, control, before quality, baseline float64, noCont
 // simulation is how many gates to play, and with which seeds: with
 // BINNACLE_LOAD=full all of them with fresh seeds, which it prints.
 func simulation(t *testing.T, full, reduced int) (gates int, seed uint64) {
-	if os.Getenv("BINNACLE_LOAD") != "full" {
+	if !testkit.FullLoad() {
 		return reduced, 7
 	}
 	seed = uint64(time.Now().UnixNano())
@@ -179,7 +179,7 @@ func TestFalseFailures(t *testing.T) {
 	total, totalFailed := 0, 0
 	for k, kind := range kinds {
 		n, failed, passed := gates/len(kinds)+1, 0, 0
-		if os.Getenv("BINNACLE_LOAD") == "full" && strings.HasPrefix(kind.name, "both rise from 0 to 0.57") {
+		if testkit.FullLoad() && strings.HasPrefix(kind.name, "both rise from 0 to 0.57") {
 			n = gates // the worst case of the exact test: 0.917 % of its own
 		}
 		for i := range n {

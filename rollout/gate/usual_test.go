@@ -3,10 +3,10 @@ package gate
 import (
 	"math"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // steady is a history of spells with equal requests, whose shares of errors are as
@@ -25,7 +25,7 @@ func steady(rnd *rand.Rand, spells int, requests float64, share func(spell int) 
 // at worst. For comparison, the test without a history.
 func TestKnownPower(t *testing.T) {
 	shares := []float64{0, 0.001, 0.005}
-	if os.Getenv("BINNACLE_LOAD") == "full" {
+	if testkit.FullLoad() {
 		shares = []float64{0, 0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.02}
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))

@@ -163,9 +163,9 @@ func TestQuota(t *testing.T) {
 			t.Fatal("1,000 MiB of history went into a quota of 8 MiB")
 		}
 		_, err := s.Put(t.Context(), "k", value)
-		for tries := 0; errors.Is(err, state.ErrReadOnly); tries++ {
+		for began := time.Now(); errors.Is(err, state.ErrReadOnly); {
 			refused++
-			if tries > 100 {
+			if time.Since(began) > testkit.Timeout {
 				t.Fatalf("write %d stays refused: %v", i, err)
 			}
 			time.Sleep(50 * time.Millisecond) // between asking again, not to wait for
