@@ -2,7 +2,9 @@
 // plays recorded requests on the program, with an HTTP backend and a message
 // broker behind it, and wants the answers that KrakenD gave. testdata has an
 // archive for each group: a configuration, its cases and the answers. Limits and
-// caches, whose answers depend on timing, have tests in gateway/engine.
+// caches, whose answers depend on timing, have tests in gateway/engine. Endpoints
+// with invalid blocks are left out of the groups, because the gateway would refuse
+// the whole file; verdicts.txtar covers such blocks.
 package krakend
 
 import (

@@ -51,34 +51,34 @@ type rule struct {
 }
 
 var rules = []rule{
-	{Recommendation{"1.2.1", High, "no endpoint asks for a token: auth/validator lets only holders of a valid JWT in"}, not(onEndpoints("auth/validator"))},
-	{Recommendation{"2.1.1", High, "backends are called without a look at their certificates (allow_insecure_connections)"}, insecure},
-	{Recommendation{"2.1.2", High, "clients connect without TLS: that is right only behind something that ends it"}, func(c *config.ServiceConfig) bool { return c.TLS == nil }},
+	{Recommendation{"1.2.1", High, "no endpoint requires a JWT (auth/validator)"}, not(onEndpoints("auth/validator"))},
+	{Recommendation{"2.1.1", High, "backend certificates are not verified (allow_insecure_connections)"}, insecure},
+	{Recommendation{"2.1.2", High, "clients connect without TLS, which is safe only behind a proxy that terminates it"}, func(c *config.ServiceConfig) bool { return c.TLS == nil }},
 	{Recommendation{"2.1.3", Critical, "there is a tls block, and it is disabled"}, func(c *config.ServiceConfig) bool { return c.TLS != nil && c.TLS.IsDisabled }},
-	{Recommendation{"2.1.7", High, "answers have no headers that protect browsers (security/http)"}, not(onService("security/http"))},
+	{Recommendation{"2.1.7", High, "responses have no security headers (security/http)"}, not(onService("security/http"))},
 	{Recommendation{"2.1.8", High, "HTTP/2 without TLS is on (use_h2c)"}, func(c *config.ServiceConfig) bool { return c.UseH2C }},
-	{Recommendation{"2.2.1", Medium, "every answer tells the version (hide_version_header of router)"}, func(c *config.ServiceConfig) bool { return !flag(c, "router", "hide_version_header") }},
-	{Recommendation{"2.2.2", High, "pages of other sites cannot call this API, or nobody has decided it (security/cors)"}, not(onService("security/cors"))},
-	{Recommendation{"2.2.3", High, "an endpoint passes all headers of its clients on (input_headers)"}, anyEndpoint(func(e *config.EndpointConfig) bool { return slices.Contains(e.HeadersToPass, "*") })},
-	{Recommendation{"2.2.4", High, "an endpoint passes all query strings of its clients on (input_query_strings)"}, anyEndpoint(func(e *config.EndpointConfig) bool { return slices.Contains(e.QueryString, "*") })},
-	{Recommendation{"2.3.1", Medium, "a cache of answers may take all memory (max_size and max_items of qos/http-cache)"}, unboundedCache},
-	{Recommendation{"3.1.1", Low, "bots are not told from other clients (security/bot-detector)"}, not(onService("security/bot-detector"))},
-	{Recommendation{"3.1.2", High, "nothing limits how much a client may ask (qos/ratelimit/router)"}, not(anywhere("qos/ratelimit/router", "qos/ratelimit/proxy"))},
-	{Recommendation{"3.1.3", High, "a backend that fails is called again and again (qos/circuit-breaker)"}, not(anywhere("qos/circuit-breaker"))},
+	{Recommendation{"2.2.1", Medium, "responses reveal the gateway's version (hide_version_header of router)"}, func(c *config.ServiceConfig) bool { return !flag(c, "router", "hide_version_header") }},
+	{Recommendation{"2.2.2", High, "there is no CORS policy (security/cors)"}, not(onService("security/cors"))},
+	{Recommendation{"2.2.3", High, "an endpoint forwards all client headers (input_headers)"}, anyEndpoint(func(e *config.EndpointConfig) bool { return slices.Contains(e.HeadersToPass, "*") })},
+	{Recommendation{"2.2.4", High, "an endpoint forwards all query parameters (input_query_strings)"}, anyEndpoint(func(e *config.EndpointConfig) bool { return slices.Contains(e.QueryString, "*") })},
+	{Recommendation{"2.3.1", Medium, "a response cache has no size limit (max_size and max_items of qos/http-cache)"}, unboundedCache},
+	{Recommendation{"3.1.1", Low, "bots are not detected (security/bot-detector)"}, not(onService("security/bot-detector"))},
+	{Recommendation{"3.1.2", High, "there is no rate limit (qos/ratelimit/router)"}, not(anywhere("qos/ratelimit/router", "qos/ratelimit/proxy"))},
+	{Recommendation{"3.1.3", High, "no backend has a circuit breaker (qos/circuit-breaker)"}, not(anywhere("qos/circuit-breaker"))},
 	{Recommendation{"3.3.1", Low, "an endpoint may take more than 3 seconds"}, slower(3 * time.Second)},
 	{Recommendation{"3.3.2", Medium, "an endpoint may take more than 5 seconds"}, slower(5 * time.Second)},
 	{Recommendation{"3.3.3", High, "an endpoint may take more than 30 seconds"}, slower(30 * time.Second)},
 	{Recommendation{"3.3.4", Critical, "an endpoint may take more than a minute"}, slower(time.Minute)},
 	{Recommendation{"4.1.1", Medium, "no metrics leave this gateway: make it a node of a cluster, or name an exporter (telemetry/opentelemetry)"}, not(onService(binnacle.ConfigBlock, "telemetry/opentelemetry"))},
-	{Recommendation{"5.1.1", Low, "endpoints need not be of a REST style (disable_rest)"}, func(c *config.ServiceConfig) bool { return c.DisableStrictREST }},
-	{Recommendation{"5.1.2", Low, "/__debug/ answers whoever asks (debug_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Debug }},
-	{Recommendation{"5.1.3", Low, "/__echo/ answers whoever asks (echo_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Echo }},
+	{Recommendation{"5.1.1", Low, "paths are not required to be RESTful (disable_rest)"}, func(c *config.ServiceConfig) bool { return c.DisableStrictREST }},
+	{Recommendation{"5.1.2", Low, "/__debug/ is open to everyone (debug_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Debug }},
+	{Recommendation{"5.1.3", Low, "/__echo/ is open to everyone (echo_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Echo }},
 	{Recommendation{"5.1.7", Medium, "an endpoint calls its backends one after the other (sequential)"}, anyEndpoint(func(e *config.EndpointConfig) bool {
 		block, _ := e.ExtraConfig["proxy"].(map[string]any)
 		return block["sequential"] == true
 	})},
-	{Recommendation{"5.2.2", Low, "no endpoint joins the answers of several backends"}, not(anyEndpoint(func(e *config.EndpointConfig) bool { return len(e.Backend) > 1 }))},
-	{Recommendation{"5.2.3", Low, "all endpoints pass answers through as they come (no-op), so that clients depend on the backends"}, not(anyEndpoint(func(e *config.EndpointConfig) bool { return e.OutputEncoding != "no-op" }))},
+	{Recommendation{"5.2.2", Low, "no endpoint merges the responses of several backends"}, not(anyEndpoint(func(e *config.EndpointConfig) bool { return len(e.Backend) > 1 }))},
+	{Recommendation{"5.2.3", Low, "all endpoints use no-op, which couples clients to the backends"}, not(anyEndpoint(func(e *config.EndpointConfig) bool { return e.OutputEncoding != "no-op" }))},
 }
 
 func not(f func(*config.ServiceConfig) bool) func(*config.ServiceConfig) bool {
