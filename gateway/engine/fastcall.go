@@ -27,6 +27,7 @@ func (f *fastCall) do(ctx context.Context, r *proxy.Request) (*proxy.Response, e
 	if !isSimpleGet(r) {
 		return f.plain(ctx, r)
 	}
+	r.Params = nil // they are in the URL now, and need no memory while the backend works
 	resp, err := f.transport.RoundTrip(f.newRequest(ctx, r))
 	if err == nil && resp.StatusCode == http.StatusOK && ctx.Err() == nil {
 		return f.parse(ctx, resp)

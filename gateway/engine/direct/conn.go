@@ -2,6 +2,7 @@ package direct
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -61,8 +62,8 @@ func (c *conn) recycle() {
 func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed already
 
 // exchange sends wire, the bytes of req, and reads the header of the answer. The
-// caller gives up c: it returns to the pool or is closed when the answer ends.
-func (c *conn) exchange(req *http.Request, wire []byte, maxHeaderBytes int64) (*http.Response, error) {
+// caller gives up wire, and c, which returns to the pool or is closed when the answer ends.
+func (c *conn) exchange(req *http.Request, wire *bytes.Buffer, maxHeaderBytes int64) (*http.Response, error) {
 	b := &body{conn: c, ctx: req.Context(), stop: afterFunc(req.Context(), c.close)}
 	c.limit = io.LimitedReader{R: c.socket, N: maxHeaderBytes}
 	if err := c.send(wire); err != nil {
@@ -92,7 +93,7 @@ func (c *conn) exchange(req *http.Request, wire []byte, maxHeaderBytes int64) (*
 }
 
 // send writes a request and waits for the first byte of the answer.
-func (c *conn) send(wire []byte) error {
+func (c *conn) send(wire *bytes.Buffer) error {
 	// Nobody watched an idle connection, and bytes that came meanwhile must not
 	// be taken for this request's answer. The read that checks for them replaces
 	// the one that would find nothing right after the write: raw.Read calls the
@@ -105,7 +106,8 @@ func (c *conn) send(wire []byte) error {
 		}
 		silent := isSilent(fd)
 		if silent || !wasIdle {
-			_, writeErr = c.socket.Write(wire)
+			_, writeErr = c.socket.Write(wire.Bytes())
+			buffers.Put(wire) // before the wait, which may be long
 			sent = writeErr == nil
 		}
 		return !sent || !silent

@@ -71,28 +71,24 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if !t.takes(req) {
 		return t.standard.RoundTrip(req)
 	}
-	wire := buffers.Get().(*bytes.Buffer)
-	wire.Reset()
-	if !writeRequest(wire, req) || wire.Len() > maxRequestBytes {
-		return t.standard.RoundTrip(req)
-	}
-	defer buffers.Put(wire)
 	askGzip := !t.standard.DisableCompression && first(req.Header["Accept-Encoding"]) == "" && first(req.Header["Range"]) == ""
-	if askGzip {
-		writeField(wire, "Accept-Encoding", "gzip")
-	}
-	wire.WriteString("\r\n")
-
 	ctx, addr := req.Context(), req.URL.Host
 	if req.URL.Port() == "" {
 		addr = net.JoinHostPort(req.URL.Hostname(), "80")
 	}
-	for ctx.Err() == nil {
+	for {
+		wire := wireOf(req, askGzip)
+		if wire == nil {
+			return t.standard.RoundTrip(req)
+		}
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
 		c, err := t.pool.get(ctx, addr)
 		if err != nil {
 			return nil, causeOr(ctx, err)
 		}
-		resp, err := c.exchange(req, wire.Bytes(), cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
+		resp, err := c.exchange(req, wire, cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
 		if errors.Is(err, errStale) {
 			continue
 		} else if err != nil {
@@ -103,7 +99,20 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		return resp, nil
 	}
-	return nil, context.Cause(ctx)
+}
+
+// wireOf returns the bytes of req in one of the buffers, or nil if req is left to net/http.
+func wireOf(req *http.Request, askGzip bool) *bytes.Buffer {
+	wire := buffers.Get().(*bytes.Buffer)
+	wire.Reset()
+	if !writeRequest(wire, req) || wire.Len() > maxRequestBytes {
+		return nil
+	}
+	if askGzip {
+		writeField(wire, "Accept-Encoding", "gzip")
+	}
+	wire.WriteString("\r\n")
+	return wire
 }
 
 // takes reports whether req is of a kind that can be sent directly.

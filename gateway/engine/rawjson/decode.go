@@ -1,12 +1,10 @@
 package rawjson
 
 import (
-	"bytes"
 	"io"
 	"strings"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
 )
@@ -17,9 +15,6 @@ const CollectionKey = "collection"
 // maxPooledBytes bounds the documents whose buffers are used again, so that one
 // huge answer does not hold memory.
 const maxPooledBytes = 1 << 20
-
-// lenient makes jsontext accept what encoding/json accepts.
-var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
 // NewDecoder returns a replacement for remote.Decoder, which must be that of the
 // json or safejson encoding. Its results are meant for the formatter of the same
@@ -43,26 +38,22 @@ func newDecoder(remote *config.Backend, needed *selection) encoding.Decoder {
 	objects, arrays := either || !remote.IsCollection, either || remote.IsCollection
 	plain := remote.Decoder
 	return func(body io.Reader, data *map[string]any) error {
-		d := decoders.Get().(*decoder)
-		defer d.release()
-		d.source.body = body
-		d.reader.Reset(&d.source, lenient...)
-		if kind := d.reader.PeekKind(); kind == '{' && objects || kind == '[' && arrays {
-			if document, ok := d.decode(needed); ok {
+		in := newInput(body)
+		defer in.release()
+		if kind := in.json.PeekKind(); (kind == '{' && objects || kind == '[' && arrays) && in.readDocument() {
+			if document, ok := decode(in.doc, needed); ok {
 				*data = document
 				return nil
 			}
 		}
-		return plain(io.MultiReader(bytes.NewReader(d.doc), bytes.NewReader(d.reader.UnreadBuffer()), &d.source), data)
+		return plain(in.fromStart(), data)
 	}
 }
 
-// decoder holds the buffers for one document. out and members are stacks: each
-// object takes off what it no longer needs when it ends.
+// decoder holds the buffers for one document that has arrived. out and members are
+// stacks: each object takes off what it no longer needs when it ends.
 type decoder struct {
-	source  source
-	reader  jsontext.Decoder
-	doc     []byte // in the buffer of reader; empty until it is known to be valid
+	doc     []byte // valid JSON
 	tooDeep bool   // doc is nested beyond maxDepth, and out is incomplete
 	out     []byte // finished text
 	members []member
@@ -79,20 +70,16 @@ type member struct {
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
 func (d *decoder) release() {
-	if d.reader.InputOffset()+int64(len(d.reader.UnreadBuffer())) > maxPooledBytes {
-		return
+	if len(d.doc) <= maxPooledBytes {
+		d.doc, d.tooDeep, d.out = nil, false, d.out[:0]
+		decoders.Put(d)
 	}
-	d.source, d.doc, d.tooDeep, d.out = source{}, nil, false, d.out[:0]
-	decoders.Put(d)
 }
 
-// decode reads an object or an array, and reports false if it is left to Lura's decoder.
-// It waits for nothing after the document, because a backend may keep its answer open.
-func (d *decoder) decode(needed *selection) (document map[string]any, ok bool) {
-	doc, err := d.reader.ReadValue()
-	if err != nil {
-		return nil, false
-	}
+// decode decodes a valid object or array, and reports false if it is left to Lura's decoder.
+func decode(doc []byte, needed *selection) (document map[string]any, ok bool) {
+	d := decoders.Get().(*decoder)
+	defer d.release()
 	d.doc = doc
 	if doc[0] == '{' && needed.isOpen() {
 		document, _ = d.decodeObject(0, needed)
