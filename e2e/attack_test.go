@@ -280,7 +280,7 @@ func (c *cluster) rawGRPC(streams int, encoding string, message []byte, hold boo
 func (c *cluster) oneConnection(t *testing.T, streams int, encoding string, frame []byte, hold bool, sending *sync.WaitGroup) (string, error) {
 	sent := sync.OnceFunc(sending.Done)
 	defer sent()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", c.grpc)
 	if err != nil {

@@ -46,10 +46,10 @@ func TestViews(t *testing.T) {
 	for _, n := range nodes {
 		ids[n.Name] = string(n.ID)
 	}
-	load := startSteady(c.nodes, 40, "", "/healthy/%d", "/slow/%d", "/failing/%d", "/merged/%d")
+	load := startSteady(c.nodes, 20, "", "/healthy/%d", "/slow/%d", "/failing/%d", "/merged/%d")
 	stopLoad := sync.OnceFunc(load.stop)
 	t.Cleanup(stopLoad)
-	sendHostile(t, c)
+	stopHostile := sendHostile(t, c)
 	push := func(name, message string) api.CreatedRevision {
 		t.Helper()
 		conf := b.config()
@@ -72,6 +72,7 @@ func TestViews(t *testing.T) {
 	t.Run("views", func(t *testing.T) {
 		checkViews(newTab(t, browser, c), c, b, ids, rollout.ID)
 	})
+	stopHostile()
 	t.Run("the manager restarts", func(t *testing.T) {
 		restartUnderPage(newTab(t, browser, c), c)
 	})
@@ -86,21 +87,27 @@ func TestViews(t *testing.T) {
 
 // trickle sends a few requests per second to the nodes in turn until the test ends.
 func trickle(t *testing.T, nodes []*node, path string) {
+	repeat(t, 200*time.Millisecond, func(i int) {
+		_ = once(defaultClient, "http://"+nodes[i%len(nodes)].addr+path) // what fails is not the question
+	})
+}
+
+// repeat calls f with 0, 1, 2 and so on, until stop is called or the test ends.
+func repeat(t *testing.T, interval time.Duration, f func(i int)) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	t.Cleanup(func() { cancel(); wg.Wait() })
+	t.Cleanup(wg.Wait)
 	wg.Go(func() {
-		tick := time.NewTicker(200 * time.Millisecond)
-		defer tick.Stop()
-		for i := 0; ; i++ {
+		for i, tick := 0, time.Tick(interval); ; i++ {
 			select {
 			case <-ctx.Done():
 				return
-			case <-tick.C:
-				_ = once(defaultClient, "http://"+nodes[i%len(nodes)].addr+path) // what fails is not the question
+			case <-tick:
+				f(i)
 			}
 		}
 	})
+	return func() { cancel(); wg.Wait() }
 }
 
 // issueLicenses makes an issuer and a license and gives the manager's flags for them.
@@ -121,8 +128,8 @@ func issueLicenses(t *testing.T) []string {
 }
 
 // sendHostile sends metrics and a trace of a gateway of which every word that a
-// sender may choose is hostile.
-func sendHostile(t *testing.T, c *cluster) {
+// sender may choose is hostile. The metrics go on until stop is called.
+func sendHostile(t *testing.T, c *cluster) (stop func()) {
 	t.Helper()
 	now := time.Now()
 	attr := func(key, value string) map[string]any {
@@ -146,26 +153,28 @@ func sendHostile(t *testing.T, c *cluster) {
 	}
 	post := func(path string, body map[string]any) {
 		t.Helper()
-		raw, err := json.Marshal(body)
+		resp, err := http.Post(c.otlp+path, "application/json", bytes.NewReader(must(json.Marshal(body))))
 		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := http.Post(c.otlp+path, "application/json", bytes.NewReader(raw))
-		if err != nil {
-			t.Fatal(err)
+			t.Error(err)
+			return
 		}
 		resp.Body.Close()
 		if resp.StatusCode != http.StatusOK {
-			t.Fatalf("POST %s: %s", path, resp.Status)
+			t.Errorf("POST %s: %s", path, resp.Status)
 		}
 	}
-	for sent = range 3 { // what increases is activity
+	export := func(int) {
 		post("/v1/metrics", map[string]any{"resourceMetrics": []any{map[string]any{"resource": resource, "scopeMetrics": []any{map[string]any{"scope": map[string]any{"name": "io.krakend." + hostile}, "metrics": []any{
 			histogram("http.server.request.duration", point(attr("http.request.method", "GET"), attr("http.route", "/"+hostile), attr("http.response.status_code", "200"))),
 			histogram("http.client.request.duration", point(attr("http.request.method", "GET"), attr("server.address", hostile), attr("http.response.status_code", "503"), attr("error.type", "503"))),
 		}}}}}})
+		sent++
+	}
+	for i := range 3 { // what increases is activity
+		export(i)
 	}
 	post("/v1/traces", map[string]any{"resourceSpans": []any{map[string]any{"resource": resource, "scopeSpans": []any{map[string]any{"spans": []any{span}}}}}})
+	return repeat(t, 10*time.Second, export)
 }
 
 // overhang is how many pixels stand out sideways once what draws itself anew at
