@@ -433,12 +433,11 @@ func TestDryBuild(t *testing.T) {
 			t.Errorf("memory: %.200s", faults)
 		}
 	}
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	time.AfterFunc(300*time.Millisecond, cancel)
 	_, err = b.CreateRevision(ctx, def, api.NewRevision{Config: config(1, `"test": "sleep",`)})
-	if !errors.Is(err, context.Canceled) { // a build that runs into its own limit is a fault instead
-		t.Errorf("a canceled build: got %v; want %v", err, context.Canceled)
+	if !errors.Is(err, context.DeadlineExceeded) { // a build that runs into its own limit is a fault instead
+		t.Errorf("a build whose caller gave up: got %v; want %v", err, context.DeadlineExceeded)
 	}
 }
 

@@ -53,7 +53,8 @@ type report struct {
 // run pipes text to the job. If the job is killed or crashes, that counts as a fault of
 // the text.
 func (j job) run(ctx context.Context, binary string, text []byte) (said report, err error) {
-	ctx, cancel := context.WithTimeout(ctx, buildWithin)
+	tooSlow := fmt.Errorf("the %s did not end within %v", j.name, buildWithin)
+	ctx, cancel := context.WithTimeoutCause(ctx, buildWithin, tooSlow)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, j.args...)
 	cmd.Dir = "/"
@@ -72,8 +73,8 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 
 	var exit *exec.ExitError
 	switch {
-	case ctx.Err() != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: fmt.Sprintf("the %s did not end within %v", j.name, buildWithin)}}}, nil
+	case errors.Is(context.Cause(ctx), tooSlow):
+		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: tooSlow.Error()}}}, nil
 	case ctx.Err() != nil:
 		return said, ctx.Err()
 	case waitErr != nil && !errors.As(waitErr, &exit):
