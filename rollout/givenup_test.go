@@ -211,7 +211,9 @@ func TestAllRequestsFail(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b, tel, _ := stepped(t, statetest.Memory(t))
+				tel.mu.Lock()
 				tel.late = true
+				tel.mu.Unlock()
 				tel.set(1, 50-tc.before, tc.before)
 				tel.set(2, 50-tc.bad, tc.bad)
 				r := b.start(t, def, 2)
