@@ -277,7 +277,8 @@ func setToken(t *testing.T, req *http.Request, claims map[string]any) {
 	delete(claims, "@header")
 	delete(claims, "@alg")
 	if _, ok := claims["exp"]; !ok {
-		claims["exp"] = time.Now().Add(time.Hour).Unix()
+		// A fixed expiry makes equal claims give equal tokens, which limits use as keys.
+		claims["exp"] = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 	}
 	token := jwt.NewWithClaims(method, jwt.MapClaims(claims))
 	token.Header["kid"] = "corpus"
