@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle/membership/pki"
@@ -28,7 +29,7 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 		Dir: filepath.Join(g.o.DataDir, stateFolder), Name: g.id.ID, External: g.o.External, Log: g.o.Log, Metrics: g.o.Metrics,
 		Peering: etcd.Peering{
 			CertFile: filepath.Join(g.o.DataDir, certFile), CAFile: pki.CertFile(filepath.Join(g.o.DataDir, caFolder)),
-			ServerName: pki.PeerServerName, Addr: g.o.Addr, Serve: func(h http.Handler) { g.Handle("/", h) },
+			ServerName: pki.PeerServerName, Addr: g.o.Addr, Serve: g.raftRoute(),
 		},
 	}
 	embedded := etcd.Exists(o.Dir)
@@ -62,6 +63,17 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 	}
 	g.watch(ctx, members)
 	return g.store, nil
+}
+
+// raftRoute returns the function that installs the handler of raft. Each try to join
+// starts another server, whose handler replaces the previous one.
+func (g *Group) raftRoute() func(http.Handler) {
+	var current atomic.Pointer[http.Handler]
+	return func(h http.Handler) {
+		if current.Swap(&h) == nil {
+			g.Handle("/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*current.Load()).ServeHTTP(w, r) }))
+		}
+	}
 }
 
 // watch follows the members and their heartbeats until Close. When it returns, each

@@ -182,9 +182,13 @@ func openEngine(ctx context.Context, o Options, f state.Feed) (_ *engine, err er
 		log: o.Log, retries: o.Metrics.GetOrCreateCounter(`binnacle_state_retries_total`), feed: f, quota: o.QuotaBytes,
 		relieve: make(chan struct{}, 1), guard: newGuard(o.Dir, o.MinFreeBytes, o.Log),
 	}
+	isNew := !Exists(o.Dir)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, e.Close())
+		}
+		if isNew && errors.Is(err, ErrJoin) { // the next try joins as another member
+			err = errors.Join(err, os.RemoveAll(filepath.Join(o.Dir, "etcd")))
 		}
 	}()
 	if e.lock, err = lockDir(o.Dir); err != nil {
@@ -257,7 +261,11 @@ func (e *engine) start(ctx context.Context, o Options) error {
 	if o.Peering.Serve != nil {
 		o.Peering.Serve(boundWrites(etcdhttp.NewPeerHandler(server.GetLogger(), server.Server)))
 	}
-	if err := e.awaitReady(ctx); err != nil {
+	if err := e.awaitReady(ctx); errors.Is(err, ErrRemoved) && len(o.Peering.Join) > 0 {
+		// etcd takes its id from a peer's list of members. A peer that lags still lists the
+		// id of an earlier try, which the leader has replaced.
+		return fmt.Errorf("%w: a peer gave it an outdated member id", ErrJoin)
+	} else if err != nil {
 		return fmt.Errorf("start control state in %s: %w", o.Dir, err)
 	}
 	e.client = v3client.New(server.Server)
