@@ -314,10 +314,14 @@ func TestSimCrash(t *testing.T) {
 // Loss alone kills nobody.
 func TestSimLoss(t *testing.T) {
 	simulate(t, 50, func(s *sim) {
+		lasts := 10 * time.Minute
+		if os.Getenv("BINNACLE_HEAVY") == "" {
+			lasts = 2 * time.Minute
+		}
 		s.net.rule(0.3, nil)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(lasts)
 		d := s.falseDeaths()
-		t.Logf("50 members, 30%% loss for ten minutes: %d false deaths, %d suspicions; promised 0 deaths", len(d), s.heard(Suspect))
+		t.Logf("50 members, 30%% loss for %v: %d false deaths, %d suspicions; promised 0 deaths", lasts, len(d), s.heard(Suspect))
 		if len(d) > 0 {
 			t.Error(d)
 		}
