@@ -70,7 +70,8 @@ func (n *neighbours) isProxy(peer netip.AddrPort) bool {
 	return s.proxy
 }
 
-// proxySockets returns the local addresses of all connections that proxies hold.
+// proxySockets returns the local addresses of the connections that proxies may have made
+// to this process.
 func proxySockets() map[netip.AddrPort]bool {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
@@ -84,13 +85,61 @@ func proxySockets() map[netip.AddrPort]bool {
 	four, _ := proc.NetTCP()
 	//lint:ignore SA1019 the file lists what is asked for here, and needs no socket of its own
 	six, _ := proc.NetTCP6() // either may be missing
-	sockets := make(map[netip.AddrPort]bool)
+	own := ownFiles(proc)
+	var all []socket
 	for _, s := range slices.Concat(four, six) {
-		if ip, ok := netip.AddrFromSlice(s.LocalAddr); ok && (users[s.UID] || files[fmt.Sprintf("socket:[%d]", s.Inode)]) {
-			sockets[netip.AddrPortFrom(ip.Unmap(), uint16(s.LocalPort))] = true
+		file := fmt.Sprintf("socket:[%d]", s.Inode)
+		all = append(all, socket{
+			local: addrPort(s.LocalAddr, s.LocalPort), remote: addrPort(s.RemAddr, s.RemPort),
+			proxy: users[s.UID] || files[file], foreign: len(own) > 0 && !own[file],
+		})
+	}
+	return proxySources(all)
+}
+
+// socket is one end of a TCP connection.
+type socket struct {
+	local, remote netip.AddrPort
+	proxy         bool // a proxy holds it
+	foreign       bool // this process certainly does not hold it
+}
+
+// proxySources returns the local addresses of the proxies' sockets, except those that are
+// known to lead to another program. The kernel gives one source port to connections with
+// different destinations, so a local client can share its port with one of those.
+func proxySources(all []socket) map[netip.AddrPort]bool {
+	elsewhere := make(map[[2]netip.AddrPort]bool) // by source and destination
+	for _, s := range all {
+		ends := [2]netip.AddrPort{s.remote, s.local}
+		if _, listed := elsewhere[ends]; !listed || !s.foreign { // the table may list a closed predecessor too
+			elsewhere[ends] = s.foreign
 		}
 	}
-	return sockets
+	sources := make(map[netip.AddrPort]bool)
+	for _, s := range all {
+		if s.proxy && !elsewhere[[2]netip.AddrPort{s.local, s.remote}] {
+			sources[s.local] = true
+		}
+	}
+	return sources
+}
+
+func addrPort(ip []byte, port uint64) netip.AddrPort {
+	addr, _ := netip.AddrFromSlice(ip) // an invalid one matches no peer
+	return netip.AddrPortFrom(addr.Unmap(), uint16(port))
+}
+
+// ownFiles returns the open files of this process, or none if it cannot read them.
+func ownFiles(proc procfs.FS) map[string]bool {
+	files := make(map[string]bool)
+	if self, err := proc.Self(); err == nil {
+		held, _ := self.FileDescriptorTargets()
+		for _, file := range held {
+			files[file] = true
+		}
+	}
+	delete(files, "") // stands for a link that could not be read
+	return files
 }
 
 // heldByProxies returns the open files of proxies. A manager that is not root cannot

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,4 +99,19 @@ func TestProxiesAreNotLocal(t *testing.T) {
 			t.Errorf("through %s: %q, %v; want %q", program, got, err, want)
 		}
 	}
+}
+
+func TestSourcePortSharedWithAProxy(t *testing.T) {
+	source, manager, other := netip.MustParseAddrPort("127.0.0.1:40000"), netip.MustParseAddrPort("127.0.0.1:4318"), netip.MustParseAddrPort("127.0.0.1:8080")
+	f := func(what string, want bool, sockets ...socket) {
+		t.Helper()
+		if got := proxySources(append([]socket{{local: manager, remote: source}}, sockets...))[source]; got != want {
+			t.Errorf("%s: counts as a proxy: %v; want %v", what, got, want)
+		}
+	}
+	proxyTo := func(to netip.AddrPort) socket { return socket{local: source, remote: to, proxy: true, foreign: true} }
+	f("to the manager", true, proxyTo(manager))
+	f("to the manager, beside a closed connection", true, proxyTo(manager), socket{local: manager, remote: source, foreign: true})
+	f("to an unknown end, as under NAT", true, proxyTo(other))
+	f("to another program", false, proxyTo(other), socket{local: other, remote: source, foreign: true})
 }
