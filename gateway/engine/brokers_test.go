@@ -48,7 +48,7 @@ func rabbit(t *testing.T) int {
 			return !strings.Contains(string(out), "living nodes")
 		})
 	})
-	for range 1200 {
+	for range 6000 { // ten minutes: it starts slowly beside other tests
 		if c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
 			c.Close()
 			return port
