@@ -140,8 +140,9 @@ func (s *Server) Drain(ctx context.Context) error {
 	began := time.Unix(0, s.engine.drained.Load())
 	tick := time.NewTicker(quietGrace / 30)
 	defer tick.Stop()
+	var pauses pauseDetector
 	for s.conns.Load() > 0 && ctx.Err() == nil {
-		if s.endQuiet(began, time.Now()) {
+		if now := time.Now(); !pauses.tick(now) && s.endQuiet(began, now) {
 			break
 		}
 		select {
