@@ -204,6 +204,15 @@ bench-gates: ## Play 260,000 gates with fresh seeds: false failures, and what is
 bench-rollback: ## Time from the first bad point to the order to roll back, at 500 requests/s a side.
 	@scripts/load ./e2e TestRollbackIsOrdered
 
+.PHONY: bench-targets
+bench-targets: ## Check the promised times of drains, stops, pushes, rollbacks and leases; needs an idle machine.
+	@scripts/load ./gateway/engine 'TestDrain.*'
+	@scripts/load ./gateway/worker TestExportersOfAConfiguration
+	@scripts/load ./gateway/agent 'TestStop.*'
+	@scripts/load ./membership/gossip TestGossipClosesWhileItDials
+	@scripts/load ./manager TestStopAnswersPolls
+	@scripts/load ./e2e '(TestEndToEnd|TestFallAndReturn|TestRolloutsInSteps)'
+
 .PHONY: bench-polls
 bench-polls: ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS.
 	@scripts/load ./e2e TestPolls
