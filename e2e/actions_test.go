@@ -49,7 +49,7 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	p.wait("it serves again", `document.querySelector('[data-testid="drain"]') !== null`)
 	p.click("restart")
 	p.confirm("takes over its sockets")
-	p.waitFor(testkit.Timeout, "the restart is reported", shows("node-actions", "reports the restart done"))
+	p.wait("the restart is reported", shows("node-actions", "reports the restart done"))
 	p.calm("actions of a node")
 
 	uploadAndRollOut(p, c, b)
@@ -111,7 +111,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	}
 	state := func(want api.RolloutState) {
 		t.Helper()
-		p.waitFor(testkit.Timeout, "the page says "+string(want), fmt.Sprintf(`document.querySelector('[data-testid="rollout-state"]')?.dataset.value === %q`, want))
+		p.wait("the page says "+string(want), fmt.Sprintf(`document.querySelector('[data-testid="rollout-state"]')?.dataset.value === %q`, want))
 		if r := rollout(); r.State != want {
 			t.Fatalf("rollout %s: got %s (%s); want %s", r.ID, r.State, r.Reason, want)
 		}
@@ -121,13 +121,13 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.click("start-rollout")
 	p.confirm("gets revision 3 first")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/') && document.querySelector('[data-testid="path"]') !== null`)
-	p.waitFor(testkit.Timeout, "the canary confirmed", `document.querySelector('[data-testid="confirmed"]')?.textContent === '1'`)
+	p.wait("the canary confirmed", `document.querySelector('[data-testid="confirmed"]')?.textContent === '1'`)
 	p.click("pause") // a brake asks nothing
 	state(api.RolloutPaused)
 	p.click("resume")
 	p.confirm("goes on from step 1")
 	state(api.RolloutRunning)
-	p.waitFor(testkit.Timeout, "the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
+	p.wait("the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
 	p.accessible("a rollout under way")
 	p.click("promote")
 	p.confirm("passes without its gate")

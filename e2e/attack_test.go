@@ -433,7 +433,7 @@ func (c *cluster) oneConnection(t *testing.T, streams int, encoding string, fram
 func (c *cluster) slowBodies(at int, body []byte) func(*testing.T) map[string]int {
 	return func(t *testing.T) map[string]int {
 		return crowd(at, at, func() string {
-			conn, err := net.DialTimeout("tcp", strings.TrimPrefix(c.otlp, "http://"), 5*time.Second)
+			conn, err := net.DialTimeout("tcp", strings.TrimPrefix(c.otlp, "http://"), testkit.Timeout)
 			if err != nil {
 				return "cut off"
 			}

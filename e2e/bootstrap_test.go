@@ -25,7 +25,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	c := startManager(t)
 	push := func(name string) {
 		file := filepath.Join(c.dir, name+".json")
-		writeJSON(t, file, json.RawMessage(fmt.Sprintf(`{"version": 3, "endpoints": [{"endpoint": "/which", "output_encoding": "no-op",
+		writeJSON(t, file, json.RawMessage(fmt.Sprintf(`{"version": 3, "timeout": "1m", "endpoints": [{"endpoint": "/which", "output_encoding": "no-op",
 			"backend": [{"host": [%q], "url_pattern": "/%s/${env:ZONE}"}]}]}`, backend.URL, name)))
 		c.must("config", "push", "--group", "edge", "--rollout=all", "--no-wait", file)
 	}

@@ -197,7 +197,7 @@ func (d *docs) shell(line string) (string, error) {
 		"/var/lib/binnacle/", d.dir+"/data/", "demo-data/tokens/", d.dir+"/data/tokens/", "my-cluster/tokens/", d.dir+"/data/tokens/", "/etc/krakend/", d.dir+"/",
 		"http://127.0.0.1:9897", d.c.base, "10.0.0.5:9897", strings.TrimPrefix(d.c.base, "http://"),
 	).Replace(line)
-	ctx, cancel := context.WithTimeout(d.t.Context(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(d.t.Context(), testkit.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", line)
 	cmd.Dir = d.dir

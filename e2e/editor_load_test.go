@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
 )
 
 // TestEditorWalk adds an endpoint to a running cluster, rolls it out in steps, sees
@@ -26,7 +27,7 @@ func TestEditorWalk(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("run it with make load-editor")
 	}
-	browser, b, c := openBrowser(t), startBackends(t), startManager(t)
+	browser, b, c := chromium.Start(t), startBackends(t), startManager(t)
 	c.addNode("gw-1", b.config())
 	c.addNode("gw-2", b.config())
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
@@ -50,7 +51,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 		p.typeInto("bake-1", "0")
 		p.click("start-rollout")
 		p.confirm("first")
-		p.waitFor(testkit.Timeout, "the rollout is complete", shows("rollout-state", "completed"))
+		p.wait("the rollout is complete", shows("rollout-state", "completed"))
 		p.open(c.base + "/config/default/endpoints")
 	}
 	p.open(c.base + "/config/default")
@@ -70,7 +71,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 		resp.Body.Close()
 		return resp.StatusCode == http.StatusServiceUnavailable
 	})
-	p.waitFor(testkit.Timeout, "its first request is shown", shows(row, "2/m")+fmt.Sprintf(` && document.querySelector('%s [data-col="rate"]').dataset.value > 0`, testid(row)))
+	p.wait("its first request is shown", shows(row, "2/m")+fmt.Sprintf(` && document.querySelector('%s [data-col="rate"]').dataset.value > 0`, testid(row)))
 	p.inspect("endpoints")
 	added, _, _ := c.client.GroupConfig(p.t.Context(), "default", 0)
 
@@ -103,7 +104,7 @@ func TestEditorAtSize(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("run it with make load-editor")
 	}
-	browser, b, c := openBrowser(t), startBackends(t), startManager(t)
+	browser, b, c := chromium.Start(t), startBackends(t), startManager(t)
 	for _, n := range []int{50, 5000} {
 		var endpoints []any
 		for i := range n {
@@ -129,11 +130,11 @@ func TestEditorAtSize(t *testing.T) {
 		p.overtype(fmt.Sprintf("/b%d", n-2), "/")
 		p.measureKeys("the/quick/brown/fox/jumps/over/the/lazy/dog")
 		p.click("review")
-		p.waitFor(testkit.Timeout, "the diff is shown", shows("sides", "lazy"))
+		p.wait("the diff is shown", shows("sides", "lazy"))
 		own, resident := tabMemory()
 		t.Logf("  after the review: heap %.0f MB, the tab's own memory %d MB, with the browser's shared code %d MB", p.metric("JSHeapTotalSize")/1e6, own/1e6, resident/1e6)
 		p.click("keep")
-		p.waitFor(testkit.Timeout, "the draft is a revision", `location.pathname === '/config/default'`)
+		p.wait("the draft is a revision", `location.pathname === '/config/default'`)
 		p.open("about:blank")
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
 )
 
 // inEditor is an expression for an element of CodeMirror, which has a shadow root.
@@ -65,7 +66,7 @@ func TestEditor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a browser")
 	}
-	browser, b, c := openBrowser(t), startBackends(t), startManager(t)
+	browser, b, c := chromium.Start(t), startBackends(t), startManager(t)
 	t.Run("an endpoint", func(t *testing.T) { fillForm(newTab(t, browser, c), c, b) })
 	t.Run("the text", func(t *testing.T) { editText(newTab(t, browser, c), c, b) })
 	t.Run("templates and git", func(t *testing.T) { editSettings(newTab(t, browser, c), c, b) })
@@ -84,7 +85,6 @@ func fillForm(p *tab, c *cluster, b *backends) {
 	p.click(row)
 	p.typeInto("field-endpoint", "/search")
 	p.wait("the path that stands twice is told", shows("edit-findings", "line 2 another endpoint"))
-	p.forgive()
 	p.click("toggle-auth/validator")
 	p.click("toggle-qos/http-cache")
 	for key, value := range map[string]string{

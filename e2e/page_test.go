@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
 )
 
 var defaultClient = &http.Client{Timeout: testkit.Timeout}
@@ -23,17 +23,7 @@ var defaultClient = &http.Client{Timeout: testkit.Timeout}
 // browser starts headless Chromium, or skips where there is none.
 func browser(t *testing.T, width, height int) context.Context {
 	t.Helper()
-	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("chromium is not installed")
-	}
-	opts := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath("chromium"), chromedp.NoSandbox, chromedp.WindowSize(width, height),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
-	alloc, cancel := chromedp.NewExecAllocator(t.Context(), opts...)
-	t.Cleanup(cancel)
-	ctx, cancel := chromedp.NewContext(alloc)
-	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, 2*testkit.Timeout)
+	ctx, cancel := context.WithTimeout(chromium.Start(t, chromedp.WindowSize(width, height)), 2*testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

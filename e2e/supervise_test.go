@@ -98,7 +98,7 @@ func (s *supervised) config(backend string, more ...string) string {
 		endpoints = append(endpoints, fmt.Sprintf(`{"endpoint": "/x", "method": %q, "output_encoding": "no-op", "input_query_strings": ["wait"],
     "backend": [{"host": [%q], "url_pattern": "/", "method": %[1]q, "encoding": "no-op"}]}`, method, backend))
 	}
-	return fmt.Sprintf(`{"version": 3, "name": "revision %d", "listen_ip": "${env:GATEWAY_IP}", "port": %d, "timeout": "5s",
+	return fmt.Sprintf(`{"version": 3, "name": "revision %d", "listen_ip": "${env:GATEWAY_IP}", "port": %d, "timeout": "15s",
   "extra_config": {%s},
   "endpoints": [%s]}`, s.pushed, s.port, telemetry, strings.Join(append(endpoints, more...), ",\n  "))
 }

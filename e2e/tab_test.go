@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -26,24 +25,6 @@ type tab struct {
 
 	mu       sync.Mutex // guards problems
 	problems []string
-}
-
-// openBrowser starts headless Chromium, or skips the test where there is none.
-func openBrowser(t *testing.T) context.Context {
-	t.Helper()
-	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("chromium is not installed")
-	}
-	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
-		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
-	alloc, cancel := chromedp.NewExecAllocator(t.Context(), opts...)
-	t.Cleanup(cancel)
-	ctx, cancel := chromedp.NewContext(alloc)
-	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx); err != nil {
-		t.Fatalf("start chromium: %v", err)
-	}
-	return ctx
 }
 
 // newTab opens a tab of a browser and logs it in with a one-time link.
@@ -110,12 +91,7 @@ func (p *tab) text() string {
 // wait waits until a JavaScript expression is true, over navigations too.
 func (p *tab) wait(what, expression string) {
 	p.t.Helper()
-	p.waitFor(testkit.Timeout, what, expression)
-}
-
-func (p *tab) waitFor(within time.Duration, what, expression string) {
-	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, within)
+	ctx, cancel := context.WithTimeout(p.ctx, testkit.Timeout)
 	defer cancel()
 	tick := time.NewTicker(40 * time.Millisecond)
 	defer tick.Stop()
@@ -127,7 +103,7 @@ func (p *tab) waitFor(within time.Duration, what, expression string) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			p.t.Fatalf("waited %v until %s: %v; the page says:\n%s", within, what, err, p.text())
+			p.t.Fatalf("waited %v until %s: %v; the page says:\n%s", testkit.Timeout, what, err, p.text())
 		}
 	}
 }

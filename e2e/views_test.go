@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
 )
 
 // hostile is a text that must stay one wherever the page shows it. Node and group
@@ -65,9 +66,9 @@ func TestViews(t *testing.T) {
 	push("two", "the second")
 	must(c.client.CreateToken(t.Context(), api.NewToken{Kind: "api", Name: hostile, Role: "viewer"}))
 
-	browser := openBrowser(t)
+	browser := chromium.Start(t)
 	p := newTab(t, browser, c)
-	p.waitFor(testkit.Timeout, "the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
+	p.wait("the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
 	p.calm("the first view")
 	t.Run("views", func(t *testing.T) {
 		checkViews(newTab(t, browser, c), c, b, ids, rollout.ID)
@@ -273,7 +274,7 @@ func restartUnderPage(p *tab, c *cluster) {
 	}
 	p.accessible("a page whose manager is away")
 	c.runManager()
-	p.waitFor(testkit.Timeout, "the page is live again", `document.querySelector('[data-testid="stale"]') === null && `+settled)
+	p.wait("the page is live again", `document.querySelector('[data-testid="stale"]') === null && `+settled)
 	p.forgive()
 }
 

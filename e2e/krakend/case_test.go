@@ -21,6 +21,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // A Case is what a client does, and what its backends hold ready for it.
@@ -234,7 +236,7 @@ func (s *Stage) send(cl *http.Client, g *Gateway, n *normalizer, c Case) Answer 
 
 func (s *Stage) request(cl *http.Client, gateway string, c Case) (resp *http.Response, done func(), err error) {
 	if c.Raw != "" {
-		conn, err := net.DialTimeout("tcp", gateway, 3*time.Second)
+		conn, err := net.DialTimeout("tcp", gateway, testkit.Timeout)
 		if err != nil {
 			return nil, nil, err
 		}
