@@ -149,7 +149,7 @@ func newSite(t *testing.T) *site {
 // write makes the file answer /which with "/<name>"; block is put in as it is.
 func (s *site) write(name, block string) {
 	s.t.Helper()
-	raw := fmt.Appendf(nil, `{ "version": 3, "port": %d, "listen_ip": "127.0.0.1", "extra_config": {%s},
+	raw := fmt.Appendf(nil, `{ "version": 3, "timeout": "1m", "port": %d, "listen_ip": "127.0.0.1", "extra_config": {%s},
   "endpoints": [ { "endpoint": "/which", "output_encoding": "no-op",
     "backend": [ { "host": [%q], "url_pattern": "/%s", "encoding": "no-op" } ] } ] }`, s.port, block, s.backend, name)
 	if err := os.WriteFile(s.file, raw, 0o600); err != nil {

@@ -423,8 +423,8 @@ func TestActivityAtTheBorder(t *testing.T) {
 		{"back to normal", ago(175), ago(20), 1019, 1049, 49},
 	} {
 		sendMetrics(t, m, way{"protobuf", "gzip"}, export(step.start, step.at, step.count))
-		var total, within int64
-		for deadline := time.Now().Add(testkit.Timeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		testkit.Eventually(t, testkit.Timeout, step.what+" is counted", func() error {
+			var total, within int64
 			var list struct {
 				Items []struct {
 					ID       string
@@ -440,12 +440,10 @@ func TestActivityAtTheBorder(t *testing.T) {
 					total, within = n.Activity.RequestsTotal, n.Activity.Requests
 				}
 			}
-			if total == step.total && within == step.within {
-				break
+			if total != step.total || within != step.within {
+				return fmt.Errorf("%d requests in all, %d in five minutes; want %d, %d", total, within, step.total, step.within)
 			}
-		}
-		if total != step.total || within != step.within {
-			t.Fatalf("%s: %d requests in all, %d in five minutes; want %d, %d", step.what, total, within, step.total, step.within)
-		}
+			return nil
+		})
 	}
 }

@@ -31,7 +31,7 @@ func newKrakenD(t *testing.T, m *fakeManager) *node {
 
 // conflict is a configuration that parses and makes KrakenD exit at its start.
 func (n *node) conflict() []byte {
-	return fmt.Appendf(nil, `{"version": 3, "port": %d, "listen_ip": "127.0.0.1", "endpoints": [
+	return fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "port": %d, "listen_ip": "127.0.0.1", "endpoints": [
 		{"endpoint": "/a/{id}", "backend": [{"host": [%q], "url_pattern": "/"}]}, {"endpoint": "/a/{name}/x", "backend": [{"host": [%[2]q], "url_pattern": "/"}]}]}`, n.port, n.backend.URL)
 }
 

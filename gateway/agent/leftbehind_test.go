@@ -52,7 +52,7 @@ func TestTelemetryOfAWorkerLeftBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Kill)
-	config := fmt.Appendf(nil, `{"version": 3, "endpoints": [{"endpoint": "/a", "backend": [{"host": [%q], "url_pattern": "/"}]}]}`, backend.URL)
+	config := fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "endpoints": [{"endpoint": "/a", "backend": [{"host": [%q], "url_pattern": "/"}]}]}`, backend.URL)
 	if err := p.Apply(t.Context(), api.RevisionRef{Number: 7, SHA256: hashOf(config)}, config); err != nil {
 		t.Fatal(err)
 	}

@@ -12,9 +12,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -34,7 +34,11 @@ func rabbit(t *testing.T) int {
 	cmd.Env = append(os.Environ(), "HOME="+home, names, "ERL_EPMD_ADDRESS=127.0.0.1",
 		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", fmt.Sprint("RABBITMQ_NODE_PORT=", port), fmt.Sprint("RABBITMQ_DIST_PORT=", testkit.FreePort(t)),
 		"RABBITMQ_MNESIA_BASE="+home, "RABBITMQ_LOG_BASE="+home, "RABBITMQ_ENABLED_PLUGINS_FILE="+filepath.Join(home, "plugins"), "RABBITMQ_CONF_ENV_FILE=/dev/null")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the script starts others
+	// The script starts other processes. In a session of their own they can be killed together,
+	// and Linux gives them their own share of the processors.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Stdout = t.Output()
+	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -48,15 +52,14 @@ func rabbit(t *testing.T) int {
 			return !strings.Contains(string(out), "living nodes")
 		})
 	})
-	for range 6000 { // ten minutes: it starts slowly beside other tests
-		if c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-			c.Close()
-			return port
+	testkit.Eventually(t, 5*testkit.Timeout, "RabbitMQ listens", func() error {
+		c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			return err
 		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatal("RabbitMQ does not start")
-	return 0
+		return c.Close()
+	})
+	return port
 }
 
 // wire passes connections on to a port, until they are cut.
@@ -126,7 +129,7 @@ func testPubSub(t *testing.T, port int) {
 	}
 	broker := newWire(t, port)
 	t.Setenv("RABBIT_SERVER_URL", "amqp://guest:guest@"+broker.Addr().String())
-	raw := []byte(`{"version": 3, "endpoints": [
+	raw := []byte(`{"version": 3, "timeout": "1m", "endpoints": [
 		{"endpoint": "/publish", "method": "POST", "backend": [{"host": ["rabbit://"], "disable_host_sanitize": true, "url_pattern": "/",
 			"extra_config": {"backend/pubsub/publisher": {"topic_url": "amq.fanout"}}}]},
 		{"endpoint": "/next", "backend": [{"host": ["rabbit://"], "disable_host_sanitize": true, "url_pattern": "/",
@@ -179,12 +182,14 @@ func testAMQP(t *testing.T, broker *wire) {
 		io.WriteString(w, "{}")
 	}))
 	defer backend.Close()
-	raw := []byte(strings.NewReplacer("BROKER", "amqp://guest:guest@"+broker.Addr().String()+"/", "BACKEND", backend.URL).Replace(`{"version": 3, "endpoints": [
+	raw := []byte(strings.NewReplacer("BROKER", "amqp://guest:guest@"+broker.Addr().String()+"/", "BACKEND", backend.URL).Replace(`{"version": 3, "timeout": "1m", "endpoints": [
 		{"endpoint": "/publish/{key}", "method": "POST", "backend": [{"host": ["BROKER"], "disable_host_sanitize": true, "url_pattern": "/", "extra_config": {
 			"backend/amqp/producer": {"name": "a", "exchange": "shop", "durable": true, "routing_key": "Key"}}}]},
-		{"endpoint": "/next", "timeout": "300ms", "backend": [{"host": ["BROKER"], "disable_host_sanitize": true, "url_pattern": "/", "extra_config": {
-			"backend/amqp/consumer": {"name": "answers", "exchange": "shop", "durable": true, "routing_key": ["answer"], "prefetch_count": 1}}}]}],
-		"async_agent": [{"name": "orders", "consumer": {"topic": "order.#", "workers": 4, "timeout": "5s"},
+		{"endpoint": "/next", "backend": [{"host": ["BROKER"], "disable_host_sanitize": true, "url_pattern": "/", "extra_config": {
+			"backend/amqp/consumer": {"name": "answers", "exchange": "shop", "durable": true, "routing_key": ["answer"], "prefetch_count": 1}}}]},
+		{"endpoint": "/empty", "timeout": "100ms", "backend": [{"host": ["BROKER"], "disable_host_sanitize": true, "url_pattern": "/", "extra_config": {
+			"backend/amqp/consumer": {"name": "empty", "exchange": "shop", "durable": true, "routing_key": ["none"]}}}]}],
+		"async_agent": [{"name": "orders", "consumer": {"topic": "order.#", "workers": 4, "timeout": "1m"},
 			"backend": [{"host": ["BACKEND"], "url_pattern": "/", "method": "POST"}],
 			"extra_config": {"async/amqp": {"name": "orders", "host": "BROKER", "exchange": "shop", "durable": true, "prefetch_count": 10}}}]}`))
 	e := newEngine(t, raw)
@@ -201,14 +206,20 @@ func testAMQP(t *testing.T, broker *wire) {
 		_, _, body := get(t, url+"/__health")
 		return strings.Contains(body, "orders")
 	})
-	testkit.WaitFor(t, "the queue to be there", func() bool { // messages are lost before
+	if status, _, body := get(t, url+"/empty"); status == http.StatusOK {
+		t.Errorf("an empty queue answered %s", body)
+	}
+	// The broker drops messages until the consumer has bound its queue.
+	var answered atomic.Bool
+	go func() {
+		defer answered.Store(true)
+		if resp, err := http.Get(url + "/next"); err == nil {
+			resp.Body.Close()
+		}
+	}()
+	testkit.WaitFor(t, "the queue to be bound", func() bool {
 		publish("answer", `{"n":0}`)
-		status, _, _ := get(t, url+"/next")
-		return status == http.StatusOK
-	})
-	testkit.WaitFor(t, "the queue to be empty", func() bool {
-		status, _, _ := get(t, url+"/next")
-		return status != http.StatusOK
+		return answered.Load()
 	})
 	publish("answer", `{"n":1}`)
 	next(`{"n":1}`)

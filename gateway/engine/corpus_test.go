@@ -7,6 +7,7 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -59,6 +60,9 @@ type scenario struct {
 	}
 }
 
+// shortTimeout marks an endpoint of the corpus that is meant to run into its timeout.
+const shortTimeout = `"timeout": "300ms"`
+
 // TestCorpus runs every configuration of the corpus against real backends.
 func TestCorpus(t *testing.T) {
 	files, err := filepath.Glob("testdata/corpus/*.requests.json")
@@ -70,7 +74,23 @@ func TestCorpus(t *testing.T) {
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".requests.json")
-		t.Run(name, func(t *testing.T) { runScenario(t, name) })
+		t.Run(name, func(t *testing.T) {
+			raw, err := os.ReadFile("testdata/corpus/" + name + ".json")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var s scenario
+			readJSON(t, file, &s)
+			if !bytes.Contains(raw, []byte(shortTimeout)) {
+				if err := s.run(t, raw); err != nil {
+					t.Error(err)
+				}
+				return
+			}
+			withShortTimeout(t, func(timeout string) error {
+				return s.run(t, bytes.ReplaceAll(raw, []byte(shortTimeout), fmt.Appendf(nil, `"timeout": %q`, timeout)))
+			})
+		})
 	}
 }
 
@@ -115,13 +135,8 @@ func corpusConfigs(t testing.TB) (configs [][]byte) {
 	return configs
 }
 
-func runScenario(t *testing.T, name string) {
-	var s scenario
-	readJSON(t, "testdata/corpus/"+name+".requests.json", &s)
-	raw, err := os.ReadFile("testdata/corpus/" + name + ".json")
-	if err != nil {
-		t.Fatal(err)
-	}
+// run plays the scenario on a new gateway, and returns the answers that were wrong.
+func (s *scenario) run(t *testing.T, raw []byte) error {
 	for k, v := range s.Env {
 		t.Setenv(k, v)
 	}
@@ -140,8 +155,11 @@ func runScenario(t *testing.T, name string) {
 	defer gateway.Close()
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
+	var wrong []error
 	for i, r := range s.Requests {
-		what := fmt.Sprintf("request %d (%s %s)", i+1, cmp.Or(r.Method, "GET"), r.Path)
+		fail := func(format string, args ...any) {
+			wrong = append(wrong, fmt.Errorf("request %d (%s %s): %s", i+1, cmp.Or(r.Method, "GET"), r.Path, fmt.Sprintf(format, args...)))
+		}
 		if r.Revoke != "" {
 			revoke(t, revokerPort, r.Revoke)
 		}
@@ -167,32 +185,35 @@ func runScenario(t *testing.T, name string) {
 				t.Fatal(err)
 			}
 			if resp.StatusCode != r.Want.Status {
-				t.Errorf("%s: status %d with %q; want %d", what, resp.StatusCode, body, r.Want.Status)
+				fail("status %d with %q; want %d", resp.StatusCode, body, r.Want.Status)
 			}
 			if r.Want.JSON != nil {
 				var got any
 				if err := json.Unmarshal(body, &got); err != nil || !reflect.DeepEqual(got, r.Want.JSON) {
-					t.Errorf("%s: got %s; want %v", what, body, r.Want.JSON)
+					fail("got %s; want %v", body, r.Want.JSON)
 				}
 			}
 			if r.Want.Text != "" && string(body) != r.Want.Text {
-				t.Errorf("%s: got %q; want %q", what, body, r.Want.Text)
+				fail("got %q; want %q", body, r.Want.Text)
 			}
 			if !strings.Contains(string(body), r.Want.Contains) {
-				t.Errorf("%s: got %q; want it to contain %q", what, body, r.Want.Contains)
+				fail("got %q; want it to contain %q", body, r.Want.Contains)
 			}
 			for k, v := range r.Want.Headers {
 				if got := resp.Header.Get(k); got != v {
-					t.Errorf("%s: header %s is %q; want %q", what, k, got, v)
+					fail("header %s is %q; want %q", k, got, v)
 				}
 			}
 		}
 		for path, n := range r.Want.Calls {
-			if got := backend.calls(path, n); got != n {
-				t.Errorf("%s: backend path %s had %d requests so far; want %d", what, path, got, n)
+			// The gateway answers without waiting for a shadow backend.
+			testkit.WaitFor(t, fmt.Sprint(n, " requests for ", path), func() bool { return backend.calls(path) >= n })
+			if got := backend.calls(path); got != n {
+				fail("backend path %s had %d requests so far; want %d", path, got, n)
 			}
 		}
 	}
+	return errors.Join(wrong...)
 }
 
 func readJSON(t *testing.T, file string, into any) {
@@ -240,24 +261,20 @@ func gelfReceiver(t *testing.T) string {
 // revoke calls the RPC as KrakenD's client does.
 func revoke(t *testing.T, port int, elem string) {
 	t.Helper()
-	deadline := time.Now().Add(testkit.Timeout)
-	for {
+	testkit.Eventually(t, testkit.Timeout, "the revoker listens", func() error {
 		c, err := revokerclient.New(fmt.Sprintf("127.0.0.1:%d", port))
-		if err == nil {
-			defer c.Close()
-			if err := c.Add([]byte(elem)); err != nil {
-				t.Fatalf("revoke %s: %v", elem, err)
-			}
-			if ok, err := c.Check([]byte(elem)); err != nil || !ok {
-				t.Fatalf("check of the revoked %s: %v, %v", elem, ok, err)
-			}
-			return
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the revoker does not listen: %v", err)
+		defer c.Close()
+		if err := c.Add([]byte(elem)); err != nil {
+			t.Fatalf("revoke %s: %v", elem, err)
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		if ok, err := c.Check([]byte(elem)); err != nil || !ok {
+			t.Fatalf("check of the revoked %s: %v, %v", elem, ok, err)
+		}
+		return nil
+	})
 }
 
 var corpusKey, corpusEdKey = []byte("corpus-key-of-32-bytes-and-a-few"), ed25519.NewKeyFromSeed(bytes.Repeat([]byte{7}, 32))
@@ -296,19 +313,11 @@ type corpusBackend struct {
 	counts map[string]int
 }
 
-// calls returns the count of path, which may take a moment to reach n: nobody
-// waits for a shadow.
-func (b *corpusBackend) calls(path string, n int) int {
-	deadline := time.Now().Add(testkit.Timeout)
-	for {
-		b.mu.Lock()
-		got := b.counts[path]
-		b.mu.Unlock()
-		if got >= n || time.Now().After(deadline) {
-			return got
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+// calls returns the number of requests for path so far.
+func (b *corpusBackend) calls(path string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.counts[path]
 }
 
 func newCorpusBackend(t *testing.T) *corpusBackend {
@@ -354,7 +363,7 @@ func newCorpusBackend(t *testing.T) *corpusBackend {
 	})
 	mux.HandleFunc("/count/{name}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
-		fmt.Fprintf(w, `{"n": %d}`, b.calls(r.URL.Path, 0))
+		fmt.Fprintf(w, `{"n": %d}`, b.calls(r.URL.Path))
 	})
 	mux.HandleFunc("/fresh/{name}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")

@@ -276,7 +276,7 @@ func TestSeveralHostsShareTheLoad(t *testing.T) {
 func TestRouterBlock(t *testing.T) {
 	b := newBackend(t, nil)
 	raw := func(router string) []byte {
-		return []byte(`{"version": 3, "extra_config": {"router": ` + router + `}, "endpoints": [
+		return []byte(`{"version": 3, "timeout": "1m", "extra_config": {"router": ` + router + `}, "endpoints": [
 			{"endpoint": "/u/{id}", "backend": [{"host": ["` + b.URL + `"], "url_pattern": "/x"}]}]}`)
 	}
 	t.Run("return_error_msg is per generation", func(t *testing.T) {
@@ -473,6 +473,10 @@ func TestSwapsLeakNothing(t *testing.T) {
 			get(t, base+"/u/1")
 			get(t, base+"/m")
 		}
+		// The last generation serves nothing, so it holds no connections to the backend.
+		if err := e.Apply(t.Context(), raw, ref(1)); err != nil {
+			t.Fatal(err)
+		}
 		testkit.WaitFor(t, "retired generations to go", func() bool { return e.retired.Load() == 0 })
 	}
 	swap(5)
@@ -554,7 +558,7 @@ func TestDrain(t *testing.T) {
 
 func TestH2C(t *testing.T) {
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
-	raw := []byte(`{"version": 3, "use_h2c": true, "endpoints": [{"endpoint": "/u", "backend": [{"host": ["` + b.URL + `"], "url_pattern": "/x"}]}]}`)
+	raw := []byte(`{"version": 3, "timeout": "1m", "use_h2c": true, "endpoints": [{"endpoint": "/u", "backend": [{"host": ["` + b.URL + `"], "url_pattern": "/x"}]}]}`)
 	s, err := SettingsOf(raw)
 	if err != nil {
 		t.Fatal(err)
@@ -599,7 +603,7 @@ func TestCallsThatOutliveTheirRequest(t *testing.T) {
 func TestTLS(t *testing.T) {
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	certFile, keyFile, pool := selfSigned(t)
-	raw := []byte(`{"version": 3, "tls": {"public_key": "` + certFile + `", "private_key": "` + keyFile + `"}, "endpoints": [
+	raw := []byte(`{"version": 3, "timeout": "1m", "tls": {"public_key": "` + certFile + `", "private_key": "` + keyFile + `"}, "endpoints": [
 		{"endpoint": "/u", "backend": [{"host": ["` + b.URL + `"], "url_pattern": "/x"}]}]}`)
 	s, err := SettingsOf(raw)
 	if err != nil {

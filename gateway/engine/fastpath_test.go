@@ -3,6 +3,7 @@ package engine
 import (
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -105,7 +106,7 @@ func oddBackend(w http.ResponseWriter, r *http.Request) {
 }
 
 // pathsConfig has an endpoint for each way through the fast path.
-func pathsConfig(backend, dead string, fast bool) []byte {
+func pathsConfig(backend, dead, hastyTimeout string, fast bool) []byte {
 	return fmt.Appendf(nil, `{"version": 3, "host": [%q], "timeout": "1m", "cache_ttl": "9s",
 	"extra_config": {"router": {"@fast_path": %t, "return_error_msg": true}}, "endpoints": [
 		{"endpoint": "/json/{d}", "backend": [{"url_pattern": "/{d}"}]},
@@ -121,9 +122,9 @@ func pathsConfig(backend, dead string, fast bool) []byte {
 		{"endpoint": "/narrow/{d}", "input_headers": ["*"], "input_query_strings": ["*"], "backend": [{"url_pattern": "/{d}?own=1",
 			"input_headers": ["X-Twice"], "input_query_strings": ["q"], "extra_config": {"backend/http/client": {"send_body_on_redirect": true}}}]},
 		{"endpoint": "/guarded/{d}", "backend": [{"url_pattern": "/{d}", "extra_config": {"qos/circuit-breaker": {"interval": 600, "timeout": 600, "max_errors": 1}}}]},
-		{"endpoint": "/hasty/{d}", "timeout": "1s", "backend": [{"url_pattern": "/{d}"}]},
+		{"endpoint": "/hasty/{d}", "timeout": %q, "backend": [{"url_pattern": "/{d}"}]},
 		{"endpoint": "/dead", "backend": [{"url_pattern": "/", "host": [%q]}]}
-	]}`, backend, fast, dead)
+	]}`, backend, fast, hastyTimeout, dead)
 }
 
 // byChance matches what differs between any two requests: times and trace IDs.
@@ -207,12 +208,12 @@ func TestFastPathBehavesAsPlainPath(t *testing.T) {
 	for _, measured := range []bool{true, false} {
 		t.Run(fmt.Sprint("telemetry ", measured), func(t *testing.T) {
 			t.Parallel()
-			comparePaths(t, measured)
+			withShortTimeout(t, func(timeout string) error { return comparePaths(t, measured, timeout) })
 		})
 	}
 }
 
-func comparePaths(t *testing.T, measured bool) {
+func comparePaths(t *testing.T, measured bool, timeout string) error {
 	b := new(watchedBackend)
 	backend := httptest.NewServer(b)
 	defer backend.Close()
@@ -228,16 +229,18 @@ func comparePaths(t *testing.T, measured bool) {
 		}
 	}
 	dead := "http://" + testkit.FreeAddr(t)
-	got := b.observe(t, pathsConfig(backend.URL, dead, true), requests, measured)
-	want := b.observe(t, pathsConfig(backend.URL, dead, false), requests, measured)
+	got := b.observe(t, pathsConfig(backend.URL, dead, timeout, true), requests, measured)
+	want := b.observe(t, pathsConfig(backend.URL, dead, timeout, false), requests, measured)
 	if len(got) != len(want) || measured && len(want) <= 3*len(requests) {
-		t.Fatalf("got %d observations, and %d on the plain path; want the same, with two spans for each of %d requests", len(got), len(want), len(requests))
+		return fmt.Errorf("got %d observations, and %d on the plain path; want the same, with two spans for each of %d requests", len(got), len(want), len(requests))
 	}
+	var differences []error
 	for i := range want {
 		if got[i] != want[i] {
-			t.Errorf("\n fast: %.1000splain: %.1000s", got[i], want[i])
+			differences = append(differences, fmt.Errorf("fast:  %.1000splain: %.1000s", got[i], want[i]))
 		}
 	}
+	return errors.Join(differences...)
 }
 
 // The paths answer alike, so only their cost shows that the fast one is taken.
@@ -245,7 +248,7 @@ func TestFastPathIsTaken(t *testing.T) {
 	backend := httptest.NewServer(http.HandlerFunc(oddBackend))
 	defer backend.Close()
 	allocations := func(fast bool, path string) float64 {
-		h := newEngine(t, pathsConfig(backend.URL, backend.URL, fast)).Handler()
+		h := newEngine(t, pathsConfig(backend.URL, backend.URL, "1m", fast)).Handler()
 		return testing.AllocsPerRun(50, func() { h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)) })
 	}
 	for path, share := range map[string]float64{"/noop/object": 0.8, "/json/long": 0.1} {

@@ -25,7 +25,7 @@ import (
 // withModules is a configuration that has every module which keeps something.
 func withModules(t *testing.T, backend string, revokerPort int) []byte {
 	return []byte(strings.NewReplacer("http://backend", backend, "${DIR}", absolute(t, "testdata"), "${PORT}", fmt.Sprint(revokerPort), "${GELF}", gelfReceiver(t)).Replace(`{
-  "version": 3,
+  "version": 3, "timeout": "1m",
   "extra_config": {
     "security/cors": {"allow_origins": ["*"], "debug": true},
     "security/bot-detector": {"deny": ["bad"], "cache_size": 1000},
@@ -164,7 +164,7 @@ func TestLogOfTheConfiguration(t *testing.T) {
 	}
 	defer sock.Close()
 	logged := func(block string) []byte {
-		return []byte(`{"version": 3, "extra_config": {"telemetry/logging": ` + block + `, "telemetry/gelf": {"address": "` + sock.LocalAddr().String() + `"}},
+		return []byte(`{"version": 3, "timeout": "1m", "extra_config": {"telemetry/logging": ` + block + `, "telemetry/gelf": {"address": "` + sock.LocalAddr().String() + `"}},
 			"endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://127.0.0.1:9999"], "url_pattern": "/"}]}]}`)
 	}
 	e := newEngine(t, logged(`{"level": "ERROR", "prefix": "[ONE]"}`))

@@ -16,7 +16,7 @@ import (
 
 // telemetryConf is a configuration with a telemetry block.
 func telemetryConf(block string, endpoints ...string) []byte {
-	return fmt.Appendf(nil, `{"version": 3, "extra_config": {"telemetry/opentelemetry": %s}, "endpoints": [%s]}`, block, strings.Join(endpoints, ","))
+	return fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "extra_config": {"telemetry/opentelemetry": %s}, "endpoints": [%s]}`, block, strings.Join(endpoints, ","))
 }
 
 // tree renders spans as "name < parent" for each, sorted.

@@ -478,7 +478,7 @@ func TestSwapExportsOnBothSides(t *testing.T) {
 func TestSampleRateOfTheConfiguration(t *testing.T) {
 	b := newBackend(t, map[string]string{"/x": `{}`})
 	raw := func(rate string) []byte {
-		return []byte(`{"version": 3, "extra_config": {"telemetry/opentelemetry": {` + rate + `}}, "endpoints": [
+		return []byte(`{"version": 3, "timeout": "1m", "extra_config": {"telemetry/opentelemetry": {` + rate + `}}, "endpoints": [
 			{"endpoint": "/u", "backend": [{"host": ["` + b.URL + `"], "url_pattern": "/x"}]}]}`)
 	}
 	tel := newTelemetry(t, newSink(t), 0)

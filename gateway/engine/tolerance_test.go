@@ -59,7 +59,7 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 		{endpoint: plain, service: `"telemetry/opentelemetry": {"exporters": {"otlp": [{"host": "127.0.0.1:10"}]}}`, fault: "port separately"},
 		{service: `"auth/validator": {"alg": "RS256"}`, endpoint: `"backend": [{` + host + `}]`, warning: "checks no tokens"},
 	} {
-		raw := fmt.Appendf(nil, `{"version": 3, "extra_config": {%s}, "endpoints": [{"endpoint": "/a", %s}]}`, c.service, c.endpoint)
+		raw := fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "extra_config": {%s}, "endpoints": [{"endpoint": "/a", %s}]}`, c.service, c.endpoint)
 		faults, warnings := check(t.Context(), raw)
 		if (len(faults) == 0) != (c.fault == "") || !strings.Contains(fmt.Sprint(faults), c.fault) || !strings.Contains(fmt.Sprint(warnings), c.warning) {
 			t.Errorf("%s: got faults %v and warnings %v; want %q and %q", raw, faults, warnings, c.fault, c.warning)

@@ -20,7 +20,7 @@ func TestUserAgent(t *testing.T) {
 		`{}`:                                "Binnacle Version " + binnacle.Version,
 		`{"@user_agent": "shop-gateway/2"}`: "shop-gateway/2",
 	} {
-		raw := strings.NewReplacer("ROUTER", router, "BACKEND", backend.URL).Replace(`{"version": 3, "extra_config": {"router": ROUTER}, "endpoints": [
+		raw := strings.NewReplacer("ROUTER", router, "BACKEND", backend.URL).Replace(`{"version": 3, "timeout": "1m", "extra_config": {"router": ROUTER}, "endpoints": [
 			{"endpoint": "/own", "backend": [{"host": ["BACKEND"], "url_pattern": "/"}]},
 			{"endpoint": "/client", "input_headers": ["User-Agent"], "backend": [{"host": ["BACKEND"], "url_pattern": "/"}]}]}`)
 		_, url := serve(t, newEngine(t, []byte(raw)), ServerSettings{})

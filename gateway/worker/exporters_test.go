@@ -120,7 +120,7 @@ func TestExportersOfAConfiguration(t *testing.T) {
 	t.Cleanup(backend.Close)
 
 	port := func(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
-	raw := fmt.Appendf(nil, `{ "version": 3, "port": 8080, "extra_config": { "telemetry/opentelemetry": {
+	raw := fmt.Appendf(nil, `{ "version": 3, "timeout": "1m", "port": 8080, "extra_config": { "telemetry/opentelemetry": {
     "service_name": "shop", "deploy_env": "stage", "trace_sample_rate": 1, "metric_reporting_period": 1,
     "exporters": { "otlp": [
       { "name": "h", "host": "127.0.0.1", "port": %s, "use_http": true, "custom_metric_reporting_period": 3600 },

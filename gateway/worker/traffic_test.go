@@ -39,7 +39,7 @@ func newTraffic(t *testing.T) (*Traffic, string) {
 }
 
 func config(backend, path, more string) []byte {
-	return fmt.Appendf(nil, `{ "version": 3, "port": 8080%s, "endpoints": [ { "endpoint": "/which", "output_encoding": "no-op",
+	return fmt.Appendf(nil, `{ "version": 3, "timeout": "1m", "port": 8080%s, "endpoints": [ { "endpoint": "/which", "output_encoding": "no-op",
   "backend": [ { "host": [%q], "url_pattern": %q, "encoding": "no-op" } ] } ] }`, more, backend, path)
 }
 

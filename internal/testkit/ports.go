@@ -3,6 +3,8 @@ package testkit
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"sync"
 	"syscall"
@@ -79,4 +81,18 @@ func FreePorts(t testing.TB, n int) []int {
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	return fmt.Sprintf("127.0.0.1:%d", FreePort(t))
+}
+
+// StoppableServer starts a server for a test that closes it and then expects refusals.
+// Its port is from FreePort, so the kernel does not pass it on to another test's server.
+func StoppableServer(t testing.TB, h http.Handler) *httptest.Server {
+	t.Helper()
+	ln, err := net.Listen("tcp", FreeAddr(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &httptest.Server{Listener: ln, Config: &http.Server{Handler: h}}
+	s.Start()
+	t.Cleanup(s.Close)
+	return s
 }

@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/traces"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
@@ -55,8 +56,7 @@ func expectAnswers(t *testing.T, h http.Handler, want map[string]string) {
 func TestTracesOverWindowAndEngine(t *testing.T) {
 	now := time.Now()
 	all := traceStore(t, now, 0, 1, 3, 4).Handler()
-	engine := httptest.NewServer(all)
-	defer engine.Close()
+	engine := testkit.StoppableServer(t, all)
 	h := jaegerapi.New(jaegerapi.Options{Store: NewTraces(TracesOptions{
 		Endpoint: endpoint(t, engine.URL), Local: traceStore(t, now, 0, 1).Reader(), Window: 2 * time.Hour,
 	})})

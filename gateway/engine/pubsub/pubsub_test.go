@@ -27,9 +27,12 @@ func TestMessages(t *testing.T) {
 	if _, err := p.Publish(t.Context(), request("")); err != nil { // makes the topic
 		t.Fatal(err)
 	}
+	if _, err := s.subscription.get(t.Context()); err != nil { // it gets only later messages
+		t.Fatal(err)
+	}
 	soon, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := s.Next(soon, nil); err == nil { // makes the subscription
+	if _, err := s.Next(soon, nil); err == nil {
 		t.Error("an answer without a message")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)

@@ -23,6 +23,8 @@ import (
 	"github.com/zitadel/oidc/v3/example/server/storage"
 	"github.com/zitadel/oidc/v3/pkg/oidc"
 	"github.com/zitadel/oidc/v3/pkg/op"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // What a manager needs to log people in at the provider.
@@ -48,8 +50,7 @@ func Start(t testing.TB, groups map[string][]string) *Server {
 	t.Helper()
 	s := &Server{groups: groups}
 	var handler http.Handler
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler.ServeHTTP(w, r) }))
-	t.Cleanup(s.Close)
+	s.Server = testkit.StoppableServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler.ServeHTTP(w, r) }))
 	storage.RegisterClients(storage.WebClient(ClientID, ClientSecret))
 	s.storage = storage.NewStorage(people(groups))
 	handler = exampleop.SetupServer(s.URL, store{s.storage, s}, nil, false)
