@@ -111,10 +111,11 @@ type Telemetry struct {
 	metrics []*metricPipeline
 	spans   []*spanQueue
 
-	stop     context.CancelFunc
-	done     sync.WaitGroup
-	shutdown sync.Once
-	err      error // of the shutdown
+	stop        context.CancelFunc // ends all periodic exports
+	stopMetrics context.CancelFunc // ends those of metrics
+	done        sync.WaitGroup
+	shutdown    sync.Once
+	err         error // of the shutdown
 }
 
 // New checks o and starts the exports. Nothing needs to listen at the endpoint
@@ -174,8 +175,10 @@ func New(o Options) (*Telemetry, error) {
 		stop()
 		return nil, fmt.Errorf("create instruments: %w", err)
 	}
+	metricsCtx, stopMetrics := context.WithCancel(ctx)
+	t.stopMetrics = stopMetrics
 	for _, p := range t.metrics {
-		t.done.Go(func() { p.run(ctx) })
+		t.done.Go(func() { p.run(metricsCtx) })
 	}
 	for _, q := range t.spans {
 		t.done.Go(func() { q.run(ctx) })
@@ -315,10 +318,13 @@ func (t *Telemetry) sampleRatio() float64 { return math.Float64frombits(t.sample
 // twice.
 func (t *Telemetry) Shutdown(ctx context.Context) error {
 	t.shutdown.Do(func() {
-		t.stop()
-		t.done.Wait()
+		// Metrics are cumulative, so the last export replaces one that is cut off.
+		// Spans are sent only once, so their export in flight must finish.
+		t.stopMetrics()
 		t.err = t.all(func(p *metricPipeline) error { return errors.Join(p.export(ctx), p.shutdown(ctx)) },
 			func(q *spanQueue) error { return q.shutdown(ctx) })
+		t.stop()
+		t.done.Wait()
 	})
 	return t.err
 }

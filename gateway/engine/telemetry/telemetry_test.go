@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -72,6 +73,30 @@ func TestTheIntervalChangesAtOnce(t *testing.T) {
 	tel.SetInterval(time.Hour)
 	tel.SetInterval(10 * time.Millisecond)
 	testkit.WaitFor(t, "three exports", func() bool { return exports.Load() >= 3 })
+}
+
+func TestShutdownFinishesTheSpanExportInFlight(t *testing.T) {
+	var spansArrived atomic.Bool
+	stopping := make(chan struct{})
+	noteStop := sync.OnceFunc(func() { close(stopping) })
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/metrics" { // only the shutdown exports them
+			noteStop()
+			return
+		}
+		spansArrived.Store(true)
+		<-stopping
+	}))
+	t.Cleanup(receiver.Close)
+	tel, _ := newTest(t, Options{Endpoint: receiver.URL, Interval: 1000 * time.Hour, SampleRatio: 1})
+	tel.spans[0].add(encodedSpan("a"))
+	testkit.WaitFor(t, "the export of the span", spansArrived.Load)
+	if err := tel.Shutdown(t.Context()); err != nil {
+		t.Error(err)
+	}
+	if lost := tel.spans[0].lost.Get(); lost != 0 {
+		t.Errorf("%d spans were lost; want none", lost)
+	}
 }
 
 func TestAnAbsentReceiverCostsNothing(t *testing.T) {
