@@ -440,12 +440,19 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 	stopped := make(chan struct{})
 	began := time.Now()
 	go func() { defer close(stopped); _ = n.stop() }()
-	testkit.WaitFor(t, "the manager to hear that the node drains", func() bool { return m.last().Draining })
+	testkit.WaitFor(t, "the manager to hear that the node drains", func() bool {
+		if resp, err := fresh.Get(url + "/which"); err == nil { // without traffic it would stop meanwhile
+			resp.Body.Close()
+		}
+		return m.last().Draining
+	})
 	if s := m.last(); !s.Serving || s.Leaving {
 		t.Errorf("the first word of the stop is %+v; want draining and serving", s)
 	}
 	requests, unhealthy := 0, 0
+	var last time.Time
 	for told := time.Now(); time.Since(told) < 2*control.QuietEnough; requests++ {
+		last = time.Now()
 		resp, err := fresh.Get(url + "/which")
 		if err != nil {
 			t.Fatalf("request %d, %v after the news: %v", requests, time.Since(told), err)
@@ -458,7 +465,6 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 		}
 		time.Sleep(20 * time.Millisecond) // a client's pace
 	}
-	last := time.Now()
 	// Health checks go on: they are no traffic.
 	for open := true; open; {
 		select {
@@ -478,7 +484,7 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 	}
 	after := time.Since(last)
 	testkit.Target(t, "the stop after the last request", after, 15*time.Second)
-	if after < control.QuietEnough/2 { // of the second, the last request itself took some
+	if after < control.QuietEnough {
 		t.Errorf("it stopped %v after the last request; want a second or somewhat more", after)
 	}
 	t.Logf("%d requests in the %v after the news, none failed; it stopped %v after the last", requests, last.Sub(began).Round(time.Millisecond), after.Round(time.Millisecond))

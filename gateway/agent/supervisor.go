@@ -170,20 +170,13 @@ func (s *supervisor) drainBeforeStop(ctx context.Context) {
 	if err := s.worker.Drain(ctx, true); err != nil {
 		s.log.Warn("could not drain the worker", "err", err)
 	}
-	tick := time.NewTicker(control.QuietEnough / 10)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-s.worker.Exited():
-			return
-		case <-ctx.Done():
-			return
+	control.AwaitQuiet(ctx, s.worker.Exited(), func() time.Duration {
+		quiet, err := s.worker.Quiet(ctx)
+		if err != nil {
+			return 0
 		}
-		if quiet, err := s.worker.Quiet(ctx); err == nil && quiet >= control.QuietEnough {
-			return
-		}
-	}
+		return quiet
+	})
 }
 
 // stop shuts the worker down gracefully, and waits for replaced workers to drain.

@@ -78,10 +78,6 @@ type WorkerStatus struct {
 	Relay string `json:"relay,omitempty"`
 }
 
-// QuietEnough is the time without requests after which a stopping gateway assumes
-// that load balancers have noticed.
-const QuietEnough = time.Second
-
 // Interval sets how often telemetry is exported.
 type Interval struct {
 	Seconds float64 `json:"seconds"`

@@ -333,21 +333,19 @@ func (t *Traffic) SetDraining(on bool) {
 	}
 }
 
-// ServeOn turns readiness red and serves on, taking new clients, so that load
-// balancers look elsewhere before the listeners close: until no request has come
-// for control.QuietEnough, for delay at most.
+// ServeOn fails the readiness check and keeps serving, so that load balancers turn away
+// before the listeners close. It returns when traffic has ceased, or after delay.
 func (t *Traffic) ServeOn(delay time.Duration) {
 	t.SetDraining(true)
-	tick := time.NewTicker(control.QuietEnough / 20)
-	defer tick.Stop()
-	for end := time.Now().Add(delay); time.Now().Before(end); <-tick.C {
-		t.mu.Lock()
-		quiet := t.engine == nil || t.engine.Quiet() >= control.QuietEnough
-		t.mu.Unlock()
-		if quiet {
-			return
-		}
+	t.mu.Lock()
+	eng := t.engine
+	t.mu.Unlock()
+	if eng == nil {
+		return
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), delay)
+	defer cancel()
+	control.AwaitQuiet(ctx, nil, eng.Quiet)
 }
 
 // SetLimit puts the fallback rate, in requests per second, in front of all
