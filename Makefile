@@ -211,7 +211,7 @@ bench-targets: ## Check the promised times of drains, stops, pushes, rollbacks a
 	@scripts/load ./gateway/agent 'TestStop.*'
 	@scripts/load ./membership/gossip TestGossipClosesWhileItDials
 	@scripts/load ./manager TestStopAnswersPolls
-	@scripts/load ./e2e '(TestEndToEnd|TestFallAndReturn|TestRolloutsInSteps)'
+	@scripts/load ./e2e '(TestEndToEnd|TestFallAndReturn|TestRolloutsInSteps|TestHAProxy|TestNginx)'
 
 .PHONY: bench-polls
 bench-polls: ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS.

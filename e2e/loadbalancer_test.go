@@ -96,13 +96,16 @@ func startBalanced(t *testing.T) *balanced {
 	}))
 	t.Cleanup(b.backend.Close)
 	b.cluster = startManager(t, "--dns-addr", b.dns)
-	b.drainDelay = "5s" // the default
+	b.drainDelay = "1m" // a stop ends with its traffic, however slow the machine is
+	if testkit.FullLoad() {
+		b.drainDelay = "5s" // the default
+	}
 	return b
 }
 
 // config is a node's own file: one endpoint, whose backend hears the name.
 func (b *balanced) config(name string) map[string]any {
-	return map[string]any{"version": 3, "timeout": "10s", "endpoints": []any{map[string]any{
+	return map[string]any{"version": 3, "timeout": "1m", "endpoints": []any{map[string]any{
 		"endpoint": "/x/{id}", "method": "POST", "output_encoding": "no-op",
 		"backend": []any{map[string]any{"host": []string{b.backend.URL}, "method": "POST", "url_pattern": "/" + name + "/{id}", "encoding": "no-op"}},
 	}}}

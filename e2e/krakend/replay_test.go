@@ -134,6 +134,10 @@ func TestKrakenD(t *testing.T) {
 	}
 }
 
+// tries is how often a case is played before a difference counts. The recorded files
+// have timeouts of two seconds and less, which a busy machine can exceed.
+const tries = 3
+
 // answers plays the cases of each group on one gateway.
 func (a *accepted) answers(t *testing.T) {
 	archives, err := filepath.Glob("testdata/[0-9]*.txtar")
@@ -150,7 +154,7 @@ func (a *accepted) answers(t *testing.T) {
 			files := unpack(t, archive, "answers.json", &want)
 			s := newStage(t, a.Same)
 			differences := make([][]string, len(cases))
-			for try := range 3 { // a busy machine can be late for once
+			for try := range tries {
 				left := false
 				played, err := s.group(t, files, cases)
 				if errors.Is(err, errNotUp) {
@@ -208,29 +212,39 @@ func (a *accepted) verdicts(t *testing.T) {
 		t.Run(w.Case, func(t *testing.T) {
 			t.Parallel()
 			s := newStage(t, a.Same)
-			files := []txtar.File{{Name: "krakend.json", Data: configs[w.Case]}}
-			got := Outcome{Client: []Answer{{Error: "the gateway does not start"}}}
-			g, err := s.start(t, files)
-			if err == nil {
-				got.Client = nil
-				for _, p := range []string{"/a", "/b"} {
-					c := s.Play(g, Case{Path: p}).Client[0]
-					got.Client = append(got.Client, Answer{Status: c.Status, Error: c.Error, Body: c.Body})
+			var left []string
+			for range tries {
+				if left = a.left("verdicts", w.Case, s.verdict(t, configs[w.Case], w)); len(left) == 0 {
+					return
 				}
-			} else if !errors.Is(err, errNotUp) {
-				t.Fatal(err)
 			}
-			check := "accepted"
-			if g.command("check").Run() != nil {
-				check = "refused"
-			}
-			differences := Compare(w, got)
-			if check != w.Check {
-				differences = append(differences, fmt.Sprintf("check: recorded %s, got %s", w.Check, check))
-			}
-			for _, d := range a.left("verdicts", w.Case, differences) {
-				t.Error(d)
-			}
+			t.Error(strings.Join(left, "\n"))
 		})
 	}
+}
+
+// verdict checks and starts a configuration, and returns the differences from want.
+func (s *Stage) verdict(t *testing.T, config []byte, want Recorded) []string {
+	t.Helper()
+	got := Outcome{Client: []Answer{{Error: "the gateway does not start"}}}
+	g, err := s.start(t, []txtar.File{{Name: "krakend.json", Data: config}})
+	if err == nil {
+		defer g.stop()
+		got.Client = nil
+		for _, p := range []string{"/a", "/b"} {
+			c := s.Play(g, Case{Path: p}).Client[0]
+			got.Client = append(got.Client, Answer{Status: c.Status, Error: c.Error, Body: c.Body})
+		}
+	} else if !errors.Is(err, errNotUp) {
+		t.Fatal(err)
+	}
+	check := "accepted"
+	if g.command("check").Run() != nil {
+		check = "refused"
+	}
+	differences := Compare(want, got)
+	if check != want.Check {
+		differences = append(differences, fmt.Sprintf("check: recorded %s, got %s", want.Check, check))
+	}
+	return differences
 }
