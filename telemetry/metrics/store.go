@@ -142,6 +142,7 @@ func (s *Store) openDB() (err error) {
 	if _, err := s.repairLogs(); err != nil {
 		return err
 	}
+	var guard compactionGuard
 	for _, suspects := range suspects {
 		if n, putErr := s.quarantine(suspects, err); putErr != nil {
 			return putErr
@@ -149,7 +150,8 @@ func (s *Store) openDB() (err error) {
 			continue
 		}
 		s.reg = prometheus.NewRegistry()
-		s.db, err = tsdb.Open(s.opts.Dir, s.log.With("part", "tsdb"), s.reg, s.dbOptions(), nil)
+		s.db, err = tsdb.Open(s.opts.Dir, s.log.With("part", "tsdb"), s.reg, s.dbOptions(&guard), nil)
+		guard.db.Store(s.db)
 		if err == nil || damage.Environmental(err) {
 			return err
 		}
@@ -159,7 +161,7 @@ func (s *Store) openDB() (err error) {
 }
 
 // dbOptions turns our options into the TSDB's.
-func (s *Store) dbOptions() *tsdb.Options {
+func (s *Store) dbOptions(guard *compactionGuard) *tsdb.Options {
 	o, d := s.opts, tsdb.DefaultOptions()
 	d.RetentionDuration = o.Retention.Milliseconds()
 	d.MaxBytes = o.MaxBytes
@@ -169,6 +171,7 @@ func (s *Store) dbOptions() *tsdb.Options {
 	d.NoLockfile = true // the store holds its own: the TSDB's stays locked after an Open that failed
 	d.MaxExemplars = int64(o.MaxExemplars)
 	d.SeriesLifecycleCallback = s.table
+	d.BlockCompactionExcludeFunc = guard.excludes
 	d.BlockQuerierFunc = func(b tsdb.BlockReader, mint, maxt int64) (storage.Querier, error) {
 		return tsdb.NewBlockQuerier(s.repairer.watch(b), mint, maxt)
 	}
