@@ -212,9 +212,11 @@ func testAMQP(t *testing.T, broker *wire) {
 	// The broker drops messages until the consumer has bound its queue.
 	var answered atomic.Bool
 	go func() {
-		defer answered.Store(true)
-		if resp, err := http.Get(url + "/next"); err == nil {
-			resp.Body.Close()
+		for !answered.Load() && t.Context().Err() == nil {
+			if resp, err := http.Get(url + "/next"); err == nil {
+				resp.Body.Close()
+				answered.Store(resp.StatusCode == http.StatusOK)
+			}
 		}
 	}()
 	testkit.WaitFor(t, "the queue to be bound", func() bool {
