@@ -83,8 +83,10 @@ func fillForm(p *tab, c *cluster, b *backends) {
 
 	p.click("endpoints")
 	p.click(row)
+	p.wait("the form is on the new revision", shows("base", "Revision 2"))
 	p.typeInto("field-endpoint", "/search")
 	p.wait("the path that stands twice is told", shows("edit-findings", "line 2 another endpoint"))
+	p.forgive() // the form may first have looked for the endpoint in revision 1
 	p.click("toggle-auth/validator")
 	p.click("toggle-qos/http-cache")
 	for key, value := range map[string]string{
