@@ -22,9 +22,9 @@ import (
 // fetch keys.
 const defaultBuildTimeout = 30 * time.Second
 
-// flushTimeout bounds the exports around a swap: an absent receiver must not
+// defaultFlushTimeout bounds the exports around a swap: an absent receiver must not
 // delay a configuration.
-const flushTimeout = time.Second
+const defaultFlushTimeout = time.Second
 
 // ErrClosed is returned by Apply after Close.
 var ErrClosed = errors.New("the engine is closed")
@@ -50,14 +50,15 @@ type Options struct {
 // Engine serves one configuration at a time and swaps to the next without
 // dropping a request. It is safe for concurrent use.
 type Engine struct {
-	opts     Options
-	log      *slog.Logger
-	handler  http.Handler
-	current  atomic.Pointer[serving]
-	draining atomic.Bool
-	drained  atomic.Int64 // when that began; Unix ns
-	asked    atomic.Int64 // when a request last came in while it drains, or when that began; Unix ns
-	retired  atomic.Int64 // generations replaced but still in use
+	flushTimeout time.Duration
+	opts         Options
+	log          *slog.Logger
+	handler      http.Handler
+	current      atomic.Pointer[serving]
+	draining     atomic.Bool
+	drained      atomic.Int64 // when that began; Unix ns
+	asked        atomic.Int64 // when a request last came in while it drains, or when that began; Unix ns
+	retired      atomic.Int64 // generations replaced but still in use
 
 	applied, refused, limited *metrics.Counter
 
@@ -85,7 +86,7 @@ func New(o Options) *Engine {
 	if o.BuildTimeout <= 0 {
 		o.BuildTimeout = defaultBuildTimeout
 	}
-	e := &Engine{opts: o, log: o.Log.With("component", "engine")}
+	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, log: o.Log.With("component", "engine")}
 	e.handler = http.HandlerFunc(e.serve)
 	e.applied = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="ok"}`)
 	e.refused = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`)
@@ -189,9 +190,9 @@ func (e *Engine) retire(g *generation) {
 }
 
 func (e *Engine) flush(ctx context.Context, when string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.flushTimeout)
 	defer cancel()
-	if err := e.opts.Telemetry.Flush(ctx); err != nil {
+	if err := e.opts.Telemetry.FlushAtSwap(ctx); err != nil {
 		e.log.Warn("telemetry was not exported at a swap", "when", when, "err", err)
 	}
 }

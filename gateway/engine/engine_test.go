@@ -78,6 +78,7 @@ func newEngine(t *testing.T, raw []byte) *Engine {
 func newEngineWith(t *testing.T, raw []byte, tel *telemetry.Telemetry) *Engine {
 	t.Helper()
 	e := New(Options{Log: testkit.Log(t), Telemetry: tel})
+	e.flushTimeout = testkit.Timeout
 	if err := e.Apply(t.Context(), raw, ref(1)); err != nil {
 		t.Fatalf("Apply: %v", err)
 	}

@@ -88,6 +88,8 @@ func FuzzSpan(f *testing.F) {
 
 // fakeClient takes exports, and fails or hangs as told.
 type fakeClient struct {
+	latency time.Duration // of each export
+
 	mu      sync.Mutex
 	spans   []string // names, in order
 	err     error
@@ -99,6 +101,11 @@ func (c *fakeClient) Start(context.Context) error { return nil }
 func (c *fakeClient) Stop(context.Context) error  { return nil }
 
 func (c *fakeClient) UploadTraces(ctx context.Context, rs []*tracepb.ResourceSpans) error {
+	select {
+	case <-time.After(c.latency):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.exports++
@@ -217,6 +224,41 @@ func TestSpanQueueIsBounded(t *testing.T) {
 		synctest.Wait()
 		if lost := q.lost.Get(); lost != 2*spanBatch {
 			t.Errorf("%d lost after an export that failed; want %d", lost, 2*spanBatch)
+		}
+	})
+}
+
+func TestSpanFlushUnderSteadyTraffic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &fakeClient{latency: 50 * time.Millisecond}
+		q := newTestQueue(c)
+		go q.run(t.Context())
+		const total = 300
+		var traffic sync.WaitGroup
+		traffic.Go(func() {
+			for range total {
+				q.add(encodedSpan("a"))
+				time.Sleep(7 * time.Millisecond)
+			}
+		})
+		synctest.Wait()
+
+		began := time.Now()
+		if err := q.flush(t.Context()); err != nil || time.Since(began) != c.latency {
+			t.Errorf("a flush took %v and returned %v; want one export of %v", time.Since(began), err, c.latency)
+		}
+		hasty, cancel := context.WithTimeout(t.Context(), c.latency/2)
+		defer cancel()
+		if err := q.flush(hasty); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a flush without enough time returned %v; want a timeout", err)
+		}
+
+		traffic.Wait()
+		if err := q.shutdown(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if spans, _ := c.got(); len(spans) != total {
+			t.Errorf("%d spans arrived; want %d", len(spans), total)
 		}
 	})
 }

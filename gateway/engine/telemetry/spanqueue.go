@@ -45,7 +45,9 @@ type spanQueue struct {
 	// resource and scope stand in front of the spans of each export.
 	resource, scope []byte
 
-	full chan struct{} // a batch is ready
+	full    chan struct{}   // a batch is ready
+	flushes chan chan error // asks run to export now, and takes the result
+	stopped chan struct{}   // closed when run has returned
 
 	mu      sync.Mutex // guards what follows
 	batches []*spanBuffer
@@ -69,6 +71,7 @@ func newSpanQueue(client otlptrace.Client, resource, scope []byte, set *metrics.
 		fail: set.GetOrCreateCounter(`binnacle_gateway_exports_total{signal="traces",result="failed"}`),
 		lost: set.GetOrCreateCounter(`binnacle_gateway_spans_lost_total`),
 		full: make(chan struct{}, 1), exporting: make(chan struct{}, 1),
+		flushes: make(chan chan error), stopped: make(chan struct{}),
 	}
 }
 
@@ -109,13 +112,10 @@ func (q *spanQueue) buffer() *spanBuffer {
 	return &spanBuffer{}
 }
 
-// next takes the oldest batch out of the queue, nil when there is none.
+// next takes the oldest batch out of the queue, which must not be empty.
 func (q *spanQueue) next() *spanBuffer {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.batches) == 0 {
-		return nil
-	}
 	b := q.batches[0]
 	q.batches = q.batches[1:]
 	q.waiting -= b.n
@@ -133,35 +133,58 @@ func (q *spanQueue) done(b *spanBuffer) {
 	}
 }
 
-// run exports until ctx ends: each second, and whenever a batch is full.
+// run exports until ctx ends: each second, when a batch is full, and for each flush.
 func (q *spanQueue) run(ctx context.Context) {
+	defer close(q.stopped)
 	tick := time.NewTicker(batchTimeout)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case result := <-q.flushes:
+			result <- q.exportWaiting(ctx)
+			continue
 		case <-q.full:
 		case <-tick.C:
 		}
-		_ = q.flush(ctx) // logged and counted
+		_ = q.exportWaiting(ctx) // logged and counted
 	}
 }
 
-// flush exports all that waits and returns when the receiver has answered or
-// ctx has ended.
+// flush returns when the waiting spans are exported, or when ctx ends. The export
+// continues in that case, because its spans would be lost otherwise.
 func (q *spanQueue) flush(ctx context.Context) error {
+	result := make(chan error, 1)
+	select {
+	case q.flushes <- result:
+	case <-q.stopped:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// exportWaiting exports the batches that wait now. It leaves later ones, or steady
+// traffic would keep it from ending.
+func (q *spanQueue) exportWaiting(ctx context.Context) error {
 	select {
 	case q.exporting <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	defer func() { <-q.exporting }()
-	for ctx.Err() == nil {
+	q.mu.Lock()
+	left := len(q.batches)
+	q.mu.Unlock()
+	for ; left > 0 && ctx.Err() == nil; left-- {
 		b := q.next()
-		if b == nil {
-			return nil
-		}
 		err := q.export(ctx, b)
 		n := b.n
 		q.done(b)
@@ -202,10 +225,10 @@ func (q *spanQueue) export(ctx context.Context, b *spanBuffer) error {
 // shutdown exports what is left within ctx and stops the client. What comes
 // later is lost.
 func (q *spanQueue) shutdown(ctx context.Context) error {
-	err := q.flush(ctx)
 	q.mu.Lock()
 	q.ended = true
 	q.mu.Unlock()
+	err := q.exportWaiting(ctx)
 	if e := q.client.Stop(ctx); err == nil && e != nil {
 		err = fmt.Errorf("stop the export of spans: %w", e)
 	}

@@ -277,6 +277,15 @@ func (t *Telemetry) Flush(ctx context.Context) error {
 		func(q *spanQueue) error { return q.flush(ctx) })
 }
 
+// FlushAtSwap is Flush, but it waits for spans only at the first receiver, which is told
+// the revision of each export. Other receivers get their spans within a second anyway.
+func (t *Telemetry) FlushAtSwap(ctx context.Context) error {
+	if t.first {
+		return t.Flush(ctx)
+	}
+	return t.all(func(p *metricPipeline) error { return p.export(ctx) }, func(*spanQueue) error { return nil })
+}
+
 // all does the same to all receivers at once, so that none waits for another.
 func (t *Telemetry) all(pipeline func(*metricPipeline) error, queue func(*spanQueue) error) error {
 	errs := make([]error, len(t.metrics)+len(t.spans))
