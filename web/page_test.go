@@ -442,10 +442,7 @@ func TestManagerAway(t *testing.T) {
 	p := open(t, browser, f.URL, 1280, 900)
 	p.wait("the page is drawn", drawn)
 	f.setAway(true)
-	p.wait("the page says that its data are old", `document.querySelector('[data-testid="stale"]') !== null`)
-	if got := eval[string](p, `document.querySelector('[data-testid="stale"]').textContent`); !strings.Contains(got, "manager is stopping") {
-		t.Errorf("the note says %q; want what the manager answered", got)
-	}
+	p.wait("the page says why its data are old", `document.querySelector('[data-testid="stale"]')?.textContent.includes('manager is stopping') === true`)
 	if !eval[bool](p, drawn+` && document.querySelector('[data-testid="node-row-n-1"]') !== null`) {
 		t.Error("the last data are gone; want them greyed")
 	}

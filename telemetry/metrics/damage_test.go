@@ -44,6 +44,7 @@ func TestDamagedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.db.DisableCompactions() // the test decides which files there are
 	for i := range 40 {
 		md, ms := gateway("n-1")
 		at := now.Add(time.Duration(i-41) * 10 * time.Minute)
@@ -57,6 +58,12 @@ func TestDamagedFiles(t *testing.T) {
 	if err := s.db.CompactHead(tsdb.NewRangeHead(s.db.Head(), now.Add(-8*time.Hour).UnixMilli(), now.Add(-4*time.Hour).UnixMilli())); err != nil {
 		t.Fatal(err)
 	}
+	if err := s.db.CompactOOOHead(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	md, ms = gateway("n-1")
+	gauge(ms, "g", now.Add(-25*time.Minute), 4.5) // late, and still in that log
+	write(t, s, node1, md)
 	for i := range 300 { // fills chunks, which go to files of their own
 		md, ms := gateway("n-1")
 		gauge(ms, "g", now.Add(time.Duration(i-300)*time.Second), float64(i))
