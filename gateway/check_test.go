@@ -3,9 +3,11 @@ package gateway
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -47,6 +49,7 @@ endpoints:
 
 // TestRunSaysWhatCheckSays, word for word, and with the lines of the file.
 func TestRunSaysWhatCheckSays(t *testing.T) {
+	t.Setenv("KRAKEND_PORT", strconv.Itoa(testkit.FreePort(t))) // Run listens before it builds
 	const yaml = "version: 3\nport: 0\nlisten_ip: 127.0.0.1\nendpoints:\n- endpoint: /a\n  backend:\n  - {host: a, url_pattern: /}\n"
 	for name, c := range map[string]struct {
 		text string
