@@ -109,6 +109,7 @@ func editText(p *tab, c *cluster, b *backends) {
 	ctx, crlf := p.t.Context(), strings.NewReplacer("\n", "\r\n")
 	must(c.client.CreateRevision(ctx, "default", api.NewRevision{Config: []byte(crlf.Replace(shopConfig(b)))}))
 	p.open(c.base + "/config/default/edit")
+	p.wait("the schema has arrived", editorShows("[aria-autocomplete]", "shop"))
 	p.overtype(`"timeout"`, "cache_")
 	p.wait("a key is offered, and the fault is told", editorShows(".cm-tooltip-autocomplete", "cache_ttl")+" && "+shows("edit-findings", "line 11 this is not JSON"))
 	p.inspect("editor")
