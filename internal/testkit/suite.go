@@ -1,0 +1,14 @@
+package testkit
+
+import "testing"
+
+// EndToEnd marks a test that races real processes or servers against real
+// timeouts. `make test-e2e` runs it, and `make test` does not.
+//
+// Call it in the test function itself, where scripts/test looks for it.
+func EndToEnd(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("this is an end-to-end test: make test-e2e")
+	}
+}
