@@ -50,8 +50,7 @@ func (c *Client) EndSession(ctx context.Context, id string) error {
 }
 
 // RevokeTokenConfirmed calls DELETE /v1/tokens/{id}?confirm=true: it also revokes
-// the caller's own token and the last one of an admin, which RevokeToken refuses
-// with 409.
+// the last admin token, which RevokeToken refuses with 409.
 func (c *Client) RevokeTokenConfirmed(ctx context.Context, id string) error {
 	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/tokens/"+url.PathEscape(id)+"?confirm=true", nil)
 	return err

@@ -246,8 +246,7 @@ func TestListsByGroup(t *testing.T) {
 	}
 }
 
-// The caller's own token and the last one of an admin are revoked after a
-// confirmation only.
+// Only the last admin token needs a confirmation.
 func TestRevokeAsks(t *testing.T) {
 	m := startTest(t, nil)
 	first := m.access.List()[0]
@@ -268,7 +267,17 @@ func TestRevokeAsks(t *testing.T) {
 			t.Errorf("revoke %s: %v; want a refusal that says %q", id, err, why)
 		}
 	}
-	refused(other.ID, "logged in with")
+	job, err := m.access.Create(t.Context(), api.NewToken{Name: "job", Role: "admin"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	jobClient, err := api.NewClient(m.HTTPAddr(), job.Secret, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := jobClient.RevokeToken(t.Context(), job.ID); err != nil {
+		t.Errorf("a job's own token: %v", err)
+	}
 	if err := client.RevokeToken(t.Context(), first.ID); err != nil {
 		t.Errorf("another admin's token: %v", err)
 	}

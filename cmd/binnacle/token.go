@@ -84,8 +84,8 @@ func newTokenRevoke(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke TOKEN", Short: "Revoke a token, by its id or name", Args: exactArgs(1),
 		Long: `Revoke ends a token at once. Nodes that a join token enrolled stay. An API token ends with the
-browsers that are logged in by it, their open pages, and its login links. Your own token, and the
-last one of an admin, are revoked only after a question, or with --yes.`,
+browsers that are logged in by it, their open pages, and its login links. The last admin token
+is revoked only after a question, or with --yes.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := tokenID(ctx, c, args[0])

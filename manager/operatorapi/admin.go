@@ -104,10 +104,8 @@ func tokenText(t api.Token) string {
 
 func (a *API) handleRevokeToken(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
-	if r.URL.Query().Get("confirm") != "true" {
-		if loss := a.lossOf(id, principal(r.Context())); loss != "" {
-			return httpkit.Fail(http.StatusConflict, "%s: repeat the call with ?confirm=true to revoke it all the same", loss)
-		}
+	if r.URL.Query().Get("confirm") != "true" && a.Access.IsLastAdmin(id) {
+		return httpkit.Fail(http.StatusConflict, "token %s is the last one of an admin: without it nobody can make tokens, and the way back is a start of the manager in a terminal, which prints a login link: repeat the call with ?confirm=true to revoke it all the same", id)
 	}
 	ctx := context.WithoutCancel(r.Context()) // it may end this very login
 	what := a.tokenByID(ctx, id)
@@ -121,18 +119,6 @@ func (a *API) handleRevokeToken(w http.ResponseWriter, r *http.Request) error {
 	a.record(ctx, api.Event{Kind: events.TokenRevoked, Actor: principal(r.Context()).Name, Message: "revoked the token " + tokenText(what)})
 	w.WriteHeader(http.StatusNoContent)
 	return nil
-}
-
-// lossOf says what p would lose with a token that is hard to do without; "" for
-// others.
-func (a *API) lossOf(id string, p access.Principal) string {
-	switch {
-	case a.Access.IsLastAdmin(id):
-		return "token " + id + " is the last one of an admin: without it nobody can make tokens, and the way back is a start of the manager in a terminal, which prints a login link"
-	case id == p.Token:
-		return "token " + id + " is the one that you are logged in with"
-	}
-	return ""
 }
 
 // handleSessions lists the browsers that are logged in.
