@@ -1,0 +1,123 @@
+package budget
+
+import (
+	"fmt"
+	"io"
+)
+
+const (
+	// minCharge keeps a decoder that reads single bytes from going to the pool for each.
+	minCharge = 4 << 10
+	// maxRead bounds what is read before it is charged.
+	maxRead = 256 << 10
+	// unscannedText is how much Text is charged by its length alone. Escaping adds
+	// little to so few bytes, and most responses on the fast path need no scan.
+	unscannedText = 64 << 10
+)
+
+// Rule bounds one kind of body.
+type Rule struct {
+	Cost     Cost
+	MaxBytes int64
+	Setting  string // the configuration key of MaxBytes
+	Status   int    // for a body that is too large
+}
+
+// TooLarge returns the error for a body of more than MaxBytes.
+func (r *Rule) TooLarge() *Error {
+	return &Error{r.Status, fmt.Sprintf("the body is larger than %d bytes; send less, or raise %s", r.MaxBytes, r.Setting)}
+}
+
+// Reader reads a body that its caller keeps in memory. Beyond a bound, it fails with an
+// *Error. It is not safe for concurrent use.
+type Reader struct {
+	Body    io.Reader
+	Length  int64 // as declared, if positive; it only makes a refusal come sooner
+	Rule    *Rule
+	Account *Account
+
+	read, cost, charged int64
+	refusal             *Error
+}
+
+// Read implements io.Reader.
+func (r *Reader) Read(p []byte) (int, error) {
+	if r.refusal == nil && r.read == 0 && r.Length > 0 {
+		r.refusal = r.checkLength()
+	}
+	if r.refusal != nil {
+		return 0, r.refusal
+	}
+	n, err := r.Body.Read(p[:min(len(p), maxRead)])
+	if r.refusal = r.charge(p[:n]); r.refusal != nil {
+		return 0, r.refusal
+	}
+	return n, err
+}
+
+// checkLength reserves nothing, because a client can declare a length and send no body.
+func (r *Reader) checkLength() *Error {
+	cost, pool := r.Rule.Cost.least(r.Length), r.Account.Pool
+	if err := r.checkSize(r.Length, cost); err != nil {
+		return err
+	}
+	if cost > smallCost && pool.Used()+cost > pool.ceiling(cost) {
+		return ErrExhausted
+	}
+	return nil
+}
+
+// checkSize refuses a body that would not fit even into an empty pool.
+func (r *Reader) checkSize(bytes, cost int64) *Error {
+	if bytes > r.Rule.MaxBytes {
+		return r.Rule.TooLarge()
+	}
+	if ceiling := r.Account.Pool.ceiling(cost); cost > ceiling {
+		return tooCostly(r.Rule.Status, ceiling)
+	}
+	return nil
+}
+
+func (r *Reader) charge(part []byte) *Error {
+	r.read += int64(len(part))
+	if r.read <= unscannedText && r.Rule.Cost == Text {
+		r.cost = Text.least(r.read)
+	} else {
+		r.cost += r.Rule.Cost.of(part)
+	}
+	if err := r.checkSize(r.read, r.cost); err != nil || r.cost <= r.charged {
+		return err
+	}
+	n := max(r.cost-r.charged, minCharge)
+	if !r.Account.take(n, r.cost) {
+		// A retry cannot help a body that needs nearly all the room.
+		if most := r.Account.Pool.ceiling(r.cost) / 16 * 15; r.cost > most {
+			return tooCostly(r.Rule.Status, most)
+		}
+		return ErrExhausted
+	}
+	r.charged += n
+	return nil
+}
+
+// Refusal returns the bound that r ran into, or nil. Some decoders hide read errors.
+func (r *Reader) Refusal() error {
+	if r.refusal == nil {
+		return nil
+	}
+	return r.refusal
+}
+
+// Discard refunds the body, which the caller has dropped.
+func (r *Reader) Discard() {
+	r.Account.refund(r.charged)
+	r.charged = 0
+}
+
+// AsValues bounds again, which repeats the body of r for a decoder that builds its
+// JSON values after all.
+func (r *Reader) AsValues(again io.Reader) io.Reader {
+	rule := *r.Rule
+	rule.Cost = JSON
+	return &Reader{Body: again, Rule: &rule, Account: r.Account, refusal: r.refusal}
+}
