@@ -49,7 +49,7 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-// start runs a binary until the test ends; its output is shown when the test
+// start runs a binary until the test ends; its output is saved when the test
 // fails.
 func start(t *testing.T, name, binary string, args ...string) *process {
 	t.Helper()
@@ -66,10 +66,11 @@ func startCommand(t *testing.T, name, path string, args ...string) *process {
 		t.Fatalf("start %s: %v", name, err)
 	}
 	go func() { _ = p.cmd.Wait(); close(p.done) }()
+	logs := testkit.Output(t)
 	t.Cleanup(func() {
 		p.stop(t)
 		if t.Failed() {
-			t.Logf("output of %s:\n%s", name, tail(p.out.String(), 6000))
+			fmt.Fprintf(logs, "==> output of %s\n%s\n", name, p.out)
 		}
 	})
 	return p

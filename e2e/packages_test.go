@@ -49,10 +49,11 @@ func bootDebian(t *testing.T) *debian {
 		}
 		return err
 	})
+	logs := testkit.Output(t)
 	t.Cleanup(func() {
 		if t.Failed() {
 			out, _ := d.try("journalctl -u 'binnacle*' -o cat | grep -v GIN | tail -n 60")
-			t.Log(out)
+			fmt.Fprintln(logs, out)
 		}
 	})
 	return d

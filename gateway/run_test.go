@@ -105,13 +105,14 @@ func startProcAs(t *testing.T, attr syscall.SysProcAttr, file string, env ...str
 		p.err = p.cmd.Wait()
 		close(p.ended)
 	}()
+	logs := testkit.Output(t)
 	t.Cleanup(func() {
 		syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 		<-p.ended
 		log.Close()
 		if t.Failed() {
 			b, _ := os.ReadFile(log.Name())
-			t.Logf("log of process %d:\n%s", p.cmd.Process.Pid, b)
+			fmt.Fprintf(logs, "==> log of process %d:\n%s", p.cmd.Process.Pid, b)
 		}
 	})
 	return p

@@ -63,7 +63,7 @@ func startAlertmanager(t *testing.T, addr string, in *inbox) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), program, "--config.file=config.yaml", "--storage.path=.", "--cluster.listen-address=", "--web.listen-address="+addr)
-	cmd.Dir, cmd.Stderr = dir, t.Output()
+	cmd.Dir, cmd.Stderr = dir, testkit.Output(t)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

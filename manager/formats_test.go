@@ -126,7 +126,7 @@ func writeStored(t *testing.T, binary, archive string) {
 	t.Setenv("BINNACLE_JOIN_SECRET_FILE", secret)
 	cmd := exec.CommandContext(t.Context(), binary, "run", "--name", "a", "--data-dir", dir, "--http-addr", api, "--node-addr", nodes,
 		"--otlp-http-addr", otlp, "--otlp-grpc-addr", "", "--gossip-addr", "off", "--backup-every", "0", "--forward-otlp", remote.URL)
-	cmd.Stderr = t.Output()
+	cmd.Stderr = testkit.Output(t)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

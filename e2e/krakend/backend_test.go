@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,9 +33,12 @@ type Backend struct {
 // hmacKey signs the HS256 tokens of the cases; /jwk publishes it.
 var hmacKey = []byte("0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef")
 
+// rsaKey signs the RS256 tokens. All backends share it, because making one is slow.
+var rsaKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
+
 // NewBackend listens on a free port of the loopback interface, over HTTP/1.1 and h2c.
 func NewBackend() (*Backend, error) {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	key, err := rsaKey()
 	if err != nil {
 		return nil, err
 	}
@@ -71,13 +75,18 @@ func refusingAddress() (string, error) {
 	return fmt.Sprintf("127.0.0.1:%d", sa.(*syscall.SockaddrInet4).Port), nil
 }
 
-// take returns what was asked since the last call, and forgets it and all counters.
-func (b *Backend) take() []Request {
+// requests returns what was asked since the last call of forget.
+func (b *Backend) requests() []Request {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	l := b.log
+	return slices.Clone(b.log)
+}
+
+// forget drops the requests and all counters.
+func (b *Backend) forget() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.log, b.counters = nil, map[string]int{}
-	return l
 }
 
 // count says how often it was called with this name in the present case.

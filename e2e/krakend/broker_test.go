@@ -117,16 +117,22 @@ func (b *Broker) reset() {
 	b.log, b.exchanges, b.queues = nil, map[string]exchange{}, map[string]*queue{}
 }
 
-// take returns what was asked since the last call: connection by connection, equal ones once, since a gateway
+// forget drops the commands.
+func (b *Broker) forget() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.log = nil
+}
+
+// commands returns what was asked since the last call of forget: connection by connection, equal ones once, since a gateway
 // may try the same thing several times.
-func (b *Broker) take() []Command {
+func (b *Broker) commands() []Command {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	conns := map[int][]Command{}
 	for _, l := range b.log {
 		conns[l.conn] = append(conns[l.conn], l.Command)
 	}
-	b.log = nil
 	byText := map[string][]Command{}
 	for _, l := range conns {
 		text, _ := marshal(l)
@@ -144,7 +150,7 @@ func (b *Broker) take() []Command {
 	return out
 }
 
-// asked counts the commands that take has not yet returned.
+// asked counts the commands since the last call of forget.
 func (b *Broker) asked() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

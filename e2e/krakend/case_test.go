@@ -121,12 +121,19 @@ func (b *Backend) token(kind, claims string) string {
 	return in + "." + enc(sig)
 }
 
-// Play does what a case says and returns what came of it.
-func (s *Stage) Play(g *Gateway, c Case) Outcome {
+// lateCalls bounds the wait for calls that the gateway makes after it has responded.
+const lateCalls = 5 * time.Second
+
+// clientTimeout is the error of a request that the client gave up.
+const clientTimeout = "no answer in time"
+
+// Play sends the requests of a case once and returns what came of them. Shadow calls and
+// acknowledgements can follow the response, so it waits for them until complete is true.
+func (s *Stage) Play(g *Gateway, c Case, complete func(Outcome) bool) Outcome {
 	time.Sleep(time.Duration(c.WaitMS) * time.Millisecond)
 	if !c.Start {
-		s.HTTP.take()
-		s.Broker.take()
+		s.HTTP.forget()
+		s.Broker.forget()
 	}
 	for _, m := range c.Publish {
 		s.Broker.publish(m.Exchange, m.RoutingKey, m.ContentType, m.Body)
@@ -154,12 +161,21 @@ func (s *Stage) Play(g *Gateway, c Case) Outcome {
 		}
 	}
 	s.settle(c)
-	asked := s.HTTP.take()
+	for end := time.Now().Add(lateCalls); ; time.Sleep(20 * time.Millisecond) {
+		if o = s.withCalls(o, n, c); complete(o) || time.Now().After(end) {
+			return o
+		}
+	}
+}
+
+// withCalls adds what the backend and the broker have been asked so far.
+func (s *Stage) withCalls(o Outcome, n *normalizer, c Case) Outcome {
+	asked := s.HTTP.requests()
 	for i := range asked {
 		n.request(&asked[i])
 	}
 	o.Backend = gather(asked, func(r *Request) *int { return &r.Times })
-	o.Broker = s.Broker.take()
+	o.Broker = s.Broker.commands()
 	for i := range o.Broker {
 		n.command(&o.Broker[i])
 	}
@@ -280,7 +296,7 @@ func failure(err error) string {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return "the connection ended"
 	case errors.As(err, &ne) && ne.Timeout():
-		return "no answer in time"
+		return clientTimeout
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	}

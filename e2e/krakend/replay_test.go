@@ -24,6 +24,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	_ "github.com/binnacle-project/binnacle/gateway"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // program is the gateway.
@@ -46,7 +47,6 @@ func run(m *testing.M) int {
 		fmt.Fprintf(os.Stderr, "build the gateway: %v\n%s", err, out)
 		return 1
 	}
-	flag.Set("test.parallel", "8") // the cases wait most of the time
 	return m.Run()
 }
 
@@ -134,9 +134,39 @@ func TestKrakenD(t *testing.T) {
 	}
 }
 
-// tries is how often a case is played before a difference counts. The recorded files
-// have timeouts of two seconds and less, which a busy machine can exceed.
-const tries = 3
+// retries bounds how often a group is played again after a timeout. The recorded files have
+// timeouts of 100 ms and more, which a busy machine can exceed.
+const retries = 2
+
+// A mismatch is a case that differs from its recording.
+type mismatch struct {
+	name        string
+	differences []string
+	timedOut    bool // the gateway or the client reported a timeout during the case
+}
+
+// replay fails the test for each mismatch that play finds. A mismatch after a timeout is
+// logged instead, and the case gets another try.
+func replay(t *testing.T, play func() []mismatch) {
+	t.Helper()
+	timeouts := map[string]int{}
+	for try, again := 0, true; again && !t.Failed(); try++ {
+		again = false
+		for _, m := range play() {
+			text := m.name + ": " + strings.Join(m.differences, "; ")
+			switch {
+			case m.timedOut && timeouts[m.name] < try:
+				t.Logf("timed out, but has matched before: %s", text)
+			case m.timedOut && try < retries:
+				testkit.LogRetry(t, "after a timeout in %s", text)
+				timeouts[m.name]++
+				again = true
+			default:
+				t.Error(text)
+			}
+		}
+	}
+}
 
 // answers plays the cases of each group on one gateway.
 func (a *accepted) answers(t *testing.T) {
@@ -153,51 +183,36 @@ func (a *accepted) answers(t *testing.T) {
 			unpack(t, archive, "cases.json", &cases)
 			files := unpack(t, archive, "answers.json", &want)
 			s := newStage(t, a.Same)
-			differences := make([][]string, len(cases))
-			for try := range tries {
-				left := false
-				played, err := s.group(t, files, cases)
-				if errors.Is(err, errNotUp) {
-					for _, d := range a.left(group, "start", []string{err.Error()}) {
-						t.Error(d)
-					}
-					return
-				}
+			replay(t, func() (found []mismatch) {
+				g, err := s.start(t, files)
+				defer g.stop()
 				if err != nil {
-					t.Fatal(err)
+					if left := a.left(group, "start", []string{err.Error()}); len(left) > 0 {
+						return []mismatch{{name: "start", differences: left}}
+					}
+					return nil
 				}
-				for i, got := range played {
-					if try == 0 || len(differences[i]) > 0 {
-						differences[i] = a.left(group, want[i].Case, Compare(want[i], got))
-						left = left || len(differences[i]) > 0
+				for i, c := range cases {
+					differences := func(got Outcome) []string { return a.left(group, want[i].Case, Compare(want[i], got)) }
+					logged := len(g.log())
+					got := s.Play(g, c, func(o Outcome) bool { return len(differences(o)) == 0 })
+					if left := differences(got); len(left) > 0 {
+						found = append(found, mismatch{want[i].Case, left, timedOut(got, g.log()[logged:])})
 					}
 				}
-				if !left {
-					return
-				}
-			}
-			for i, w := range want {
-				for _, d := range differences[i] {
-					t.Errorf("%s: %s", w.Case, d)
-				}
-			}
+				return found
+			})
 		})
 	}
 }
 
-// group plays cases on a new gateway, one after the other.
-func (s *Stage) group(t *testing.T, files []txtar.File, cases []Case) ([]Outcome, error) {
-	t.Helper()
-	g, err := s.start(t, files)
-	if err != nil {
-		return nil, err
-	}
-	defer g.stop()
-	out := make([]Outcome, len(cases))
-	for i, c := range cases {
-		out[i] = s.Play(g, c)
-	}
-	return out, nil
+// timeoutLine matches what the gateway logs for a request that reached its timeout. Lura
+// says "internal server error" if the timeout came just after the backend's response.
+var timeoutLine = regexp.MustCompile(`deadline exceeded|i/o timeout|timeout awaiting|internal server error`)
+
+// timedOut reports whether the client or the gateway's log shows a timeout.
+func timedOut(o Outcome, log string) bool {
+	return timeoutLine.MatchString(log) || slices.ContainsFunc(o.Client, func(a Answer) bool { return strings.HasSuffix(a.Error, clientTimeout) })
 }
 
 // verdicts asks what becomes of odd configurations: whether the check takes them,
@@ -212,19 +227,19 @@ func (a *accepted) verdicts(t *testing.T) {
 		t.Run(w.Case, func(t *testing.T) {
 			t.Parallel()
 			s := newStage(t, a.Same)
-			var left []string
-			for range tries {
-				if left = a.left("verdicts", w.Case, s.verdict(t, configs[w.Case], w)); len(left) == 0 {
-					return
+			replay(t, func() []mismatch {
+				m := s.verdict(t, configs[w.Case], w)
+				if m.differences = a.left("verdicts", w.Case, m.differences); len(m.differences) > 0 {
+					return []mismatch{m}
 				}
-			}
-			t.Error(strings.Join(left, "\n"))
+				return nil
+			})
 		})
 	}
 }
 
 // verdict checks and starts a configuration, and returns the differences from want.
-func (s *Stage) verdict(t *testing.T, config []byte, want Recorded) []string {
+func (s *Stage) verdict(t *testing.T, config []byte, want Recorded) mismatch {
 	t.Helper()
 	got := Outcome{Client: []Answer{{Error: "the gateway does not start"}}}
 	g, err := s.start(t, []txtar.File{{Name: "krakend.json", Data: config}})
@@ -232,7 +247,7 @@ func (s *Stage) verdict(t *testing.T, config []byte, want Recorded) []string {
 		defer g.stop()
 		got.Client = nil
 		for _, p := range []string{"/a", "/b"} {
-			c := s.Play(g, Case{Path: p}).Client[0]
+			c := s.Play(g, Case{Path: p}, func(Outcome) bool { return true }).Client[0]
 			got.Client = append(got.Client, Answer{Status: c.Status, Error: c.Error, Body: c.Body})
 		}
 	} else if !errors.Is(err, errNotUp) {
@@ -246,5 +261,5 @@ func (s *Stage) verdict(t *testing.T, config []byte, want Recorded) []string {
 	if check != want.Check {
 		differences = append(differences, fmt.Sprintf("check: recorded %s, got %s", want.Check, check))
 	}
-	return differences
+	return mismatch{want.Case, differences, timedOut(got, g.log())}
 }

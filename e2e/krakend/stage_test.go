@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,7 +36,7 @@ func newStage(t *testing.T, same []Same) *Stage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Stage{HTTP: h, Broker: b, Same: same}
+	return &Stage{HTTP: h, Broker: b, Same: slices.Clone(same)}
 }
 
 // A Gateway is a running program under test.
@@ -55,6 +56,7 @@ var errNotUp = errors.New("the gateway did not start")
 func (s *Stage) start(t *testing.T, files []txtar.File) (*Gateway, error) {
 	t.Helper()
 	s.Broker.reset()
+	s.HTTP.forget()
 	g := &Gateway{addr: testkit.FreeAddr(t), extra: testkit.FreeAddr(t), dir: t.TempDir(), done: make(chan struct{})}
 	if err := s.fill(g, files); err != nil {
 		t.Fatal(err)
@@ -78,8 +80,7 @@ func (s *Stage) start(t *testing.T, files []txtar.File) (*Gateway, error) {
 	for end := time.Now().Add(testkit.Timeout); time.Now().Before(end); {
 		select {
 		case <-g.done:
-			text, _ := os.ReadFile(log.Name())
-			return g, fmt.Errorf("%w: %s", errNotUp, strings.ReplaceAll(string(text), g.dir+"/", ""))
+			return g, fmt.Errorf("%w: %s", errNotUp, strings.ReplaceAll(g.log(), g.dir+"/", ""))
 		case <-time.After(40 * time.Millisecond):
 		}
 		if resp, err := client.Get("http://" + g.addr + "/__health"); err == nil { // any answer will do
@@ -88,6 +89,15 @@ func (s *Stage) start(t *testing.T, files []txtar.File) (*Gateway, error) {
 		}
 	}
 	return g, fmt.Errorf("%w: it does not listen", errNotUp)
+}
+
+// log returns what the gateway has logged so far.
+func (g *Gateway) log() string {
+	text, err := os.ReadFile(filepath.Join(g.dir, "log"))
+	if err != nil {
+		panic(err) // start has created it
+	}
+	return string(text)
 }
 
 // command is the gateway's program on the configuration in its folder.

@@ -81,15 +81,7 @@ func TestCorpus(t *testing.T) {
 			}
 			var s scenario
 			readJSON(t, file, &s)
-			if !bytes.Contains(raw, []byte(shortTimeout)) {
-				if err := s.run(t, raw); err != nil {
-					t.Error(err)
-				}
-				return
-			}
-			withShortTimeout(t, func(timeout string) error {
-				return s.run(t, bytes.ReplaceAll(raw, []byte(shortTimeout), fmt.Appendf(nil, `"timeout": %q`, timeout)))
-			})
+			withShortTimeout(t, func(timeout string) error { return s.run(t, raw, timeout) })
 		})
 	}
 }
@@ -135,8 +127,11 @@ func corpusConfigs(t testing.TB) (configs [][]byte) {
 	return configs
 }
 
-// run plays the scenario on a new gateway, and returns the answers that were wrong.
-func (s *scenario) run(t *testing.T, raw []byte) error {
+// run plays the scenario on a new gateway, with timeout in place of shortTimeout. It returns
+// the responses that were wrong, and errTimedOut if the first of them reached that timeout.
+func (s *scenario) run(t *testing.T, raw []byte, timeout string) error {
+	mayTimeOut := bytes.Contains(raw, []byte(shortTimeout))
+	raw = bytes.ReplaceAll(raw, []byte(shortTimeout), fmt.Appendf(nil, `"timeout": %q`, timeout))
 	for k, v := range s.Env {
 		t.Setenv(k, v)
 	}
@@ -157,8 +152,13 @@ func (s *scenario) run(t *testing.T, raw []byte) error {
 
 	var wrong []error
 	for i, r := range s.Requests {
+		began := time.Now()
 		fail := func(format string, args ...any) {
-			wrong = append(wrong, fmt.Errorf("request %d (%s %s): %s", i+1, cmp.Or(r.Method, "GET"), r.Path, fmt.Sprintf(format, args...)))
+			err := fmt.Errorf("request %d (%s %s): %s", i+1, cmp.Or(r.Method, "GET"), r.Path, fmt.Sprintf(format, args...))
+			if mayTimeOut && len(wrong) == 0 {
+				err = ifTimedOut(began, timeout, err)
+			}
+			wrong = append(wrong, err)
 		}
 		if r.Revoke != "" {
 			revoke(t, revokerPort, r.Revoke)

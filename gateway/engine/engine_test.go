@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -53,17 +54,33 @@ func conf(endpoints ...string) []byte {
 	return []byte(`{"version": 3, "timeout": "1m", "endpoints": [` + strings.Join(endpoints, ",") + `]}`)
 }
 
+// errTimedOut marks a wrong result of a request that reached its short timeout.
+var errTimedOut = errors.New("the request reached its timeout")
+
 // withShortTimeout is for checks in which one thing must happen before a timeout and
-// another must run into it. It raises the timeout until the machine is fast enough.
+// another must run into it. While check returns errTimedOut, it logs that and raises the
+// timeout. Any other error fails the test at once.
 func withShortTimeout(t *testing.T, check func(timeout string) error) {
 	t.Helper()
-	var err error
-	for _, timeout := range []string{"150ms", "1s", "10s"} {
-		if err = check(timeout); err == nil {
-			return
+	err := check("150ms")
+	for _, timeout := range []string{"1s", "10s"} {
+		if !errors.Is(err, errTimedOut) {
+			break
 		}
+		testkit.LogRetry(t, "with a timeout of %s, after: %v", timeout, err)
+		err = check(timeout)
 	}
-	t.Error(err)
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// ifTimedOut adds errTimedOut to err if timeout has passed since began.
+func ifTimedOut(began time.Time, timeout string, err error) error {
+	if d, parseErr := time.ParseDuration(timeout); err != nil && parseErr == nil && time.Since(began) >= d {
+		return fmt.Errorf("%w: %w", errTimedOut, err)
+	}
+	return err
 }
 
 func ref(n int) api.RevisionRef {
@@ -214,9 +231,10 @@ func TestCoreFeatures(t *testing.T) {
 			_, base := serve(t, newEngine(t, conf(`{"endpoint": "/u/{id}", "timeout": "`+timeout+`", "backend": [
 				{"host": ["`+slow.URL+`"], "url_pattern": "/x"},
 				{"host": ["`+two.URL+`"], "url_pattern": "/orders/{id}"}]}`)), ServerSettings{})
+			began := time.Now()
 			status, header, body := get(t, base+"/u/7")
 			if completed := header.Get("X-Krakend-Completed"); status != 200 || completed != "false" {
-				return fmt.Errorf("status %d, X-Krakend-Completed %q; want 200, false", status, completed)
+				return ifTimedOut(began, timeout, fmt.Errorf("status %d, X-Krakend-Completed %q; want 200, false", status, completed))
 			}
 			sameJSON(t, body, `{"orders": [1, 2], "total": 3}`)
 			return nil

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -208,26 +209,38 @@ func TestFastPathBehavesAsPlainPath(t *testing.T) {
 	for _, measured := range []bool{true, false} {
 		t.Run(fmt.Sprint("telemetry ", measured), func(t *testing.T) {
 			t.Parallel()
-			withShortTimeout(t, func(timeout string) error { return comparePaths(t, measured, timeout) })
+			if err := comparePaths(t, measured, "1m", untimedRequests()); err != nil {
+				t.Error(err)
+			}
+			// On a slow machine, the timeout can come before the backend is reached.
+			withShortTimeout(t, func(timeout string) error {
+				began := time.Now()
+				return ifTimedOut(began, timeout, comparePaths(t, measured, timeout, []string{"GET /hasty/silent", "GET /hasty/stalled"}))
+			})
 		})
 	}
 }
 
-func comparePaths(t *testing.T, measured bool, timeout string) error {
-	b := new(watchedBackend)
-	backend := httptest.NewServer(b)
-	defer backend.Close()
+// untimedRequests returns the requests of the comparison that reach no timeout.
+func untimedRequests() []string {
 	names := []string{"echo", "gzip", "redirect", "loop", "created", "refusal", "cut", "hangup"}
 	for name := range oddDocuments {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	requests := []string{"GET /dead", "GET /hasty/silent", "GET /hasty/stalled", "GET /json/open", "POST /json/echo", "GET /json/abandoned", "GET /noop/abandoned"}
+	requests := []string{"GET /dead", "GET /json/open", "POST /json/echo", "GET /json/abandoned", "GET /noop/abandoned"}
 	for _, endpoint := range []string{"json", "noop", "all", "allow", "deny", "list", "nolist", "merged", "grouped", "narrow", "guarded"} {
 		for _, name := range names {
 			requests = append(requests, "GET /"+endpoint+"/"+name)
 		}
 	}
+	return requests
+}
+
+func comparePaths(t *testing.T, measured bool, timeout string, requests []string) error {
+	b := new(watchedBackend)
+	backend := httptest.NewServer(b)
+	defer backend.Close()
 	dead := "http://" + testkit.FreeAddr(t)
 	got := b.observe(t, pathsConfig(backend.URL, dead, timeout, true), requests, measured)
 	want := b.observe(t, pathsConfig(backend.URL, dead, timeout, false), requests, measured)

@@ -386,7 +386,9 @@ func TestFailuresAreClassed(t *testing.T) {
 		for path, want := range map[string]string{
 			"/slow": " timeout", "/trickle": "200 timeout", "/cut": "200 connection_error", "/gone": " connection_error",
 		} {
-			if got[path] != want {
+			if got[path] != want && strings.HasSuffix(got[path], " timeout") {
+				return fmt.Errorf("%s: %w too early", path, errTimedOut)
+			} else if got[path] != want {
 				return fmt.Errorf("%s: status and error.type %q; want %q", path, got[path], want)
 			}
 		}

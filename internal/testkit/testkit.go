@@ -1,6 +1,6 @@
 // Package testkit holds the helpers that tests of many packages need: waiting
-// for a condition, finding a free port, sizing a load, and logging into the test's
-// output. Only tests import it, and it imports nothing of Binnacle.
+// for a condition, finding a free port, sizing a load, and keeping the logs of
+// a failed test. Only tests import it, and it imports nothing of Binnacle.
 package testkit
 
 import (
@@ -41,10 +41,10 @@ func poll(timeout, interval time.Duration, cond func() bool) bool {
 	return true
 }
 
-// Log returns a logger that writes Info and above to the test's output.
+// Log returns a logger that writes Info and above to [Output].
 func Log(t testing.TB) *slog.Logger { return LogAt(t, slog.LevelInfo) }
 
-// LogAt returns a logger that writes level and above to the test's output.
+// LogAt returns a logger that writes level and above to [Output].
 func LogAt(t testing.TB, level slog.Level) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: level}))
+	return slog.New(slog.NewTextHandler(Output(t), &slog.HandlerOptions{Level: level}))
 }

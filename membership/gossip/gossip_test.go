@@ -135,7 +135,7 @@ func (m *metaOnly) NodeMeta(int) []byte { return m.meta }
 // forge joins g with a bare memberlist that follows none of our rules.
 func (gt *gossipTest) forge(g *Gossip, name string, id pki.Identity, portOff int) {
 	gt.t.Helper()
-	logger := log.New(gt.t.Output(), name+" ", 0)
+	logger := log.New(testkit.Output(gt.t), name+" ", 0)
 	nt, err := listenGossip(netip.MustParseAddrPort("127.0.0.1:0"), logger)
 	if err != nil {
 		gt.t.Fatal(err)
