@@ -65,6 +65,7 @@ type buildOptions struct {
 // configures them the same way.
 type sharedResources struct {
 	revokers  shared[*revoker]
+	srvNames  shared[*dnsSubscriber]
 	logs      shared[*logSink]
 	consumers shared[*broker.Consumer]
 	producers shared[*broker.Producer]
@@ -88,6 +89,8 @@ type builder struct {
 	endpointPaths map[*config.EndpointConfig]string
 	backendPaths  map[*config.Backend]string
 	conditions    map[*config.EndpointConfig]*condition.Set
+
+	lookups srvLookups
 
 	faults []api.Fault
 }
@@ -171,6 +174,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	}
 	b.chooseFastPath()
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()
+	b.lookups.first.Wait()
 	return b.gen, nil
 }
 

@@ -3,10 +3,13 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
+	"log/slog"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,22 +40,54 @@ func (b *builder) subscriber(remote *config.Backend) sd.Subscriber {
 	if ttl < minDNSTTL {
 		ttl = defaultDNSTTL
 	}
-	s := &dnsSubscriber{
-		// SRV names come without a scheme; Lura's cleaning adds one.
-		name:   strings.TrimPrefix(strings.TrimPrefix(remote.Host[0], "http://"), "https://"),
-		scheme: cmp.Or(remote.SDScheme, "http"),
-		lookup: net.DefaultResolver.LookupSRV,
-	}
-	s.update(b.ctx)
-	go s.run(b.ctx, ttl) // ends with b.ctx, which the generation's release cancels
+	// SRV names come without a scheme; Lura's cleaning adds one.
+	name := strings.TrimPrefix(strings.TrimPrefix(remote.Host[0], "http://"), "https://")
+	scheme := cmp.Or(remote.SDScheme, "http")
+	s, release := b.shared.srvNames.acquire(scheme+"://"+name, func() (*dnsSubscriber, func()) {
+		return &dnsSubscriber{name: name, scheme: scheme, log: b.log, lookup: net.DefaultResolver.LookupSRV}, func() {}
+	})
+	b.gen.onRelease(release)
+	b.lookups.start(b.ctx, s, ttl)
 	return s
 }
 
-// dnsSubscriber keeps the hosts of an SRV record.
+// srvLookups refreshes the SRV names of one generation, each name once.
+type srvLookups struct {
+	started map[*dnsSubscriber]bool
+	// first counts the first lookups of new names. They run in parallel, and the build waits for them.
+	first sync.WaitGroup
+}
+
+// start refreshes s now and then every ttl, until ctx ends.
+func (l *srvLookups) start(ctx context.Context, s *dnsSubscriber, ttl time.Duration) {
+	if l.started[s] {
+		return
+	}
+	if l.started == nil {
+		l.started = map[*dnsSubscriber]bool{}
+	}
+	l.started[s] = true
+	isNew := s.hosts.Load() == nil
+	if isNew {
+		l.first.Add(1)
+	}
+	go func() {
+		s.update(ctx)
+		if isNew {
+			l.first.Done()
+		}
+		s.run(ctx, ttl)
+	}()
+}
+
+// dnsSubscriber keeps the hosts of an SRV record. Generations share it, so that a swap
+// does not depend on DNS.
 type dnsSubscriber struct {
 	name, scheme string
+	log          *slog.Logger
 	lookup       func(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 	hosts        atomic.Pointer[[]string]
+	failing      atomic.Bool // the last lookup failed
 }
 
 // Hosts returns the last hosts that were found. The caller must not change
@@ -64,14 +99,17 @@ func (s *dnsSubscriber) Hosts() ([]string, error) {
 	return nil, sd.ErrNoHosts
 }
 
+// run refreshes the hosts every ttl, and every second while lookups fail.
 func (s *dnsSubscriber) run(ctx context.Context, ttl time.Duration) {
-	t := time.NewTicker(ttl)
-	defer t.Stop()
 	for {
+		wait := ttl
+		if s.failing.Load() {
+			wait = minDNSTTL
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-time.After(wait):
 			s.update(ctx)
 		}
 	}
@@ -83,7 +121,13 @@ func (s *dnsSubscriber) update(ctx context.Context) {
 	defer cancel()
 	_, records, err := s.lookup(ctx, "", "", s.name)
 	if err != nil || len(records) == 0 {
+		if !errors.Is(ctx.Err(), context.Canceled) && !s.failing.Swap(true) {
+			s.log.Warn("an SRV lookup failed; keeping the known hosts and retrying every second", "name", s.name, "err", err)
+		}
 		return
+	}
+	if s.failing.Swap(false) {
+		s.log.Info("an SRV lookup succeeded again", "name", s.name)
 	}
 	hosts := srvHosts(s.scheme, records)
 	s.hosts.Store(&hosts)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -34,7 +36,7 @@ func TestDNSSubscriber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var answer atomic.Value // "" is a failure
 		answer.Store("")
-		s := &dnsSubscriber{name: "_x._tcp.test", scheme: "https", lookup: func(context.Context, string, string, string) (string, []*net.SRV, error) {
+		s := &dnsSubscriber{name: "_x._tcp.test", scheme: "https", log: discard, lookup: func(context.Context, string, string, string) (string, []*net.SRV, error) {
 			target := answer.Load().(string)
 			if target == "" {
 				return "", nil, errors.New("no such host")
@@ -71,4 +73,73 @@ func TestDNSSubscriber(t *testing.T) {
 		cancel()
 		synctest.Wait() // run has ended, or the bubble fails
 	})
+}
+
+func TestSRVLookupsDuringAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var up atomic.Bool
+		var lookups atomic.Int32
+		lookup := func(ctx context.Context, _, _, _ string) (string, []*net.SRV, error) {
+			if lookups.Add(1); !up.Load() {
+				<-ctx.Done()
+				return "", nil, ctx.Err()
+			}
+			return "", []*net.SRV{{Target: "a.", Port: 1}}, nil
+		}
+		var names []*dnsSubscriber
+		for range 8 {
+			names = append(names, &dnsSubscriber{scheme: "http", log: discard, lookup: lookup})
+		}
+		build := func() time.Duration {
+			var l srvLookups
+			began := time.Now()
+			for _, s := range slices.Concat(names, names) {
+				l.start(t.Context(), s, defaultDNSTTL)
+			}
+			l.first.Wait()
+			return time.Since(began)
+		}
+		if took := build(); took != dnsTimeout || lookups.Load() != 8 {
+			t.Errorf("16 backends with 8 names took %v and %d lookups; want %v and 8", took, lookups.Load(), dnsTimeout)
+		}
+		up.Store(true)
+		time.Sleep(minDNSTTL)
+		synctest.Wait()
+		if _, err := names[0].Hosts(); err != nil {
+			t.Errorf("a second after DNS returned: %v", err)
+		}
+		up.Store(false)
+		if took := build(); took != 0 {
+			t.Errorf("a build with known names waited %v for DNS", took)
+		}
+	})
+}
+
+func TestSRVHostsSurviveASwap(t *testing.T) {
+	backend := httptest.NewServer(http.HandlerFunc(echo))
+	defer backend.Close()
+	var down atomic.Bool
+	e := New(Options{})
+	defer e.Close(t.Context())
+	_, release := e.shared.srvNames.acquire("http://orders.invalid", func() (*dnsSubscriber, func()) {
+		return &dnsSubscriber{scheme: "http", log: discard, lookup: func(context.Context, string, string, string) (string, []*net.SRV, error) {
+			if down.Load() {
+				return "", nil, errors.New("SERVFAIL")
+			}
+			return "", []*net.SRV{{Target: "127.0.0.1", Port: uint16(backend.Listener.Addr().(*net.TCPAddr).Port)}}, nil
+		}}, func() {}
+	})
+	for _, ttl := range []string{"30s", "1m"} {
+		raw := `{"version": 3, "timeout": "1m", "dns_cache_ttl": "` + ttl + `", "endpoints": [
+			{"endpoint": "/a", "backend": [{"sd": "dns", "host": ["orders.invalid"], "url_pattern": "/"}]}]}`
+		if err := e.Apply(t.Context(), []byte(raw), ref(1)); err != nil {
+			t.Fatal(err)
+		}
+		w := httptest.NewRecorder()
+		if e.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/a", nil)); w.Code != http.StatusOK {
+			t.Errorf("with DNS down=%t: status %d; want 200", down.Load(), w.Code)
+		}
+		release()
+		down.Store(true)
+	}
 }
