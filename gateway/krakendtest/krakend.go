@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -19,6 +21,8 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	"github.com/luraproject/lura/v2/transport/http/server"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
 )
 
 const env = "BINNACLE_TEST_KRAKEND"
@@ -50,7 +54,7 @@ func run(args []string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	cfg, err := config.NewParser().Parse(args[2])
+	cfg, err := config.NewParserWithFileReader(readByExtension).Parse(args[2])
 	if args[0] == "check" {
 		if err == nil && strings.Contains(args[1], "t") {
 			err = testRoutes(ctx, cfg)
@@ -73,6 +77,16 @@ func run(args []string) int {
 	}
 	serve(ctx, cfg, server.RunServer, count)
 	return 0
+}
+
+// readByExtension returns a file as JSON. Like KrakenD, it takes any file for JSON unless
+// its extension names another format.
+func readByExtension(name string) ([]byte, error) {
+	raw, err := os.ReadFile(name)
+	if err != nil || !slices.Contains([]string{".yaml", ".yml", ".toml"}, filepath.Ext(name)) {
+		return raw, err
+	}
+	return configfile.ToJSON(name, raw)
 }
 
 func serve(ctx context.Context, cfg config.ServiceConfig, listen luragin.RunServerFunc, middleware ...gin.HandlerFunc) {

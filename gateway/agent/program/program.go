@@ -176,7 +176,8 @@ func (pr *Program) Check(ctx context.Context, effective []byte) error {
 	if pr.Options.Check == "" {
 		return nil
 	}
-	candidate := filepath.Join(filepath.Dir(pr.file), "."+filepath.Base(pr.file)+".candidate")
+	// KrakenD chooses its parser by the extension.
+	candidate := filepath.Join(filepath.Dir(pr.file), ".candidate."+filepath.Base(pr.file))
 	if err := pr.writeBeside(candidate, effective); err != nil {
 		return err
 	}
