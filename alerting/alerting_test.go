@@ -61,6 +61,10 @@ var situations = map[string]struct{ fires, quiet string }{
 		binnacle_node_down{group="edge",node="gw-2",job="binnacle-manager",instance="m2"} _x81 1x9`,
 		`binnacle_nodes{state="left",job="binnacle-manager",instance="m"} 1x90`,
 	},
+	"BinnacleNodeOutOfMemory": {
+		`binnacle_node_out_of_memory{group="edge",node="gw-2",job="binnacle-manager",instance="m"} _x81 1x9`,
+		`binnacle_node_out_of_memory{group="edge",node="gw-2",job="binnacle-manager",instance="m"} _x30 1x15`, // long ago
+	},
 	"BinnacleNoReadyNode": {`
 		binnacle_nodes_ready{job="binnacle-manager",instance="m"} 2x80 0x9
 		binnacle_nodes{state="suspect",job="binnacle-manager",instance="m"} 0x80 2x9`, `

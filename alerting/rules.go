@@ -62,6 +62,11 @@ func Rules() []Rule {
 			Description: "Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.",
 		},
 		{
+			Name: "BinnacleNodeOutOfMemory", Expr: `max by (job, group, node) (binnacle_node_out_of_memory) > 0`, Severity: Critical,
+			Summary:     "The worker of node {{ $labels.node }} in {{ $labels.group }} ran out of memory or was killed",
+			Description: "Its requests in flight failed, and it was restarted. Give the node more memory, or lower the gateway's limits.",
+		},
+		{
 			Name: "BinnacleNoReadyNode", For: time.Minute, Severity: Critical,
 			Expr:        `max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0`,
 			Summary:     "Load balancers are told of no node at all",

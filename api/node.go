@@ -98,6 +98,8 @@ type Ledger struct {
 	Attempted *LedgerEntry `json:"attempted"`
 	Applied   *LedgerEntry `json:"applied"`
 	LastGood  *LedgerEntry `json:"last_good"`
+	// OutOfMemory is when the manager last learned that the node's worker ran out of memory.
+	OutOfMemory time.Time `json:"out_of_memory,omitzero"`
 }
 
 // Status is the body of PUT /v1/nodes/{id}/status: the node's own account.
@@ -120,6 +122,10 @@ type Status struct {
 	// Crashes counts workers that ended without being asked to, since the agent
 	// began.
 	Crashes uint64 `json:"crashes,omitempty"`
+	// OutOfMemory is when a worker last ran out of memory or was killed.
+	OutOfMemory time.Time `json:"out_of_memory,omitzero"`
+	// RequestsCut is when a replaced worker last aborted requests at the end of its drain.
+	RequestsCut time.Time `json:"requests_cut,omitzero"`
 	// Restarts is true of a node that has to stop what serves for each new
 	// configuration, so that nothing serves there for a while.
 	Restarts bool `json:"restarts,omitempty"`

@@ -12,6 +12,7 @@ var kinds = []string{
 	StateRestored, StorageDamaged, NodeEnrolled, NodeRefused, NodeJoined,
 	NodeAlive, NodeSuspect, NodeUnreachable, NodeDown, NodeLeft, NodeFlapping, NodeIdentityConflict,
 	NodeForgotten, NodeRevoked, NodeDrained, NodeUndrained, NodeRestartOrdered, NodeRestarted, NodeDrifted,
+	NodeOutOfMemory, NodeRequestsCut,
 	NodeSettled, GossipKeyRotated, RevisionCreated, RevisionRefused, RolloutStarted, RolloutNodeRefused,
 	RolloutQueued, RolloutStep, RolloutBake, RolloutVerdict, RolloutAsks, RolloutPaused, RolloutResumed,
 	RolloutPromoted, RolloutRollingBack, RolloutReport, RolloutCompleted, RolloutFailed, RolloutAborted,

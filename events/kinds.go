@@ -52,6 +52,10 @@ const (
 	NodeRestartOrdered = "node.restart_ordered"
 	// NodeRestarted: a node reported that it carried out a restart order.
 	NodeRestarted = "node.restarted"
+	// NodeOutOfMemory: a node's worker ran out of memory or was killed.
+	NodeOutOfMemory = "node.out_of_memory"
+	// NodeRequestsCut: a replaced worker aborted requests at the end of its drain.
+	NodeRequestsCut = "node.requests_cut"
 	// NodeDrifted: a node runs another revision than the one it should.
 	NodeDrifted = "node.drifted"
 	// NodeSettled: a node that had drifted runs again what it should.

@@ -33,6 +33,9 @@ type standalone struct {
 	ln       net.Listener
 	traffic  *worker.Traffic
 	retiring sync.WaitGroup
+	// drains is the parent context of all drains. A stop cancels it at its own limit.
+	drains    context.Context
+	endDrains context.CancelFunc
 }
 
 // runStandalone serves raw until ctx ends, then drains.
@@ -41,6 +44,8 @@ func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	if o.DrainDelay != nil {
 		s.delay = *o.DrainDelay
 	}
+	s.drains, s.endDrains = context.WithCancel(context.Background())
+	defer s.endDrains()
 	worker.TuneMemory(s.log)
 	defer reapIfFirst(ctx)() // of checks that an orchestrator runs in the container
 	if err := s.take(ctx, raw); err != nil {
@@ -85,6 +90,9 @@ func (s *standalone) take(ctx context.Context, raw []byte) error {
 		s.ln.Close()
 	}
 	if old, limit := s.traffic, s.drainLimit(); old != nil {
+		if s.settings.MaxShutdownWait <= 0 { // requests may run until their own timeouts
+			limit += time.Duration(old.Status().LongestTimeoutSeconds * float64(time.Second))
+		}
 		s.retiring.Go(func() { s.end(old, limit) })
 	}
 	s.ln, s.traffic, s.settings = ln, t, settings
@@ -159,7 +167,7 @@ func (s *standalone) drainLimit() time.Duration {
 
 // end lets t finish what it has in flight.
 func (s *standalone) end(t *worker.Traffic, limit time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(s.drains, limit)
 	defer cancel()
 	if err := t.Stop(ctx); err != nil {
 		s.log.Warn("a server did not end cleanly", "err", err)
@@ -176,6 +184,7 @@ func (s *standalone) stop() error {
 	s.ln.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	context.AfterFunc(ctx, s.endDrains)
 	err := s.traffic.Stop(ctx)
 	s.retiring.Wait()
 	return err

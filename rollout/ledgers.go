@@ -57,6 +57,8 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 	n := k.db.nodeLocked(id)
 	n.name = name
 	restarted := st.RestartDone != "" && st.RestartDone == n.order.Restart && st.RestartDone != n.ledger.RestartDone
+	outOfMemory, newOutOfMemory := n.ledger.OutOfMemory.with(st.OutOfMemory)
+	cut, newCut := n.ledger.RequestsCut.with(st.RequestsCut)
 	n.ledger = ledgerRecord{
 		Group:       n.group,
 		Reported:    now(),
@@ -68,6 +70,8 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		Serving:     st.Serving,
 		Draining:    st.Draining,
 		Restarts:    st.Restarts,
+		OutOfMemory: outOfMemory,
+		RequestsCut: cut,
 	}
 	n.reported, n.unstored = true, true
 	if !k.db.kv.Leads() { // the leader gets the same report
@@ -80,6 +84,12 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 
 	if restarted {
 		k.db.recordEvent(ctx, api.Event{Kind: events.NodeRestarted, Group: g, Node: id, Actor: string(id), Message: string(id) + " restarted, as ordered by " + st.RestartDone})
+	}
+	if newOutOfMemory {
+		k.db.recordEvent(ctx, api.Event{Kind: events.NodeOutOfMemory, Group: g, Node: id, Actor: string(id), Message: "the worker ran out of memory or was killed; check the node's memory limit"})
+	}
+	if newCut {
+		k.db.recordEvent(ctx, api.Event{Kind: events.NodeRequestsCut, Group: g, Node: id, Actor: string(id), Message: "a replaced worker aborted requests that outlasted its drain; check max_shutdown_wait_time"})
 	}
 	if refused != "" {
 		k.db.recordEvent(ctx, refusalEvent(g, id, refused))

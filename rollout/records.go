@@ -222,6 +222,23 @@ type ledgerRecord struct {
 	Serving     bool             `json:"serving,omitempty"`
 	Draining    bool             `json:"draining,omitempty"`
 	Restarts    bool             `json:"restarts,omitempty"`
+	OutOfMemory occurrence       `json:"out_of_memory,omitzero"`
+	RequestsCut occurrence       `json:"requests_cut,omitzero"`
+}
+
+// occurrence is the last time that something happened on a node.
+type occurrence struct {
+	At       time.Time `json:"at"`       // by the node's clock
+	Reported time.Time `json:"reported"` // by the manager's
+}
+
+// with returns the occurrence after a report of at, and whether it is a new one. A
+// restarted agent reports the zero time.
+func (o occurrence) with(at time.Time) (occurrence, bool) {
+	if at.IsZero() || at.Equal(o.At) {
+		return o, false
+	}
+	return occurrence{At: at, Reported: now()}, true
 }
 
 // runsRevision reports whether a ledger says that its node runs what it should. A node

@@ -53,9 +53,10 @@ func (s *Service) Ledger(id binnacle.NodeID) *api.Ledger {
 		return nil
 	}
 	l := &api.Ledger{
-		Attempted: copyEntry(n.ledger.Attempted),
-		Applied:   copyEntry(n.ledger.Applied),
-		LastGood:  copyEntry(n.ledger.LastGood),
+		OutOfMemory: n.ledger.OutOfMemory.Reported,
+		Attempted:   copyEntry(n.ledger.Attempted),
+		Applied:     copyEntry(n.ledger.Applied),
+		LastGood:    copyEntry(n.ledger.LastGood),
 	}
 	if grp := s.db.groups[n.group]; grp != nil {
 		if want, _ := grp.desiredFor(id, n); want.Number > 0 {

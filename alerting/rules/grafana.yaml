@@ -181,6 +181,41 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-node-out-of-memory
+        title: BinnacleNodeOutOfMemory
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: Its requests in flight failed, and it was restarted. Give the node more memory, or lower the gateway's limits.
+          summary: The worker of node {{ $labels.node }} in {{ $labels.group }} ran out of memory or was killed
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, group, node) (binnacle_node_out_of_memory) > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-no-ready-node
         title: BinnacleNoReadyNode
         condition: fires

@@ -44,6 +44,13 @@ groups:
         annotations:
           description: Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.
           summary: Node {{ $labels.node }} of {{ $labels.group }} is down
+      - alert: BinnacleNodeOutOfMemory
+        expr: max by (job, group, node) (binnacle_node_out_of_memory) > 0
+        labels:
+          severity: critical
+        annotations:
+          description: Its requests in flight failed, and it was restarted. Give the node more memory, or lower the gateway's limits.
+          summary: The worker of node {{ $labels.node }} in {{ $labels.group }} ran out of memory or was killed
       - alert: BinnacleNoReadyNode
         expr: max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0
         for: 1m

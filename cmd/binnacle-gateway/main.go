@@ -15,6 +15,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle"
@@ -133,11 +134,14 @@ func newRun() *cobra.Command {
 		if *port < 0 || *port > 65535 {
 			return usageError{fmt.Errorf("--port %d: want a port from 1 to 65535", *port)}
 		}
+		set := metrics.NewSet()
+		log, flush := openLog(cmd.ErrOrStderr(), set, *format, l)
+		defer flush()
 		return gateway.Run(cmd.Context(), gateway.Options{
 			DrainDelay: delay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
 			ConfigFile: *file, DieWithParent: *dieWithParent,
 			LogFormat: *format, LogLevel: l.String(), Reload: hup,
-			Log: worker.NewLogger(cmd.ErrOrStderr(), *format, l.String()),
+			Log: log, Metrics: set,
 		})
 	}
 	return cmd

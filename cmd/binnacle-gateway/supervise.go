@@ -9,12 +9,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
-	"github.com/binnacle-project/binnacle/gateway/worker"
 )
 
 func newSupervise() *cobra.Command {
@@ -98,7 +98,10 @@ with ` + "`binnacle config push --group G --format opaque FILE`" + `.
 		defer signal.Stop(hup)
 		o.Block.Group = binnacle.Group(group)
 		o.Program.Command, o.Program.StopSignal = args, sig
-		o.Reload, o.Log = hup, worker.NewLogger(cmd.ErrOrStderr(), format, l.String())
+		o.Metrics = metrics.NewSet()
+		log, flush := openLog(cmd.ErrOrStderr(), o.Metrics, format, l)
+		defer flush()
+		o.Reload, o.Log = hup, log
 		return gateway.Supervise(cmd.Context(), o)
 	}
 	return cmd

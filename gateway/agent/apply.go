@@ -19,13 +19,18 @@ type refusal struct {
 	serial uint64
 }
 
+// desired returns the configuration that p asks for.
+func (s *supervisor) desired(p api.Plan) api.RevisionRef {
+	if p.Revision != nil && p.Revision.Number != 0 {
+		return p.Revision.RevisionRef
+	}
+	return s.own.ref
+}
+
 // reconcileRevision applies the plan's revision, unless it already runs or has failed
 // under this plan.
 func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *identity) {
-	want := s.own.ref
-	if p.Revision != nil && p.Revision.Number != 0 {
-		want = p.Revision.RevisionRef
-	}
+	want := s.desired(p)
 	if want == s.run.ref {
 		s.retryAt, s.retries = time.Time{}, 0
 		return
@@ -62,10 +67,18 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 		s.refuse(c.ref, p, fmt.Errorf("%s %d times while it ran this revision, each time before it had served for %v", api.NodeEnded, s.ledger.Unproven.Starts, s.a.opts.ServedAfter))
 		return
 	}
+	before := s.ledger
 	s.ledger.recordAttempt(c.ref, time.Now().UTC())
 	s.ledger.recordStart(c.ref, p)
 	s.saveLedger()
 	s.report()
+	// The download and the disk take time, in which a rollback may have arrived.
+	if latest := s.a.plan.Load(); latest != nil && s.desired(*latest) != c.ref {
+		s.log.Info("the revision was withdrawn before it was applied", "revision", c.ref.Number)
+		s.ledger = before
+		s.saveLedger()
+		return
+	}
 	if err := s.apply(ctx, c, false); err != nil {
 		s.ledger.Unproven = nil
 		if ctx.Err() != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // boot starts the first worker without a manager. It tries the last good
@@ -28,6 +29,10 @@ func (s *supervisor) boot(ctx context.Context) error {
 			return ctx.Err()
 		}
 		s.log.Error("could not start with this configuration", "revision", ref.Number, "err", err)
+		if ref.Number != 0 && s.excuseOutOfMemory(c, err) {
+			s.run = &prepared{config: c, applied: time.Now()} // the loop starts it again
+			break
+		}
 		errs = append(errs, err)
 	}
 	if s.run == nil {

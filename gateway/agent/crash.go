@@ -9,6 +9,15 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
+// resumeWithDesired starts a worker with the desired revision if the plan has returned to
+// a proven one. The withdrawn revision must not get the connections that wait.
+func (s *supervisor) resumeWithDesired(ctx context.Context) {
+	p, id := s.a.plan.Load(), s.a.identity.Load()
+	if p != nil && id != nil && s.a.lease.member() && s.ledger.proven(s.desired(*p)) {
+		s.reconcileRevision(ctx, *p, id)
+	}
+}
+
 // restartAfterCrash starts a worker with the current configuration after the last one died.
 func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	run := s.run
@@ -25,6 +34,9 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 		return
 	}
 	s.log.Error("the worker could not be started again", "err", err)
+	if s.excuseOutOfMemory(run.config, err) {
+		return
+	}
 	run.crashes = append(run.crashes, time.Now())
 	if crashLooping(run.crashes, run.applied, time.Now()) {
 		s.fallBack(err)
@@ -52,6 +64,9 @@ func (s *supervisor) handleCrash() {
 	s.run.streak = probeStreak{}
 	if whileApplying {
 		s.startAt = now
+		return
+	}
+	if s.excuseOutOfMemory(s.run.config, cause) {
 		return
 	}
 	s.run.crashes = append(s.run.crashes, now)

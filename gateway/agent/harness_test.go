@@ -76,6 +76,8 @@ type fakeManager struct {
 	polls    int
 	exports  []string // "path revision"
 	lie      []byte   // sent for every configuration, if set
+	// holdConfig, if set, is called before a configuration is sent.
+	holdConfig func()
 }
 
 func newManager(t testing.TB) *fakeManager {
@@ -87,7 +89,7 @@ func newManager(t testing.TB) *fakeManager {
 	m := &fakeManager{t: t, auth: auth, secret: strings.Repeat("s", 43), changed: make(chan struct{}),
 		configs: map[string][]byte{}, nodes: map[string]binnacle.NodeID{}}
 	m.plan = api.Plan{Epoch: 1, Serial: 1, Telemetry: api.TelemetryPlan{Interval: 10}}
-	m.addr = "127.0.0.1:0"
+	m.addr = testkit.FreeAddr(t) // the kernel does not hand it out while the manager is stopped
 	m.start()
 	t.Cleanup(m.stop)
 	return m
@@ -267,7 +269,11 @@ func (m *fakeManager) getConfig(w http.ResponseWriter, r *http.Request) {
 	if m.lie != nil {
 		raw = m.lie
 	}
+	hold := m.holdConfig
 	m.mu.Unlock()
+	if hold != nil {
+		hold()
+	}
 	if !ok {
 		problem(w, api.Problem{Title: "Not Found", Status: http.StatusNotFound})
 		return

@@ -98,7 +98,10 @@ func TestSuperviseKrakenD(t *testing.T) {
 	if got := m.last().Attempted.Time; !got.Equal(first) {
 		t.Errorf("the revision was tried again at %v, after %v, though nobody ordered it", got, first)
 	}
-	again(func(p *api.Plan) { p.Revision.Since, p.Drain = time.Now(), false })
+	again(func(p *api.Plan) {
+		p.Revision = new(*p.Revision) // a poll may still be encoding the old one
+		p.Revision.Since, p.Drain = time.Now(), false
+	})
 	testkit.WaitFor(t, "another try by a new order", func() bool { s := m.last(); return s.Attempted.Error != "" && s.Attempted.Time.After(first) })
 	testkit.WaitFor(t, "what ran before", func() bool { got, err := n.get("/which"); return err == nil && got == "/one" })
 

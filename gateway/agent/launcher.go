@@ -182,9 +182,14 @@ func (c workerConductor) Drain(ctx context.Context, on bool) error {
 	return c.client.Call(ctx, control.MethodDrain, control.Drain{On: on}, nil)
 }
 
-func (c workerConductor) Quiet(ctx context.Context) (time.Duration, error) {
+func (c workerConductor) status(ctx context.Context) (control.WorkerStatus, error) {
 	var s control.WorkerStatus
 	err := c.client.Call(ctx, control.MethodStatus, nil, &s)
+	return s, err
+}
+
+func (c workerConductor) Quiet(ctx context.Context) (time.Duration, error) {
+	s, err := c.status(ctx)
 	return time.Duration(s.QuietSeconds * float64(time.Second)), err
 }
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -95,6 +96,11 @@ func (l *ledger) recordGood(ref api.RevisionRef, at time.Time) bool {
 	}
 	l.LastGood = list
 	return true
+}
+
+// proven reports whether ref is one of the last good configurations.
+func (l *ledger) proven(ref api.RevisionRef) bool {
+	return slices.ContainsFunc(l.LastGood, func(e api.LedgerEntry) bool { return e.RevisionRef == ref })
 }
 
 // dropLastGood removes ref from the configurations to fall back to.

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -112,26 +111,6 @@ func (s *supervisor) respawn(ctx context.Context) error {
 	}
 	s.run = next
 	return nil
-}
-
-// retire drains and stops a replaced worker in the background.
-func (s *supervisor) retire(p *process.Process) {
-	limit := s.drainLimit()
-	s.retiring.Go(func() {
-		if err := p.Stop(limit); err != nil {
-			s.log.Warn("a replaced worker did not exit cleanly", "worker_pid", p.PID, "err", err)
-		}
-		p.Release()
-	})
-}
-
-// drainLimit returns how long a worker may take to finish its requests: the
-// configuration's max_shutdown_wait_time, or else Options.DrainTimeout.
-func (s *supervisor) drainLimit() time.Duration {
-	if s.run == nil {
-		return s.a.opts.DrainTimeout
-	}
-	return cmp.Or(s.runner.shutdownWait(s.run), s.a.opts.DrainTimeout)
 }
 
 // restart carries out a restart order: a new process with the same

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -37,6 +38,10 @@ type supervisor struct {
 	probed     chan probeResult
 	healthy    bool // the last probe was answered, or there was none yet
 	unhealthy  int  // consecutive failed probes
+
+	replaced    []*process.Process        // workers that may drain for long, oldest first
+	lastCut     atomic.Pointer[time.Time] // when one of them last aborted requests
+	outOfMemory []time.Time               // the last ends for lack of memory
 
 	triedFromPeer bool
 }
@@ -94,7 +99,7 @@ func (s *supervisor) loop(ctx context.Context) {
 // nextTry returns the time until the next retry of a fetch or a start.
 func (s *supervisor) nextTry() time.Duration {
 	d := time.Hour
-	if !s.retryAt.IsZero() {
+	if !s.retryAt.IsZero() && s.worker != nil {
 		d = min(d, time.Until(s.retryAt))
 	}
 	if s.worker == nil {
@@ -110,20 +115,26 @@ func (s *supervisor) reconcile(ctx context.Context) {
 		if time.Now().Before(s.startAt) {
 			return
 		}
-		s.restartAfterCrash(ctx)
+		s.resumeWithDesired(ctx)
+		if s.worker == nil {
+			s.restartAfterCrash(ctx)
+		}
 	}
 	s.sendLimit(ctx)
 	p := s.a.plan.Load()
 	if p == nil && s.worker != nil {
 		s.reconcileBootstrap(ctx)
 	}
-	if p == nil || s.worker == nil || !s.a.lease.member() {
+	if p == nil || !s.a.lease.member() {
 		return // without a lease, the plan is ignored
 	}
 	if id := s.a.identity.Load(); id != nil {
 		s.reconcileRevision(ctx, *p, id)
 	}
-	if p.Restart != nil && p.Restart.ID != s.ledger.RestartDone && s.worker != nil && s.run != nil {
+	if s.worker == nil {
+		return
+	}
+	if p.Restart != nil && p.Restart.ID != s.ledger.RestartDone && s.run != nil {
 		s.restart(ctx, p.Restart.ID)
 	}
 	s.sendOrders(ctx, *p)
@@ -155,6 +166,12 @@ func (s *supervisor) report() {
 	if s.worker != nil {
 		st.Process = s.worker.Instance
 	}
+	if n := len(s.outOfMemory); n > 0 {
+		st.OutOfMemory = s.outOfMemory[n-1].UTC()
+	}
+	if at := s.lastCut.Load(); at != nil {
+		st.RequestsCut = *at
+	}
 	s.a.setStatus(st, s.worker)
 }
 
@@ -185,6 +202,9 @@ func (s *supervisor) stop() error {
 	if s.ledger.Unproven != nil { // a clean stop does not count against the revision
 		s.ledger.Unproven = nil
 		s.saveLedger()
+	}
+	for _, p := range s.replaced {
+		s.shortenDrain(p)
 	}
 	if s.worker != nil {
 		err = s.worker.Stop(s.drainLimit())

@@ -72,6 +72,9 @@ type WorkerStatus struct {
 	// QuietSeconds is how long a draining worker has had no requests other than
 	// health checks. It is 0 if the worker is not draining.
 	QuietSeconds float64 `json:"quiet_seconds,omitempty"`
+	// LongestTimeoutSeconds is the longest endpoint timeout of the configurations
+	// that the worker has served. No request in flight runs for longer.
+	LongestTimeoutSeconds float64 `json:"longest_timeout_seconds,omitempty"`
 	// Listeners are the addresses of the inherited sockets.
 	Listeners []string `json:"listeners"`
 	// Relay is where it sends its telemetry, as its Launch says.
@@ -98,6 +101,9 @@ type Limit struct {
 type Stop struct {
 	Seconds float64 `json:"seconds"`
 }
+
+// ExitRequestsCut is the exit code of a worker that aborted requests at a stop.
+const ExitRequestsCut = 75
 
 // WorkerEnv is the environment variable that carries a Launch as JSON from the
 // agent to the worker that it starts.

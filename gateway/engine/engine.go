@@ -60,6 +60,8 @@ type Engine struct {
 	asked        atomic.Int64 // when a request last came in while it drains, or when that began; Unix ns
 	retired      atomic.Int64 // generations replaced but still in use
 
+	longestTimeout atomic.Int64 // a time.Duration
+
 	applied, refused, limited *metrics.Counter
 
 	// entry is held, shortly, to store what is current: by Apply, Close and
@@ -150,6 +152,7 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 	for _, name := range slices.Compact(g.warnings) {
 		e.log.Warn("extra_config has no effect here and is ignored", "namespace", name, "revision", ref.Number)
 	}
+	e.noteTimeouts(&c.file.Config)
 	e.openLog(g)
 	e.swap(ctx, g)
 	e.applied.Inc()
@@ -169,11 +172,11 @@ func (e *Engine) swap(ctx context.Context, g *generation) {
 		t.SetSampleRatio(g.sampleRatio)
 	}
 	g.applied = time.Now()
+	g.begin()
 	e.entry.Lock()
 	e.current.Store(&serving{g, g.handler(e.limit)})
 	e.entry.Unlock()
 	e.last = g
-	g.begin()
 	if old != nil {
 		e.retire(old.generation)
 	}

@@ -32,6 +32,8 @@ type generation struct {
 	outer  func(http.Handler) http.Handler
 	// health is the path of the health page; empty when there is none.
 	health string
+	// revoker is nil without auth/revoker.
+	revoker *revoker
 	// agents work from the swap on until the next, by name.
 	agents map[string]*broker.Agent
 	end    context.CancelFunc // ends them; nil before begin

@@ -28,6 +28,8 @@ const maxRevokerBits = 1 << 32
 type revoker struct {
 	log    *slog.Logger
 	filter *rotate.Bloomfilter
+	// stopServing closes the port. The filter keeps working.
+	stopServing context.CancelFunc
 }
 
 // hashMu guards the hashes of all filters: the module's are process-wide and
@@ -94,16 +96,18 @@ func (b *builder) newRejecter() *revokerconfig.Rejecter {
 		return openRevoker(c.Config, b.log)
 	})
 	b.gen.onRelease(release)
+	b.gen.revoker = r
 	return &revokerconfig.Rejecter{BF: r, TokenKeys: c.TokenKeys, Headers: c.Headers}
 }
 
 // openRevoker starts the rotation and the RPC; close ends both.
 func openRevoker(c bloomrpc.Config, log *slog.Logger) (*revoker, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &revoker{log: log, filter: rotate.New(ctx, c.Config)}
+	serving, stopServing := context.WithCancel(ctx)
+	r := &revoker{log: log, filter: rotate.New(ctx, c.Config), stopServing: stopServing}
 	var done sync.WaitGroup
 	if c.Port != 0 {
-		done.Go(func() { r.serve(ctx, c.Port) })
+		done.Go(func() { r.serve(serving, c.Port) })
 	}
 	return r, func() {
 		cancel()

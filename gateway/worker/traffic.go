@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/logqueue"
 )
 
 // TrafficOptions say what a Traffic is made of.
@@ -43,7 +44,7 @@ type TrafficOptions struct {
 // safe for concurrent use; applies run one at a time.
 type Traffic struct {
 	opts      TrafficOptions
-	access    *accessLog // nil is off
+	access    *logqueue.Queue // nil is off
 	listeners []net.Listener
 
 	applying sync.Mutex // held for a whole apply
@@ -70,11 +71,7 @@ func NewTraffic(o TrafficOptions, listeners []net.Listener) *Traffic {
 	}
 	t := &Traffic{opts: o, listeners: listeners}
 	if o.AccessLog != nil {
-		set := o.Metrics
-		if set == nil {
-			set = metrics.NewSet()
-		}
-		t.access = newAccessLog(o.AccessLog, set)
+		t.access = logqueue.New(o.AccessLog, o.Metrics)
 	}
 	return t
 }
@@ -228,6 +225,7 @@ func (t *Traffic) Status() control.WorkerStatus {
 	}
 	s.Serving = s.Current != nil && t.broken == nil && !t.stopping
 	s.Connections = int64(t.server.Connections())
+	s.LongestTimeoutSeconds = t.engine.LongestTimeout().Seconds()
 	s.QuietSeconds = t.engine.Quiet().Seconds()
 	return s
 }
@@ -374,8 +372,9 @@ func (t *Traffic) Stop(ctx context.Context) error {
 
 	var errs []error
 	if srv != nil {
+		eng.Yield()
 		if err := srv.Drain(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("drain: %w", err), srv.Close())
+			errs = append(errs, drainError{err}, srv.Close())
 		}
 	}
 	for _, ln := range t.listeners {
@@ -396,14 +395,16 @@ func (t *Traffic) Stop(ctx context.Context) error {
 		}
 	}
 	if t.access != nil {
-		t.access.close()
-		select {
-		case <-t.access.ended:
-		case <-fctx.Done(): // nobody reads it
-		}
+		t.access.Close()
 	}
 	return errors.Join(errs...)
 }
+
+// drainError says that a stop aborted requests.
+type drainError struct{ error }
+
+// Unwrap returns the cause.
+func (e drainError) Unwrap() error { return e.error }
 
 // flushTime bounds the last export. The receiver is the agent on loopback,
 // which only puts it into a queue.

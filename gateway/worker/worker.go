@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	stdlog "log"
 	"log/slog"
 	"net"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/logqueue"
 )
 
 // firstFile is the descriptor of Launch.Files[0], as os/exec numbers them.
@@ -62,13 +64,22 @@ func Main() int {
 	}
 	if l.Output != "" {
 		signal.Ignore(syscall.SIGTERM) // it ends with the program whose words it has
-		return passOn(os.Stdin, os.Stderr, l.Output)
+		out := logqueue.New(os.Stderr, nil)
+		defer out.Close()
+		return passOn(os.Stdin, out, l.Output)
 	}
-	log := NewLogger(os.Stderr, l.LogFormat, l.LogLevel).With("component", "worker", "pid", os.Getpid())
+	set := metrics.NewSet()
+	stderr := logqueue.New(os.Stderr, set)
+	defer stderr.Close()
+	stdlog.SetOutput(stderr) // which some modules use
+	log := NewLogger(stderr, l.LogFormat, l.LogLevel).With("component", "worker", "pid", os.Getpid())
 	TuneMemory(log)
-	if err := Run(ctx, l, log); err != nil {
+	switch cut, err := run(ctx, l, log, set); {
+	case err != nil:
 		log.Error("worker ended", "err", err)
 		return 1
+	case cut:
+		return control.ExitRequestsCut
 	}
 	return 0
 }
@@ -76,15 +87,20 @@ func Main() int {
 // Run serves until a stop call, the end of ctx, or, with DieWithParent, the
 // loss of the agent.
 func Run(ctx context.Context, l control.Launch, log *slog.Logger) error {
+	_, err := run(ctx, l, log, metrics.NewSet())
+	return err
+}
+
+// run implements Run, and reports whether the stop aborted requests.
+func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.Set) (cut bool, err error) {
 	ctl, listeners, err := inherit(l)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if l.Socket != "" {
 		defer os.Remove(l.Socket)
 	}
-	set := metrics.NewSet()
-	w := &worker{launch: l, log: log, started: time.Now(), stop: make(chan time.Duration, 1)}
+	w := &worker{launch: l, log: log, started: time.Now(), stop: make(chan time.Duration, 2)}
 	o := TrafficOptions{Log: log, Metrics: set, AccessLog: os.Stdout}
 	if l.Relay != "" {
 		o.Telemetry = &telemetry.Options{
@@ -116,10 +132,24 @@ func Run(ctx context.Context, l control.Launch, log *slog.Logger) error {
 	log.Info("worker stops", "limit", limit)
 	sctx, scancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer scancel()
-	if err := w.traffic.Stop(sctx); err != nil {
+	wg.Go(func() { w.shortenStop(sctx, scancel) })
+	if err = w.traffic.Stop(sctx); err != nil {
 		log.Warn("worker did not end cleanly", "err", err)
 	}
-	return nil
+	return errors.As(err, new(drainError)), nil
+}
+
+// shortenStop applies the limits of further stop calls. A replaced worker may have been
+// given an hour for its streams, and must not delay the stop of its node by that.
+func (w *worker) shortenStop(stopping context.Context, end func()) {
+	for {
+		select {
+		case limit := <-w.stop:
+			defer time.AfterFunc(limit, end).Stop()
+		case <-stopping.Done():
+			return
+		}
+	}
 }
 
 // serveOn serves, not ready, until the delay is over or the agent says stop,
@@ -181,7 +211,7 @@ type worker struct {
 	log     *slog.Logger
 	started time.Time
 	traffic *Traffic
-	stop    chan time.Duration // has room for the one stop that counts
+	stop    chan time.Duration // the limits of stop calls
 }
 
 // agentGone is called when the last control connection has ended.

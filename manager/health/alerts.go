@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/prometheus/common/model"
 
@@ -56,17 +57,28 @@ func covered(a api.Alert, listed map[string]bool) bool {
 	return false
 }
 
-// WriteMetrics writes, as Prometheus text, which nodes are down and which groups have
-// a rollout that needs a person. Alerts on them last as long as the page shows them.
+// outOfMemoryFor is how long a node needs attention after it ran out of memory.
+const outOfMemoryFor = 15 * time.Minute
+
+// WriteMetrics writes, as Prometheus text, which nodes are down or ran out of memory, and
+// which groups have a rollout that needs a person. Alerts on them last as long as the page
+// shows them.
 func WriteMetrics(w io.Writer, s *Seen) {
-	down := map[string]int{} // two nodes may have one name
+	nodes := map[string]int{} // two nodes may have one name
+	count := func(series string, n *api.Node) {
+		nodes[fmt.Sprintf(series, n.Group, labelValue.Replace(binnacle.Line(nameOf(n))))]++
+	}
 	for i := range s.Nodes {
-		if n := &s.Nodes[i]; n.Managed && n.State == api.Down {
-			down[fmt.Sprintf(`binnacle_node_down{group=%q,node="%s"}`, n.Group, labelValue.Replace(binnacle.Line(nameOf(n))))]++
+		n := &s.Nodes[i]
+		if n.Managed && n.State == api.Down {
+			count(`binnacle_node_down{group=%q,node="%s"}`, n)
+		}
+		if n.Ledger != nil && !n.Ledger.OutOfMemory.IsZero() && s.Now.Sub(n.Ledger.OutOfMemory) < outOfMemoryFor {
+			count(`binnacle_node_out_of_memory{group=%q,node="%s"}`, n)
 		}
 	}
-	for _, series := range slices.Sorted(maps.Keys(down)) {
-		fmt.Fprintln(w, series, down[series])
+	for _, series := range slices.Sorted(maps.Keys(nodes)) {
+		fmt.Fprintln(w, series, nodes[series])
 	}
 
 	asking, failed := map[binnacle.Group]int{}, map[binnacle.Group]int{}

@@ -59,8 +59,7 @@ func (pr *Program) startOutput(instance string) (*output, error) {
 func (o *output) last() string {
 	select {
 	case <-o.ended:
-	case <-time.After(outputTimeout):
-		return ""
+	case <-time.After(outputTimeout): // the file may be there, if only the log's reader stalls
 	}
 	return takeLastWords(o.file)
 }
