@@ -23,6 +23,9 @@ type Fit struct {
 	Loose bool
 	// Exact says that keys are read in their exact case only.
 	Exact bool
+	// AllowOff makes a wrong type a warning if the value [MeansOff]. It is for blocks
+	// whose settings are all off by default, and whose readers skip wrong types.
+	AllowOff bool
 }
 
 var (
@@ -175,7 +178,29 @@ func (f Fit) wrong(path, want string, v any) {
 	if err != nil {
 		found = []byte(err.Error())
 	}
+	if f.AllowOff && MeansOff(v) {
+		f.Report.Warn(path, "this value is ignored: want %s, found %s", Known(want), found)
+		return
+	}
 	f.Report.Fault(f.Stage, path, "want %s, found %s", Known(want), found)
+}
+
+// MeansOff reports whether a decoded JSON value is null, false, zero or empty, or is a
+// string that spells such a value. Templates often write these for an unused setting.
+func MeansOff(v any) bool {
+	switch v := v.(type) {
+	case bool:
+		return !v
+	case float64:
+		return v == 0
+	case string:
+		return slices.Contains([]string{"", "0", "false", "no", "off", "none", "null", "[]", "{}"}, strings.ToLower(strings.TrimSpace(v)))
+	case []any:
+		return len(v) == 0
+	case map[string]any:
+		return len(v) == 0
+	}
+	return v == nil
 }
 
 func isUnsigned(t reflect.Type) bool {

@@ -87,7 +87,7 @@ type namespace struct {
 	// exact says that the module reads keys in their exact case.
 	exact bool
 	// faultUnlessStored says that earlier versions did not check or refuse the block.
-	// Revisions that they accepted keep running.
+	// Revisions that they accepted keep running, and values that mean "off" are never faults.
 	faultUnlessStored bool
 	// enterpriseKeys are keys of KrakenD Enterprise that limit or change traffic.
 	enterpriseKeys []string
@@ -232,6 +232,8 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 		n := byName[name]
 		switch {
 		case isComment(name):
+		case (n == nil || n.support == refused && n.faultUnlessStored) && turnedOff(e[name]):
+			s.ignore(path, name, "this extra_config is turned off and is ignored: found %q", name)
 		case n == nil:
 			s.unknown(path, name)
 		case n.support == ignored:
@@ -248,6 +250,13 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 			s.block(path, l, n, e[name])
 		}
 	}
+}
+
+// turnedOff reports whether a whole block is disabled. An empty object is not: it enables
+// a module with its defaults.
+func turnedOff(block any) bool {
+	_, isObject := block.(map[string]any)
+	return !isObject && krakendfile.MeansOff(block)
 }
 
 // faultUnlessStored reports a fault that earlier versions ignored. In a stored revision
@@ -278,7 +287,7 @@ func (s *survey) unknown(path, name string) {
 func (s *survey) enterprise(path string, n *namespace, block any) (found bool) {
 	m, _ := block.(map[string]any)
 	for _, k := range n.enterpriseKeys {
-		if v := m[k]; v != nil && !reflect.ValueOf(v).IsZero() { // false, 0 and "" turn it off
+		if !krakendfile.MeansOff(m[k]) {
 			s.faultUnlessStored(path+"/"+k, "%s of %q needs KrakenD Enterprise and is not supported; remove it, or %s", krakendfile.Known(k), krakendfile.Known(n.name), krakendfile.Supervise)
 			found = true
 		}
@@ -299,7 +308,7 @@ func (s *survey) block(path string, l level, n *namespace, block any) {
 	if s.stored && n.faultUnlessStored {
 		return
 	}
-	krakendfile.Fit{Report: &s.file.Report, Stage: krakendfile.StageSchema, Exact: n.exact}.Value(path, block, reflect.TypeOf(n.shape))
+	krakendfile.Fit{Report: &s.file.Report, Stage: krakendfile.StageSchema, Exact: n.exact, AllowOff: n.faultUnlessStored}.Value(path, block, reflect.TypeOf(n.shape))
 }
 
 // telemetry says which keys of the telemetry block have no effect on that level.

@@ -19,9 +19,16 @@ func (s *survey) pitfalls(path string, l level, n *namespace, block any) {
 		s.limitPitfalls(path, block)
 	case "proxy":
 		s.flatmapPitfalls(path, block)
+	case "backend/http":
+		m, _ := block.(map[string]any)
+		if _, details := m["return_error_details"]; details && m["return_error_code"] == true {
+			s.file.Warn(path+"/return_error_code", "return_error_code is ignored while the block has the key return_error_details, as in KrakenD")
+		}
 	case "backend/graphql":
 		var c graphql.Options
-		if remarshal(block, &c) == nil && !strings.EqualFold(string(c.Type), "query") && !strings.EqualFold(string(c.Type), "mutation") {
+		if remarshal(block, &c) != nil {
+			s.file.Warn(path, "the whole block is ignored while a value has the wrong type, as in KrakenD")
+		} else if !strings.EqualFold(string(c.Type), "query") && !strings.EqualFold(string(c.Type), "mutation") {
 			s.file.Warn(path, "the block is ignored unless its type is query or mutation")
 		}
 	case nsTelemetry:
@@ -66,9 +73,7 @@ func (s *survey) limitPitfalls(path string, block any) {
 
 func (s *survey) flatmapPitfalls(path string, block any) {
 	var c proxyShape
-	if remarshal(block, &c) != nil {
-		return
-	}
+	_ = remarshal(block, &c) // like Lura, it skips wrong types and decodes the rest
 	for i, op := range c.Flatmap {
 		at := fmt.Sprintf("%s/flatmap_filter/%d", path, i)
 		switch op.Type {
@@ -86,7 +91,7 @@ func (s *survey) flatmapPitfalls(path string, block any) {
 // include refuses a $ref in object. The key looks like a comment, but KrakenD
 // Enterprise replaces it with another file, which may hold an endpoint's authentication.
 func (s *survey) include(at string, object any) {
-	if m, _ := object.(map[string]any); m["$ref"] != nil {
+	if m, _ := object.(map[string]any); !krakendfile.MeansOff(m["$ref"]) {
 		s.faultUnlessStored(at+"/$ref", "$ref needs KrakenD Enterprise and is not supported; put the content of that file here, or %s", krakendfile.Supervise)
 	}
 }
