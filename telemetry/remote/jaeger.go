@@ -1,14 +1,10 @@
 package remote
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
+	"errors"
 	"net/http"
-	"net/url"
-	"strconv"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -17,92 +13,98 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
-// jaeger speaks the JSON API under /api that Jaeger and VictoriaTraces share.
-type jaeger struct{ *client }
+var errNotJaeger = errors.New("the answer is not that of Jaeger's query API")
 
-// decodeJaeger reads the list in the envelope of an answer. It takes the results
-// of a call.
-func decodeJaeger[T any](body []byte, err error) ([]T, error) {
-	if err != nil {
-		return nil, err
-	}
-	var answer struct{ Data []T }
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber() // tags hold 64-bit integers
-	if d.Decode(&answer) != nil {
-		return nil, fmt.Errorf("the answer is not that of Jaeger's query API: %.100q", body)
-	}
-	return answer.Data, nil
+// jaegerAPI is one version of Jaeger's query API.
+type jaegerAPI interface {
+	probe(ctx context.Context) error
+	services(ctx context.Context) ([]string, error)
+	operations(ctx context.Context, service string) ([]jaegerapi.Operation, error)
+	search(ctx context.Context, service string, q jaegerapi.Query) ([]ptrace.Traces, error)
+	trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error)
 }
 
-func (j jaeger) probe(ctx context.Context) error {
-	_, err := decodeJaeger[string](j.send(ctx, http.MethodGet, "api/services", nil))
-	return err
+// jaeger uses /api/v3 and falls back to the older routes. It stays with the version that
+// worked last, so it also follows an upgrade of the engine.
+type jaeger struct {
+	client   *client
+	preferV1 atomic.Bool
 }
 
-func (j jaeger) services(ctx context.Context) ([]string, error) {
-	return decodeJaeger[string](j.call(ctx, http.MethodGet, "api/services", nil))
-}
-
-func (j jaeger) operations(ctx context.Context, service string) ([]jaegerapi.Operation, error) {
-	ops, err := decodeJaeger[jaegerapi.Operation](j.call(ctx, http.MethodGet, "api/operations", url.Values{"service": {service}}))
-	if status := statusOf(err); status != http.StatusNotFound && status != http.StatusBadRequest {
-		return ops, err
+// either calls one version, and the other if the engine may not support the first.
+func (j *jaeger) either(v1First bool, call func(jaegerAPI) error) error {
+	var first, second jaegerAPI = jaegerV3{j.client}, jaegerV1{j.client}
+	if v1First {
+		first, second = second, first
 	}
-	// VictoriaTraces has only the older call, with the name in its path.
-	if strings.Contains(service, "..") {
-		return nil, nil
+	err := call(first)
+	// VictoriaTraces responds to unknown routes with 400. Early versions of /api/v3 respond
+	// to unknown traces with 500.
+	if status := statusOf(err); !noRoute(err) && status != http.StatusBadRequest && status != http.StatusInternalServerError {
+		return err
 	}
-	names, err := decodeJaeger[string](j.call(ctx, http.MethodGet, "api/services/"+url.PathEscape(service)+"/operations", nil))
-	for _, name := range names {
-		ops = append(ops, jaegerapi.Operation{Name: name})
+	switch again := call(second); {
+	case again == nil:
+		j.preferV1.Store(!v1First)
+		return nil
+	case noRoute(again):
+		return err
+	default:
+		return again
 	}
-	return ops, err
 }
 
-func (j jaeger) dependencies(ctx context.Context, start, end time.Time) ([]jaegerapi.Dependency, error) {
-	return decodeJaeger[jaegerapi.Dependency](j.call(ctx, http.MethodGet, "api/dependencies", url.Values{
-		"endTs": {strconv.FormatInt(end.UnixMilli(), 10)}, "lookback": {strconv.FormatInt(end.Sub(start).Milliseconds(), 10)},
-	}))
+// noRoute reports whether err says that a route does not exist. Jaeger may serve its web
+// page there.
+func noRoute(err error) bool {
+	status := statusOf(err)
+	return status == http.StatusNotFound || status == http.StatusNotImplemented || errors.Is(err, errNotJaeger)
 }
 
-func (j jaeger) find(ctx context.Context, q jaegerapi.Query) (_ []ptrace.Traces, err error) {
+// fetch is either for calls that return a list.
+func fetch[T any](j *jaeger, v1First bool, call func(jaegerAPI) ([]T, error)) (list []T, err error) {
+	err = j.either(v1First, func(a jaegerAPI) (err error) {
+		list, err = call(a)
+		return err
+	})
+	return list, err
+}
+
+func (j *jaeger) probe(ctx context.Context) error {
+	return j.either(j.preferV1.Load(), func(a jaegerAPI) error { return a.probe(ctx) })
+}
+
+func (j *jaeger) services(ctx context.Context) ([]string, error) {
+	return fetch(j, j.preferV1.Load(), func(a jaegerAPI) ([]string, error) { return a.services(ctx) })
+}
+
+func (j *jaeger) operations(ctx context.Context, service string) ([]jaegerapi.Operation, error) {
+	return fetch(j, j.preferV1.Load(), func(a jaegerAPI) ([]jaegerapi.Operation, error) { return a.operations(ctx, service) })
+}
+
+func (j *jaeger) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error) {
+	return fetch(j, j.preferV1.Load(), func(a jaegerAPI) ([]ptrace.Traces, error) { return a.trace(ctx, id) })
+}
+
+func (j *jaeger) find(ctx context.Context, q jaegerapi.Query) (_ []ptrace.Traces, err error) {
 	services := []string{q.Service}
 	if q.Service == "" { // Jaeger searches one service at a time
 		if services, err = j.services(ctx); err != nil {
 			return nil, err
 		}
 	}
+	// Most versions of Jaeger that have both APIs silently ignore attributes in /api/v3.
+	v1First := j.preferV1.Load() || len(q.Tags) > 0
 	return gather(ctx, services, func(ctx context.Context, service string) ([]ptrace.Traces, error) {
-		return decodeJaegerTraces(j.call(ctx, http.MethodGet, "api/traces", jaegerSearch(service, q)))
+		return fetch(j, v1First, func(a jaegerAPI) ([]ptrace.Traces, error) { return a.search(ctx, service, q) })
 	})
 }
 
-func jaegerSearch(service string, q jaegerapi.Query) url.Values {
-	form := url.Values{
-		"service": {service}, "limit": {strconv.Itoa(q.Limit)},
-		"start": {strconv.FormatInt(q.Start.UnixMicro(), 10)}, "end": {strconv.FormatInt(q.End.UnixMicro(), 10)},
-	}
-	if q.Operation != "" {
-		form.Set("operation", q.Operation)
-	}
-	if q.MinDuration > 0 {
-		form.Set("minDuration", q.MinDuration.String())
-	}
-	if q.MaxDuration > 0 {
-		form.Set("maxDuration", q.MaxDuration.String())
-	}
-	if len(q.Tags) > 0 {
-		tags, _ := json.Marshal(q.Tags) // strings always encode
-		form.Set("tags", string(tags))
-	}
-	return form
-}
-
-func (j jaeger) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error) {
-	found, err := decodeJaegerTraces(j.call(ctx, http.MethodGet, fmt.Sprintf("api/traces/%x", id[:]), nil))
-	if statusOf(err) == http.StatusNotFound {
+// dependencies uses the older route, which Jaeger has kept.
+func (j *jaeger) dependencies(ctx context.Context, start, end time.Time) ([]jaegerapi.Dependency, error) {
+	list, err := jaegerV1{j.client}.dependencies(ctx, start, end)
+	if noRoute(err) {
 		return nil, nil
 	}
-	return found, err
+	return list, err
 }

@@ -80,9 +80,13 @@ func (tempo) dependencies(context.Context, time.Time, time.Time) ([]jaegerapi.De
 
 func (t tempo) find(ctx context.Context, q jaegerapi.Query) ([]ptrace.Traces, error) {
 	form := tempoRange(q.Start, q.End)
-	form.Set("q", traceQL(q))
+	form.Set("q", traceQL(q)+" with (most_recent=true)") // or Tempo stops at the first matches
 	form.Set("limit", strconv.Itoa(q.Limit))
 	a, err := decodeTempo(t.call(ctx, http.MethodGet, "api/search", form))
+	if statusOf(err) == http.StatusBadRequest { // the hint is experimental
+		form.Set("q", traceQL(q))
+		a, err = decodeTempo(t.call(ctx, http.MethodGet, "api/search", form))
+	}
 	if err != nil {
 		return nil, err
 	}

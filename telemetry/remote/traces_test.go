@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,12 +84,12 @@ const tempoTrace = `{"trace":{"resourceSpans":[{"resource":{"attributes":[{"key"
 func TestTempo(t *testing.T) {
 	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer, ok := map[string]string{
-			`/api/v2/search/tag/resource.service.name/values`:                `{"tagValues":[{"type":"string","value":"shop"}]}`,
-			`/api/v2/search/tag/name/values{resource.service.name = "shop"}`: `{"tagValues":[{"type":"string","value":"GET /a"}]}`,
-			`/api/search{duration >= 100000000ns && status = error}`:         `{"traces":[{"traceID":"abc","durationMs":250}],"metrics":{}}`,
-			`/api/v2/traces/00000000000000000000000000000abc`:                tempoTrace,
-			`/api/v2/traces/00000000000000000000000000000001`:                `{"trace":{},"metrics":{}}`,
-			`/api/v2/traces/00000000000000000000000000000003`:                `<html>`,
+			`/api/v2/search/tag/resource.service.name/values`:                                `{"tagValues":[{"type":"string","value":"shop"}]}`,
+			`/api/v2/search/tag/name/values{resource.service.name = "shop"}`:                 `{"tagValues":[{"type":"string","value":"GET /a"}]}`,
+			`/api/search{duration >= 100000000ns && status = error} with (most_recent=true)`: `{"traces":[{"traceID":"abc","durationMs":250}],"metrics":{}}`,
+			`/api/v2/traces/00000000000000000000000000000abc`:                                tempoTrace,
+			`/api/v2/traces/00000000000000000000000000000001`:                                `{"trace":{},"metrics":{}}`,
+			`/api/v2/traces/00000000000000000000000000000003`:                                `<html>`,
 		}[r.URL.Path+r.FormValue("q")]
 		if !ok {
 			w.WriteHeader(http.StatusNotFound)
@@ -115,10 +116,12 @@ func TestTraceQLKeepsTextAsText(t *testing.T) {
 func FuzzDecodeTraces(f *testing.F) {
 	f.Add([]byte(tempoTrace))
 	f.Add([]byte(`{"data":[{"spans":[{"traceID":"1","spanID":"2","references":[{}],"tags":[{"key":"a","type":"int64","value":{}}],"logs":[{}]}]},{}]}`))
+	f.Add(fmt.Appendf(nil, `{"result":`+richTrace+`}`, 1, 1700000000))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		ofJaeger, _ := decodeJaegerTraces(body, nil)
 		ofTempo, _ := decodeTempoTrace(body, nil)
-		for _, td := range merged(jaegerapi.Answer{}, append(ofJaeger, ofTempo...), nil).Traces {
+		ofV3, _ := decodeV3Traces(body, nil)
+		for _, td := range merged(jaegerapi.Answer{}, slices.Concat(ofJaeger, ofTempo, ofV3), nil).Traces {
 			if td.SpanCount() == 0 {
 				t.Error("got a trace without spans")
 			}
