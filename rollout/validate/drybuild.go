@@ -20,7 +20,8 @@ const (
 	buildWithin = 20 * time.Second
 	// buildMemory is its GOMEMLIMIT. Where the system supports it, the process is ended at
 	// a quarter more.
-	buildMemory = 768 << 20
+	buildMemory    = 768 << 20
+	maxBuildMemory = buildMemory + buildMemory/4
 	// buildOutput bounds what is read of its output.
 	buildOutput = 1 << 20
 	// buildStderr is how many trailing bytes of its standard error are shown.
@@ -68,11 +69,14 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 	if err := cmd.Start(); err != nil {
 		return said, fmt.Errorf("start the %s: is --gateway-binary right? %w", j.name, err)
 	}
-	limit(cmd.Process.Pid, buildMemory+buildMemory/4)
+	exceeded := limit(cmd.Process, maxBuildMemory)
 	waitErr := cmd.Wait()
 
 	var exit *exec.ExitError
 	switch {
+	case exceeded():
+		message := fmt.Sprintf("the %s ran out of memory: it may use %d MiB", j.name, maxBuildMemory>>20)
+		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: message}}}, nil
 	case errors.Is(context.Cause(ctx), tooSlow):
 		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: tooSlow.Error()}}}, nil
 	case ctx.Err() != nil:

@@ -1,9 +1,12 @@
 package validate
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"runtime"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,9 +24,44 @@ func isolate(cmd *exec.Cmd) (done func()) {
 // limit caps the memory of a process that has just started. It uses RLIMIT_DATA, because
 // Go reserves far more address space than it uses. A process that has already ended
 // needs no limit.
-func limit(pid int, bytes uint64) {
-	data := unix.Rlimit{Cur: bytes, Max: bytes}
-	_ = unix.Prlimit(pid, unix.RLIMIT_DATA, &data, nil)
-	none := unix.Rlimit{}
-	_ = unix.Prlimit(pid, unix.RLIMIT_CORE, &none, nil)
+//
+// Linux does not apply the limit to a mapping that replaces a reservation, which is how Go
+// grows its heap. So limit also watches the process and kills it. The caller must call
+// exceeded once, after the process has ended.
+func limit(p *os.Process, bytes uint64) (exceeded func() bool) {
+	_ = unix.Prlimit(p.Pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: bytes, Max: bytes}, nil)
+	_ = unix.Prlimit(p.Pid, unix.RLIMIT_CORE, &unix.Rlimit{}, nil)
+	ended, killed := make(chan struct{}), make(chan bool, 1)
+	go func() {
+		defer close(killed)
+		for dataSize(p.Pid) <= bytes {
+			select {
+			case <-ended:
+				return
+			case <-time.After(watchEvery):
+			}
+		}
+		killed <- p.Kill() == nil
+	}()
+	return func() bool {
+		close(ended)
+		return <-killed
+	}
+}
+
+// watchEvery is far less than a process needs to fill its memory.
+const watchEvery = 10 * time.Millisecond
+
+// dataSize returns the bytes of writable memory that a process has mapped, used or not.
+// It returns 0 if that is unknown.
+func dataSize(pid int) uint64 {
+	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	if err != nil {
+		return 0
+	}
+	var skip, pages uint64
+	if _, err := fmt.Sscan(string(statm), &skip, &skip, &skip, &skip, &skip, &pages); err != nil {
+		return 0
+	}
+	return pages * uint64(os.Getpagesize())
 }
