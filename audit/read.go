@@ -34,7 +34,7 @@ func (f Filter) chooses(r api.AuditRecord) bool {
 	case f.Before > 0 && r.Seq >= f.Before,
 		!f.Since.IsZero() && r.Time.Before(f.Since),
 		!f.Until.IsZero() && r.Time.After(f.Until),
-		f.Refused && r.Status < 400:
+		f.Refused && r.Status < 400 && r.Reason == "": // a failed browser login is a redirect
 		return false
 	case f.Text == "":
 		return true

@@ -2,9 +2,12 @@ package audit
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -15,17 +18,28 @@ const (
 	// maxRefusals limits the kinds of refusals within a window. All others are counted
 	// together, so that varied requests cannot fill the log.
 	maxRefusals = 20
+	// Callers without a login may add anonymousBurst bytes to the log, and then
+	// anonymousPerDay. At that rate they need over five years to fill it.
+	anonymousBurst  = 8 << 20
+	anonymousPerDay = 256 << 10
+	// countEvery is how often the count is written while that budget is used up.
+	countEvery = time.Hour
+	// chainBytes is at most what Append adds to a record: its number, time and hashes.
+	chainBytes = 160
 )
 
-// Refusals logs refused calls. It writes the first of each kind at once, and the
-// number of repeats when the window ends. It is safe for concurrent use.
+// Refusals logs refused calls, and calls without a login that change nothing. It writes
+// the first of each kind at once, and the number of repeats when the window ends.
+// It is safe for concurrent use.
 type Refusals struct {
-	to  *Log
-	log *slog.Logger
+	to      *Log
+	log     *slog.Logger
+	budget  *rate.Limiter // in bytes, for callers without a login
+	counted time.Time     // when Run last wrote others
 
 	mu     sync.Mutex // guards what follows
 	kinds  map[refusal]*api.AuditRecord
-	others api.AuditRecord // counts all kinds beyond maxRefusals
+	others int // calls beyond maxRefusals or the budget
 }
 
 // refusal is the key by which refused calls are grouped.
@@ -36,11 +50,13 @@ type refusal struct {
 
 // NewRefusals returns a Refusals that writes to log. Run it.
 func NewRefusals(to *Log, log *slog.Logger) *Refusals {
-	return &Refusals{to: to, log: log, kinds: map[refusal]*api.AuditRecord{}}
+	budget := rate.NewLimiter(rate.Every(24*time.Hour/anonymousPerDay), anonymousBurst)
+	return &Refusals{to: to, log: log, budget: budget, kinds: map[refusal]*api.AuditRecord{}}
 }
 
 // Add records a refused call, or counts it.
 func (f *Refusals) Add(r api.AuditRecord) {
+	r.Actor, r.Target, r.Reason = clip(r.Actor), clip(r.Target), clip(r.Reason)
 	k := refusal{r.Actor, r.Token, r.From, r.Action, r.Status}
 	f.mu.Lock()
 	if same := f.kinds[k]; same != nil {
@@ -49,14 +65,30 @@ func (f *Refusals) Add(r api.AuditRecord) {
 		return
 	}
 	if len(f.kinds) >= maxRefusals {
-		f.others.Repeated++
+		f.others++
 		f.mu.Unlock()
 		return
 	}
 	kept := r
 	f.kinds[k] = &kept
 	f.mu.Unlock()
-	f.write(r)
+	f.writeOrCount(r)
+}
+
+// charge takes the size of r from the budget, and reports whether it was available.
+func (f *Refusals) charge(r api.AuditRecord) bool {
+	line, err := json.Marshal(r)
+	return err == nil && f.budget.AllowN(time.Now(), len(line)+chainBytes)
+}
+
+func (f *Refusals) writeOrCount(r api.AuditRecord) {
+	if r.Token != "" || r.Session != "" || f.charge(r) {
+		f.write(r)
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.others += max(r.Repeated, 1)
 }
 
 func (f *Refusals) write(r api.AuditRecord) {
@@ -72,28 +104,34 @@ func (f *Refusals) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			f.flush()
+			f.flush(true)
 			return
 		case <-tick.C:
-			f.flush()
+			f.flush(false)
 		}
 	}
 }
 
-// flush ends the window.
-func (f *Refusals) flush() {
+// flush ends the window. The last one leaves no count unwritten.
+func (f *Refusals) flush(last bool) {
 	f.mu.Lock()
-	kinds, others := f.kinds, f.others
-	f.kinds, f.others = map[refusal]*api.AuditRecord{}, api.AuditRecord{}
+	kinds := f.kinds
+	f.kinds = map[refusal]*api.AuditRecord{}
 	f.mu.Unlock()
 	for _, r := range kinds {
 		if r.Repeated > 0 {
 			r.Time = time.Time{} // when it was counted, not when it began
-			f.write(*r)
+			f.writeOrCount(*r)
 		}
 	}
-	if others.Repeated > 0 {
-		others.Actor, others.Action, others.Status = "several", "further refused calls", 403
+	f.mu.Lock()
+	others := api.AuditRecord{Actor: "several", Action: "further refused calls", Status: 403, Repeated: f.others}
+	due := f.others > 0 && (f.charge(others) || last || time.Since(f.counted) >= countEvery)
+	if due {
+		f.others, f.counted = 0, time.Now()
+	}
+	f.mu.Unlock()
+	if due {
 		f.write(others)
 	}
 }
