@@ -39,6 +39,14 @@ type AuditRecord struct {
 	Hash string `json:"hash"`
 }
 
+// AuditList is the response to GET /v1/audit.
+type AuditList struct {
+	Items []AuditRecord `json:"items"`
+	// OtherLogs names the managers that hold the group's other records, such as
+	// "a (leader), c". It is empty for a single manager.
+	OtherLogs string `json:"other_logs,omitempty"`
+}
+
 // AuditVerdict is the answer to a check of the audit log.
 type AuditVerdict struct {
 	OK bool `json:"ok"`
@@ -51,4 +59,6 @@ type AuditVerdict struct {
 	Head string `json:"head,omitempty"`
 	// Fault names the first record that is not as it was written.
 	Fault string `json:"fault,omitempty"`
+	// OtherLogs is as in AuditList. Those logs were not checked.
+	OtherLogs string `json:"other_logs,omitempty"`
 }

@@ -23,6 +23,12 @@ type AuditFilter struct {
 
 // Audit calls GET /v1/audit. The newest record is the first.
 func (c *Client) Audit(ctx context.Context, f AuditFilter) ([]AuditRecord, error) {
+	list, err := c.AuditList(ctx, f)
+	return list.Items, err
+}
+
+// AuditList is like Audit, and also says which other managers have records.
+func (c *Client) AuditList(ctx context.Context, f AuditFilter) (AuditList, error) {
 	q := url.Values{}
 	set := func(name, value string, given bool) {
 		if given {
@@ -35,7 +41,7 @@ func (c *Client) Audit(ctx context.Context, f AuditFilter) ([]AuditRecord, error
 	set("text", f.Text, f.Text != "")
 	set("refused", "true", f.Refused)
 	set("limit", strconv.Itoa(f.Limit), f.Limit > 0)
-	return items[AuditRecord](ctx, c, "/v1/audit?"+q.Encode())
+	return call[AuditList](ctx, c, http.MethodGet, "/v1/audit?"+q.Encode(), nil)
 }
 
 // VerifyAudit calls GET /v1/audit/verify.

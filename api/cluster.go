@@ -77,6 +77,8 @@ type Token struct {
 	// Uses counts enrollments; UsesMax 0 means no limit.
 	Uses    int `json:"uses"`
 	UsesMax int `json:"uses_max"`
+	// CreatedBy is the id of the API token that created this one, if known.
+	CreatedBy string `json:"created_by,omitempty"`
 }
 
 // NewToken is the body of POST /v1/tokens.
@@ -89,6 +91,8 @@ type NewToken struct {
 	// ExpiresIn is in seconds; 0 means never.
 	ExpiresIn float64 `json:"expires_in,omitempty"`
 	UsesMax   int     `json:"uses_max,omitempty"`
+	// CreatedBy is set by the manager; see Token.
+	CreatedBy string `json:"-"`
 }
 
 // CreatedToken answers POST /v1/tokens; Secret is shown this once.

@@ -86,7 +86,7 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 	}
 	now := time.Now().UTC()
 	tok := storedToken{
-		Token: api.Token{ID: jt.ID, Kind: KindJoin, Name: n.Name, Group: n.Group, Created: now, UsesMax: n.UsesMax},
+		Token: api.Token{ID: jt.ID, Kind: KindJoin, Name: n.Name, Group: n.Group, Created: now, UsesMax: n.UsesMax, CreatedBy: n.CreatedBy},
 		Hash:  hashSecret(jt.Secret),
 	}
 	tok.BootstrapKey = bootstrap.TokenKey(jt.Secret).Public().(ed25519.PublicKey)

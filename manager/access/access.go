@@ -96,6 +96,17 @@ func (t token) principal() (Principal, bool) {
 	return Principal{Name: t.Name, Role: role, Rights: t.Rights, Token: t.ID, Expires: t.Expires, login: t.life}, true
 }
 
+// HolderOf reads from the store who holds the token id. That is nobody if the token is
+// revoked or has ended.
+func HolderOf(ctx context.Context, s *state.Store, id string) (Principal, error) {
+	t, _, err := state.GetJSON[token](ctx, s, tokenPrefix+id)
+	if err != nil && !errors.Is(err, state.ErrNotFound) {
+		return Principal{}, err
+	}
+	p, _ := t.principal()
+	return p, nil
+}
+
 // Open loads tokens and sessions. The first start makes the three token files.
 func Open(ctx context.Context, o Options) (*Access, error) {
 	a := &Access{
@@ -210,7 +221,7 @@ func (a *Access) create(ctx context.Context, n api.NewToken, p *Person) (api.Cre
 	}
 	id, secret := "t-"+randomText(8), randomText(32)
 	t := token{Hash: hash(secret), Person: p, Token: api.Token{
-		ID: id, Kind: "api", Name: n.Name, Role: role.String(), Rights: rights, Created: time.Now().UTC(),
+		ID: id, Kind: "api", Name: n.Name, Role: role.String(), Rights: rights, Created: time.Now().UTC(), CreatedBy: n.CreatedBy,
 	}}
 	if n.ExpiresIn > 0 {
 		t.Expires = t.Created.Add(time.Duration(n.ExpiresIn * float64(time.Second)))

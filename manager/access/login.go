@@ -96,7 +96,7 @@ func (a *Access) LoginWithToken(w http.ResponseWriter, r *http.Request, t string
 
 // Logout ends the session of a request.
 func (a *Access) Logout(w http.ResponseWriter, r *http.Request) error {
-	http.SetCookie(w, a.cookie("", -1))
+	http.SetCookie(w, a.cookie(r, "", -1))
 	c, err := r.Cookie(cookieName)
 	if err != nil {
 		return nil

@@ -18,12 +18,17 @@ type Person struct {
 	Session string `json:"session,omitempty"`
 	// Until is when the provider must have been asked again.
 	Until time.Time `json:"until"`
+	// Sealed is the encrypted state with which any manager can renew the login.
+	Sealed string `json:"sealed,omitempty"`
 }
 
 // personGrace is how long a login goes on while the provider does not answer.
 const personGrace = 15 * time.Minute
 
-func (p *Person) ended() bool { return p != nil && time.Now().After(p.Until.Add(personGrace)) }
+// Deadline returns when the login ends unless it is renewed.
+func (p Person) Deadline() time.Time { return p.Until.Add(personGrace) }
+
+func (p *Person) ended() bool { return p != nil && time.Now().After(p.Deadline()) }
 
 // CreateFor makes the token of somebody whom the identity provider knows.
 func (a *Access) CreateFor(ctx context.Context, p Person, n api.NewToken) (api.CreatedToken, error) {

@@ -102,6 +102,16 @@ func (p Principal) OperatesSome() bool {
 	return p.Role < Operator && slices.ContainsFunc(p.Rights, func(r string) bool { return strings.HasPrefix(r, operatorOf) })
 }
 
+// Groups returns the groups that p operates by a single right.
+func (p Principal) Groups() (groups []binnacle.Group) {
+	for _, r := range p.Rights {
+		if g, ok := strings.CutPrefix(r, operatorOf); ok {
+			groups = append(groups, binnacle.Group(g))
+		}
+	}
+	return groups
+}
+
 // ErrLoginEnded is the cause of a context that ended with a login.
 var ErrLoginEnded = errors.New("the login has ended")
 

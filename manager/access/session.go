@@ -62,14 +62,14 @@ func (a *Access) OpenSession(w http.ResponseWriter, r *http.Request, p Principal
 	if !a.begin(s) { // revoked meanwhile
 		return errors.Join(ErrBadToken, a.store.Delete(r.Context(), sessionPrefix+s.Hash))
 	}
-	http.SetCookie(w, a.cookie(cookie, max(1, int(time.Until(s.Expires).Seconds()))))
+	http.SetCookie(w, a.cookie(r, cookie, max(1, int(time.Until(s.Expires).Seconds()))))
 	return nil
 }
 
-func (a *Access) cookie(value string, maxAge int) *http.Cookie {
+func (a *Access) cookie(r *http.Request, value string, maxAge int) *http.Cookie {
 	return &http.Cookie{
 		Name: cookieName, Value: value, Path: "/", MaxAge: maxAge,
-		HttpOnly: true, Secure: a.secure, SameSite: http.SameSiteStrictMode,
+		HttpOnly: true, Secure: a.secure || IsHTTPS(r), SameSite: http.SameSiteStrictMode,
 	}
 }
 

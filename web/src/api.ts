@@ -424,6 +424,7 @@ export interface Token {
   group?: string;
   created: string;
   expires?: string;
+  created_by?: string;
   uses: number;
   /** 0 means no limit. */
   uses_max: number;
@@ -475,6 +476,7 @@ export interface AuditVerdict {
   records: number;
   head?: string;
   fault?: string;
+  other_logs?: string;
   first?: number;
   last?: number;
 }
