@@ -47,6 +47,7 @@ type heard struct {
 	answers  bool
 	clock    time.Duration // by how much its clock is ahead
 	replaced bool          // a manager of a later epoch answers at its address
+	refuses  bool          // it says that this manager was removed
 }
 
 // view is one manager as this one sees it now. Decisions are functions of views.
@@ -109,6 +110,8 @@ func (g *Group) hear(ctx context.Context, p Peer) heard {
 		g.log.Info("a manager answers", "name", p.Name, "addr", p.Addr)
 	}
 	h.answers, h.replaced = err == nil, beat.Epoch > g.store.Epoch()
+	problem, ok := errors.AsType[*api.Problem](err)
+	h.refuses = ok && problem.Status == http.StatusForbidden
 	if took := now.Sub(asked); h.answers && took < silentAfter {
 		h.beat, h.at, h.clock = beat, now, beat.Now.Sub(asked.Add(took/2))
 		if beat.Leads {

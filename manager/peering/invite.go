@@ -47,7 +47,7 @@ type clusterKey struct {
 }
 
 // Invite makes an invitation for one manager. token is the id of the caller's API
-// token, if there is one.
+// token, if there is one. The invitation ends no later than that token.
 func (g *Group) Invite(ctx context.Context, n api.NewInvitation, token string) (api.Invitation, error) {
 	if n.ExpiresIn < 0 || n.ExpiresIn > maxInvitationLife.Seconds() {
 		return api.Invitation{}, httpkit.Fail(http.StatusBadRequest, "expires_in is %v: want seconds, up to seven days", n.ExpiresIn)
@@ -60,6 +60,15 @@ func (g *Group) Invite(ctx context.Context, n api.NewInvitation, token string) (
 	t := membership.JoinToken{ID: newID(), Secret: base64.RawURLEncoding.EncodeToString(secret), Fingerprint: g.o.Authority.Fingerprint()}
 	hash := sha256.Sum256([]byte(t.Secret))
 	expires := time.Now().UTC().Add(cmp.Or(time.Duration(n.ExpiresIn*float64(time.Second)), invitationLife))
+	if token != "" {
+		maker, err := access.HolderOf(ctx, g.store, token)
+		if err != nil {
+			return api.Invitation{}, err
+		}
+		if !maker.Expires.IsZero() && maker.Expires.Before(expires) {
+			expires = maker.Expires
+		}
+	}
 	err := state.CreateJSON(ctx, g.store, prefixInvitations+t.ID, invitation{hash[:], expires, g.store.Epoch(), token})
 	return api.Invitation{Token: t.String(), Expires: expires, Join: g.o.Addr}, err
 }
@@ -114,10 +123,10 @@ func (g *Group) redeem(ctx context.Context, text string) error {
 		return refuse("expired at " + inv.Expires.Format(time.RFC3339))
 	}
 	if inv.Token != "" {
-		if _, err := g.store.Get(ctx, access.PrefixTokens+inv.Token); errors.Is(err, state.ErrNotFound) {
-			return refuse("ended with the token that made it")
-		} else if err != nil {
+		if maker, err := access.HolderOf(ctx, g.store, inv.Token); err != nil {
 			return err
+		} else if maker.Role != access.Admin {
+			return refuse("ended with the token that made it")
 		}
 	}
 	err = g.store.Unfenced().Txn(ctx, []state.Cond{state.IfVersion(key, version)}, []state.Op{state.OpDelete(key)})

@@ -81,7 +81,7 @@ func (g *Group) loadMembers(ctx context.Context) error {
 	g.loading.Lock()
 	defer g.loading.Unlock()
 	all, err := readMembers(ctx, g.store)
-	if err != nil {
+	if err := errors.Join(err, g.loadRemoved(ctx)); err != nil {
 		return err
 	}
 	g.mu.Lock()
@@ -160,7 +160,7 @@ func (g *Group) admit(ctx context.Context, p Peer) error {
 	}
 	for _, old := range g.Peers() {
 		if old.Addr == p.Addr || old.ID == p.ID { // it lost its state, or its join was interrupted
-			if err := g.remove(ctx, old, "manager"); err != nil {
+			if err := g.remove(ctx, old, "manager", old.ID == p.ID); err != nil {
 				return err
 			}
 		}
@@ -200,11 +200,12 @@ func (g *Group) Remove(ctx context.Context, name, actor string) error {
 	if q := quorumOf(rest); g.raft != nil && q.answering < q.needed() {
 		return httpkit.Fail(http.StatusConflict, "without %s only %d of %d voting managers would answer, and %d are needed: remove the silent ones first", m.Name, q.answering, q.voters, q.needed())
 	}
-	return g.remove(context.WithoutCancel(ctx), m.Peer, actor)
+	return g.remove(context.WithoutCancel(ctx), m.Peer, actor, false)
 }
 
 // remove changes raft first: after a failure the record is still there to try again.
-func (g *Group) remove(ctx context.Context, p Peer, actor string) error {
+// The certificate of p stays valid only if p is rejoining.
+func (g *Group) remove(ctx context.Context, p Peer, actor string, rejoining bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTry)
 	defer cancel()
 	if m, ok := g.inRaft(p); ok {
@@ -212,7 +213,12 @@ func (g *Group) remove(ctx context.Context, p Peer, actor string) error {
 			return fmt.Errorf("remove %s from raft: %w", p.Name, err)
 		}
 	}
-	if err := g.store.Delete(ctx, prefixMembers+p.ID); err != nil {
+	if rejoining {
+		err = g.store.Delete(ctx, prefixMembers+p.ID)
+	} else {
+		err = expel(ctx, g.store, p.ID)
+	}
+	if err != nil {
 		return err
 	}
 	g.local.Load().Record(ctx, api.Event{Kind: events.ManagerRemoved, Actor: actor, Message: "manager " + p.Name + " was removed from the group"})

@@ -185,6 +185,9 @@ func (g *Group) checkMembership() error {
 		return g.errNoMember("was removed from its group")
 	}
 	for _, p := range g.Peers() {
+		if g.heardOf(p.ID).refuses {
+			return g.errNoMember("was removed from its group")
+		}
 		if g.heardOf(p.ID).replaced {
 			return g.errNoMember("belongs to a group that was replaced by a recovery at " + p.Addr)
 		}

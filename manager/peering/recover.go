@@ -50,7 +50,7 @@ func Recover(ctx context.Context, dataDir string, external etcd.External, log *s
 	}
 	for _, m := range members {
 		if m.ID != id.ID {
-			err = errors.Join(err, store.Delete(ctx, prefixMembers+m.ID))
+			err = errors.Join(err, expel(ctx, store, m.ID))
 		}
 	}
 	return "", err

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -38,6 +39,7 @@ type transport struct {
 	server             *http.Server
 	conns              *connQueue
 	client             *http.Client
+	removed            sync.Map // has the ids of removed managers as keys
 }
 
 func newTransport(o Options, id string) (*transport, error) {
@@ -63,6 +65,11 @@ func newTransport(o Options, id string) (*transport, error) {
 		if Caller(r) == "" {
 			w.Header().Set("Connection", "close")
 			strangers.ServeHTTP(w, r)
+			return
+		}
+		if _, removed := t.removed.Load(Caller(r)); removed {
+			w.Header().Set("Connection", "close")
+			httpkit.Serve(o.Log, refuseRemoved).ServeHTTP(w, r)
 			return
 		}
 		t.routes.ServeHTTP(w, r) // without a deadline: a snapshot takes its time
