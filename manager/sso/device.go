@@ -3,6 +3,7 @@ package sso
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -33,7 +34,10 @@ func (p *Provider) BeginDevice(ctx context.Context) (*DeviceLogin, error) {
 	}
 	asked, err := p.config(known, "").DeviceAuth(p.context(ctx))
 	if err != nil {
-		return nil, explain(err)
+		if err = explain(err); !errors.Is(err, ErrUnavailable) {
+			err = fmt.Errorf("%w once the client may use the device grant, or log in through the browser", err)
+		}
+		return nil, err
 	}
 	return &DeviceLogin{
 		URL: asked.VerificationURI, Code: asked.UserCode, FullURL: asked.VerificationURIComplete, Expires: asked.Expiry,
@@ -49,9 +53,14 @@ func (d *DeviceLogin) Wait(ctx context.Context) (Person, error) {
 		return Person{}, err
 	}
 	ctx = d.provider.context(ctx)
-	t, err := d.provider.config(known, "").DeviceAccessToken(ctx, d.asked)
-	if err != nil {
-		return Person{}, explain(err)
+	for { // DeviceAccessToken waits for the provider's interval before each request
+		t, err := d.provider.config(known, "").DeviceAccessToken(ctx, d.asked)
+		if err == nil {
+			return d.provider.person(ctx, known, t, "", nil)
+		}
+		expired := ctx.Err() != nil || !d.Expires.IsZero() && !time.Now().Before(d.Expires)
+		if err = explain(err); expired || !errors.Is(err, ErrUnavailable) {
+			return Person{}, err
+		}
 	}
-	return d.provider.person(ctx, known, t, "")
 }

@@ -6,8 +6,8 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -30,13 +30,20 @@ func (p *Provider) Begin(redirect string) (string, Attempt, error) {
 		return "", Attempt{}, err
 	}
 	a := Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
-	return p.config(known, redirect).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)), a, nil
+	params := append(slices.Clone(p.params), oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier))
+	return p.config(known, redirect).AuthCodeURL(a.State, params...), a, nil
 }
 
 // Errors of logins, each with what to do.
 var (
 	ErrOtherLogin = errors.New("this login was begun in another browser or too long ago: begin again")
 	ErrNoRole     = errors.New("your account has no role here: ask an administrator for an --oidc-role rule that fits one of your groups")
+)
+
+// Likely causes of ErrNoRole, which are wrapped along with it.
+var (
+	ErrUnverified    = errors.New("the e-mail address is not verified, so it matches no rule")
+	ErrTooManyGroups = errors.New("the provider left out the groups because there are too many: use app roles")
 )
 
 // Finish completes a login, given the query parameters of the provider's redirect.
@@ -56,14 +63,14 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, redirect string, answe
 	if err != nil {
 		return Person{}, explain(err)
 	}
-	return p.person(ctx, known, t, a.Nonce)
+	return p.person(ctx, known, t, a.Nonce, nil)
 }
 
-// Person is an authenticated user and their session at the provider. Its secrets
-// stay in memory.
+// Person is an authenticated user and their session at the provider. Only Seal
+// exports its secrets.
 type Person struct {
 	Subject string
-	// Name is the person's e-mail address, or what else the provider calls them.
+	// Name is the person's e-mail address, or "sso:" and another name of theirs.
 	Name string
 	// Roles are the rules that match the person's claims.
 	Roles []Rule
@@ -72,11 +79,20 @@ type Person struct {
 	// Expires is when the provider must be asked again.
 	Expires time.Time
 
-	refresh string
+	grant grant
 }
 
-// person builds a Person from the provider's tokens.
-func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.Token, nonce string) (Person, error) {
+// grant is what a renewal needs.
+type grant struct {
+	Refresh string `json:"refresh"`
+	// Claims are those of the last ID token that the user info did not have.
+	Claims       map[string]any `json:"claims"`
+	ClaimsExpire time.Time      `json:"claims_expire"`
+}
+
+// person builds a Person from the provider's tokens. While the user info is unavailable,
+// the ID token is enough if it grants a role, and all those that the person had.
+func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.Token, nonce string, had []Rule) (Person, error) {
 	raw, _ := t.Extra("id_token").(string)
 	id, err := known.VerifierContext(ctx, &oidc.Config{ClientID: p.options.ClientID}).Verify(ctx, raw)
 	if err != nil {
@@ -85,83 +101,24 @@ func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.T
 	if nonce != "" && subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(nonce)) != 1 {
 		return Person{}, ErrOtherLogin
 	}
-	claims := map[string]any{}
-	if err := id.Claims(&claims); err != nil {
+	var signed map[string]any
+	if err := id.Claims(&signed); err != nil {
 		return Person{}, fmt.Errorf("read the identity provider's claims: %w", err)
 	}
-	if known.UserInfoEndpoint() != "" { // many providers name groups only there
-		info, err := known.UserInfo(ctx, oauth2.StaticTokenSource(t))
-		if err != nil {
-			return Person{}, explain(err)
-		}
-		more := map[string]any{}
-		if err := info.Claims(&more); err != nil || info.Subject != id.Subject {
-			return Person{}, fmt.Errorf("the identity provider's user info is not that of %s: %w", id.Subject, err)
-		}
-		maps.Copy(more, claims) // signed claims take precedence
-		claims = more
+	info, infoErr := userInfo(ctx, known, t, id.Subject) // many providers name groups only there
+	if errors.Is(infoErr, ErrUnavailable) {
+		info = assumeUnverified(signed)
+	} else if infoErr != nil {
+		return Person{}, infoErr
 	}
-	who := Person{Subject: id.Subject, Name: nameOf(claims), Expires: id.Expiry, refresh: t.RefreshToken}
+	claims := mergeClaims(signed, info)
+	who := Person{Subject: id.Subject, Name: nameOf(claims), Expires: id.Expiry, grant: grant{t.RefreshToken, carryOver(claims, info), id.Expiry}}
 	who.Session, _ = claims["sid"].(string)
-	for _, r := range p.rules {
-		if r.matches(claims) {
-			who.Roles = append(who.Roles, r)
-		}
+	who.Roles, err = p.rolesOf(id.Subject, claims)
+	if infoErr != nil && (err != nil || slices.ContainsFunc(had, func(r Rule) bool { return !r.matches(claims) })) {
+		return Person{}, infoErr
 	}
-	if len(who.Roles) == 0 {
-		return who, ErrNoRole
-	}
-	return who, nil
-}
-
-// nameOf returns an account's display name. It ignores an unverified e-mail address,
-// which may be someone else's.
-func nameOf(claims map[string]any) string {
-	names := []string{"email", "preferred_username", "name", "sub"}
-	if verified, told := claims["email_verified"]; told && fmt.Sprint(verified) != "true" {
-		names = names[1:]
-	}
-	for _, c := range names {
-		if s, _ := claims[c].(string); s != "" {
-			return s
-		}
-	}
-	return ""
-}
-
-// ErrEnded is returned by Renew when the provider has ended the session.
-var ErrEnded = errors.New("the session with the identity provider has ended: log in again")
-
-// Renew asks the provider whether a session still holds and what its person may
-// do now.
-func (p *Provider) Renew(ctx context.Context, old Person) (Person, error) {
-	if old.refresh == "" {
-		return old, ErrEnded
-	}
-	known, err := p.discovered()
-	if err != nil {
-		return old, err
-	}
-	ctx = p.context(ctx)
-	t, err := p.config(known, "").TokenSource(ctx, &oauth2.Token{RefreshToken: old.refresh}).Token()
-	var refused *oauth2.RetrieveError
-	if errors.As(err, &refused) && refused.Response.StatusCode < 500 {
-		return old, ErrEnded
-	} else if err != nil {
-		return old, explain(err)
-	}
-	if t.Extra("id_token") == nil { // providers may leave it out of a renewal
-		old.Expires, old.refresh = t.Expiry, t.RefreshToken
-		return old, nil
-	}
-	now, err := p.person(ctx, known, t, "")
-	if err == nil && now.Subject != old.Subject {
-		return old, ErrEnded
-	}
-	if now.Session == "" {
-		now.Session = old.Session
-	}
-	return now, err
+	return who, err
 }
 
 // Ended verifies a back-channel logout token. An empty session means all sessions of
@@ -184,10 +141,16 @@ func (p *Provider) Ended(ctx context.Context, notice string) (subject, session s
 func explain(err error) error {
 	var refused *oauth2.RetrieveError
 	if errors.As(err, &refused) {
+		if temporary(refused.Response.StatusCode) {
+			return fmt.Errorf("%w (%s)", ErrUnavailable, refused.Response.Status)
+		}
 		return fmt.Errorf("the identity provider refused the login (%s %s): begin again", refused.ErrorCode, refused.ErrorDescription)
 	}
 	return fmt.Errorf("%w (%w)", ErrUnavailable, err)
 }
 
 // Renewable reports whether the provider can be asked again without the person.
-func (p Person) Renewable() bool { return p.refresh != "" }
+func (p Person) Renewable() bool { return p.grant.Refresh != "" }
+
+// SameRefreshToken reports whether p and other are renewed with the same token.
+func (p Person) SameRefreshToken(other Person) bool { return p.grant.Refresh == other.grant.Refresh }

@@ -5,17 +5,21 @@ package sso
 
 import (
 	"context"
+	"crypto/cipher"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/binnacle-project/binnacle/manager/access"
 )
 
 const (
@@ -42,12 +46,16 @@ type Options struct {
 	URL string
 	// Rules grant roles; see ParseRule. A person who matches none cannot log in.
 	Rules []string
+	// Params are further parameters of the authorization request, each as NAME=VALUE.
+	Params []string
+	// SealKey is the secret from which Seal derives its key. If it is empty, the key is random.
+	SealKey []byte
 }
 
 // Validate names the flag at fault.
 func (o Options) Validate() error {
 	if o.Issuer == "" {
-		if o.ClientID != "" || o.ClientSecretFile != "" || len(o.Rules) > 0 {
+		if o.ClientID != "" || o.ClientSecretFile != "" || len(o.Rules)+len(o.Params) > 0 {
 			return errors.New("--oidc-issuer is missing: name the provider's URL, or leave out the other --oidc flags")
 		}
 		return nil
@@ -66,7 +74,25 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("--oidc-url %q: want the manager's URL, such as https://binnacle.example.com", o.URL))
 	}
 	_, err := parseRules(o.Rules)
-	return errors.Join(append(errs, err)...)
+	_, paramErr := parseParams(o.Params)
+	return errors.Join(append(errs, err, paramErr)...)
+}
+
+// reservedParams are those on which the login depends.
+var reservedParams = []string{"client_id", "redirect_uri", "response_type", "response_mode", "scope", "state", "nonce", "code_challenge", "code_challenge_method"}
+
+func parseParams(texts []string) (params []oauth2.AuthCodeOption, _ error) {
+	for _, text := range texts {
+		name, value, ok := strings.Cut(text, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--oidc-param %q: want NAME=VALUE, such as prompt=consent", text)
+		}
+		if slices.Contains(reservedParams, name) {
+			return nil, fmt.Errorf("--oidc-param %q: the manager controls %s itself, so leave it out", text, name)
+		}
+		params = append(params, oauth2.SetAuthURLParam(name, value))
+	}
+	return params, nil
 }
 
 // Provider is an OpenID Connect provider. It is safe for concurrent use.
@@ -74,6 +100,8 @@ type Provider struct {
 	options Options
 	secret  string
 	rules   []Rule
+	params  []oauth2.AuthCodeOption
+	sealer  cipher.AEAD
 	client  *http.Client
 
 	mu     sync.Mutex     // guards what follows
@@ -103,6 +131,13 @@ func New(o Options) (*Provider, error) {
 		}
 		p.secret = strings.TrimSpace(string(b))
 	}
+	p.client.Transport = clientAuth{o.ClientID, p.secret}
+	if p.params, err = parseParams(o.Params); err != nil {
+		return nil, err
+	}
+	if p.sealer, err = newSealer(o); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 
@@ -116,7 +151,7 @@ func (p *Provider) Callback(r *http.Request) string {
 		return strings.TrimSuffix(p.options.URL, "/") + CallbackPath
 	}
 	scheme := "http"
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+	if access.IsHTTPS(r) {
 		scheme = "https"
 	}
 	return scheme + "://" + r.Host + CallbackPath
@@ -125,6 +160,9 @@ func (p *Provider) Callback(r *http.Request) string {
 // ErrUnavailable means that the provider is unreachable or does not speak OpenID
 // Connect.
 var ErrUnavailable = errors.New("the identity provider does not answer: log in with an API token, or try again later")
+
+// ErrIssuer means that the provider names another issuer than Options.Issuer.
+var ErrIssuer = errors.New("--oidc-issuer must equal the provider's issuer exactly")
 
 // discovered returns the provider's discovery document, which it caches.
 func (p *Provider) discovered() (*oidc.Provider, error) {
@@ -141,6 +179,9 @@ func (p *Provider) discovered() (*oidc.Provider, error) {
 	got, err := oidc.NewProvider(p.context(context.Background()), p.options.Issuer)
 	if err != nil {
 		p.failed, p.retry = fmt.Errorf("%w (%w)", ErrUnavailable, err), time.Now().Add(retryAfter)
+		if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+			p.failed = fmt.Errorf("%w: it is %q, and the provider says %q", ErrIssuer, e.Provided, e.Discovered)
+		}
 		return nil, p.failed
 	}
 	p.oidc = got
@@ -152,8 +193,13 @@ func (p *Provider) context(ctx context.Context) context.Context {
 }
 
 func (p *Provider) config(known *oidc.Provider, redirect string) *oauth2.Config {
+	endpoint := known.Endpoint()
+	endpoint.AuthStyle = oauth2.AuthStyleInHeader // clientAuth tries the other
+	if p.secret == "" {
+		endpoint.AuthStyle = oauth2.AuthStyleInParams
+	}
 	return &oauth2.Config{
-		ClientID: p.options.ClientID, ClientSecret: p.secret, Endpoint: known.Endpoint(), RedirectURL: redirect,
+		ClientID: p.options.ClientID, ClientSecret: p.secret, Endpoint: endpoint, RedirectURL: redirect,
 		Scopes: append([]string{oidc.ScopeOpenID}, p.options.Scopes...),
 	}
 }
