@@ -17,7 +17,7 @@ var kinds = []string{
 	RolloutQueued, RolloutStep, RolloutBake, RolloutVerdict, RolloutAsks, RolloutPaused, RolloutResumed,
 	RolloutPromoted, RolloutRollingBack, RolloutReport, RolloutCompleted, RolloutFailed, RolloutAborted,
 	RolloutSuperseded, LicenseInstalled, LicenseRefused, LicenseWarning, LicenseExpired, TokenCreated,
-	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict,
+	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict, OTLPSenderRefused,
 }
 
 // beginCountingLocked creates a group's counters at 0 for all kinds. A scraper sees an

@@ -125,4 +125,7 @@ const (
 	// OTLPIdentityConflict: two writers send under one identity; the message
 	// names the setting that tells them apart.
 	OTLPIdentityConflict = "otlp.identity_conflict"
+	// OTLPSenderRefused: telemetry arrived without a valid token. Each manager records
+	// this at most once an hour.
+	OTLPSenderRefused = "otlp.sender_refused"
 )

@@ -70,6 +70,7 @@ type Manager struct {
 	traces      *traces.Store
 	activity    *activity.Aggregator
 	access      *access.Access
+	proxies     access.TrustedProxies
 	remotes     remotes
 	replication *replication.Replicator
 	receiver    *otlp.Receiver
@@ -91,6 +92,8 @@ type Manager struct {
 	pageCA                         *pagetls.Authority // nil unless --tls=auto
 
 	admitNodes func() // lets them in at nodeLn
+
+	refusedSenders chan string // messages for reportRefusedSenders
 
 	ready atomic.Bool
 
@@ -131,7 +134,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	m := &Manager{
 		opts: o, log: o.Log.With("component", "manager"), name: cmp.Or(o.Name, host), started: time.Now().UTC(),
-		set: metrics.NewSet(),
+		set: metrics.NewSet(), refusedSenders: make(chan string, 1),
 	}
 	defer func() {
 		if err != nil {
@@ -274,8 +277,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, err
 	}
 
+	if m.proxies, err = access.ParseTrustedProxies(o.TrustedProxies); err != nil {
+		return nil, err
+	}
 	var provider *sso.Provider
 	if o.SSO.Issuer != "" {
+		o.SSO.SealKey = m.authority.Key().Seed()
 		if provider, err = sso.New(o.SSO); err != nil {
 			return nil, err
 		}
@@ -284,7 +291,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		SSO: provider, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
-		TraceAPI: m.traceAPI(), Remotes: m.remotes.status,
+		TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,

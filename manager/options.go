@@ -77,6 +77,9 @@ type Options struct {
 	// AnonymousRole is the role of callers without a token: nobody, viewer,
 	// operator or admin. Empty means viewer from loopback, nobody elsewhere.
 	AnonymousRole string
+	// TrustedProxies are the addresses or networks of the proxies in front of HTTPAddr.
+	// Their X-Forwarded-For header names the client.
+	TrustedProxies []string
 	// OTLPAnonymous lets senders without a token use the OTLP ports from
 	// anywhere, not only from loopback.
 	OTLPAnonymous bool
@@ -256,6 +259,9 @@ func (o Options) Validate() error {
 		if _, err := access.ParseRole(o.AnonymousRole); err != nil {
 			bad("--anonymous-role: %w", err)
 		}
+	}
+	if _, err := access.ParseTrustedProxies(o.TrustedProxies); err != nil {
+		errs = append(errs, err)
 	}
 	errs = append(errs, o.validateGroup())
 	if err := o.SSO.Validate(); err != nil {

@@ -206,3 +206,11 @@ func (m *Manager) traceAPI() http.Handler {
 	}
 	return jaegerapi.New(jaegerapi.Options{Store: m.remotes.traces, Queries: m.opts.QueryConcurrency, Log: m.log, Metrics: m.set})
 }
+
+// traceStore returns what traceAPI reads.
+func (m *Manager) traceStore() jaegerapi.Store {
+	if m.remotes.traces == nil {
+		return m.traces.Reader()
+	}
+	return m.remotes.traces
+}

@@ -83,8 +83,8 @@ var oneGroup = map[string]bool{
 	"GET /v1/rollouts":         true, // likewise
 	"POST /v1/login-codes":     true,
 	"GET /v1/license/simulate": false,
-	"GET /jaeger/api/":         false, // traces are not parted by group: give the right traces:read
-	"GET /api/traces":          false,
+	"GET /jaeger/api/":         true, // it gets the spans of its group
+	"GET /api/traces":          true,
 }
 
 // caller is somebody with a role, for the whole cluster or one group, who proved it

@@ -54,6 +54,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("page", m.operatorAPI.Run)
 	run("alert rules", m.alerts.Run)
 	run("alert receivers", m.notifier.Run)
+	run("refused senders", m.reportRefusedSenders)
 	run("ghosts", m.forgetGhosts)
 	run("backups", m.backups.Run)
 	run("revocations", m.revocations.Run)
@@ -67,6 +68,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 
 	operator := httpkit.Server(m.self.instrument(m.operatorAPI.Handler()), m.log)
 	m.group.HandleForwarded(operatorapi.ForwardedPrefix, operator.Handler)
+	operator.Handler = m.proxies.Wrap(operator.Handler) // a follower forwards the client's address
 	httpLn := m.httpLn
 	if m.pageTLS != nil {
 		httpLn = tls.NewListener(httpLn, m.pageTLS)

@@ -77,7 +77,10 @@ func startSelfTelemetry(ctx context.Context, rec *otlp.Receiver, name string, se
 func (s *selfTelemetry) instrument(h http.Handler) http.Handler {
 	return otelhttp.NewHandler(h, "operator API",
 		otelhttp.WithTracerProvider(s.traces), otelhttp.WithMeterProvider(s.metrics),
-		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string { return r.Method + " " + r.Pattern }),
+		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string {
+			route := r.Pattern[strings.IndexByte(r.Pattern, ' ')+1:] // most patterns begin with a method
+			return strings.TrimSpace(r.Method + " " + route)
+		}),
 		otelhttp.WithFilter(func(r *http.Request) bool {
 			p := r.URL.Path
 			return strings.HasPrefix(p, "/v1/") && !strings.HasSuffix(p, "/stream") && !strings.HasPrefix(p, "/v1/discovery/")

@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/gossip"
@@ -85,27 +84,6 @@ type nodeLabels struct{ registry *membership.Registry }
 func (l nodeLabels) Labels(id binnacle.NodeID) map[string]string {
 	rec, _ := l.registry.Record(id)
 	return rec.Labels
-}
-
-// identifyUnmanaged lets senders on the OTLP ports in: without a credential
-// from loopback or with --otlp-anonymous, elsewhere with a bearer token that
-// may write telemetry.
-func (m *Manager) identifyUnmanaged(_ context.Context, s otlp.Sender) (binnacle.Origin, error) {
-	origin := binnacle.Origin{Peer: s.Peer.Addr().Unmap()}
-	if auth := s.Header("Authorization"); auth != "" {
-		p, err := m.access.TokenOf(auth)
-		if err != nil {
-			return origin, fmt.Errorf("%w: %w", otlp.ErrUnauthenticated, err)
-		}
-		if !p.May(access.Operator, access.RightOTLPWrite) {
-			return origin, fmt.Errorf("%w: the token %s lacks the right %s", otlp.ErrForbidden, p.Name, access.RightOTLPWrite)
-		}
-		return origin, nil
-	}
-	if m.opts.OTLPAnonymous || !access.Forwarded(s.Header) && m.access.IsLocal(s.Peer.String()) {
-		return origin, nil
-	}
-	return origin, fmt.Errorf("%w: send Authorization: Bearer TOKEN (otlp.token of the manager), or start it with --otlp-anonymous", otlp.ErrUnauthenticated)
 }
 
 // startGossip joins the gossip as the cluster's seed.

@@ -34,10 +34,12 @@ apart from the control state: a restore does not take it back.`,
 				filter.Since = time.Now().Add(-since)
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				list, err := c.Audit(ctx, filter)
+				page, err := c.AuditList(ctx, filter)
 				if err != nil {
 					return err
 				}
+				defer noteOtherLogs(cmd, page.OtherLogs)
+				list := page.Items
 				slices.Reverse(list)
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAudit(w, list) })
 			})
@@ -50,6 +52,13 @@ apart from the control state: a restore does not take it back.`,
 	f.BoolVar(&filter.Refused, "refused", false, "only refused and failed calls")
 	cmd.AddCommand(newAuditExport(conn), newAuditVerify(conn))
 	return cmd
+}
+
+// noteOtherLogs says that the output covers only one manager of a group.
+func noteOtherLogs(cmd *cobra.Command, others string) {
+	if others != "" {
+		printf(cmd.ErrOrStderr(), "This is one manager's log. Changes are recorded by the leader of the time; use --manager to read the logs of %s.\n", others)
+	}
 }
 
 func printAudit(w io.Writer, list []api.AuditRecord) {
@@ -90,6 +99,11 @@ func newAuditExport(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			page, err := client.AuditList(cmd.Context(), api.AuditFilter{Limit: 1})
+			if err != nil {
+				return err
+			}
+			defer noteOtherLogs(cmd, page.OtherLogs)
 			if args[0] == "-" {
 				return client.ExportAudit(cmd.Context(), cmd.OutOrStdout())
 			}
@@ -111,7 +125,9 @@ that was written anew from the beginning has another one. The exit code is 1 whe
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-					return conn.printVerdict(cmd.OutOrStdout())(c.VerifyAudit(ctx))
+					v, err := c.VerifyAudit(ctx)
+					defer noteOtherLogs(cmd, v.OtherLogs)
+					return conn.printVerdict(cmd.OutOrStdout())(v, err)
 				})
 			}
 			f, err := os.Open(args[0])

@@ -88,7 +88,11 @@ browsers that are logged in by it, their open pages, and its login links. The la
 is revoked only after a question, or with --yes.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				id, err := tokenID(ctx, c, args[0])
+				tokens, err := c.Tokens(ctx)
+				if err != nil {
+					return err
+				}
+				id, err := tokenID(tokens, args[0])
 				if err != nil {
 					return err
 				}
@@ -109,6 +113,11 @@ is revoked only after a question, or with --yes.`,
 					return err
 				}
 				printf(cmd.OutOrStdout(), "%s is revoked\n", args[0])
+				for _, t := range createdWith(tokens, id) {
+					if t.Expires.IsZero() || t.Expires.After(time.Now()) {
+						printf(cmd.ErrOrStderr(), "The %s token %s (%s) was created with %s and stays valid.\n", t.Kind, t.ID, t.Name, t.CreatedBy)
+					}
+				}
 				return nil
 			})
 		},
@@ -117,12 +126,19 @@ is revoked only after a question, or with --yes.`,
 	return cmd
 }
 
-// tokenID finds a token by its id, or by its name where only one has it.
-func tokenID(ctx context.Context, c *api.Client, s string) (string, error) {
-	tokens, err := c.Tokens(ctx)
-	if err != nil {
-		return "", err
+// createdWith returns the tokens that descend from the token id. tokens are oldest first.
+func createdWith(tokens []api.Token, id string) (found []api.Token) {
+	makers := map[string]bool{id: true}
+	for _, t := range tokens {
+		if makers[t.CreatedBy] {
+			makers[t.ID], found = true, append(found, t)
+		}
 	}
+	return found
+}
+
+// tokenID finds a token by its id, or by its name where only one has it.
+func tokenID(tokens []api.Token, s string) (string, error) {
 	var ids []string
 	for _, t := range tokens {
 		if t.ID == s {

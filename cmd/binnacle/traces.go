@@ -78,6 +78,18 @@ func (t trace) root() span {
 	return first
 }
 
+// name is that of the earliest span with a route, or else of the root. Load balancers
+// name their spans by the method alone.
+func (t trace) name() string {
+	named := t.root()
+	for _, s := range t.Spans {
+		if s.tag("http.route") != "" && (named.tag("http.route") == "" || s.StartTime < named.StartTime) {
+			named = s
+		}
+	}
+	return named.OperationName
+}
+
 func newTraces(conn *connection) *cobra.Command {
 	var service, operation, lookback string
 	var minDuration time.Duration
@@ -201,7 +213,7 @@ func printTraces(w io.Writer, ts []trace, service string) {
 				failed++
 			}
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%d\t%d\n", t.TraceID, time.UnixMicro(root.StartTime).Format("01-02 15:04:05.000"), root.OperationName,
+		printf(w, "%s\t%s\t%s\t%s\t%d\t%d\n", t.TraceID, time.UnixMicro(root.StartTime).Format("01-02 15:04:05.000"), t.name(),
 			duration(float64(root.Duration)/1e6), len(t.Spans), failed)
 	}
 }

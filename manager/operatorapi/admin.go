@@ -58,6 +58,7 @@ func (a *API) handleCreateToken(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	n.CreatedBy = principal(r.Context()).Token
 	var created api.CreatedToken
 	switch n.Kind {
 	case "join":

@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/telemetry/traces"
+	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // Options of New. All but SSO are needed.
@@ -46,6 +47,8 @@ type Options struct {
 	Firing func() []api.Alert
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.
 	TraceAPI http.Handler
+	// TraceStore is what TraceAPI reads; nil means Traces.
+	TraceStore jaegerapi.Store
 	// Remotes returns the state of the remote engines; nil means that there are none.
 	Remotes func() []api.Remote
 	// SSO is the identity provider; nil when single sign-on is off.
@@ -97,8 +100,11 @@ func New(o Options) *API {
 	if a.TraceAPI == nil {
 		a.TraceAPI = o.Traces.Handler()
 	}
+	if a.TraceStore == nil {
+		a.TraceStore = o.Traces.Reader()
+	}
 	a.hub = newHub(a.overview)
-	a.people = &people{provider: o.SSO, access: o.Access, leads: o.Store.Leads, log: o.Log, by: map[string]lastAnswer{}}
+	a.people = &people{provider: o.SSO, access: o.Access, leads: o.Store.Leads, log: o.Log, unsaved: map[string]sso.Person{}}
 	return a
 }
 

@@ -29,6 +29,12 @@ func (c *call) refuse(err error) {
 	}
 }
 
+// anonymousChange reports whether a call without a login may have changed something. On
+// routes that are open to all, the handler has to say so.
+func (c *call) anonymousChange(rt Route, status int) bool {
+	return len(c.before)+len(c.after) > 0 || rt.Role != access.Nobody && status/100 != 4
+}
+
 type callKey struct{}
 
 func callOf(ctx context.Context) *call {
@@ -87,7 +93,10 @@ func (a *API) audited(rt Route, next httpkit.HandlerFunc) httpkit.HandlerFunc {
 		switch refused := rec.Status == http.StatusUnauthorized || rec.Status == http.StatusForbidden; {
 		case refused || c.refused != "":
 			a.Refusals.Add(rec)
-		case changes && !c.unchanged:
+		case !changes || c.unchanged:
+		case rec.Token == "" && rec.Session == "" && !c.anonymousChange(rt, rec.Status):
+			a.Refusals.Add(rec)
+		default:
 			if _, aerr := a.Audit.Append(rec); aerr != nil {
 				a.Log.Error("a change is missing in the audit log", "err", aerr, "action", rec.Action, "actor", rec.Actor, "target", rec.Target)
 			}

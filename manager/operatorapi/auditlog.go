@@ -3,8 +3,10 @@ package operatorapi
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
@@ -38,7 +40,22 @@ func (a *API) handleAudit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return httpkit.WriteList(w, records)
+	return httpkit.WriteJSON(w, api.AuditList{Items: append([]api.AuditRecord{}, records...), OtherLogs: a.otherAuditLogs()})
+}
+
+// otherAuditLogs names the other managers of the group, each of which has its own log.
+func (a *API) otherAuditLogs() string {
+	var names []string
+	for _, m := range a.managers().Managers {
+		switch {
+		case m.Self:
+		case m.Leader:
+			names = append(names, m.Name+" (leader)")
+		default:
+			names = append(names, m.Name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // handleAuditExport sends all records as they are stored, oldest first.
@@ -47,6 +64,9 @@ func (a *API) handleAuditExport(w http.ResponseWriter, _ *http.Request) error {
 	h.Set("Content-Type", "application/x-ndjson")
 	h.Set("Content-Disposition", `attachment; filename="binnacle-audit.jsonl"`)
 	h.Set("Cache-Control", "no-store")
+	if others := a.otherAuditLogs(); others != "" {
+		h.Set("Binnacle-Other-Logs", others)
+	}
 	return a.Audit.Export(w)
 }
 
@@ -56,5 +76,6 @@ func (a *API) handleAuditVerify(w http.ResponseWriter, _ *http.Request) error {
 	if err != nil {
 		return err
 	}
+	v.OtherLogs = a.otherAuditLogs()
 	return httpkit.WriteJSON(w, v)
 }

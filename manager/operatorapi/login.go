@@ -66,8 +66,11 @@ func (a *API) loginPage(page httpkit.HandlerFunc) httpkit.HandlerFunc {
 var errLoggedOut = errors.New("the person logged out")
 
 func (a *API) handleLogout(w http.ResponseWriter, r *http.Request) error {
-	if p, err := a.Access.Who(r); err == nil && p.Session != "" && a.Access.People()[p.Token].Subject != "" {
-		a.people.end(context.WithoutCancel(r.Context()), p.Token, errLoggedOut)
+	if p, err := a.Access.Who(r); err == nil && p.Session != "" {
+		callOf(r.Context()).caller = p
+		if a.Access.People()[p.Token].Subject != "" {
+			a.people.end(context.WithoutCancel(r.Context()), p.Token, errLoggedOut)
+		}
 	}
 	if err := a.Access.Logout(w, r); err != nil {
 		return err

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
+	"maps"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -13,45 +13,52 @@ import (
 	"github.com/binnacle-project/binnacle/manager/sso"
 )
 
-// askProviderEvery is how soon a login ends after the provider's session did.
-const askProviderEvery = 5 * time.Minute
+const (
+	// askProviderEvery is how soon a login ends after the provider's session did.
+	askProviderEvery = 5 * time.Minute
+	// checkPeopleEvery is how often due and failed renewals are tried.
+	checkPeopleEvery = 20 * time.Second
+	// finishRenewal is how long a renewal may delay the manager's stop. To cancel it could
+	// lose the only valid refresh token.
+	finishRenewal = 3 * time.Second
+)
 
-// people keeps the logins by single sign-on as long as the provider's sessions
-// last. What it needs to ask the provider again stays in memory: after a restart
-// of the manager a login goes on until the provider would have to be asked.
+// people keeps the logins by single sign-on as long as the provider's sessions last.
+// Only the leader renews them, because a refresh token may be valid just once.
 type people struct {
 	provider *sso.Provider // nil when single sign-on is off
 	access   *access.Access
 	leads    func() bool // nil means yes
 	log      *slog.Logger
 
-	mu sync.Mutex            // guards by
-	by map[string]lastAnswer // by id of their token
-}
-
-// lastAnswer is what the provider said last, and when.
-type lastAnswer struct {
-	person sso.Person
-	at     time.Time
+	// unsaved has the renewals that could not be stored, by the sealed state that they
+	// replace. Only check uses it.
+	unsaved map[string]sso.Person
 }
 
 // admit makes the token of somebody who has logged in at the provider.
 func (p *people) admit(ctx context.Context, who sso.Person) (api.CreatedToken, error) {
-	t, err := p.access.CreateFor(ctx, loginOf(who), tokenOf(who))
-	if err == nil {
-		p.keep(t.ID, who)
+	if !who.Renewable() {
+		p.log.Info("the identity provider sent no refresh token, so this login ends with its ID token; see --oidc-scope and --oidc-param", "name", who.Name, "until", who.Expires)
 	}
-	return t, err
+	login, err := p.loginOf(who, nextCheck(who, time.Now()))
+	if err != nil {
+		return api.CreatedToken{}, err
+	}
+	return p.access.CreateFor(ctx, login, tokenOf(who))
 }
 
-func (p *people) keep(id string, who sso.Person) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.by[id] = lastAnswer{who, time.Now()}
+// nextCheck returns when to ask again about a person whom the provider confirmed at now.
+func nextCheck(who sso.Person, now time.Time) time.Time {
+	if next := now.Add(askProviderEvery); who.Renewable() && next.Before(who.Expires) {
+		return next
+	}
+	return who.Expires
 }
 
-func loginOf(who sso.Person) access.Person {
-	return access.Person{Subject: who.Subject, Session: who.Session, Until: who.Expires}
+func (p *people) loginOf(who sso.Person, until time.Time) (access.Person, error) {
+	sealed, err := p.provider.Seal(who)
+	return access.Person{Subject: who.Subject, Session: who.Session, Until: until, Sealed: sealed}, err
 }
 
 // tokenOf says what a person may do: the highest role of all rules that fit, and
@@ -59,6 +66,9 @@ func loginOf(who sso.Person) access.Person {
 func tokenOf(who sso.Person) api.NewToken {
 	role, rights := access.Nobody, []string(nil)
 	for _, r := range who.Roles {
+		if r.Right != "" {
+			rights = append(rights, r.Right)
+		}
 		if r.Group != "" {
 			rights = append(rights, access.RightToOperate(binnacle.Group(r.Group)))
 			role = max(role, access.Viewer)
@@ -71,45 +81,71 @@ func tokenOf(who sso.Person) api.NewToken {
 
 // run asks the provider again and again, until ctx ends.
 func (p *people) run(ctx context.Context) {
-	tick := time.NewTicker(20 * time.Second)
-	defer tick.Stop()
 	for {
+		p.check(ctx, time.Now())
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-			p.check(ctx, time.Now())
+		case <-time.After(checkPeopleEvery):
 		}
 	}
 }
 
-// check ends the logins whose session at the provider has ended by now.
+// check renews or ends the logins that are due at now.
 func (p *people) check(ctx context.Context, now time.Time) {
+	calls, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(finishRenewal, cancel) })
+	defer stop()
+
+	stored := map[string]bool{}
 	for id, login := range p.access.People() {
-		p.mu.Lock()
-		last, known := p.by[id]
-		p.mu.Unlock()
-		if now.Before(login.Until) && (!known || !last.person.Renewable() || now.Sub(last.at) < askProviderEvery) {
+		stored[login.Sealed] = true
+		if ctx.Err() != nil || p.leads != nil && !p.leads() {
+			return
+		}
+		if now.Before(login.Until) {
 			continue
 		}
-		if !known && p.leads != nil && !p.leads() {
-			continue // the leader may be able to renew it
-		}
-		err := sso.ErrEnded
-		if known {
-			if last.person, err = p.provider.Renew(ctx, last.person); err == nil {
-				err = p.access.RenewPerson(ctx, id, loginOf(last.person), tokenOf(last.person))
-			}
-		}
-		switch {
+		switch err := p.renew(calls, id, login, now); {
 		case err == nil:
-			p.keep(id, last.person)
-		case errors.Is(err, sso.ErrEnded), errors.Is(err, sso.ErrNoRole):
-			p.end(ctx, id, err)
-		default: // the login ends by itself when this lasts
-			p.log.Warn("the identity provider was not asked about a login", "err", err, "login", id)
+		case errors.Is(err, sso.ErrEnded), errors.Is(err, sso.ErrNoRole), now.After(login.Deadline()):
+			p.end(calls, id, err)
+		default:
+			p.log.Warn("a login by single sign-on was not renewed; trying again", "err", err, "login", id, "until", login.Deadline())
 		}
 	}
+	maps.DeleteFunc(p.unsaved, func(sealed string, _ sso.Person) bool { return !stored[sealed] })
+}
+
+// renew asks the provider about one login. It stores the result even after an error,
+// which may come with a new refresh token.
+func (p *people) renew(ctx context.Context, id string, login access.Person, now time.Time) error {
+	if p.provider == nil {
+		return sso.ErrEnded
+	}
+	stored, err := p.provider.Unseal(login.Sealed)
+	if err != nil {
+		return err
+	}
+	who, ok := p.unsaved[login.Sealed]
+	if !ok {
+		who = stored
+	}
+	who, renewErr := p.provider.Renew(ctx, who)
+	if renewErr == nil {
+		login.Until = nextCheck(who, now)
+	} else if who.SameRefreshToken(stored) {
+		return renewErr
+	}
+	renewed, err := p.loginOf(who, login.Until)
+	if err == nil {
+		err = p.access.RenewPerson(ctx, id, renewed, tokenOf(who))
+	}
+	if err != nil {
+		p.unsaved[login.Sealed] = who
+	}
+	return errors.Join(renewErr, err)
 }
 
 func (p *people) end(ctx context.Context, id string, why error) {
@@ -117,18 +153,17 @@ func (p *people) end(ctx context.Context, id string, why error) {
 		p.log.Error("end a login", "err", err, "login", id)
 		return
 	}
-	p.mu.Lock()
-	delete(p.by, id)
-	p.mu.Unlock()
 	p.log.Info("a login by single sign-on ended", "login", id, "reason", why)
 }
 
 // endSession ends the logins that belong to a session at the provider, or all of a
-// person where session is empty.
-func (p *people) endSession(ctx context.Context, subject, session string) {
+// person where session is empty. It returns their ids.
+func (p *people) endSession(ctx context.Context, subject, session string) (ended []string) {
 	for id, login := range p.access.People() {
 		if session != "" && login.Session == session || session == "" && login.Subject == subject {
 			p.end(ctx, id, sso.ErrEnded)
+			ended = append(ended, id)
 		}
 	}
+	return ended
 }

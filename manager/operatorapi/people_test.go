@@ -36,7 +36,7 @@ func TestLoginsEndWithTheProvidersSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &people{provider: provider, access: acc, log: testkit.Log(t), by: map[string]lastAnswer{}}
+	p := &people{provider: provider, access: acc, log: testkit.Log(t), unsaved: map[string]sso.Person{}}
 
 	address, attempt, err := provider.Begin(redirect)
 	if err != nil {

@@ -32,6 +32,7 @@ func (a *API) Routes() []Route {
 	if r := a.Replication; r != nil {
 		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
 	}
+	traceAPI = a.scopedTraces(traceAPI)
 	prom := plain(shared(promAPI))
 	jaeger := plain(http.StripPrefix("/jaeger", traceAPI))
 	table := []Route{
@@ -89,9 +90,9 @@ func (a *API) Routes() []Route {
 		{"POST /v1/nodes/{id}/undrain", access.Operator, "", ofNode, a.handleDrain(false)},
 		{"POST /v1/nodes/{id}/restart", access.Operator, "", ofNode, a.handleRestart},
 		{"POST /v1/login-codes", access.Operator, "", anyGroup, a.handleLoginCode},
-		{"GET /jaeger/api/", access.Operator, access.RightTracesRead, wholeCluster, jaeger},
+		{"GET /jaeger/api/", access.Operator, access.RightTracesRead, anyGroup, jaeger},
 		// Some versions of Grafana search here, whatever path the data source's URL has.
-		{"GET /api/traces", access.Operator, access.RightTracesRead, wholeCluster, plain(traceAPI)},
+		{"GET /api/traces", access.Operator, access.RightTracesRead, anyGroup, plain(traceAPI)},
 
 		// Edits of the current revision.
 		{"GET /v1/groups/{group}/config", access.Operator, "", ofGroup, a.handleGroupConfig},

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -60,7 +61,7 @@ func (a *API) handleSSO(w http.ResponseWriter, r *http.Request) error {
 	// Lax: the way back begins at the provider.
 	http.SetCookie(w, &http.Cookie{
 		Name: attemptCookie, Value: base64.RawURLEncoding.EncodeToString(b), Path: "/login/sso", MaxAge: 600,
-		HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode,
+		HttpOnly: true, Secure: access.IsHTTPS(r), SameSite: http.SameSiteLaxMode,
 	})
 	w.Header().Set("Cache-Control", "no-store")
 	http.Redirect(w, r, to, http.StatusSeeOther)
@@ -113,6 +114,12 @@ func (a *API) ssoFailed(w http.ResponseWriter, r *http.Request, err error) error
 	switch {
 	case errors.Is(err, sso.ErrUnavailable):
 		why = "sso-away"
+	case errors.Is(err, sso.ErrIssuer):
+		why = "sso-issuer"
+	case errors.Is(err, sso.ErrUnverified):
+		why = "sso-unverified"
+	case errors.Is(err, sso.ErrTooManyGroups):
+		why = "sso-groups"
 	case errors.Is(err, sso.ErrNoRole):
 		why = "sso-role"
 	}
@@ -132,7 +139,8 @@ func (a *API) handleSSOLogout(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
-	a.people.endSession(context.WithoutCancel(r.Context()), subject, session)
+	ended := a.people.endSession(context.WithoutCancel(r.Context()), subject, session)
+	changed(r.Context(), "logins", strings.Join(ended, " "), "")
 	w.WriteHeader(http.StatusOK)
 	return nil
 }
@@ -166,6 +174,9 @@ func (a *API) handleDeviceLogin(w http.ResponseWriter, r *http.Request) error {
 		if err == nil {
 			t, err = a.people.admit(ctx, who)
 		}
+		if err != nil {
+			a.Log.Warn("a login by device code failed", "err", err)
+		}
 		l.finish(t, err)
 	}()
 	return httpkit.WriteJSON(w, api.DeviceLogin{URL: d.URL, UserCode: d.Code, FullURL: d.FullURL, Expires: d.Expires, Code: l.code})
@@ -190,6 +201,7 @@ func (a *API) handleCollectLogin(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return httpkit.Fail(http.StatusServiceUnavailable, "%v", err)
 	}
-	callOf(r.Context()).caller = access.Principal{Name: t.Name, Token: t.ID}
+	role, _ := access.ParseRole(t.Role) // Access wrote it
+	callOf(r.Context()).caller = access.Principal{Name: t.Name, Role: role, Token: t.ID}
 	return httpkit.WriteJSON(w, t)
 }

@@ -1,0 +1,22 @@
+package operatorapi
+
+import (
+	"net/http"
+
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/grouptraces"
+	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+)
+
+// scopedTraces passes callers who may read every trace to all. Operators of some groups
+// get a filtered view, which is never passed to another manager.
+func (a *API) scopedTraces(all http.Handler) http.Handler {
+	filtered := jaegerapi.New(jaegerapi.Options{Store: grouptraces.Store{All: a.TraceStore}, Log: a.Log})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p := principal(r.Context()); p.May(access.Operator, access.RightTracesRead) {
+			all.ServeHTTP(w, r)
+		} else {
+			filtered.ServeHTTP(w, r.WithContext(grouptraces.WithGroups(r.Context(), p.Groups())))
+		}
+	})
+}
