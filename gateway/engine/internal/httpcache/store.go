@@ -1,0 +1,176 @@
+package httpcache
+
+import (
+	"container/list"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	// maxVariants bounds the responses for one URL, which a lookup goes through.
+	maxVariants = 64
+	// entryOverhead and fieldOverhead estimate the memory beyond the text of a response.
+	entryOverhead, fieldOverhead = 1200, 100
+)
+
+// Store holds the responses of all caches, and evicts the least recently used ones.
+// It is safe for concurrent use. The zero value has no room.
+type Store struct {
+	arriving atomic.Int64 // bytes of responses that are not complete yet
+
+	mu         sync.Mutex // guards what follows, and all caches
+	size, used int64
+	byURL      map[string][]*entry // oldest first
+	recent     list.List           // of *entry, most recently used first
+}
+
+// Resize sets the memory of all caches together, in bytes.
+func (s *Store) Resize(size int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.size = size
+	s.trimLocked()
+}
+
+// Cache is a part of a store with limits of its own.
+type Cache struct {
+	store              *Store
+	maxBytes, maxItems int64
+	bytes              int64
+	recent             list.List
+}
+
+// NewCache returns a cache that has no room until it is resized.
+func (s *Store) NewCache() *Cache { return &Cache{store: s} }
+
+// Resize sets the limits of c. Without maxItems, only the bytes count.
+func (c *Cache) Resize(maxBytes, maxItems int64) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	c.maxBytes, c.maxItems = maxBytes, maxItems
+	c.trimLocked()
+}
+
+// entry is a complete response. Once it is stored, only its places in the lists change.
+type entry struct {
+	cache                 *Cache
+	url, method, identity string
+	selecting             http.Header // the request's fields that Vary names
+
+	status int
+	header http.Header
+	body   []byte
+	freshness
+
+	inStore, inCache *list.Element
+}
+
+func (e *entry) matches(t *Transport, method string, h http.Header) bool {
+	if e.cache != t.Cache || e.identity != t.Identity || e.method != method {
+		return false
+	}
+	for name, values := range e.selecting {
+		if !slices.Equal(values, h[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// sizes returns what e counts for in its cache and in the store.
+func (e *entry) sizes() (bytes, memory int64) {
+	text, fields := len(e.url)+len(e.body), len(e.directives)+len(e.selecting)
+	for _, h := range []http.Header{e.header, e.selecting} {
+		for name, values := range h {
+			for _, v := range values {
+				text += len(name) + len(v)
+				fields++
+			}
+		}
+	}
+	return int64(text), int64(text + entryOverhead + fields*fieldOverhead)
+}
+
+// room returns the size of the largest body that c takes, and the bound of Store.arriving.
+func (c *Cache) room() (body, arriving int64) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	return min(c.maxBytes, c.store.size/4), c.store.size / 4
+}
+
+// find returns the newest matching entry, or nil.
+func (s *Store) find(url string, match func(*entry) bool) *entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range slices.Backward(s.byURL[url]) {
+		if match(e) {
+			s.recent.MoveToFront(e.inStore)
+			e.cache.recent.MoveToFront(e.inCache)
+			return e
+		}
+	}
+	return nil
+}
+
+// put stores e in place of the entries that it replaces.
+func (s *Store) put(e *entry, replaces func(*entry) bool) {
+	bytes, memory := e.sizes()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropLocked(e.url, replaces)
+	if bytes > e.cache.maxBytes {
+		return
+	}
+	if variants := s.byURL[e.url]; len(variants) >= maxVariants {
+		s.removeLocked(variants[0])
+	}
+	if s.byURL == nil {
+		s.byURL = map[string][]*entry{}
+	}
+	s.byURL[e.url] = append(s.byURL[e.url], e)
+	e.inStore, e.inCache = s.recent.PushFront(e), e.cache.recent.PushFront(e)
+	s.used += memory
+	e.cache.bytes += bytes
+	e.cache.trimLocked()
+	s.trimLocked()
+}
+
+// drop removes the matching entries of a URL.
+func (s *Store) drop(url string, match func(*entry) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropLocked(url, match)
+}
+
+func (s *Store) dropLocked(url string, match func(*entry) bool) {
+	for _, e := range slices.Clone(s.byURL[url]) {
+		if match(e) {
+			s.removeLocked(e)
+		}
+	}
+}
+
+func (s *Store) trimLocked() {
+	for s.used > s.size {
+		s.removeLocked(s.recent.Back().Value.(*entry))
+	}
+}
+
+func (c *Cache) trimLocked() {
+	for c.bytes > c.maxBytes || c.maxItems > 0 && int64(c.recent.Len()) > c.maxItems {
+		c.store.removeLocked(c.recent.Back().Value.(*entry))
+	}
+}
+
+func (s *Store) removeLocked(e *entry) {
+	bytes, memory := e.sizes()
+	s.used -= memory
+	e.cache.bytes -= bytes
+	s.recent.Remove(e.inStore)
+	e.cache.recent.Remove(e.inCache)
+	if s.byURL[e.url] = slices.DeleteFunc(s.byURL[e.url], func(o *entry) bool { return o == e }); len(s.byURL[e.url]) == 0 {
+		delete(s.byURL, e.url)
+	}
+}
