@@ -7,6 +7,9 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"syscall"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // gcPercent is the pace of the garbage collector. A gateway has some megabytes
@@ -15,13 +18,13 @@ import (
 // memory.
 const gcPercent = 400
 
-// memoryShare is how much of the container's memory one process may use before
+// memoryShare is how much of the available memory one process may use before
 // the collector works harder: the agent, and at a takeover a second worker, need
 // theirs.
 const memoryShare = 0.6
 
-// TuneMemory sets the pace of the garbage collector and a soft limit for
-// containers, unless GOGC and GOMEMLIMIT say them.
+// TuneMemory sets the pace of the garbage collector and a soft limit, unless GOGC and
+// GOMEMLIMIT say them. The engine derives its default bounds from that limit.
 func TuneMemory(log *slog.Logger) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
@@ -29,11 +32,27 @@ func TuneMemory(log *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	if limit := containerLimit(); limit > 0 {
+	if limit := availableMemory(); limit > 0 {
 		soft := int64(float64(limit) * memoryShare)
 		debug.SetMemoryLimit(soft)
-		log.Debug("memory is limited by the container", "container_bytes", limit, "soft_limit_bytes", soft)
+		log.Debug("memory is limited", "bytes", limit, "soft_limit_bytes", soft)
 	}
+}
+
+// availableMemory returns the lowest of the limits of the control group, the data
+// segment and the machine; 0 if none is known.
+func availableMemory() (lowest uint64) {
+	var data syscall.Rlimit
+	// Each source that fails yields 0.
+	_ = syscall.Getrlimit(syscall.RLIMIT_DATA, &data)
+	group, _ := memlimit.FromCgroup()
+	machine, _ := memlimit.FromSystem()
+	for _, limit := range []uint64{data.Cur, group, machine, uint64(containerLimit())} {
+		if limit > 0 && limit < math.MaxInt64/2 && (lowest == 0 || limit < lowest) {
+			lowest = limit
+		}
+	}
+	return lowest
 }
 
 // containerLimit is the memory of the control group that this process sees as
