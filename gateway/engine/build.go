@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -54,6 +55,8 @@ type buildOptions struct {
 	leave     *Leave // nil is for everything
 	// shared is what generations hand on to each other; nil when dry.
 	shared *sharedResources
+	// memory is the engine's; nil when dry.
+	memory *memory
 	// dry builds for a check: nothing is looked up on the network. Files are
 	// looked at if the configuration is to run here.
 	dry, here bool
@@ -83,11 +86,14 @@ type builder struct {
 	fast             fastPath
 	scope            *telemetry.Scope // nil when telemetry is off
 	serviceTelemetry TelemetrySettings
+	buckets          bucketQuota
+	scriptResponses  *budget.Rule
 	rejecter         *revokerconfig.Rejecter
 	userAgent        string // empty is our own
 	// Where endpoints and backends stand in the file.
 	endpointPaths map[*config.EndpointConfig]string
 	backendPaths  map[*config.Backend]string
+	endpointOf    map[*config.Backend]*config.EndpointConfig
 	conditions    map[*config.EndpointConfig]*condition.Set
 
 	lookups srvLookups
@@ -139,6 +145,9 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	if len(o.file.Faults) > 0 && !o.dry { // a check goes on, to find all
 		return nil, &BuildError{Faults: o.file.Faults}
 	}
+	if o.memory == nil {
+		o.memory = newMemory()
+	}
 	cfg := o.file.Config
 	b := &builder{
 		buildOptions: o, cfg: cfg, gen: newGeneration(), faults: o.file.Faults,
@@ -165,7 +174,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	if !b.mayNameCertificates() {
 		cfg.ClientTLS = nil
 	}
-	b.transport = server.NewTransport(cfg, b.lura)
+	b.transport = newTransport(cfg, b.lura)
 	b.gen.onRelease(b.transport.CloseIdleConnections)
 	if errs := b.lura.drainErrors(); !b.dry || b.here { // else the files are the node's
 		for _, e := range errs {
@@ -189,10 +198,12 @@ func panicText(r any) string {
 func (b *builder) locate() {
 	b.endpointPaths, b.backendPaths = map[*config.EndpointConfig]string{}, map[*config.Backend]string{}
 	b.conditions = map[*config.EndpointConfig]*condition.Set{}
+	b.endpointOf = map[*config.Backend]*config.EndpointConfig{}
 	for i, e := range b.cfg.Endpoints {
 		path := fmt.Sprintf("/endpoints/%d", b.file.Endpoints[i])
 		b.endpointPaths[e] = path
 		for j, remote := range e.Backend {
+			b.endpointOf[remote] = e
 			b.backendPaths[remote] = fmt.Sprintf("%s/backend/%d", path, j)
 		}
 	}
@@ -223,6 +234,7 @@ func (b *builder) settings() {
 	if b.router, err = checkRouter(b.cfg.ExtraConfig); err != nil {
 		b.fault("/extra_config/router", "%v", err)
 	}
+	b.gen.limits, b.buckets.max, b.scriptResponses = b.router.Limits, b.router.Limits.rateLimitClients(), b.responseRule(budget.Bytes)
 	b.gen.ref = b.ref
 	b.gen.settings = settingsOf(b.cfg)
 	if _, err := b.gen.settings.tlsConfig(); err != nil && (!b.dry || b.here) { // else the files are the node's

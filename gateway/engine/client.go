@@ -1,11 +1,12 @@
 package engine
 
 import (
-	"context"
+	"cmp"
 	"net/http"
+	"time"
 
-	httpcache "github.com/krakend/krakend-httpcache/v2"
 	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/transport/http/server"
 )
 
 // client builds a backend's HTTP client: the cache, then the credentials, then the
@@ -15,7 +16,18 @@ func (b *builder) client(remote *config.Backend) *http.Client {
 	if b.scope != nil {
 		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote), b.backendTelemetry(remote).BackendOptions, transport)
 	}
-	transport = b.authorized(remote, transport)
-	base := &http.Client{Transport: transport}
-	return httpcache.NewHTTPClient(remote, func(context.Context) *http.Client { return base })(b.ctx)
+	return &http.Client{Transport: b.cached(remote, b.authorized(remote, transport))}
+}
+
+// defaultDialTimeout is dialer_timeout unless it is set. A dial outlives its request, and
+// would otherwise hold a socket for minutes if a host drops packets. It leaves time to
+// ask a second name server.
+const defaultDialTimeout = 15 * time.Second
+
+// newTransport returns Lura's transport with default bounds.
+func newTransport(cfg config.ServiceConfig, log *luraLog) *http.Transport {
+	cfg.DialerTimeout = cmp.Or(cfg.DialerTimeout, defaultDialTimeout)
+	t := server.NewTransport(cfg, log)
+	t.MaxResponseHeaderBytes = int64(max(cfg.MaxHeaderBytes, http.DefaultMaxHeaderBytes))
+	return t
 }

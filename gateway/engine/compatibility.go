@@ -8,7 +8,6 @@ import (
 	"github.com/krakend/krakend-cors/v2"
 	"github.com/krakend/krakend-gelf/v2"
 	"github.com/krakend/krakend-gologging/v2"
-	"github.com/krakend/krakend-httpcache/v2"
 	"github.com/krakend/krakend-httpsecure/v2"
 	"github.com/krakend/krakend-jose/v2"
 	"github.com/krakend/krakend-jsonschema/v2"
@@ -40,9 +39,9 @@ const nsTelemetry = "telemetry/opentelemetry"
 var namespaces = []namespace{
 	// What Lura itself reads.
 	{name: "proxy", module: proxy.Namespace, levels: atEndpoint | atBackend, shape: proxyShape{}, exact: true, faultUnlessStored: true,
-		enterpriseKeys: []string{"max_payload", "decompress_gzip"}, note: "sequential, static, shadow, flatmap_filter, combiner"},
+		enterpriseKeys: []string{"decompress_gzip"}, note: "sequential, static, shadow, flatmap_filter, combiner, and Enterprise's `max_payload`"},
 	{name: "router", module: router.Namespace, aliases: []string{"github.com/luraproject/lura/router/gin"}, levels: atService, shape: routerConfig{},
-		enterpriseKeys: []string{"max_payload", "decompress_gzip"}, note: "all keys, `error_body` included"},
+		enterpriseKeys: []string{"decompress_gzip"}, note: "all keys, `error_body` included, and Enterprise's `max_payload`"},
 	{name: "backend/http", module: httpclient.Namespace, levels: atBackend, shape: errorsShape{}, exact: true, faultUnlessStored: true,
 		note: "`return_error_details`, `return_error_code`"},
 	{name: "backend/http/client", levels: atBackend, shape: clientShape{}, exact: true, faultUnlessStored: true,
@@ -84,13 +83,13 @@ var namespaces = []namespace{
 	// Quality of service.
 	{name: "qos/ratelimit/router", module: limitrouter.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/router"},
 		levels: atEndpoint, shape: routerLimitShape{}, exact: true,
-		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. A swap resets the buckets. As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause"},
+		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. A swap resets the buckets. As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause. The number of clients is bounded, and `num_shards`, `cleanup_period` and `cleanup_threads` are not needed"},
 	{name: "qos/ratelimit/proxy", module: limitproxy.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/proxy"},
 		levels: atBackend, shape: proxyLimitShape{}, exact: true, note: "a swap resets the buckets"},
 	{name: "qos/circuit-breaker", module: gobreaker.Namespace, levels: atBackend, shape: breakerShape{}, exact: true,
 		note: "a swap closes the breakers"},
-	{name: "qos/http-cache", module: httpcache.Namespace, levels: atBackend, shape: cacheShape{},
-		note: "a `shared` cache lives as long as the process, with the size of its first configuration. Without `max_size` and `max_items` a cache has no bound, as in KrakenD"},
+	{name: "qos/http-cache", module: "github.com/devopsfaith/krakend-httpcache", levels: atBackend, shape: cacheShape{},
+		note: "follows the rules of RFC 9111 for shared caches, so it stores no private or truncated responses, unlike in KrakenD. `max_size` (64 MiB by default) and `max_items` each work alone"},
 
 	// Validation.
 	{name: "validation/json-schema", module: jsonschema.Namespace, levels: atEndpoint,
@@ -197,6 +196,7 @@ type (
 		Combiner      string `json:"combiner"`
 		Shadow        bool   `json:"shadow"`
 		ShadowTimeout string `json:"shadow_timeout"`
+		MaxPayload    any    `json:"max_payload"` // see maxPayloadOf
 	}
 	errorsShape struct {
 		Details string `json:"return_error_details"`

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 )
 
 // quietGrace is how long a drain waits for a client to use its idle connection. A busy
@@ -22,14 +24,27 @@ const quietGrace = 1500 * time.Millisecond
 // request on a slow line, or a TLS handshake made in advance.
 const begunGrace = 4 * time.Second
 
+// Beyond freeHeaderBytes, each byte of a request's header costs headerCost bytes of
+// body_memory. Short fields take that much as a map.
+const (
+	freeHeaderBytes = 16 << 10
+	headerCost      = 16
+)
+
+// trafficConnKey is the context key of a request's *trafficConn, which may be nil.
+type trafficConnKey struct{}
+
 // trafficListener gives connections that can be ended between two requests.
-type trafficListener struct{ net.Listener }
+type trafficListener struct {
+	net.Listener
+	pool *budget.Pool
+}
 
 // Accept waits for the next connection.
 func (l trafficListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if t, ok := c.(*net.TCPConn); ok && err == nil {
-		return &trafficConn{TCPConn: t, since: time.Now()}, nil
+		return &trafficConn{TCPConn: t, since: time.Now(), header: budget.Account{Pool: l.pool}}, nil
 	}
 	return c, err
 }
@@ -40,8 +55,9 @@ func (l trafficListener) Accept() (net.Conn, error) {
 // remains is the time that a packet travels, as with every idle timeout.
 type trafficConn struct {
 	*net.TCPConn
-	ending atomic.Bool  // the read deadline is ours
-	read   atomic.Int64 // bytes read
+	ending atomic.Bool    // the read deadline is ours
+	read   atomic.Int64   // bytes read
+	header budget.Account // of the current request
 
 	mu       sync.Mutex // guards what follows
 	state    http.ConnState
@@ -70,6 +86,25 @@ func (c *trafficConn) setState(nc net.Conn, s http.ConnState) {
 		c.h2 = ok && t.ConnectionState().NegotiatedProtocol == "h2"
 	}
 	c.state, c.since, c.mark = s, time.Now(), c.read.Load()
+	if s != http.StateActive {
+		c.header.Refund(c.header.Held())
+	}
+}
+
+// idleSince reports whether c has no request, and since when.
+func (c *trafficConn) idleSince() (time.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.since, c.state == http.StateNew || c.state == http.StateIdle
+}
+
+// admit counts n bytes that were read. It reports false if they belong to a large
+// header for which there is no memory.
+func (c *trafficConn) admit(n int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	sent := c.read.Add(n) - c.mark
+	return sent <= freeHeaderBytes || c.state != http.StateNew && c.state != http.StateIdle || c.header.Grow(n*headerCost, sent*headerCost)
 }
 
 // endIfQuiet reports whether the client sent no request within the grace period of the
@@ -102,7 +137,9 @@ func (c *trafficConn) endIfQuiet(began, now time.Time) (quiet, h2 bool) {
 func (c *trafficConn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.TCPConn.Read(b)
-		c.read.Add(int64(n))
+		if n > 0 && !c.admit(int64(n)) {
+			return 0, &net.OpError{Op: "read", Net: "tcp", Err: budget.ErrExhausted}
+		}
 		if !c.ending.Load() {
 			return n, err
 		}

@@ -70,6 +70,7 @@ type Engine struct {
 	limit *limiter // nil is none
 
 	shared sharedResources
+	memory *memory
 
 	mu     sync.Mutex // one Apply or Close at a time
 	closed bool
@@ -88,7 +89,7 @@ func New(o Options) *Engine {
 	if o.BuildTimeout <= 0 {
 		o.BuildTimeout = defaultBuildTimeout
 	}
-	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, log: o.Log.With("component", "engine")}
+	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), log: o.Log.With("component", "engine")}
 	e.handler = http.HandlerFunc(e.serve)
 	e.applied = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="ok"}`)
 	e.refused = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`)
@@ -141,8 +142,8 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 	bctx, cancel := context.WithTimeout(ctx, e.opts.BuildTimeout)
 	defer cancel()
 	g, err := build(bctx, buildOptions{
-		file: c.file,
-		log:  e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
+		file: c.file, memory: e.memory,
+		log: e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
 	})
 	if err != nil {
 		e.refused.Inc()
@@ -171,6 +172,7 @@ func (e *Engine) swap(ctx context.Context, g *generation) {
 		t.SetRevision(g.ref.Number)
 		t.SetSampleRatio(g.sampleRatio)
 	}
+	e.memory.resize(g.limits, g.sharedCache)
 	g.applied = time.Now()
 	g.begin()
 	e.entry.Lock()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
+	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/direct"
@@ -93,6 +94,9 @@ func unlistedKeys(prefix string, owner any, extra config.ExtraConfig) (keys []st
 		n := byName[name]
 		if n != nil {
 			name = n.name
+		}
+		if block, _ := extra[proxy.Namespace].(map[string]any); name == "proxy" && len(block) == 1 && block[keyMaxPayload] != nil {
+			continue
 		}
 		if !isComment(name) && (n == nil || n.support != ignored) && !slices.Contains(fastNamespaces, name) {
 			keys = append(keys, prefix+keyExtraConfig+"."+name)

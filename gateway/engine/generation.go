@@ -20,6 +20,9 @@ type generation struct {
 	ref      api.RevisionRef
 	applied  time.Time
 	settings ServerSettings
+	limits   memoryLimits
+	// sharedCache has the highest limits of the caches that say shared.
+	sharedCache cacheShape
 	// sampleRatio is that of the configuration; negative when it has none.
 	sampleRatio float64
 	warnings    []string

@@ -75,5 +75,5 @@ func (b *builder) mayNameCertificates() bool {
 
 // scripts are the limits of the configuration's Lua scripts.
 func (b *builder) scripts() script.Limits {
-	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs}
+	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs, Responses: b.scriptResponses}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -8,7 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 )
 
 // headWait is how long a stream's header is held back to be sent with the first bytes.
@@ -18,18 +23,31 @@ const headWait = 5 * time.Millisecond
 // io.Copy.
 var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
 
-// passThrough makes the response of a no-op backend: the answer as it is. It
-// is Lura's, but for a goroutine and a buffer per request, and for streams.
+// passThrough returns the parser of a no-op backend, which leaves a response as it is.
+// It is Lura's, but for a goroutine and a buffer per request, streams, and hop-by-hop
+// headers.
 //
 // Source: luraproject/lura, proxy/http_response.go, NoOpHTTPResponseParser.
-func passThrough(ctx context.Context, resp *http.Response) (*proxy.Response, error) {
-	b := &passingBody{body: resp.Body, streams: streams(resp)}
-	// The request's end closes what nobody read to its end.
-	b.stop = context.AfterFunc(ctx, func() { b.body.Close() })
-	return &proxy.Response{
-		Data: map[string]any{}, IsComplete: true, Io: b,
-		Metadata: proxy.Metadata{StatusCode: resp.StatusCode, Headers: resp.Header},
-	}, nil
+func (b *builder) passThrough(remote *config.Backend) proxy.HTTPResponseParser {
+	rule := b.responseRule(budget.Bytes)
+	return func(ctx context.Context, resp *http.Response) (*proxy.Response, error) {
+		hopbyhop.Remove(resp.Header)
+		p := &passingBody{body: resp.Body, held: heldBody(ctx, resp, rule), streams: streams(resp)}
+		// The request's end closes what nobody read to its end.
+		p.stop = context.AfterFunc(ctx, func() { p.body.Close() })
+		p.response = proxy.Response{
+			Data: map[string]any{}, IsComplete: true, Io: p,
+			Metadata: proxy.Metadata{StatusCode: resp.StatusCode, Headers: resp.Header},
+		}
+		if remote.ConcurrentCalls > 1 { // Lura cancels even the winning call as soon as it returns
+			data, err := io.ReadAll(p)
+			if err != nil {
+				return nil, err
+			}
+			p.response.Io = bytes.NewReader(data)
+		}
+		return &p.response, nil
+	}
 }
 
 // streams reports whether an answer must be forwarded as it arrives: it has no length,
@@ -41,29 +59,48 @@ func streams(resp *http.Response) bool {
 
 // passingBody is the body of a pass-through answer. Readers do not close it.
 type passingBody struct {
-	body    io.ReadCloser
-	stop    func() bool
-	streams bool
+	body      io.ReadCloser
+	held      budget.Reader // reads body
+	stop      func() bool
+	streams   bool
+	truncated bool
+	response  proxy.Response // here to share the allocation
 }
 
-// Read closes the body at its end.
-func (b *passingBody) Read(p []byte) (int, error) {
-	n, err := b.body.Read(p)
-	if err != nil && b.stop() {
-		b.body.Close()
+// Read serves those who hold the body in memory, such as scripts.
+func (b *passingBody) Read(p []byte) (int, error) { return b.noteEnd(b.held.Read(p)) }
+
+// streamedBody is a passingBody that is read without a bound.
+type streamedBody struct{ b *passingBody }
+
+// Read implements io.Reader.
+func (s streamedBody) Read(p []byte) (int, error) { return s.b.noteEnd(s.b.body.Read(p)) }
+
+// noteEnd passes on the result of a read, and closes the body at its end.
+func (b *passingBody) noteEnd(n int, err error) (int, error) {
+	if err != nil {
+		b.truncated = err != io.EOF //nolint:errorlint // a wrapped EOF is a failure
+		if b.stop() {
+			b.body.Close()
+		}
 	}
 	return n, err
 }
 
 // WriteTo copies the body to w, and the parts of a stream as they come. It
 // spares io.Copy a buffer.
-func (b *passingBody) WriteTo(w io.Writer) (int64, error) {
+func (b *passingBody) WriteTo(w io.Writer) (n int64, err error) {
 	buf := copyBuffers.Get().(*[32 << 10]byte)
 	defer copyBuffers.Put(buf)
 	if f, ok := w.(http.Flusher); ok && b.streams {
-		return b.stream(w, f, buf[:])
+		n, err = b.stream(w, f, buf[:])
+	} else {
+		n, err = io.CopyBuffer(w, streamedBody{b}, buf[:])
 	}
-	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{b}, buf[:])
+	if t, ok := w.(*transfer); ok && b.truncated { // Lura's render ignores the error
+		t.truncate()
+	}
+	return n, err
 }
 
 // stream passes on each part that the backend sends. A short answer, which
@@ -80,7 +117,7 @@ func (b *passingBody) stream(w io.Writer, f http.Flusher, buf []byte) (written i
 		}
 	})
 	for first := true; ; first = false {
-		n, err := b.Read(buf)
+		n, err := streamedBody{b}.Read(buf)
 		if first {
 			timer.Stop()
 			head.Lock()

@@ -106,8 +106,18 @@ func TestStreamsEndInTime(t *testing.T) {
 	t.Cleanup(backend.Close)
 	withShortTimeout(t, func(timeout string) error {
 		_, url := serve(t, newEngine(t, conf(`{"endpoint": "/s", "timeout": "`+timeout+`", "output_encoding": "no-op", "backend": [{"host": ["`+backend.URL+`"], "url_pattern": "/", "encoding": "no-op"}]}`)), ServerSettings{})
-		if status, _, body := get(t, url+"/s"); status != http.StatusOK || !strings.HasPrefix(body, "first") {
-			return fmt.Errorf("got %d %q", status, body)
+		began := time.Now()
+		resp, err := http.Get(url + "/s")
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if resp.StatusCode != http.StatusOK || !strings.HasPrefix(string(body), "first") {
+			return ifTimedOut(began, timeout, fmt.Errorf("got %d %q", resp.StatusCode, body))
+		}
+		if err == nil {
+			t.Error("the stream looks complete; want it aborted")
 		}
 		return nil
 	})

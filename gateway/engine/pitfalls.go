@@ -17,7 +17,10 @@ func (s *survey) pitfalls(path string, l level, n *namespace, block any) {
 		s.validatorPitfalls(path, l, block)
 	case "qos/ratelimit/router":
 		s.limitPitfalls(path, block)
+	case "router":
+		s.payloadPitfalls(path, l, block)
 	case "proxy":
+		s.payloadPitfalls(path, l, block)
 		s.flatmapPitfalls(path, block)
 	case "backend/http":
 		m, _ := block.(map[string]any)

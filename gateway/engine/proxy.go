@@ -30,7 +30,7 @@ func (b *builder) proxyFactory() proxy.Factory {
 		backends = b.other.Backend(backends)
 	}
 	factory := proxy.NewShadowFactory(wholeBodies(
-		proxy.NewDefaultFactoryWithSubscriber(ownBodies(backends), b.lura, b.subscriber)))
+		proxy.NewDefaultFactoryWithSubscriber(b.accounted(escapingQueries(ownBodies(backends))), b.lura, b.subscriber)))
 	factory = b.endpointStages(b.luaEndpointProxy(b.conditioned(b.validated(factory))))
 	if b.other != nil {
 		factory = b.other.Proxy(factory)
@@ -45,7 +45,9 @@ func (b *builder) proxyFactory() proxy.Factory {
 func detached(p proxy.Proxy) proxy.Proxy {
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		if c, ok := ctx.Value(gin.ContextKey).(*gin.Context); ok {
-			return p(telemetry.Detach(ctx, c.Request.Context(), c.Writer), r)
+			t := transferOf(c)
+			t.values.Context = c.Request.Context()
+			return p(telemetry.Detach(ctx, &t.values, t), r)
 		}
 		return p(telemetry.Detach(ctx, context.Background(), nil), r)
 	}
@@ -53,12 +55,9 @@ func detached(p proxy.Proxy) proxy.Proxy {
 
 // backendFactory builds the innermost proxy of one backend.
 func (b *builder) backendFactory(remote *config.Backend) proxy.Proxy {
-	status, parser := client.NoOpHTTPStatusHandler, passThrough
+	status, parser := client.NoOpHTTPStatusHandler, b.passThrough(remote)
 	if remote.Encoding != encoding.NOOP {
-		status = closing(client.GetHTTPStatusHandler(remote))
-		parser = proxy.DefaultHTTPResponseParserFactory(proxy.HTTPResponseParserConfig{
-			Decoder: b.decoderOf(remote), EntityFormatter: proxy.NewEntityFormatter(remote),
-		})
+		status, parser = closing(b.boundingErrors(client.GetHTTPStatusHandler(remote))), b.decoding(remote)
 	}
 	c := b.client(remote)
 	plain := proxy.NewHTTPProxyDetailed(remote, b.modified(remote, newExecutor(remote, c, b.other)), status, parser)
@@ -84,6 +83,9 @@ func newExecutor(remote *config.Backend, c *http.Client, other *Instrumentation)
 		send = other.Executor(func(context.Context) *http.Client { return c }, remote)
 	}
 	return func(ctx context.Context, req *http.Request) (*http.Response, error) {
+		if err := sending(ctx, req); err != nil {
+			return nil, err
+		}
 		resp, err := send(ctx, req)
 		if err == nil && ctx.Err() != nil {
 			// Lura drops the answer of an ended context without closing it.

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -15,16 +14,9 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 )
 
-// Bounds of the store of client buckets: its shards are allocated for each
-// endpoint, and its cleaners are goroutines.
-const (
-	maxLimitShards   = 1 << 16
-	maxCleanupThread = 64
-)
-
 // routerLimit wraps next in the rate limits of endpoints. It does what the
-// module's handler factory does, with stores that end with their generation:
-// the module's run for ever. A strategy that does not exist is a fault; the
+// module's handler factory does, with bounded stores that end with their
+// generation. A strategy that does not exist is a fault; the
 // module skips the limit.
 func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
@@ -46,18 +38,8 @@ func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.Ha
 			b.fault(path, "strategy %q is not known; use ip, header or param", c.Strategy)
 			return h
 		}
-		if c.NumShards > maxLimitShards || c.CleanUpThreads > maxCleanupThread {
-			b.fault(path, "num_shards is at most %d and cleanup_threads at most %d", maxLimitShards, maxCleanupThread)
-			return h
-		}
-		// A store takes 300 KB and a goroutine: it is made when the first
-		// client comes.
-		store := sync.OnceValue(func() ratelimit.LimiterStore {
-			return ratelimit.NewLimiterStore(c.ClientMaxRate, int(capacity(c.ClientCapacity, c.ClientMaxRate)),
-				ratelimit.NewShardedBackend(b.ctx, max(c.NumShards, 1), c.TTL, c.CleanUpPeriod, c.CleanUpThreads,
-					ratelimit.PseudoFNV64a, ratelimit.MemoryBackendBuilder))
-		})
-		return limitgin.NewTokenLimiterMw(extract, func(client string) ratelimit.Limiter { return store()(client) })(h)
+		store := b.buckets.newStore(c.ClientMaxRate, capacity(c.ClientCapacity, c.ClientMaxRate), c.TTL)
+		return limitgin.NewTokenLimiterMw(extract, store.of)(h)
 	}
 }
 
@@ -86,10 +68,12 @@ func (b *builder) every(path string, block any) {
 // breaker of a backend.
 func (b *builder) backendLimits(next proxy.BackendFactory) proxy.BackendFactory {
 	next = limitproxy.BackendFactory(b.lura, next)
-	next = breaker.BackendFactory(next, b.lura)
 	return func(remote *config.Backend) proxy.Proxy {
 		path := b.blockPath(b.backendPaths[remote], byName["qos/ratelimit/proxy"])
 		b.every(path, remote.ExtraConfig[limitproxy.Namespace])
-		return next(remote)
+		if !hasBlock(remote.ExtraConfig, "qos/circuit-breaker") {
+			return next(remote)
+		}
+		return sparing(breaker.NewMiddleware(remote, b.lura), next(remote))
 	}
 }

@@ -22,6 +22,7 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	"github.com/luraproject/lura/v2/transport/http/server"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -54,6 +55,7 @@ func (b *builder) newRouter() *gin.Engine {
 			b.fault("/extra_config/router/trusted_proxies", "want IP addresses or CIDR ranges: %v", err)
 		}
 	}
+	r.Use(b.transferring)
 	b.logAccess(r)
 	r.Use(b.recovery)
 	if !b.router.DisablePathDecoding {
@@ -66,6 +68,7 @@ func (b *builder) newRouter() *gin.Engine {
 		b.register("/extra_config/router/health_path", "the health page", func() { r.GET(b.router.healthPath(), b.health) })
 	}
 	b.secure(r)
+	r.Use(receiving(b.uploadRules(nil, b.cfg.Timeout, budget.Text), false))
 	b.luaService(r)
 	if h := b.botDetector("", b.cfg.ExtraConfig); h != nil {
 		r.Use(h)
@@ -221,6 +224,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	if b.router.ReturnErrorMsg {
 		chain = append(chain, writeErrors)
 	}
+	chain = append(chain, receiving(b.uploadRules(e.ExtraConfig, e.Timeout, requestCost(e)), true))
 	if h := b.botDetector(path, e.ExtraConfig); h != nil {
 		chain = append(chain, h)
 	}
@@ -237,7 +241,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	if b.other != nil {
 		factory = b.other.Endpoint(factory)
 	}
-	return append(chain, factory(e, uploading(detached(b.named(p)))))
+	return append(chain, factory(e, forwarding(e, detached(b.named(p)))))
 }
 
 // route returns the instruments of an endpoint.

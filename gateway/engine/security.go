@@ -48,6 +48,9 @@ func (b *builder) secure(r *gin.Engine) {
 	})
 }
 
+// maxCachedUserAgent bounds the keys of the bot detector's cache, in bytes.
+const maxCachedUserAgent = 512
+
 // botDetector returns a handler that answers bots with 403, or nil if e has no
 // detector. The module's own handlers skip an invalid detector, and
 // log each bot.
@@ -66,8 +69,13 @@ func (b *builder) botDetector(at string, e config.ExtraConfig) gin.HandlerFunc {
 		b.fault(path, "the bot detector cannot be built: %v", err)
 		return nil
 	}
+	uncached, _ := botdetector.NewDetector(conf) // New has accepted conf
 	return func(c *gin.Context) {
-		if isBot(c.Request) {
+		detect := isBot
+		if len(c.Request.UserAgent()) > maxCachedUserAgent {
+			detect = uncached.IsBot
+		}
+		if detect(c.Request) {
 			c.AbortWithStatus(http.StatusForbidden)
 		}
 	}

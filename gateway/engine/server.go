@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -11,6 +12,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+)
+
+// The defaults of read_header_timeout and idle_timeout. The second is above the idle
+// timeout of most load balancers, which should close a connection first.
+const (
+	defaultHeaderTimeout = 30 * time.Second
+	defaultIdleTimeout   = 3 * time.Minute
 )
 
 // Server is the traffic server of one worker process: an http.Server that
@@ -46,17 +54,37 @@ func (e *Engine) NewServer(s ServerSettings) (*Server, error) {
 		Handler:           e.Handler(),
 		ReadTimeout:       s.ReadTimeout,
 		WriteTimeout:      s.WriteTimeout,
-		IdleTimeout:       s.IdleTimeout,
-		ReadHeaderTimeout: s.ReadHeaderTimeout,
+		IdleTimeout:       cmp.Or(s.IdleTimeout, s.ReadTimeout, defaultIdleTimeout),
+		ReadHeaderTimeout: cmp.Or(s.ReadHeaderTimeout, s.ReadTimeout, defaultHeaderTimeout),
 		MaxHeaderBytes:    s.MaxHeaderBytes,
 		TLSConfig:         conf,
 		ConnState:         srv.count,
+		ConnContext: func(ctx context.Context, nc net.Conn) context.Context {
+			return context.WithValue(ctx, trafficConnKey{}, trafficConnOf(nc))
+		},
 		// Broken handshakes and the like are the clients' affair.
 		ErrorLog:  slog.NewLogLogger(e.log.Handler(), slog.LevelDebug),
 		Protocols: protocols(conf, s.H2C),
 	}
+	if s.ReadTimeout == 0 {
+		srv.http.Handler = endingSilentBodies(e.Handler())
+	}
 	return srv, nil
 }
+
+// endingSilentBodies bounds the wait for a request's body. The router extends it by its timeouts.
+func endingSilentBodies(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if waitsForBody(r) {
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(clientSilence)) // fails on a closed connection only
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// waitsForBody reports whether r announces a body. An HTTP/1 server waits for it even if
+// no handler reads it.
+func waitsForBody(r *http.Request) bool { return r.ContentLength != 0 }
 
 // protocols allows HTTP/2 over TLS always, and without it when asked for.
 func protocols(conf *tls.Config, h2c bool) *http.Protocols {
@@ -78,6 +106,9 @@ func (s *Server) count(nc net.Conn, state http.ConnState) {
 		if c != nil {
 			s.mu.Lock()
 			s.open[c] = struct{}{}
+			if int64(len(s.open)) > s.engine.memory.connections.Load() {
+				s.evictLocked(c)
+			}
 			s.mu.Unlock()
 		}
 	case http.StateClosed, http.StateHijacked:
@@ -94,6 +125,22 @@ func (s *Server) count(nc net.Conn, state http.ConnState) {
 	}
 }
 
+// evictLocked closes the connection that has been without a request longest, among a
+// random sample. If all of those are busy, it closes the newcomer.
+func (s *Server) evictLocked(newcomer *trafficConn) {
+	victim, oldest, sample := newcomer, time.Now(), 128
+	for c := range s.open {
+		if since, ok := c.idleSince(); ok && since.Before(oldest) {
+			victim, oldest = c, since
+		}
+		if sample--; sample == 0 {
+			break
+		}
+	}
+	delete(s.open, victim)
+	victim.Close()
+}
+
 // Serve accepts connections on ln until Drain or Close, with TLS when the
 // settings say so; then it returns nil. It may run on several listeners.
 func (s *Server) Serve(ln net.Listener) error {
@@ -105,11 +152,12 @@ func (s *Server) Serve(ln net.Listener) error {
 	s.listeners = append(s.listeners, ln)
 	s.mu.Unlock()
 
+	traffic := trafficListener{ln, &s.engine.memory.bodies}
 	var err error
 	if s.tls {
-		err = s.http.ServeTLS(trafficListener{ln}, "", "")
+		err = s.http.ServeTLS(traffic, "", "")
 	} else {
-		err = s.http.Serve(trafficListener{ln})
+		err = s.http.Serve(traffic)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -147,6 +147,9 @@ type routerConfig struct {
 	DisablePathDecoding           bool     `json:"disable_path_decoding"`
 	HideVersionHeader             bool     `json:"hide_version_header"`
 	UseH2C                        bool     `json:"use_h2c"`
+	MaxPayload                    any      `json:"max_payload"` // see maxPayloadOf
+
+	Limits memoryLimits `json:"@memory_limits"`
 	// ErrorBody is KrakenD's own addition, for requests that match nothing.
 	ErrorBody struct {
 		NotFound         any `json:"404"`

@@ -16,12 +16,20 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 )
+
+func streamedUpload(body io.Reader) *upload {
+	u := &upload{body: body, rules: &uploadRules{payload: budget.Rule{MaxBytes: unlimited}}}
+	u.streamed.Store(true)
+	return u
+}
 
 func TestUploadStaysAtItsEnd(t *testing.T) {
 	pr, pw := io.Pipe()
 	go func() { io.WriteString(pw, "all"); pw.Close() }()
-	u := &upload{body: pr}
+	u := streamedUpload(pr)
 	if b, err := io.ReadAll(u); string(b) != "all" || err != nil || u.underWay() {
 		t.Fatalf("read %q, %v, under way %v", b, err, u.underWay())
 	}
@@ -141,13 +149,14 @@ func TestStreamBeforeTheUploadBegins(t *testing.T) {
 	for want, read := range map[string]bool{"close": false, "": true} {
 		c, _ := gin.CreateTestContext(httptest.NewRecorder())
 		c.Request = httptest.NewRequest(http.MethodPost, "/", strings.NewReader("cargo"))
-		p := uploading(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		u := streamedUpload(c.Request.Body)
+		p := func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 			if read {
 				io.Copy(io.Discard, r.Body)
 			}
 			return &proxy.Response{Io: strings.NewReader("")}, nil
-		})
-		if _, err := p(c, &proxy.Request{Body: c.Request.Body}); err != nil {
+		}
+		if _, err := u.pass(c, c, p, &proxy.Request{Body: u}); err != nil {
 			t.Fatal(err)
 		}
 		if got := c.Writer.Header().Get("Connection"); got != want {

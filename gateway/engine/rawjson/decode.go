@@ -7,6 +7,8 @@ import (
 
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 )
 
 // CollectionKey is the member under which Lura puts a document that is an array.
@@ -46,7 +48,11 @@ func newDecoder(remote *config.Backend, needed *selection) encoding.Decoder {
 				return nil
 			}
 		}
-		return plain(in.fromStart(), data)
+		again := in.fromStart()
+		if bounded, ok := body.(*budget.Reader); ok {
+			again = bounded.AsValues(again)
+		}
+		return plain(again, data)
 	}
 }
 
@@ -54,7 +60,7 @@ func newDecoder(remote *config.Backend, needed *selection) encoding.Decoder {
 // stacks: each object takes off what it no longer needs when it ends.
 type decoder struct {
 	doc     []byte // valid JSON
-	tooDeep bool   // doc is nested beyond maxDepth, and out is incomplete
+	gaveUp  bool   // doc exceeds maxDepth or maxMembers, and out is incomplete
 	out     []byte // finished text
 	members []member
 	scratch []byte
@@ -67,11 +73,23 @@ type member struct {
 	from, to int    // its text in decoder.out
 }
 
+// maxMembers bounds the members of unfinished objects. Each takes far more memory than
+// its text, which only Lura's decoder is charged for.
+const maxMembers = 1 << 15
+
+func (d *decoder) push(m member) {
+	if len(d.members) < maxMembers {
+		d.members = append(d.members, m)
+	} else {
+		d.gaveUp = true
+	}
+}
+
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
 func (d *decoder) release() {
 	if len(d.doc) <= maxPooledBytes {
-		d.doc, d.tooDeep, d.out = nil, false, d.out[:0]
+		d.doc, d.gaveUp, d.out = nil, false, d.out[:0]
 		decoders.Put(d)
 	}
 }
@@ -83,7 +101,7 @@ func decode(doc []byte, needed *selection) (document map[string]any, ok bool) {
 	d.doc = doc
 	if doc[0] == '{' && needed.isOpen() {
 		document, _ = d.decodeObject(0, needed)
-		return document, !d.tooDeep
+		return document, !d.gaveUp
 	}
 	d.rewrite(0, 0)
 	document = map[string]any{}
@@ -92,7 +110,7 @@ func decode(doc []byte, needed *selection) (document map[string]any, ok bool) {
 	} else if string(d.out) != "{}" {
 		document[""] = new(wholeObject(d.out))
 	}
-	return document, !d.tooDeep
+	return document, !d.gaveUp
 }
 
 // decodeObject returns the needed members of the object at i, and the index after it.
@@ -104,7 +122,7 @@ func (d *decoder) decodeObject(i int, needed *selection) (map[string]any, int) {
 		name := unquoted(d.doc[i:end], spelled)
 		i = nextToken(d.doc, end)
 		inner := needed.named[string(name)]
-		if inner == nil && !needed.others {
+		if inner == nil && !needed.others || d.gaveUp {
 			i = endOfValue(d.doc, i)
 			continue
 		}
@@ -117,7 +135,12 @@ func (d *decoder) decodeObject(i int, needed *selection) (map[string]any, int) {
 		} else {
 			i = d.rewrite(i, 1)
 		}
-		d.members = append(d.members, member{name, from, len(d.out)})
+		d.push(member{name, from, len(d.out)})
+	}
+
+	if d.gaveUp {
+		d.out, d.members = d.out[:out], d.members[:first]
+		return nil, i + 1
 	}
 
 	// All names and values share one allocation, in which each name precedes its value.

@@ -22,7 +22,7 @@ func (d *decoder) rewrite(i, depth int) (end int) {
 		d.out = append(d.out, d.doc[i:end]...)
 		return end
 	case depth >= maxDepth:
-		d.tooDeep = true
+		d.gaveUp = true
 		return endOfValue(d.doc, i)
 	case kind == '[':
 		return d.rewriteArray(i, depth)
@@ -65,7 +65,7 @@ func (d *decoder) rewriteObject(i, depth int) int {
 		if sorted && len(d.members) > first {
 			sorted = bytes.Compare(d.members[len(d.members)-1].name, name) < 0
 		}
-		d.members = append(d.members, member{name, from, len(d.out)})
+		d.push(member{name, from, len(d.out)})
 	}
 	if !sorted {
 		d.sort(d.members[first:])

@@ -16,6 +16,8 @@ import (
 	luagin "github.com/krakend/krakend-lua/v2/router/gin"
 	"github.com/luraproject/lura/v2/proxy"
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 )
 
 // Limits are those of the scripts of one configuration.
@@ -23,13 +25,17 @@ type Limits struct {
 	// Libs lets scripts reach files, processes and the environment of the
 	// gateway, and load other Lua files.
 	Libs bool
+	// Responses bounds the responses to the scripts' own calls; nil is no bound.
+	Responses *budget.Rule
 }
 
 // scope is the context of the scripts of one request.
 type scope struct {
 	context.Context
-	done   <-chan struct{}
-	limits Limits
+	done    <-chan struct{}
+	limits  Limits
+	account *budget.Account
+	bodyErr error // why a body could not be read
 	// outer and cancel are of handlers only.
 	outer  context.Context
 	cancel context.CancelFunc
@@ -53,9 +59,15 @@ var running sync.Map
 func (l Limits) Proxy(p proxy.Proxy) proxy.Proxy {
 	setUp()
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		running.Store(r, newScope(ctx, l))
+		s := newScope(ctx, l)
+		s.account = budget.From(ctx)
+		running.Store(r, s)
 		defer running.Delete(r)
-		return p(ctx, r)
+		resp, err := p(ctx, r)
+		if s.bodyErr != nil { // Lua has turned it into text
+			return nil, s.bodyErr
+		}
+		return resp, err
 	}
 }
 
@@ -67,6 +79,9 @@ func (l Limits) Enter(c *gin.Context, timeout time.Duration) (end func()) {
 	ctx, cancel := context.WithTimeout(outer, timeout)
 	s := newScope(ctx, l)
 	s.outer, s.cancel = outer, cancel
+	if w, ok := c.Writer.(interface{ Account() *budget.Account }); ok {
+		s.account = w.Account()
+	}
 	c.Request = c.Request.WithContext(s)
 	return cancel
 }
@@ -98,12 +113,15 @@ var stateField = func() []int {
 // whose it is. Until then the request is not known to the state.
 func watch(b *binder.Binder) {
 	state := (*lua.LState)(reflect.ValueOf(b).Elem().FieldByIndex(stateField).UnsafePointer())
-	state.SetContext(&unbound{context.Background(), state})
+	u := &unbound{Context: context.Background(), state: state}
+	state.SetContext(u)
+	checkBodies(b, u)
 }
 
 type unbound struct {
 	context.Context
 	state *lua.LState
+	scope *scope // from the first instruction on
 }
 
 // Done binds the state to its request. The Lua machine calls it before each
@@ -111,6 +129,7 @@ type unbound struct {
 func (u *unbound) Done() <-chan struct{} {
 	u.state.SetContext(context.Background()) // for the call in requestOf
 	s := scopeOf(requestOf(u.state))
+	u.scope = s
 	u.state.SetContext(s)
 	boundText(u.state, s.done)
 	if !s.limits.Libs {

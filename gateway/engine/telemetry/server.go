@@ -100,10 +100,18 @@ func (rt *Route) Enter(w http.ResponseWriter) {
 }
 
 // SetErrorType records why the gateway itself refused the request that w answers. It
-// replaces the error.type of the status, and does not mark the span as failed.
+// replaces the error.type of the status, and marks the span as failed only from 500 on.
 func SetErrorType(w http.ResponseWriter, errorType string) {
 	if rec := recorderOf(w); rec != nil {
 		rec.errorType = errorType
+	}
+}
+
+// SetAborted records that the response to w failed after its header. It then counts as
+// status 502, whatever the header said.
+func SetAborted(w http.ResponseWriter, errorType string) {
+	if rec := recorderOf(w); rec != nil {
+		rec.errorType, rec.aborted = errorType, true
 	}
 }
 
@@ -175,7 +183,9 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 	if status == 0 { // a panic before the header
 		status = http.StatusInternalServerError
 	}
-	if status >= 500 && !rec.timedOut && r.Context().Err() == context.Canceled {
+	if rec.aborted {
+		status = http.StatusBadGateway
+	} else if status >= 500 && !rec.timedOut && r.Context().Err() == context.Canceled {
 		status = statusClientGone
 	}
 	o := outcome{method: knownMethod(r.Method), scheme: "http", status: status, errorType: statusType(status, 500)}
@@ -232,7 +242,7 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	s.headers.write(w, responseHeader, rec.Header())
 	if o.errorType != "" {
 		w.text(keyErrorType, o.errorType)
-		if rec.errorType == "" {
+		if rec.errorType == "" || o.status >= 500 {
 			w.failed("")
 		}
 	}
@@ -247,6 +257,7 @@ type recorder struct {
 	written   int64  // bytes of the body
 	errorType string // what the gateway itself says, see SetErrorType
 	timedOut  bool   // see SetTimedOut
+	aborted   bool   // see SetAborted
 	identity
 	told *carried // once somebody is told of identity
 }

@@ -85,10 +85,10 @@ func From(ctx context.Context) *Account {
 }
 
 // Take charges n bytes, and reports false if there is no room for them.
-func (a *Account) Take(n int64) bool { return a.take(n, n) }
+func (a *Account) Take(n int64) bool { return a.Grow(n, n) }
 
-// take charges n more bytes for a body that then costs total.
-func (a *Account) take(n, total int64) bool {
+// Grow is Take for n more bytes of something that then costs total.
+func (a *Account) Grow(n, total int64) bool {
 	ceiling := a.Pool.ceiling(total)
 	if a.Optional {
 		ceiling = a.Pool.size.Load() / 2
@@ -102,12 +102,21 @@ func (a *Account) take(n, total int64) bool {
 	return true
 }
 
-func (a *Account) refund(n int64) {
+// Held returns the bytes that are charged to a.
+func (a *Account) Held() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n = min(n, a.held)
-	a.held -= n
-	a.Pool.used.Add(-n)
+	return a.held
+}
+
+// Refund returns n bytes to the pool.
+func (a *Account) Refund(n int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if n = min(n, a.held); n > 0 {
+		a.held -= n
+		a.Pool.used.Add(-n)
+	}
 }
 
 // Close returns everything to the pool. Later charges fail.

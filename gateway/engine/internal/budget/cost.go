@@ -16,6 +16,8 @@ type Cost struct {
 var (
 	// Copy is one copy in a buffer that grows by doubling.
 	Copy = Cost{each: 2}
+	// Bytes is reading a body and handing it to a script.
+	Bytes = Cost{each: 6}
 	// Text is reading a body and writing it as JSON, without building its values.
 	Text = Cost{each: 8, escaped: 24}
 	// JSON is decoding a document into maps and encoding it again.

@@ -89,9 +89,9 @@ func (r *Reader) charge(part []byte) *Error {
 		return err
 	}
 	n := max(r.cost-r.charged, minCharge)
-	if !r.Account.take(n, r.cost) {
-		// A retry cannot help a body that needs nearly all the room.
-		if most := r.Account.Pool.ceiling(r.cost) / 16 * 15; r.cost > most {
+	if !r.Account.Grow(n, r.cost) {
+		// A retry cannot help a request that needs nearly all the room.
+		if most := r.Account.Pool.ceiling(r.cost) / 16 * 15; r.Account.Held()+n > most {
 			return tooCostly(r.Rule.Status, most)
 		}
 		return ErrExhausted
@@ -110,7 +110,7 @@ func (r *Reader) Refusal() error {
 
 // Discard refunds the body, which the caller has dropped.
 func (r *Reader) Discard() {
-	r.Account.refund(r.charged)
+	r.Account.Refund(r.charged)
 	r.charged = 0
 }
 

@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/proxy"
+	"github.com/luraproject/lura/v2/transport/http/client"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+)
+
+// accounted gives each call of a backend an account, and skips the call if the request's
+// body has failed. Lura ignores errors when it copies a body, and would send a part as
+// the whole.
+func (b *builder) accounted(next proxy.BackendFactory) proxy.BackendFactory {
+	return func(remote *config.Backend) proxy.Proxy {
+		p := next(remote)
+		shadow, _ := proxySetting(remote.ExtraConfig, "shadow").(bool)
+		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			u := uploadOf(ctx)
+			if err := u.failure(); err != nil {
+				return nil, err
+			}
+			if !shadow && budget.From(ctx) != nil {
+				return p(ctx, r)
+			}
+			// An agent has no request, and a shadow outlives its own.
+			account := &budget.Account{Pool: &b.memory.bodies, Optional: shadow}
+			defer account.Close()
+			if u != nil && !account.Take(2*u.size.Load()) { // as budget.Copy
+				return nil, budget.ErrExhausted
+			}
+			return p(context.WithValue(ctx, budget.Key{}, account), r)
+		}
+	}
+}
+
+// decoding returns the parser of a backend whose responses are decoded. Unlike Lura's,
+// it bounds the body, and does so after decompression.
+func (b *builder) decoding(remote *config.Backend) proxy.HTTPResponseParser {
+	decode, formatter, rule := b.decoderOf(remote), proxy.NewEntityFormatter(remote), b.responseRule(b.responseCost(remote))
+	return func(ctx context.Context, resp *http.Response) (_ *proxy.Response, err error) {
+		defer resp.Body.Close()
+		d := &struct { // one allocation
+			body budget.Reader
+			out  proxy.Response
+		}{heldBody(ctx, resp, rule), proxy.Response{IsComplete: true}}
+		if resp.Header.Get("Content-Encoding") == "gzip" {
+			if d.body.Body, err = gzip.NewReader(resp.Body); err != nil {
+				return nil, err
+			}
+		}
+		err = decode(&d.body, &d.out.Data)
+		if err = cmp.Or(d.body.Refusal(), err); err != nil {
+			d.body.Discard()
+			return nil, err
+		}
+		d.out = formatter.Format(d.out)
+		return &d.out, nil
+	}
+}
+
+func heldBody(ctx context.Context, resp *http.Response, rule *budget.Rule) budget.Reader {
+	r := budget.Reader{Body: resp.Body, Rule: rule, Account: budget.From(ctx)}
+	if resp.Body != http.NoBody { // the response to HEAD has a length too
+		r.Length = resp.ContentLength
+	}
+	return r
+}
+
+// boundingErrors bounds the bodies that return_error_details and return_error_code read.
+// The caller closes the body.
+func (b *builder) boundingErrors(handle client.HTTPStatusHandler) client.HTTPStatusHandler {
+	rule := b.responseRule(budget.Sum(budget.Text, budget.Copy))
+	return func(ctx context.Context, resp *http.Response) (*http.Response, error) {
+		if resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusCreated {
+			return handle(ctx, resp)
+		}
+		body := heldBody(ctx, resp, rule)
+		resp.Body = io.NopCloser(&body)
+		out, err := handle(ctx, resp)
+		return out, cmp.Or(body.Refusal(), err)
+	}
+}
+
+// refusalIn returns the bound that caused err or one of the errors of a merge, or nil.
+func refusalIn(err error) *budget.Error {
+	type mergeError interface {
+		error
+		Errors() []error
+	}
+	if merged, ok := errors.AsType[mergeError](err); ok {
+		err = errors.Join(merged.Errors()...)
+	}
+	refusal, _ := errors.AsType[*budget.Error](err)
+	return refusal
+}
+
+// ownFailure carries an error through a circuit breaker, as the body of a response.
+type ownFailure struct{ err error }
+
+// Read implements io.Reader.
+func (f ownFailure) Read([]byte) (int, error) { return 0, f.err }
+
+// sparing puts a circuit breaker around p, and hides from it the failures that are not
+// the backend's. Otherwise a few large uploads would open it for everybody.
+func sparing(breaker proxy.Middleware, p proxy.Proxy) proxy.Proxy {
+	guarded := breaker(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		resp, err := p(ctx, r)
+		if err != nil && (errors.Is(err, budget.ErrExhausted) || uploadOf(ctx).refusal() != nil) {
+			return &proxy.Response{Io: ownFailure{err}}, nil
+		}
+		return resp, err
+	})
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		resp, err := guarded(ctx, r)
+		if resp != nil {
+			if f, ok := resp.Io.(ownFailure); ok {
+				return nil, f.err
+			}
+		}
+		return resp, err
+	}
+}

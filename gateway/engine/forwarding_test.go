@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+func TestTruncatedResponsesFail(t *testing.T) {
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/sized" {
+			w.Header().Set("Content-Length", "100")
+		}
+		if r.URL.Path != "/empty" {
+			fmt.Fprint(w, "half")
+		}
+		w.(http.Flusher).Flush()
+		if r.URL.Path == "/open" {
+			<-r.Context().Done()
+		}
+		panic(http.ErrAbortHandler)
+	}))
+	t.Cleanup(backend.Close)
+	s := newSink(t)
+	tel := newTelemetry(t, s, 1)
+	const noop = `{"endpoint": "/%s/{n}", "output_encoding": "no-op", "backend": [{"host": [%q], "url_pattern": "/{n}", "extra_config": {%s}}]}`
+	srv, base := serve(t, newEngineWith(t, conf(fmt.Sprintf(noop, "fast", backend.URL, ""), fmt.Sprintf(noop, "plain", backend.URL, `"qos/http-cache": {}`),
+		fmt.Sprintf(noop, "lua", backend.URL, `"modifier/lua-backend": {"post": "response.load():body()"}`)), tel), ServerSettings{H2C: true})
+	h2 := &http.Transport{Protocols: new(http.Protocols)}
+	h2.Protocols.SetUnencryptedHTTP2(true)
+	for _, path := range []string{"/fast/chunked", "/fast/sized", "/fast/empty", "/plain/chunked", "/plain/sized"} {
+		for _, client := range []*http.Client{{}, {Transport: h2}} {
+			resp, err := client.Get(base + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if body, err := io.ReadAll(resp.Body); err == nil {
+				t.Errorf("%s over %s: got %q as a whole body", path, resp.Proto, body)
+			}
+			resp.Body.Close()
+		}
+		if text, err := io.ReadAll(dialAndSend(t, base, "GET "+path+" HTTP/1.0\r\n\r\n")); err == nil {
+			t.Errorf("%s over HTTP/1.0: got %q and an orderly end", path, text)
+		}
+	}
+	get(t, base+"/lua/chunked")
+	resp, err := http.Get(base + "/fast/open")
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close() // a client that leaves is no error
+	testkit.WaitFor(t, "all requests have ended", func() bool {
+		h2.CloseIdleConnections()
+		http.DefaultClient.CloseIdleConnections()
+		return srv.Connections() == 0
+	})
+	flush(t, tel)
+	got := map[string]uint64{}
+	for _, p := range s.points(t, "http.server.request.duration") {
+		a := attrs(p.Attributes())
+		got[a["http.response.status_code"]+" "+a["error.type"]] += p.Count()
+	}
+	if want := (map[string]uint64{"502 incomplete_body": 15, "500 500": 1, "200 ": 1}); !maps.Equal(got, want) {
+		t.Errorf("telemetry: got %v; want %v", got, want)
+	}
+}
+
+func TestParametersStayTextInQueries(t *testing.T) {
+	for _, fast := range []string{"true", "false"} {
+		_, base := boundedGateway(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.RawQuery) },
+			`"disable_path_decoding": true, "@fast_path": `+fast,
+			`"output_encoding": "no-op", "input_query_strings": ["q"], "backend": [{"url_pattern": "/x?id={n}&k=1"}]`)
+		for _, value := range []string{"7", "a&k=2", "a+b c", "a;b", "é", "1,2:3@4", "a#b", "a?b", "%26", "{{.N}}"} {
+			_, _, query := get(t, base+"/"+url.PathEscape(value)+"?q=%26")
+			if got, err := url.ParseQuery(query); err != nil || !reflect.DeepEqual(got, url.Values{"id": {value}, "k": {"1"}, "q": {"&"}}) {
+				t.Errorf("%q, fast %s: the backend got %q", value, fast, query)
+			}
+		}
+	}
+	const pattern = "a={{.Resp0_a}}&{{.Resp0_a}}&{{.Id}}&u={{.JWT.sub}}"
+	got := appendQuery(nil, pattern, luraParam.FindAllStringSubmatchIndex(pattern, -1), map[string]string{"Resp0_a": "x=1&y", "Id": "x=1", "JWT.sub": "a+b@c"})
+	if want := "a=x%3D1%26y&x=1&y&x%3D1&u=a%2Bb@c"; string(got) != want {
+		t.Errorf("got %s; want %s", got, want)
+	}
+}
+
+func TestHopByHopHeadersStop(t *testing.T) {
+	for _, fast := range []string{"true", "false"} {
+		_, base := boundedGateway(t, func(w http.ResponseWriter, r *http.Request) {
+			maps.Copy(w.Header(), http.Header{"Connection": {"x-hop"}, "X-Hop": {"1"}, "Keep-Alive": {"hop"}, "Proxy-Authenticate": {"hop"}, "X-Down": {"1"}})
+			_ = r.Header.Write(w)
+		}, `"@fast_path": `+fast, `"output_encoding": "no-op", "input_headers": ["*"],`+oneBackend)
+		raw, err := io.ReadAll(dialAndSend(t, base, "GET /a HTTP/1.1\r\nHost: a\r\nConnection: close, x-hop, X-Forwarded-For\r\nX-Hop: 1\r\n"+
+			"TE: hop\r\nUpgrade: hop\r\nKeep-Alive: hop\r\nProxy-Authorization: hop\r\nX-Up: 1\r\n\r\n"))
+		text := strings.ToLower(string(raw))
+		if err != nil || strings.Contains(text, "hop") || !strings.Contains(text, "x-up") || !strings.Contains(text, "x-down") || !strings.Contains(text, "x-forwarded-for") {
+			t.Errorf("fast %s: got %s, %v; want only end-to-end headers", fast, raw, err)
+		}
+	}
+}
+
+// A decoder does not read a chunked response to its end, which the cache must see.
+func TestCacheStoresDecodedResponses(t *testing.T) {
+	var calls atomic.Int64
+	_, base := boundedGateway(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=600")
+		fmt.Fprintf(w, `{"n":%d}%3000s`, calls.Add(1), "")
+	}, "", backendWith(`"qos/http-cache": {}`))
+	testkit.WaitFor(t, "a hit", func() bool {
+		before := calls.Load()
+		_, _, body := get(t, base+"/a")
+		return body == fmt.Sprintf(`{"n":%d}`, before)
+	})
+}

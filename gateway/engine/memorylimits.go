@@ -1,0 +1,108 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/httpcache"
+)
+
+const (
+	keyMaxPayload = "max_payload"
+	// defaultMaxBody bounds one body that is held in memory.
+	defaultMaxBody = 64 << 20
+	// assumedMemory stands in for the soft limit of a process that has none.
+	assumedMemory = 2 << 30
+	// unlimited is more than any body has, and does not overflow when multiplied by a cost.
+	unlimited = 1 << 50
+)
+
+// memoryLimits is @memory_limits of the router block. Zero selects the default.
+// See docs/limits.md.
+type memoryLimits struct {
+	MaxRequestBody   uint64 `json:"max_request_body"`
+	MaxResponseBody  uint64 `json:"max_response_body"`
+	BodyMemory       uint64 `json:"body_memory"`
+	CacheMemory      uint64 `json:"cache_memory"`
+	RateLimitClients uint64 `json:"rate_limit_clients"`
+	Connections      uint64 `json:"connections"`
+}
+
+// limitOr returns a configured limit, or else its default.
+func limitOr(configured uint64, byDefault int64) int64 {
+	return cmp.Or(int64(min(configured, unlimited)), byDefault)
+}
+
+// softLimit returns the memory that the defaults divide up. A worker derives it from
+// its container or machine.
+func softLimit() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+		return limit
+	}
+	return assumedMemory
+}
+
+// rateLimitClients allows about a twentieth of the memory, at 200 bytes a client.
+func (l memoryLimits) rateLimitClients() int64 {
+	return limitOr(l.RateLimitClients, min(softLimit()>>12, 500_000))
+}
+
+// memory is what the requests of all generations share.
+type memory struct {
+	bodies      budget.Pool
+	caches      httpcache.Store
+	sharedCache *httpcache.Cache
+	connections atomic.Int64 // the most that a server keeps open
+}
+
+func newMemory() *memory {
+	m := new(memory)
+	m.sharedCache = m.caches.NewCache()
+	m.resize(memoryLimits{}, cacheShape{})
+	return m
+}
+
+// resize applies the limits of a generation that becomes current.
+func (m *memory) resize(l memoryLimits, sharedCache cacheShape) {
+	soft := softLimit()
+	m.bodies.Resize(limitOr(l.BodyMemory, soft/2))
+	m.caches.Resize(limitOr(l.CacheMemory, soft/8))
+	m.connections.Store(limitOr(l.Connections, soft>>15))
+	sharedCache.applyTo(m.sharedCache)
+}
+
+// maxPayloadOf reads max_payload from a router or proxy block. Zero means no limit.
+func maxPayloadOf(block any) (limit int64, valid bool) {
+	m, _ := block.(map[string]any)
+	var n uint64
+	valid = m[keyMaxPayload] == nil || remarshal(m[keyMaxPayload], &n) == nil
+	return limitOr(n, 0), valid
+}
+
+// maxPayload returns the lower max_payload of the service and an endpoint, or zero.
+func (b *builder) maxPayload(endpoint config.ExtraConfig) int64 {
+	service, _ := maxPayloadOf(b.cfg.ExtraConfig[byName["router"].key()])
+	own, _ := maxPayloadOf(endpoint[byName["proxy"].key()])
+	return min(cmp.Or(service, own), cmp.Or(own, service))
+}
+
+func (s *survey) payloadPitfalls(path string, l level, block any) {
+	path += "/" + keyMaxPayload
+	switch limit, valid := maxPayloadOf(block); {
+	case !valid:
+		s.faultUnlessStored(path, "max_payload must be a number of bytes, such as 1048576")
+	case limit == 0:
+	case l != atService && l != atEndpoint:
+		s.faultUnlessStored(path, "max_payload limits nothing here; move it to the proxy block of an endpoint or to the router block")
+	case !s.stored && !slices.ContainsFunc(s.file.Warnings, func(w api.Fault) bool { return strings.HasSuffix(w.Path, keyMaxPayload) }): // once is enough
+		s.file.Warn(path, "max_payload is enforced by Binnacle's gateway, but a supervised KrakenD Community Edition ignores it")
+	}
+}

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"context"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/proxy"
+)
+
+// escapingQueries escapes the parameters in the query of a url_pattern. Lura inserts
+// them as they are, so that the value a&admin=1 would add a parameter.
+func escapingQueries(next proxy.BackendFactory) proxy.BackendFactory {
+	return func(remote *config.Backend) proxy.Proxy {
+		p := next(remote)
+		pattern := queryOf(remote.URLPattern)
+		params := luraParam.FindAllStringSubmatchIndex(pattern, -1)
+		if params == nil {
+			return p
+		}
+		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			// Lura has put the client's own query behind that of the pattern.
+			forwarded := strings.TrimPrefix(strings.TrimPrefix(r.URL.RawQuery, queryOf(r.Path)), "&")
+			query := appendQuery(make([]byte, 0, 256), pattern, params, r.Params)
+			if forwarded != "" && len(query) > 0 {
+				query = append(query, '&')
+			}
+			if query = append(query, forwarded...); string(query) != r.URL.RawQuery {
+				r.URL.RawQuery, r.URL.Fragment = string(query), ""
+			}
+			return p(ctx, r)
+		}
+	}
+}
+
+func queryOf(target string) string {
+	target, _, _ = strings.Cut(target, "#")
+	_, query, _ := strings.Cut(target, "?")
+	return query
+}
+
+// appendQuery fills in pattern. params are the matches of luraParam in it.
+func appendQuery(query []byte, pattern string, params [][]int, values map[string]string) []byte {
+	done := 0
+	for _, m := range params {
+		from, to, name := m[0], m[1], pattern[m[2]:m[3]]
+		value, ok := values[name]
+		if !ok {
+			continue
+		}
+		// In /next?{resp0_query}, an earlier backend supplies whole, encoded pairs.
+		alone := (from == 0 || pattern[from-1] == '&') && (to == len(pattern) || pattern[to] == '&')
+		if !alone || !responseParam.MatchString(name) {
+			value = escapeQueryValue(value)
+		}
+		query, done = append(append(query, pattern[done:from]...), value...), to
+	}
+	return append(query, pattern[done:]...)
+}
+
+var responseParam = regexp.MustCompile(`^Resp\d+_`)
+
+// harmless restores characters that mean nothing in a query, so that backends get
+// lists, times and addresses as they do from KrakenD.
+var harmless = strings.NewReplacer("+", "%20", "%2C", ",", "%3A", ":", "%40", "@", "%2F", "/")
+
+func escapeQueryValue(value string) string {
+	if escaped := url.QueryEscape(value); escaped != value {
+		return harmless.Replace(escaped)
+	}
+	return value
+}
