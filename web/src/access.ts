@@ -18,7 +18,7 @@ export function may(me: Me | undefined, role: Role, right = "", group = ""): boo
   if (!me) return false;
   const rights = me.rights ?? [];
   if ((RANK[me.role] ?? 0) >= RANK[role]) return true;
-  if (right !== "") return rights.includes(right);
+  if (right !== "" && rights.includes(right)) return true;
   return role === "operator" && rights.some((r) => (group === "" ? r.startsWith(OPERATOR_OF) : r === OPERATOR_OF + group));
 }
 

@@ -13,6 +13,8 @@ const of = (path: string, who: Me | undefined = me("admin"), data = new Map<stri
 describe("roles", () => {
   test("include each other; a single right opens one thing", () => {
     expect([may(me("viewer"), "operator"), may(me("admin"), "operator"), may(undefined, "viewer")]).toEqual([false, true, false]);
+    expect(may(me("viewer", ["operator@edge"]), "operator", "traces:read")).toBe(true);
+    expect(may(me("viewer", ["operator@edge"]), "admin", "audit:read")).toBe(false);
     expect(may(me("viewer", ["traces:read"]), "operator", "traces:read")).toBe(true);
   });
   test.each([["config", "viewer", "operator"], ["tokens", "operator", "admin"], ["nodes", "viewer", undefined]] as const)("%s for a %s", (page, role, want) => expect(lacks(me(role), page)).toBe(want));

@@ -13,6 +13,10 @@ describe("the waterfall", () => {
     expect(v.rows.map((r) => `${"-".repeat(r.depth)}${r.span.spanID}`)).toEqual(["root", "-c1", "--g", "-c2"]);
     expect([v.start, v.duration, v.name, v.service, v.orphans]).toEqual([10, 100, "root", "gw", 0]);
   });
+  test("the first span with a route names the trace", () => {
+    const route: JaegerSpan["tags"] = [{ key: "http.route", type: "string", value: "/a" }];
+    expect(viewTrace(trace(span("GET", "", 0, 9), span("backend", "GET /a", 2, 1, route), span("GET /a", "GET", 1, 5, route))).name).toBe("GET /a");
+  });
   test("a parent that is not there makes a root, and is said", () => {
     const v = viewTrace(trace(span("a", "elsewhere", 10, 5)));
     expect([v.rows.length, v.rows[0]?.depth, v.orphans]).toEqual([1, 0, 1]);

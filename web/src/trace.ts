@@ -17,7 +17,7 @@ export interface SpanRow {
 
 export interface TraceView {
   id: string;
-  /** The name of the first root span, with its service. */
+  /** The name and service of the first span with a route, or else of the root. */
   name: string;
   service: string;
   start: number;
@@ -84,8 +84,10 @@ export function viewTrace(t: JaegerTrace): TraceView {
   const start = Math.min(...t.spans.map((s) => s.startTime));
   const end = Math.max(...t.spans.map((s) => s.startTime + s.duration));
   const first = rows[0];
+  // Load balancers name their spans by the method alone.
+  const named = rows.find((r) => tagOf(r.span.tags, "http.route") !== "") ?? first;
   return {
-    id: t.traceID, name: first?.span.operationName ?? "", service: first?.service ?? "", start: Number.isFinite(start) ? start : 0, duration: Number.isFinite(end) ? end - start : 0, rows, orphans,
+    id: t.traceID, name: named?.span.operationName ?? "", service: named?.service ?? "", start: Number.isFinite(start) ? start : 0, duration: Number.isFinite(end) ? end - start : 0, rows, orphans,
     services: [...new Set(rows.map((r) => r.service))].sort(), errors: rows.filter((r) => r.failed).length, status: tagOf(first?.span.tags, "http.response.status_code", "http.status_code"),
   };
 }

@@ -24,7 +24,7 @@ export function AuditPage({ store }: { store: Store }) {
     { key: "who", label: "Who", sort: (r) => r.actor, cell: (r) => <span title={[r.role && `role ${r.role}`, r.token && `token ${r.token}`, r.session && `session ${r.session}`].filter(Boolean).join(", ")}>{r.actor}</span> },
     { key: "what", label: "Call", sort: (r) => r.action, cell: (r) => <code>{r.action}</code> },
     { key: "about", label: "About", sort: (r) => r.target, cell: (r) => r.target ?? "" },
-    { key: "status", label: "Answer", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 ? "tone-warn" : undefined}>{r.status}</span> },
+    { key: "status", label: "Answer", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
     { key: "from", label: "From", minor: true, sort: (r) => r.from, cell: (r) => r.from ?? "" },
     { key: "change", label: "Change", sort: () => undefined, cell: (r) => <Change of={r} /> },
   ];
@@ -35,6 +35,7 @@ export function AuditPage({ store }: { store: Store }) {
         <a class="button button-plain" href="/v1/audit/export" download>Export</a>
       </header>
       {verdict.body && <Verdict of={verdict.body} />}
+      {verdict.body?.other_logs && <p class="note">This is one manager's log. Changes are recorded by the leader of the time, so also read the logs of {verdict.body.other_logs}.</p>}
       <Pending what="The audit log" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
           caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => String(r.seq)} testid={(r) => `audit-row-${r.seq}`} sort={sort} onSort={setSort}

@@ -119,7 +119,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Services">{view.services.join(", ")}</Fact>
           <Fact name="Id"><code>{view.id}</code></Fact>
         </Facts>
-        {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "names a parent" : "name parents"} that {view.orphans === 1 ? "is" : "are"} not here: the caller's own spans, or ones that have not arrived.</p>}
+        {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "names a parent" : "name parents"} that {view.orphans === 1 ? "is" : "are"} not here: the caller's own spans, ones that have not arrived, or ones outside your groups.</p>}
       </section>
       <div class="tracebox">
         <section aria-label="Waterfall"><Waterfall view={view} chosen={chosen} choose={(s) => navigate(store, withKeys(query, { span: s }), true)} /></section>
