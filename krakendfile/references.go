@@ -94,7 +94,8 @@ func ResolveBy(raw []byte, lookup func(kind, name string) (string, error)) ([]by
 	return out.Bytes(), nil
 }
 
-var errNotAllowed error = Known("not in this node's allow-list; its owner can add it there (env or files in the allow block)")
+// ErrNotAllowed is wrapped by the errors for names that an AllowList does not cover.
+var ErrNotAllowed error = Known("not in this node's allow-list; its owner can add it there (env or files in the allow block)")
 
 // Lookup returns the value of one reference; kind is env or file.
 func (a AllowList) Lookup(kind, name string) (string, error) {
@@ -108,8 +109,8 @@ func (a AllowList) env(name string) (string, error) {
 	if !envName.MatchString(name) {
 		return "", errors.New("not a name of an environment variable")
 	}
-	if !a.allowsEnv(name) {
-		return "", errNotAllowed
+	if !a.AllowsEnv(name) {
+		return "", ErrNotAllowed
 	}
 	v, ok := os.LookupEnv(name)
 	if !ok {
@@ -121,7 +122,8 @@ func (a AllowList) env(name string) (string, error) {
 	return v, nil
 }
 
-func (a AllowList) allowsEnv(name string) bool {
+// AllowsEnv reports whether the list covers an environment variable, set or not.
+func (a AllowList) AllowsEnv(name string) bool {
 	for _, p := range a.Env {
 		prefix, any := strings.CutSuffix(p, "*")
 		if name == p || (any && strings.HasPrefix(name, prefix)) {
@@ -132,11 +134,7 @@ func (a AllowList) allowsEnv(name string) bool {
 }
 
 func (a AllowList) file(path string) (string, error) {
-	real, err := a.FindFile(path)
-	if err != nil {
-		return "", err
-	}
-	f, err := os.Open(real)
+	f, err := a.Open(path)
 	if err != nil {
 		return "", err
 	}
@@ -166,7 +164,7 @@ func (a AllowList) FindFile(path string) (string, error) {
 		return "", errors.New("not an absolute path")
 	}
 	if !a.allowsFile(filepath.Clean(path)) {
-		return "", errNotAllowed
+		return "", ErrNotAllowed
 	}
 	// A link inside an allowed folder must not lead out of it. The folder
 	// itself may be reached by links, so both sides are resolved.
@@ -175,7 +173,7 @@ func (a AllowList) FindFile(path string) (string, error) {
 		return "", err
 	}
 	if !a.resolved().allowsFile(real) {
-		return "", fmt.Errorf("leads to %s: %w", real, errNotAllowed)
+		return "", fmt.Errorf("leads to %s: %w", real, ErrNotAllowed)
 	}
 	return real, nil
 }
