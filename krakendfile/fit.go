@@ -2,6 +2,7 @@ package krakendfile
 
 import (
 	"encoding"
+	"encoding/base64"
 	"encoding/json"
 	"maps"
 	"math"
@@ -71,6 +72,12 @@ func (f Fit) Value(path string, v any, t reflect.Type) {
 }
 
 func (f Fit) list(path string, v any, elem reflect.Type) {
+	if text, ok := v.(string); ok && elem.Kind() == reflect.Uint8 && !f.Loose { // as encoding/json reads bytes
+		if _, err := base64.StdEncoding.DecodeString(text); err != nil && !StandsForReference(text) {
+			f.wrong(path, "a string in base64", v)
+		}
+		return
+	}
 	list, ok := v.([]any)
 	if !ok && f.Loose {
 		f.Value(path, v, elem)
