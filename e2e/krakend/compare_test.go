@@ -161,6 +161,10 @@ func compare(want, got Outcome) (diffs []string) {
 		headers(&diffs, at+": header", w.Header, g.Header)
 		value(&diffs, at+": body", w.Body, g.Body)
 	}
+	var recorded, used Headers
+	want.Broker, recorded = splitSafeguards(want.Broker)
+	got.Broker, used = splitSafeguards(got.Broker)
+	headers(&diffs, "broker: uses of", recorded, used)
 	for i := range max(len(want.Broker), len(got.Broker)) {
 		w, g := "nothing", "nothing"
 		if i < len(want.Broker) {

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,14 @@ import (
 	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/proxy"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 )
+
+// defaultPrefetch bounds the messages in memory if prefetch_count is not set. Without a
+// bound the broker would send its whole queue.
+const defaultPrefetch = 256
 
 // Delivery are the keys that say how messages come.
 type Delivery struct {
@@ -44,20 +52,21 @@ func NewConsumer(host string, c ConsumerConfig, log *slog.Logger) *Consumer {
 	return &Consumer{conf: c, link: newLink(host, c.Backoff, c.MaxRetries, log), messages: make(chan amqp.Delivery)}
 }
 
+// Restrict limits the certificates that the broker's address may name. It must be called
+// before Run.
+func (c *Consumer) Restrict(a *node.Access) { c.link.access = a }
+
 // Run takes messages from the broker until ctx ends. Those that nobody wanted go
 // back to the queue.
 func (c *Consumer) Run(ctx context.Context) {
-	c.link.run(ctx, func(ctx context.Context, ch *amqp.Channel) error {
+	c.link.run(ctx, func(ctx context.Context, ch *session) error {
 		deliveries, err := c.subscribe(ch)
 		if err != nil {
 			return err
 		}
 		// A message of a lost channel cannot be acknowledged, and the broker delivers
-		// it again. With auto_ack this is the only copy, so it is kept.
-		var closed chan *amqp.Error
-		if !c.conf.AutoAck {
-			closed = ch.NotifyClose(make(chan *amqp.Error, 1))
-		}
+		// it again.
+		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 		c.link.open(ch)
 		for {
 			select {
@@ -79,7 +88,7 @@ func (c *Consumer) Run(ctx context.Context) {
 	})
 }
 
-func (c *Consumer) subscribe(ch *amqp.Channel) (<-chan amqp.Delivery, error) {
+func (c *Consumer) subscribe(ch *session) (<-chan amqp.Delivery, error) {
 	conf := c.conf
 	if err := declare(ch, conf.Queue); err != nil {
 		return nil, err
@@ -93,12 +102,12 @@ func (c *Consumer) subscribe(ch *amqp.Channel) (<-chan amqp.Delivery, error) {
 			return nil, fmt.Errorf("bind queue %s to %s: %w", q.Name, key, err)
 		}
 	}
-	if conf.PrefetchCount != 0 || conf.PrefetchSize != 0 {
-		if err := ch.Qos(conf.PrefetchCount, conf.PrefetchSize, false); err != nil {
-			return nil, fmt.Errorf("set prefetch_count and prefetch_size: %w", err)
-		}
+	if err := ch.Qos(cmp.Or(conf.PrefetchCount, defaultPrefetch), conf.PrefetchSize, false); err != nil {
+		return nil, fmt.Errorf("set prefetch_count and prefetch_size: %w", err)
 	}
-	deliveries, err := ch.Consume(q.Name, c.tag, conf.AutoAck, conf.Exclusive, conf.NoLocal, conf.NoWait, nil)
+	// The broker's own auto_ack would leave the only copy of all waiting messages in this
+	// process. See begin.
+	deliveries, err := ch.Consume(q.Name, c.tag, false, conf.Exclusive, conf.NoLocal, conf.NoWait, nil)
 	if err != nil {
 		return nil, fmt.Errorf("consume queue %s: %w", q.Name, err)
 	}
@@ -117,7 +126,15 @@ func (c *Consumer) Proxy(decode encoding.Decoder, format proxy.EntityFormatter) 
 		case m = <-c.messages:
 		}
 		if ctx.Err() != nil { // both came at once
-			return nil, errors.Join(ctx.Err(), c.refuse(m, true))
+			return nil, errors.Join(ctx.Err(), m.Nack(false, true))
+		}
+		if err := budget.Await(ctx, m.Body); err != nil {
+			requeue := errors.Is(err, budget.ErrExhausted) || !c.conf.NackDiscard && !c.conf.AutoAck
+			_ = m.Nack(false, requeue) // a lost channel requeues it too, and Lura needs err as it is for its status
+			return nil, err
+		}
+		if err := c.begin(m); err != nil {
+			return nil, err
 		}
 		var data map[string]any
 		if err := decode(bytes.NewReader(m.Body), &data); err != nil && err != io.EOF { // nothing is an empty answer
@@ -129,6 +146,15 @@ func (c *Consumer) Proxy(decode encoding.Decoder, format proxy.EntityFormatter) 
 		resp := format.Format(proxy.Response{Data: data, IsComplete: true})
 		return &resp, nil
 	}
+}
+
+// begin is called before a message is processed. With auto_ack it acknowledges the
+// message, which is then not repeated whatever becomes of it.
+func (c *Consumer) begin(m amqp.Delivery) error {
+	if c.conf.AutoAck {
+		return m.Ack(false)
+	}
+	return nil
 }
 
 func (c *Consumer) accept(m amqp.Delivery) error {

@@ -6,6 +6,8 @@ package broker
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,11 +19,15 @@ import (
 
 	"github.com/luraproject/lura/v2/backoff"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 )
 
 const (
 	// dialTimeout bounds connecting and logging in.
 	dialTimeout = 10 * time.Second
+	// closeTimeout bounds closing a connection, which a blocked broker never confirms.
+	closeTimeout = 2 * time.Second
 	// maxBackoffSteps is how often the pause between attempts grows.
 	maxBackoffSteps = 5
 )
@@ -60,11 +66,18 @@ type link struct {
 	pause      backoff.TimeToWaitBeforeRetry
 	maxRetries int // in a row; 0 or less is no limit
 	log        *slog.Logger
-	channel    atomic.Pointer[amqp.Channel] // nil while there is none
-	tried      chan struct{}                // closed once the first attempt has ended
+	access     *node.Access            // to the certificates that host names
+	channel    atomic.Pointer[session] // nil while there is none
+	tried      chan struct{}           // closed once the first attempt has ended
 	markTried  func()
 	demand     chan struct{} // run receives from it after it has given up
 	failures   int           // in a row; for run only
+}
+
+// session is a connection with its first channel. Closing that channel ends both.
+type session struct {
+	*amqp.Channel
+	conn *amqp.Connection
 }
 
 func newLink(host, strategy string, maxRetries int, log *slog.Logger) *link {
@@ -80,7 +93,7 @@ func newLink(host, strategy string, maxRetries int, log *slog.Logger) *link {
 
 // run calls use with one channel after another until ctx ends. use returns when its
 // channel is lost. After maxRetries failed retries, run waits for a request.
-func (l *link) run(ctx context.Context, use func(context.Context, *amqp.Channel) error) {
+func (l *link) run(ctx context.Context, use func(context.Context, *session) error) {
 	for ctx.Err() == nil {
 		err := l.once(ctx, use)
 		l.markTried()
@@ -115,29 +128,65 @@ func (l *link) resume() {
 	}
 }
 
-func (l *link) once(ctx context.Context, use func(context.Context, *amqp.Channel) error) error {
-	conn, err := amqp.DialConfig(l.host, amqp.Config{Dial: func(network, addr string) (net.Conn, error) {
+// tlsConfig reads the certificates that the address names. It returns nil without TLS.
+func (l *link) tlsConfig() (*tls.Config, error) {
+	uri, _ := amqp.ParseURI(l.host) // see CheckHost
+	if uri.Scheme != "amqps" {
+		return nil, nil
+	}
+	c := &tls.Config{ServerName: uri.ServerName, MinVersion: tls.VersionTLS12}
+	if uri.CACertFile != "" {
+		ca, err := l.access.ReadFile(uri.CACertFile)
+		if err != nil {
+			return nil, fmt.Errorf("read cacertfile: %w", err)
+		}
+		c.RootCAs = x509.NewCertPool()
+		c.RootCAs.AppendCertsFromPEM(ca)
+	}
+	if uri.CertFile != "" && uri.KeyFile != "" {
+		pair, err := l.access.KeyPair(uri.CertFile, uri.KeyFile)
+		if err != nil {
+			return nil, fmt.Errorf("read certfile and keyfile: %w", err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
+	return c, nil
+}
+
+func (l *link) once(ctx context.Context, use func(context.Context, *session) error) error {
+	tlsConfig, err := l.tlsConfig()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conn, err := amqp.DialConfig(l.host, amqp.Config{TLSClientConfig: tlsConfig, Dial: func(network, addr string) (net.Conn, error) {
 		d := net.Dialer{Timeout: dialTimeout}
 		c, err := d.DialContext(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
+		// Only closing the socket ends the library's calls to a broker that does not read.
+		context.AfterFunc(ctx, func() { time.AfterFunc(closeTimeout, func() { c.Close() }) })
 		return c, c.SetDeadline(time.Now().Add(dialTimeout)) // the library clears it after the login
 	}})
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	defer conn.Close()
+	defer func() {
+		cancel()
+		conn.Close()
+	}()
 	ch, err := conn.Channel()
 	if err != nil {
 		return fmt.Errorf("open a channel: %w", err)
 	}
 	defer l.channel.Store(nil)
-	return use(ctx, ch)
+	return use(ctx, &session{ch, conn})
 }
 
 // open makes ch the one that others use. It is called within run.
-func (l *link) open(ch *amqp.Channel) {
+func (l *link) open(ch *session) {
 	l.channel.Store(ch)
 	l.markTried()
 	if l.failures > 0 {
@@ -148,7 +197,7 @@ func (l *link) open(ch *amqp.Channel) {
 
 // current returns the channel; nil while the broker is away. The first requests
 // after a start wait until that is known.
-func (l *link) current(ctx context.Context) *amqp.Channel {
+func (l *link) current(ctx context.Context) *session {
 	l.resume()
 	select {
 	case <-l.tried:
@@ -158,7 +207,7 @@ func (l *link) current(ctx context.Context) *amqp.Channel {
 }
 
 // declare makes the exchange of q if it is not there.
-func declare(ch *amqp.Channel, q Queue) error {
+func declare(ch *session, q Queue) error {
 	if err := ch.ExchangeDeclare(q.Exchange, amqp.ExchangeTopic, q.Durable, q.Delete, q.Exclusive, q.NoWait, nil); err != nil {
 		return fmt.Errorf("declare exchange %s: %w", q.Exchange, err)
 	}
@@ -166,7 +215,7 @@ func declare(ch *amqp.Channel, q Queue) error {
 }
 
 // lost waits until ch is closed.
-func lost(ctx context.Context, ch *amqp.Channel) error {
+func lost(ctx context.Context, ch *session) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

@@ -10,6 +10,9 @@ import (
 
 	"github.com/luraproject/lura/v2/proxy"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/inflight"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 )
 
 var errAway = errors.New("the message broker is away")
@@ -32,18 +35,27 @@ type ProducerConfig struct {
 
 // Producer publishes requests.
 type Producer struct {
-	conf ProducerConfig
-	link *link
+	conf        ProducerConfig
+	link        *link
+	unconfirmed *inflight.Limit
+	idle        chan *confirmChannel
 }
 
 // NewProducer returns a producer for a broker.
 func NewProducer(host string, c ProducerConfig, log *slog.Logger) *Producer {
-	return &Producer{conf: c, link: newLink(host, c.Backoff, c.MaxRetries, log)}
+	return &Producer{
+		conf: c, link: newLink(host, c.Backoff, c.MaxRetries, log),
+		unconfirmed: inflight.NewLimit(maxUnconfirmed), idle: make(chan *confirmChannel, maxUnconfirmed),
+	}
 }
+
+// Restrict limits the certificates that the broker's address may name. It must be called
+// before Run.
+func (p *Producer) Restrict(a *node.Access) { p.link.access = a }
 
 // Run keeps the connection until ctx ends.
 func (p *Producer) Run(ctx context.Context) {
-	p.link.run(ctx, func(ctx context.Context, ch *amqp.Channel) error {
+	p.link.run(ctx, func(ctx context.Context, ch *session) error {
 		if err := declare(ch, p.conf.Queue); err != nil {
 			return err
 		}
@@ -52,7 +64,8 @@ func (p *Producer) Run(ctx context.Context) {
 	})
 }
 
-// Publish is the proxy of the backend.
+// Publish is the proxy of the backend. It succeeds only if the broker has confirmed the
+// message. After a timeout or a lost connection, the broker may have it all the same.
 func (p *Producer) Publish(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 	m := amqp.Publishing{
 		Headers: amqp.Table{}, Timestamp: time.Now(),
@@ -81,12 +94,42 @@ func (p *Producer) Publish(ctx context.Context, r *proxy.Request) (*proxy.Respon
 	if p.conf.StaticRoutingKey {
 		key = p.conf.RoutingKey
 	}
-	ch := p.link.current(ctx)
-	if ch == nil {
+	if p.conf.Durable {
+		m.DeliveryMode = amqp.Persistent
+	}
+	s := p.link.current(ctx)
+	if s == nil {
 		return nil, errAway
 	}
-	if err := ch.PublishWithContext(ctx, p.conf.Exchange, key, p.conf.Mandatory, p.conf.Immediate, m); err != nil {
+	if err := p.unconfirmed.Do(ctx, len(m.Body), func() error { return p.send(s, key, m) }); err != nil {
 		return nil, err
 	}
 	return &proxy.Response{IsComplete: true}, nil
+}
+
+func (p *Producer) send(s *session, key string, m amqp.Publishing) error {
+	ch, err := p.channel(s)
+	if err != nil {
+		return err
+	}
+	err = ch.publish(&p.conf, key, m)
+	p.idle <- ch // there are no more channels than it has room for
+	if e, ok := errors.AsType[*amqp.Error](err); ok && e.Code == amqp.NotFound {
+		s.Close() // the exchange was deleted, and the next session declares it
+	}
+	return err
+}
+
+// channel returns an idle channel that is still open, or a new one.
+func (p *Producer) channel(s *session) (*confirmChannel, error) {
+	for {
+		select {
+		case ch := <-p.idle:
+			if !ch.IsClosed() {
+				return ch, nil
+			}
+		default:
+			return newConfirmChannel(s.conn)
+		}
+	}
 }

@@ -15,23 +15,22 @@ var errClosed = errors.New("the configuration has ended")
 // lazy opens a connection when it is first wanted, and again after a failure:
 // drivers do not come back by themselves.
 type lazy[T handle] struct {
-	open func(context.Context) (T, error)
+	open func(context.Context) (*connection[T], error)
 
-	mu      sync.Mutex // guards what follows
-	value   T          // the zero value is none
+	mu      sync.Mutex     // guards what follows
+	value   *connection[T] // nil while there is none
 	opening chan struct{}
 	err     error // of the last attempt
 	closed  bool
 }
 
 // get returns the connection. Concurrent callers share one attempt to open it.
-func (l *lazy[T]) get(ctx context.Context) (T, error) {
-	var none T
+func (l *lazy[T]) get(ctx context.Context) (*connection[T], error) {
 	l.mu.Lock()
-	if l.closed || l.value != none {
+	if l.closed || l.value != nil {
 		defer l.mu.Unlock()
 		if l.closed {
-			return none, errClosed
+			return nil, errClosed
 		}
 		return l.value, nil
 	}
@@ -45,12 +44,12 @@ func (l *lazy[T]) get(ctx context.Context) (T, error) {
 	select {
 	case <-done:
 	case <-ctx.Done():
-		return none, ctx.Err()
+		return nil, ctx.Err()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.value == none && l.err == nil {
-		return none, errClosed
+	if l.value == nil && l.err == nil {
+		return nil, errClosed
 	}
 	return l.value, l.err
 }
@@ -67,32 +66,27 @@ func (l *lazy[T]) connect(done chan struct{}) {
 		return
 	}
 	if l.closed {
-		go shutDown(value)
+		go value.shutDown()
 		return
 	}
 	l.value = value
 }
 
 // failed forgets a connection that had an error of its own.
-func (l *lazy[T]) failed(ctx context.Context, value T) {
-	if ctx.Err() != nil { // the request ended, not the connection
-		return
-	}
+func (l *lazy[T]) failed(value *connection[T]) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.value == value {
-		var none T
-		l.value = none
-		go shutDown(value)
+		l.value = nil
+		go value.shutDown()
 	}
 }
 
 func (l *lazy[T]) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var none T
-	if l.value != none {
-		go shutDown(l.value)
+	if l.value != nil {
+		go l.value.shutDown()
 	}
-	l.closed, l.value = true, none
+	l.closed, l.value = true, nil
 }

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"os"
 	"regexp"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"gocloud.dev/pubsub"
+	"gocloud.dev/pubsub/natspubsub"
 	"gocloud.dev/pubsub/rabbitpubsub"
 )
 
@@ -21,48 +24,76 @@ type opener interface {
 
 // handle is an open topic or subscription.
 type handle interface {
-	comparable
 	Shutdown(context.Context) error
-	As(any) bool
+}
+
+// connection is a handle with the network connection that belongs to it alone, if any.
+type connection[T handle] struct {
+	handle     T
+	disconnect func()
 }
 
 // open opens address with one of the methods of opener.
-//
-// With RabbitMQ each handle gets its own connection. That driver never closes its
-// channels, so on a shared connection the subscription of a replaced configuration
-// would go on taking messages that nobody reads.
-func open[T handle](ctx context.Context, address string, method func(opener, context.Context, *url.URL) (T, error)) (h T, err error) {
+func open[T handle](ctx context.Context, address string, method func(opener, context.Context, *url.URL) (T, error)) (_ *connection[T], err error) {
 	defer func() { err = withoutCredentials(err) }()
 	u, err := url.Parse(address)
 	if err != nil {
-		return h, err
+		return nil, err
 	}
-	if u.Scheme != rabbitpubsub.Scheme {
-		return method(pubsub.DefaultURLMux(), ctx, u)
+	var o opener = pubsub.DefaultURLMux()
+	c := &connection[T]{disconnect: func() {}}
+	switch u.Scheme {
+	case rabbitpubsub.Scheme:
+		o, c.disconnect, err = dialRabbit()
+	case natspubsub.Scheme:
+		o, c.disconnect, err = dialNATS(u)
 	}
-	server := os.Getenv("RABBIT_SERVER_URL")
-	if _, err := amqp.ParseURI(server); err != nil { // err would quote the password
-		return h, errors.New("set RABBIT_SERVER_URL to the address of the broker, such as amqp://host:5672/")
-	}
-	conn, err := amqp.DialConfig(server, amqp.Config{Dial: amqp.DefaultDial(openTimeout)})
 	if err != nil {
-		return h, fmt.Errorf("connect to RABBIT_SERVER_URL: %w", err)
+		return nil, err
 	}
-	if h, err = method(&rabbitpubsub.URLOpener{Connection: conn}, ctx, u); err != nil {
-		conn.Close()
+	if c.handle, err = method(o, ctx, u); err != nil {
+		c.disconnect()
+		return nil, err
 	}
-	return h, err
+	return c, nil
 }
 
-// shutDown flushes and closes h. No request is left that an error could go to.
-func shutDown[T handle](h T) {
+// dialRabbit opens a connection for one handle. The driver never closes its channels, so
+// on a shared connection a replaced subscription would go on taking messages.
+func dialRabbit() (opener, func(), error) {
+	server := os.Getenv("RABBIT_SERVER_URL")
+	if _, err := amqp.ParseURI(server); err != nil { // err would quote the password
+		return nil, nil, errors.New("set RABBIT_SERVER_URL to the address of the broker, such as amqp://host:5672/")
+	}
+	var socket net.Conn
+	conn, err := amqp.DialConfig(server, amqp.Config{Dial: func(network, addr string) (_ net.Conn, err error) {
+		socket, err = amqp.DefaultDial(openTimeout)(network, addr)
+		return socket, err
+	}})
+	if err != nil {
+		return nil, nil, fmt.Errorf("connect to RABBIT_SERVER_URL: %w", err)
+	}
+	return &rabbitpubsub.URLOpener{Connection: conn}, func() {
+		defer time.AfterFunc(openTimeout, func() { socket.Close() }).Stop() // a blocked broker does not respond
+		conn.Close()
+	}, nil
+}
+
+// persistent asks RabbitMQ to keep a message in durable queues over a restart.
+func persistent(as func(any) bool) error {
+	var m *amqp.Publishing
+	if as(&m) {
+		m.DeliveryMode = amqp.Persistent
+	}
+	return nil
+}
+
+// shutDown flushes and closes c. No request is left that an error could go to.
+func (c *connection[T]) shutDown() {
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
-	_ = h.Shutdown(ctx)
-	var conn *amqp.Connection
-	if h.As(&conn) {
-		conn.Close()
-	}
+	context.AfterFunc(ctx, c.disconnect) // also if the driver blocks
+	_ = c.handle.Shutdown(ctx)
 }
 
 var credentials = regexp.MustCompile(`[^\s",]+@`)

@@ -12,15 +12,26 @@ import (
 	"io"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/proxy"
+	"github.com/nats-io/nats.go"
 	"gocloud.dev/pubsub"
 	_ "gocloud.dev/pubsub/awssnssqs"
 	_ "gocloud.dev/pubsub/azuresb"
 	_ "gocloud.dev/pubsub/gcppubsub"
 	_ "gocloud.dev/pubsub/kafkapubsub"
-	_ "gocloud.dev/pubsub/natspubsub"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/inflight"
+)
+
+const (
+	// maxUnconfirmed bounds a publisher's messages that wait for the service.
+	maxUnconfirmed = 1024
+	// sendTimeout is how long a driver may keep a message, unless its request waits longer.
+	sendTimeout = 30 * time.Second
 )
 
 // PublisherConfig is the block of backend/pubsub/publisher.
@@ -55,19 +66,27 @@ func check(address string, valid func(string) bool, schemes []string) error {
 }
 
 // Publisher sends requests to a topic.
-type Publisher struct{ topic lazy[*pubsub.Topic] }
+type Publisher struct {
+	topic       lazy[*pubsub.Topic]
+	unconfirmed *inflight.Limit
+}
 
 // NewPublisher returns a publisher that connects with its first request.
 func NewPublisher(topic string) *Publisher {
-	return &Publisher{lazy[*pubsub.Topic]{open: func(ctx context.Context) (*pubsub.Topic, error) { return open(ctx, topic, opener.OpenTopicURL) }}}
+	return &Publisher{unconfirmed: inflight.NewLimit(maxUnconfirmed), topic: lazy[*pubsub.Topic]{
+		open: func(ctx context.Context) (*connection[*pubsub.Topic], error) {
+			return open(ctx, topic, opener.OpenTopicURL)
+		},
+	}}
 }
 
 // Close ends the connection.
 func (p *Publisher) Close() { p.topic.close() }
 
-// Publish is the proxy of the backend.
+// Publish is the proxy of the backend. It succeeds only if the service has accepted the
+// message.
 func (p *Publisher) Publish(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-	m := &pubsub.Message{Metadata: map[string]string{}}
+	m := &pubsub.Message{Metadata: map[string]string{}, BeforeSend: persistent}
 	if r.Body != nil {
 		var err error
 		if m.Body, err = io.ReadAll(r.Body); err != nil {
@@ -83,11 +102,28 @@ func (p *Publisher) Publish(ctx context.Context, r *proxy.Request) (*proxy.Respo
 	if err != nil {
 		return nil, err
 	}
-	if err := topic.Send(ctx, m); err != nil {
-		p.topic.failed(ctx, topic)
+	deadline, _ := ctx.Deadline()
+	timeout := max(sendTimeout, time.Until(deadline))
+	if err := p.unconfirmed.Do(ctx, len(m.Body), func() error { return p.send(topic, m, timeout) }); err != nil {
 		return nil, err
 	}
 	return &proxy.Response{IsComplete: true}, nil
+}
+
+// send does not end with the request, because the driver keeps the message anyway.
+func (p *Publisher) send(topic *connection[*pubsub.Topic], m *pubsub.Message, timeout time.Duration) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	var conn *nats.Conn
+	if topic.handle.As(&conn) {
+		err = sendNATS(ctx, conn, topic.handle, m)
+	} else {
+		err = topic.handle.Send(ctx, m)
+	}
+	if err != nil && (conn == nil || conn.IsClosed()) { // otherwise NATS reconnects by itself
+		p.topic.failed(topic)
+	}
+	return err
 }
 
 // Subscriber answers with the messages of a subscription.
@@ -100,7 +136,7 @@ type Subscriber struct {
 // NewSubscriber returns a subscriber that connects with its first request.
 func NewSubscriber(subscription string, decode encoding.Decoder, format proxy.EntityFormatter) *Subscriber {
 	return &Subscriber{decode: decode, format: format, subscription: lazy[*pubsub.Subscription]{
-		open: func(ctx context.Context) (*pubsub.Subscription, error) {
+		open: func(ctx context.Context) (*connection[*pubsub.Subscription], error) {
 			return open(ctx, subscription, opener.OpenSubscriptionURL)
 		},
 	}}
@@ -112,23 +148,40 @@ func (s *Subscriber) Close() { s.subscription.close() }
 // Next is the proxy of the backend: it waits for a message until the request's
 // time is up.
 func (s *Subscriber) Next(ctx context.Context, _ *proxy.Request) (*proxy.Response, error) {
+	return s.next(ctx, s.decode, s.format)
+}
+
+// Proxy returns Next with another decoder and formatter, so that a subscription can
+// outlive the configuration that opened it.
+func (s *Subscriber) Proxy(decode encoding.Decoder, format proxy.EntityFormatter) proxy.Proxy {
+	return func(ctx context.Context, _ *proxy.Request) (*proxy.Response, error) {
+		return s.next(ctx, decode, format)
+	}
+}
+
+func (s *Subscriber) next(ctx context.Context, decode encoding.Decoder, format proxy.EntityFormatter) (*proxy.Response, error) {
 	subscription, err := s.subscription.get(ctx)
 	if err != nil {
 		return nil, err
 	}
-	m, err := subscription.Receive(ctx)
+	m, err := subscription.handle.Receive(ctx)
 	if err != nil {
-		s.subscription.failed(ctx, subscription)
+		if ctx.Err() == nil { // otherwise the request ended, not the connection
+			s.subscription.failed(subscription)
+		}
 		return nil, err
 	}
 	var data map[string]any
-	if err := s.decode(bytes.NewReader(m.Body), &data); err != nil && !errors.Is(err, io.EOF) { // nothing is an empty answer
+	if err = budget.Await(ctx, m.Body); err == nil {
+		err = decode(bytes.NewReader(m.Body), &data)
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // nothing is an empty answer
 		if m.Nackable() {
 			m.Nack()
 		}
 		return nil, err
 	}
 	m.Ack()
-	resp := s.format.Format(proxy.Response{Data: data, IsComplete: true})
+	resp := format.Format(proxy.Response{Data: data, IsComplete: true})
 	return &resp, nil
 }
