@@ -4,12 +4,14 @@
 package lambda
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -17,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/lambda"
 	"github.com/luraproject/lura/v2/proxy"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -28,7 +31,8 @@ type Config struct {
 	FunctionParam string `json:"function_param_name"`
 	Region        string `json:"region"`
 	Endpoint      string `json:"endpoint"`
-	// MaxRetries is how often a failed call is retried; the default is 3.
+	// MaxRetries is how often a failed call is retried. If it is not set, there are
+	// 3 retries, but only a GET is repeated after the function may have run.
 	MaxRetries *int `json:"max_retries"`
 }
 
@@ -79,16 +83,26 @@ func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response,
 	if err != nil {
 		return nil, err
 	}
-	result, err := f.client.Invoke(ctx, &lambda.InvokeInput{FunctionName: aws.String(name), Payload: payload})
+	var options []func(*lambda.Options)
+	if f.conf.MaxRetries == nil && r.Method != http.MethodGet {
+		options = append(options, atMostOnce)
+	}
+	result, err := f.client.Invoke(ctx, &lambda.InvokeInput{FunctionName: aws.String(name), Payload: payload}, options...)
 	if err != nil {
 		return nil, err
 	}
 	if result.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the function answered with status %d", result.StatusCode)
 	}
-	data := map[string]any{}
-	if err := json.Unmarshal(result.Payload, &data); err != nil {
-		return nil, errors.New("the function's response is not a JSON object")
+	if kind := aws.ToString(result.FunctionError); kind != "" { // the payload is a stack trace, which clients must not see
+		return nil, fmt.Errorf("the function failed (%s); its log has the cause", kind)
+	}
+	if err := budget.Await(ctx, result.Payload); err != nil {
+		return nil, err
+	}
+	data, err := decode(result.Payload)
+	if err != nil {
+		return nil, err
 	}
 	headers := map[string][]string{}
 	if v := result.ExecutedVersion; v != nil {
@@ -96,6 +110,39 @@ func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response,
 	}
 	resp := f.format.Format(proxy.Response{Data: data, IsComplete: true, Metadata: proxy.Metadata{StatusCode: http.StatusOK, Headers: headers}})
 	return &resp, nil
+}
+
+// decode reads a function's response.
+func decode(payload []byte) (map[string]any, error) {
+	data := map[string]any{}
+	d := json.NewDecoder(bytes.NewReader(payload))
+	d.UseNumber()
+	if !json.Valid(payload) || d.Decode(&data) != nil {
+		return nil, errors.New("the function's response is not a JSON object")
+	}
+	toFloats(data)
+	return data, nil
+}
+
+// toFloats turns the numbers in v into float64, which conditions and scripts of Lambda
+// backends rely on. A number that would lose digits stays a json.Number.
+func toFloats(v any) any {
+	const safeDigits = 15
+	switch v := v.(type) {
+	case map[string]any:
+		for key, item := range v {
+			v[key] = toFloats(item)
+		}
+	case []any:
+		for i, item := range v {
+			v[i] = toFloats(item)
+		}
+	case json.Number:
+		if f, err := v.Float64(); err == nil && (len(v) <= safeDigits || strconv.FormatFloat(f, 'f', -1, 64) == string(v)) {
+			return f
+		}
+	}
+	return v
 }
 
 func payloadOf(r *proxy.Request) ([]byte, error) {
