@@ -33,6 +33,8 @@ type Agent struct {
 	redactor *redactor
 	exempt   []string // see permissionsOf
 
+	destinations destinations
+
 	managers   *managers
 	lease      *leaseHolder
 	relay      *relay.Relay
@@ -170,6 +172,7 @@ func (a *Agent) loadState() error {
 		a.log.Warn("could not read the ledger; starting with the node's own file", "err", err)
 		a.supervisor.ledger = ledger{}
 	}
+	a.loadDestinations()
 	if err := a.loadExempt(); err != nil {
 		return err
 	}

@@ -10,13 +10,16 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
-// permissionsOf returns which files and Lua libraries a configuration may use; nil is
+// permissionsOf returns what a configuration may use of this machine; nil is
 // all. The allow block limits revisions, except those that ran before it covered Lua.
 func (a *Agent) permissionsOf(ref api.RevisionRef) *control.Leave {
 	if ref.Number == 0 || slices.Contains(a.exempt, ref.SHA256) {
 		return nil
 	}
-	return &control.Leave{LuaLibs: a.opts.LuaLibs, Files: a.opts.Allow.Files}
+	return &control.Leave{
+		LuaLibs: a.opts.LuaLibs, Files: a.opts.Allow.Files,
+		Env: append([]string{}, a.opts.Allow.Env...), Destinations: a.permittedDestinations(),
+	}
 }
 
 // loadExempt reads the hashes of the revisions that are exempt from the allow block.

@@ -51,6 +51,9 @@ type Apply struct {
 type Leave struct {
 	LuaLibs bool     `json:"lua_libs"`
 	Files   []string `json:"files"`
+	// Env is nil only from an agent that does not restrict credentials yet.
+	Env          []string `json:"env"`
+	Destinations []string `json:"destinations,omitempty"`
 }
 
 // WorkerStatus is a worker's report on itself.

@@ -1,15 +1,15 @@
 package engine
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"strings"
 
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -24,7 +24,7 @@ func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 				return proxy.NoopProxy
 			}
 			consumer, giveBack := b.shared.consumers.acquire(b.brokerKey(n, remote), func() (*broker.Consumer, func()) {
-				return running(broker.NewConsumer(remote.Host[0], c, b.log))
+				return running(broker.NewConsumer(remote.Host[0], c, b.log), b.leave)
 			})
 			b.gen.onRelease(giveBack)
 			return consumer.Proxy(remote.Decoder, proxy.NewEntityFormatter(remote))
@@ -35,7 +35,7 @@ func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 				return proxy.NoopProxy
 			}
 			producer, giveBack := b.shared.producers.acquire(b.brokerKey(n, remote), func() (*broker.Producer, func()) {
-				return running(broker.NewProducer(remote.Host[0], c, b.log))
+				return running(broker.NewProducer(remote.Host[0], c, b.log), b.leave)
 			})
 			b.gen.onRelease(giveBack)
 			return producer.Publish
@@ -44,16 +44,28 @@ func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 	}
 }
 
-// running starts r and returns it with a function that stops it.
-func running[T interface{ Run(context.Context) }](r T) (T, func()) {
+// running starts r within leave, and returns it with a function that stops it.
+func running[T interface {
+	Restrict(*node.Access)
+	Run(context.Context)
+}](r T, leave *Leave) (T, func()) {
+	r.Restrict(leave.access())
 	ctx, cancel := context.WithCancel(context.Background())
 	go r.Run(ctx)
 	return r, cancel
 }
 
 func (b *builder) brokerKey(n *namespace, remote *config.Backend) string {
-	block, _ := json.Marshal(remote.ExtraConfig[n.key()]) // it was read from JSON
-	return strings.Join([]string{remote.ParentEndpointMethod, remote.ParentEndpoint, remote.URLPattern, remote.Host[0], string(block)}, "\n")
+	return sharedKey(remote.ParentEndpointMethod, remote.ParentEndpoint, remote.URLPattern, b.hostKey(remote.Host[0]), remote.ExtraConfig[n.key()])
+}
+
+// hostKey identifies a broker's address. A connection reads its certificates again when
+// it reconnects, so it is shared only under the same permissions.
+func (b *builder) hostKey(host string) string {
+	if b.leave == nil || cmp.Or(broker.Files(host)...) == "" {
+		return host
+	}
+	return sharedKey(host, b.leave.Files)
 }
 
 // brokerOK reads the block of a backend into conf, and reports whether it can be
@@ -85,6 +97,19 @@ func (b *builder) brokerHostOK(path, host string) bool {
 		ok = b.mayName(path, file) && ok
 	}
 	return ok
+}
+
+// newAgent returns an agent whose connection lasts over swaps while its queue stays the same.
+func (b *builder) newAgent(c broker.AgentConfig, a *config.AsyncAgent, p proxy.Proxy) *broker.Agent {
+	log := b.log.With("agent", a.Name)
+	key := sharedKey(a.Name, b.hostKey(c.Host), c, a.Connection, a.Consumer.Topic, a.Consumer.Workers)
+	s, release := b.shared.subscriptions.acquire(key, func() (*broker.Subscription, func()) {
+		s := broker.NewSubscription(c, a, log)
+		s.Restrict(b.leave.access())
+		return s, s.Close
+	})
+	b.gen.onRelease(release) // in case the agent never runs
+	return s.Agent(a, p, release, log)
 }
 
 // agents builds the async agents, which forward messages to backends after the swap.
@@ -125,7 +150,7 @@ func (b *builder) agents(proxies proxy.Factory) {
 				return
 			}
 			if !b.dry {
-				b.gen.agents[a.Name] = broker.NewAgent(c, a, p, b.log.With("agent", a.Name))
+				b.gen.agents[a.Name] = b.newAgent(c, a, p)
 			}
 		})
 		b.luraErrors(path)

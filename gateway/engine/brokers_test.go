@@ -110,6 +110,7 @@ func TestRabbitMQ(t *testing.T) {
 	port := rabbit(t)
 	t.Run("amqp", func(t *testing.T) { testAMQP(t, newWire(t, port)) })
 	t.Run("pubsub", func(t *testing.T) { testPubSub(t, port) })
+	t.Run("delivery", func(t *testing.T) { testDelivery(t, port) })
 }
 
 // testPubSub gets every published message back, over swaps and a lost connection.

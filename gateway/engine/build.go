@@ -23,6 +23,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/gateway/engine/pubsub"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -67,11 +69,16 @@ type buildOptions struct {
 // sharedResources holds the resources that outlive a generation if its successor
 // configures them the same way.
 type sharedResources struct {
-	revokers  shared[*revoker]
-	srvNames  shared[*dnsSubscriber]
-	logs      shared[*logSink]
-	consumers shared[*broker.Consumer]
-	producers shared[*broker.Producer]
+	revokers      shared[*revoker]
+	srvNames      shared[*dnsSubscriber]
+	logs          shared[*logSink]
+	consumers     shared[*broker.Consumer]
+	producers     shared[*broker.Producer]
+	subscriptions shared[*broker.Subscription]
+	subscribers   shared[*pubsub.Subscriber]
+	keys          shared[*jwks.Cache]
+	keyRefreshers shared[struct{}]
+	tokens        shared[*tokenSource]
 }
 
 // builder holds what the parts of one build share.
@@ -171,16 +178,10 @@ func buildNow(o buildOptions) (g *generation, err error) {
 
 	b.locate()
 	b.settings()
-	if !b.mayNameCertificates() {
-		cfg.ClientTLS = nil
-	}
+	cfg.ClientTLS = nil // Lura would open its files
 	b.transport = newTransport(cfg, b.lura)
+	b.transport.TLSClientConfig = b.clientTLS()
 	b.gen.onRelease(b.transport.CloseIdleConnections)
-	if errs := b.lura.drainErrors(); !b.dry || b.here { // else the files are the node's
-		for _, e := range errs {
-			b.fault("/client_tls", "the certificates for backends cannot be loaded: %s", e)
-		}
-	}
 	b.chooseFastPath()
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()
 	b.lookups.first.Wait()
@@ -245,7 +246,6 @@ func (b *builder) settings() {
 	}
 	b.readUserAgent()
 	b.gen.logging = b.loggingBlocks()
-	b.sharedKeys()
 	b.rejecter = b.newRejecter()
 
 	ts, _, err := telemetrySettings(b.cfg.ExtraConfig)

@@ -1,21 +1,35 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	oauth2client "github.com/krakend/krakend-oauth2-clientcredentials/v2"
 	"github.com/luraproject/lura/v2/config"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+	"golang.org/x/sync/singleflight"
+	"golang.org/x/time/rate"
 )
 
-// tokenTimeout bounds the fetch of one access token. All requests of a backend
-// wait for it, and the library does not end the wait when they do.
-const tokenTimeout = 10 * time.Second
+const (
+	// tokenTimeout bounds the fetch of one access token. Requests stop waiting for it at
+	// their own timeout.
+	tokenTimeout = 10 * time.Second
+	// A backend may respond with 401 for reasons that no new token cures, so tokens are
+	// discarded at a limited rate.
+	tokenDiscardInterval = 2 * time.Second
+	tokenDiscardBurst    = 3
+	// maxTokenRedirects is the default of net/http.
+	maxTokenRedirects = 10
+)
 
 // clientCredentials is the block of auth/client-credentials.
 type clientCredentials struct {
@@ -53,6 +67,108 @@ func (b *builder) authorized(remote *config.Backend, next http.RoundTripper) htt
 	if c.Scopes != "" {
 		conf.Scopes = strings.Split(c.Scopes, ",")
 	}
-	ctx := context.WithValue(b.ctx, oauth2.HTTPClient, &http.Client{Transport: b.transport, Timeout: tokenTimeout})
-	return &oauth2.Transport{Source: conf.TokenSource(ctx), Base: next}
+	if b.dry {
+		return next
+	}
+	source, release := b.shared.tokens.acquire(sharedKey(c, b.cfg.ClientTLS), func() (*tokenSource, func()) {
+		ctx, cancel := context.WithCancel(context.Background())
+		return &tokenSource{ctx: ctx, conf: &conf, discards: rate.NewLimiter(rate.Every(tokenDiscardInterval), tokenDiscardBurst)}, cancel
+	})
+	b.gen.onRelease(release)
+	client := &http.Client{Transport: b.transport, CheckRedirect: func(req *http.Request, via []*http.Request) error {
+		if len(via) >= maxTokenRedirects || !sameServer(via[0].URL, req.URL) { // the body may hold the secret
+			return errors.New("token_url redirects to another server, or too often; set it to the final address")
+		}
+		return nil
+	}}
+	return &tokenTransport{source: source, client: client, next: next}
+}
+
+// tokenSource holds the access token of the backends and generations with equal blocks.
+type tokenSource struct {
+	ctx      context.Context // ends with the last of them
+	conf     *clientcredentials.Config
+	current  atomic.Pointer[oauth2.Token]
+	fetches  singleflight.Group
+	discards *rate.Limiter
+}
+
+// token returns a valid token. Concurrent callers share one fetch through client, and
+// each waits for it until its own ctx ends.
+func (s *tokenSource) token(ctx context.Context, client *http.Client) (*oauth2.Token, error) {
+	if token := s.current.Load(); token.Valid() {
+		return token, nil
+	}
+	fetched := s.fetches.DoChan("", func() (any, error) {
+		if token := s.current.Load(); token.Valid() { // another fetch has just ended
+			return token, nil
+		}
+		ctx, cancel := context.WithTimeout(context.WithValue(s.ctx, oauth2.HTTPClient, client), tokenTimeout)
+		defer cancel()
+		token, err := s.conf.Token(ctx)
+		s.current.Store(token)
+		return token, err
+	})
+	select {
+	case r := <-fetched:
+		return r.Val.(*oauth2.Token), r.Err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for an access token: %w", ctx.Err())
+	}
+}
+
+// discard makes the next request fetch another token, if token is still the current one.
+func (s *tokenSource) discard(token *oauth2.Token) {
+	if s.current.Load() == token && s.discards.Allow() {
+		s.current.CompareAndSwap(token, nil)
+	}
+}
+
+// tokenTransport adds an access token to the requests of one backend.
+type tokenTransport struct {
+	source *tokenSource
+	client *http.Client // for the token endpoint
+	next   http.RoundTripper
+}
+
+func (t *tokenTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if redirectedAway(req) {
+		return t.next.RoundTrip(req)
+	}
+	token, err := t.source.token(req.Context(), t.client)
+	if err != nil {
+		if req.Body != nil {
+			req.Body.Close()
+		}
+		return nil, err
+	}
+	req = req.Clone(req.Context())
+	token.SetAuthHeader(req)
+	resp, err := t.next.RoundTrip(req)
+	if err == nil && resp.StatusCode == http.StatusUnauthorized {
+		t.source.discard(token)
+	}
+	return resp, err
+}
+
+// redirectedAway reports whether any of the redirects that led to req changed the server.
+func redirectedAway(req *http.Request) bool {
+	for ; req.Response != nil; req = req.Response.Request {
+		if from := req.Response.Request; from == nil || !sameServer(from.URL, req.URL) {
+			return true
+		}
+	}
+	return false
+}
+
+// sameServer reports whether a redirect keeps scheme, host and port, or only turns on TLS.
+func sameServer(from, to *url.URL) bool {
+	port := func(u *url.URL) string {
+		if u.Scheme == "https" {
+			return cmp.Or(u.Port(), "443")
+		}
+		return cmp.Or(u.Port(), "80")
+	}
+	return strings.EqualFold(from.Hostname(), to.Hostname()) &&
+		(from.Scheme == to.Scheme && port(from) == port(to) || from.Scheme == "http" && to.Scheme == "https")
 }

@@ -1,204 +1,222 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/gin-gonic/gin"
+	gojose "github.com/go-jose/go-jose/v3"
+	"github.com/go-jose/go-jose/v3/jwt"
+	"github.com/krakend/go-auth0/v2"
 	"github.com/krakend/krakend-jose/v2"
 	ginjose "github.com/krakend/krakend-jose/v2/gin"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 )
 
-// Times of a signer whose key is not there yet.
 const (
-	// signerPatience is what a build waits for the key: a provider that is
-	// away must hold up neither a swap nor a start.
-	signerPatience = 2 * time.Second
-	// signerRetry is the least time between two attempts.
-	signerRetry = time.Second
+	// defaultKeySeconds is KrakenD's default of cache_duration and shared_cache_duration.
+	defaultKeySeconds = 900
+	// uncachedKeyAge bounds the age of keys while an endpoint without cache is idle.
+	uncachedKeyAge = time.Minute
 )
 
-// sharedKeys turns on, for the life of the process, the cache of keys that all
-// validators share.
-func (b *builder) sharedKeys() {
-	const n = "auth/validator"
-	if b.dry {
-		return
-	}
-	if err := jose.SetGlobalCacher(b.lura, b.cfg.ExtraConfig); err != nil && err != jose.ErrNoValidatorCfg { //nolint:errorlint // compared as the module does
-		b.fault(b.blockPath("", byName[n]), "%v", err)
-	}
-}
-
-// validator wraps next in the token validation of endpoints. Where the module
-// would answer everything with 401, because it cannot read its configuration,
-// there is a fault.
+// validator wraps next in the token validation of endpoints. A block under which no
+// token could pass is a fault.
 func (b *builder) validator(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
-	validated := ginjose.TokenSignatureValidator(next, b.lura, b.rejecters())
+	const name = "auth/validator"
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
+		handler := next(e, p)
 		if _, ok := e.ExtraConfig[jose.ValidatorNamespace]; !ok {
-			return next(e, p)
+			return handler
 		}
-		path := b.blockPath(at, byName["auth/validator"])
+		path := b.blockPath(at, byName[name])
+		keys, keysErr := b.keysOf(path, name, e)
 		c, err := jose.GetSignatureConfig(e)
-		if err != nil {
-			b.fault(path, "the tokens cannot be checked: %v", joseError(err))
-			return next(e, p)
+		if err = cmp.Or(keysErr, err); err != nil {
+			b.fault(path, "the tokens cannot be checked: %v", err)
 		}
-		if !b.mayNameKeys(path, c.LocalPath, c.LocalCA) {
-			return next(e, p)
+		if err != nil || keys == nil {
+			return func(c *gin.Context) { c.AbortWithStatus(http.StatusUnauthorized) }
 		}
-		if b.dry {
-			e = b.offline(e, jose.ValidatorNamespace)
+		if keys.provider != nil {
+			b.keepFresh(keys.provider, b.keyAge(c))
 		}
-		var h gin.HandlerFunc
-		b.register(path, "auth/validator", func() { h = validated(e, p) }) // the module calls Fatal
-		return h
+		return b.newTokenValidator(e, c, keys, handler).serve
 	}
 }
 
-// joseError rephrases an error of the jose module in terms of the configuration.
-func joseError(err error) error {
-	if err == jose.ErrInsecureJWKSource { //nolint:errorlint // as the module returns it
-		return krakendfile.Known("jwk_url is not https; set disable_jwk_security to allow that, also with jwk_local_path")
+// keyAge returns the age at which a validator's keys are fetched again.
+func (b *builder) keyAge(c *jose.SignatureConfig) time.Duration {
+	if !c.CacheEnabled {
+		return uncachedKeyAge
 	}
-	return err
+	seconds := cmp.Or(c.CacheDuration, defaultKeySeconds)
+	var service struct {
+		Seconds uint32 `json:"shared_cache_duration"`
+	}
+	if block, ok := b.cfg.ExtraConfig[jose.ValidatorNamespace]; ok && remarshal(block, &service) == nil {
+		seconds = max(seconds, cmp.Or(service.Seconds, defaultKeySeconds))
+	}
+	return time.Duration(seconds) * time.Second
 }
 
-// offline returns e with a jose block that opens no connection during the build. It
-// opens files only if it will run here, since they belong to the node.
-func (b *builder) offline(e *config.EndpointConfig, ns string) *config.EndpointConfig {
-	block, ok := e.ExtraConfig[ns].(map[string]any)
-	if !ok {
-		return e
+// tokenValidator checks the tokens of one endpoint by the rules of krakend-jose. That
+// module's own handler cannot be given another source of keys.
+type tokenValidator struct {
+	conf             *jose.SignatureConfig
+	endpoint         *config.EndpointConfig
+	keys             *keySource
+	tokens           auth0.RequestTokenExtractor
+	keyID            jose.TokenIDGetter
+	rejecter         jose.Rejecter
+	leeway, cooldown time.Duration
+	params           []string // the claims that backends use as {JWT.name}
+	log              *luraLog
+	next             gin.HandlerFunc
+}
+
+func (b *builder) newTokenValidator(e *config.EndpointConfig, c *jose.SignatureConfig, keys *keySource, next gin.HandlerFunc) *tokenValidator {
+	v := &tokenValidator{
+		conf: c, endpoint: e, keys: keys, log: b.lura, next: next,
+		keyID: jose.TokenIDGetterFactory(c.KeyIdentifyStrategy), rejecter: b.rejecters().New(b.lura, e),
+		tokens: auth0.FromMultiple(
+			auth0.RequestTokenExtractorFunc(ginjose.FromHeader(c.AuthHeaderName)),
+			auth0.RequestTokenExtractorFunc(ginjose.FromCookie(c.CookieKey))),
 	}
-	block = maps.Clone(block)
-	network, files := []string{"secret_url", "cache"}, []string{"jwk_local_path", "jwk_local_ca"}
-	for _, key := range slices.Concat(network, files) {
-		if !b.here || !slices.Contains(files, key) {
-			delete(block, key)
+	// As in KrakenD, a duration that does not parse counts as unset.
+	leeway, _ := time.ParseDuration(c.Leeway)
+	v.leeway = max(leeway, time.Second)
+	v.cooldown, _ = time.ParseDuration(c.UnknownKeysTTL)
+	for _, remote := range e.Backend {
+		for _, match := range luraParam.FindAllStringSubmatch(remote.URLPattern, -1) {
+			if claim, ok := strings.CutPrefix(match[1], "JWT."); ok {
+				v.params = append(v.params, claim)
+			}
 		}
 	}
-	dry := *e
-	dry.ExtraConfig = maps.Clone(e.ExtraConfig)
-	dry.ExtraConfig[ns] = block
-	return &dry
+	return v
 }
 
-// signed returns the handler of an endpoint whose answers are signed; ok is
-// false for all others. It does what the module's does, and stands innermost
-// of the endpoint's handlers: the module leaves out those within.
-func (b *builder) signed(at string, e *config.EndpointConfig, p proxy.Proxy) (h gin.HandlerFunc, ok bool) {
-	block, ok := e.ExtraConfig[jose.SignerNamespace]
-	if !ok {
-		return nil, false
-	}
-	path := b.blockPath(at, byName["auth/signer"])
-	refuse := func(err error) (gin.HandlerFunc, bool) {
-		b.fault(path, "the answers cannot be signed: %v", err)
-		return nil, false
-	}
-	var c jose.SignerConfig
-	if err := remarshal(block, &c); err != nil { // noted with its shape
-		return nil, false
-	}
-	if _, known := jose.SupportedAlgorithm(c.Alg); !known {
-		return refuse(fmt.Errorf("alg %q is not known", c.Alg))
-	}
-	if !strings.HasPrefix(c.URI, "https://") && !c.DisableJWKSecurity {
-		return refuse(joseError(jose.ErrInsecureJWKSource))
-	}
-	if b.dry && (!b.here || c.LocalPath == "") || !b.mayNameKeys(path, c.LocalPath, c.LocalCA) { // keys are the node's, or on the network
-		return nil, false
-	}
-	s := &signer{keys: c.KeysToSign, done: make(chan error, 1)}
-	s.fetch = func() (jose.Signer, error) {
-		_, sign, err := jose.NewSigner(e, nil)
-		return sign, err
-	}
-	s.trying.Store(true)
-	go s.attempt() // ends with its connection
-	select {
-	case err := <-s.done:
-		if err != nil && c.LocalPath != "" {
-			return refuse(err)
-		}
-		if err != nil {
-			b.log.Warn("the key of auth/signer could not be fetched; its endpoint answers 503 until it can", "endpoint", template(e.Endpoint), "err", err)
-		}
-	case <-time.After(signerPatience):
-		b.log.Warn("the key of auth/signer does not come; its endpoint answers 503 until it does", "endpoint", template(e.Endpoint))
-	}
-	request := luragin.NewRequest(e.HeadersToPass)
-	return func(c *gin.Context) { s.serve(c, e, p, request) }, true
-}
-
-// signer signs answers of one endpoint. Its key may have to be fetched: until
-// there is one the endpoint answers 503 and tries again. KrakenD's answers 401
-// until the next start.
-type signer struct {
-	keys   []string // the fields that become tokens
-	fetch  func() (jose.Signer, error)
-	done   chan error // the first attempt
-	trying atomic.Bool
-	last   atomic.Int64 // Unix ns of the last attempt
-	sign   atomic.Pointer[jose.Signer]
-}
-
-// attempt tries once to fetch the signing key. The caller has set s.trying.
-func (s *signer) attempt() {
-	sign, err := s.fetch()
-	if err == nil {
-		s.sign.Store(&sign)
-	}
-	s.last.Store(time.Now().UnixNano())
-	s.trying.Store(false)
-	select {
-	case s.done <- err:
-	default:
-	}
-}
-
-// serve answers as the module does.
-//
-// Source: krakend-jose, gin/jose.go, TokenSigner.
-func (s *signer) serve(c *gin.Context, e *config.EndpointConfig, p proxy.Proxy, request func(*gin.Context, []string) *proxy.Request) {
-	sign := s.sign.Load()
-	if sign == nil {
-		if time.Since(time.Unix(0, s.last.Load())) > signerRetry && s.trying.CompareAndSwap(false, true) {
-			go s.attempt()
-		}
-		c.Header("Retry-After", "1")
-		c.AbortWithStatus(http.StatusServiceUnavailable)
+func (v *tokenValidator) serve(c *gin.Context) {
+	token, err := v.token(c.Request)
+	if err != nil {
+		v.refuse(c, http.StatusUnauthorized, err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(c, e.Timeout)
-	defer cancel()
-	resp, err := p(ctx, request(c, e.QueryString))
-	if err == nil && resp == nil {
-		err = errors.New("the backend gave no answer to sign")
+	if !v.conf.CacheEnabled && v.keys.provider != nil {
+		v.keys.provider.Revalidate(c.Request.Context())
 	}
-	if err == nil {
-		err = jose.SignFields(s.keys, *sign, resp)
+	id := jwks.ID{Strategy: v.conf.KeyIdentifyStrategy, Value: v.keyID.Get(token)}
+	key := v.keys.find(id)
+	if key == nil {
+		// The fetch and the backends share the endpoint's timeout.
+		outer := c.Request.Context()
+		ctx, cancel := context.WithTimeout(outer, v.endpoint.Timeout)
+		defer cancel()
+		if key, err = v.keys.get(ctx, id, v.cooldown); err != nil {
+			v.refuse(c, http.StatusUnauthorized, err)
+			return
+		}
+		c.Request = c.Request.WithContext(ctx)
+		defer func() { c.Request = c.Request.WithContext(outer) }()
+	}
+	claims, err := v.verify(token, key)
+	if err != nil {
+		v.refuse(c, http.StatusUnauthorized, err)
+		return
+	}
+	if err := v.authorize(claims); err != nil {
+		v.refuse(c, http.StatusForbidden, err)
+		return
+	}
+	v.propagate(c, claims)
+	v.next(c)
+}
+
+// token returns the unverified token of a request, if it names the endpoint's algorithm.
+func (v *tokenValidator) token(r *http.Request) (*jwt.JSONWebToken, error) {
+	token, err := v.tokens.Extract(r)
+	if err == nil && (len(token.Headers) == 0 || token.Headers[0].Algorithm != v.conf.Alg) {
+		return nil, auth0.ErrInvalidAlgorithm
+	}
+	return token, err
+}
+
+// verify returns the claims of a token that is signed with key, valid and not revoked.
+func (v *tokenValidator) verify(token *jwt.JSONWebToken, key *gojose.JSONWebKey) (map[string]any, error) {
+	var registered jwt.Claims
+	claims := map[string]any{}
+	if err := token.Claims(*key, &registered, &claims); err != nil {
+		return nil, err
+	}
+	expected := jwt.Expected{Issuer: v.conf.Issuer, Audience: v.conf.Audience, Time: time.Now()}
+	if err := registered.ValidateWithLeeway(expected, v.leeway); err != nil {
+		return nil, err
+	}
+	if v.rejecter.Reject(claims) {
+		return nil, errors.New("the token is revoked, or fails a condition")
+	}
+	return claims, nil
+}
+
+// authorize checks roles and scopes.
+func (v *tokenValidator) authorize(claims map[string]any) error {
+	c := v.conf
+	hasRole, hasScopes := jose.CanAccess, jose.ScopesAnyMatcher
+	if c.RolesKeyIsNested && !strings.HasPrefix(c.RolesKey, "http") { // the dots of a URL do not nest
+		hasRole = jose.CanAccessNested
+	}
+	if c.ScopesMatcher == "all" {
+		hasScopes = jose.ScopesAllMatcher
+	}
+	if !hasRole(c.RolesKey, claims, c.Roles) {
+		return errors.New("the token has none of the required roles")
+	}
+	if c.ScopesKey != "" && !hasScopes(c.ScopesKey, claims, c.Scopes) {
+		return errors.New("the token lacks the required scopes")
+	}
+	return nil
+}
+
+// propagate passes claims on as parameters and headers. They replace the client's headers.
+func (v *tokenValidator) propagate(c *gin.Context, claims jose.Claims) {
+	for _, name := range v.params {
+		if value, ok := claims.Get(name); ok {
+			c.Params = append(c.Params, gin.Param{Key: "JWT." + name, Value: value})
+		}
+	}
+	var err error
+	switch pairs := v.conf.PropagateClaimsToHeader; {
+	case len(pairs) == 0:
+	case v.conf.PropagateClaimsPreserveArray:
+		var headers map[string][]string
+		headers, err = jose.CalculateArrayHeadersToPropagate(pairs, claims)
+		for name, values := range headers {
+			c.Request.Header[http.CanonicalHeaderKey(name)] = values
+		}
+	default:
+		var headers map[string]string
+		headers, err = jose.CalculateHeadersToPropagate(pairs, claims)
+		for name, value := range headers {
+			c.Request.Header.Set(name, value)
+		}
 	}
 	if err != nil {
-		_ = c.AbortWithError(http.StatusBadRequest, err) // it returns what it was given
-		return
+		v.log.Warning("[ENDPOINT: "+v.endpoint.Endpoint+"][PropagateHeaders]", err.Error())
 	}
-	for k, v := range resp.Metadata.Headers {
-		c.Header(k, v[0])
+}
+
+func (v *tokenValidator) refuse(c *gin.Context, status int, err error) {
+	if v.conf.OperationDebug {
+		v.log.Error("[ENDPOINT: "+v.endpoint.Endpoint+"][JWTValidator]", "The token is refused:", err.Error())
 	}
-	c.JSON(resp.Metadata.StatusCode, resp.Data)
+	c.AbortWithStatus(status)
 }

@@ -1,9 +1,12 @@
 package engine
 
 import (
+	"crypto/tls"
 	"fmt"
-	"path/filepath"
 
+	"github.com/luraproject/lura/v2/transport/http/server"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -20,18 +23,20 @@ type Leave struct {
 	// scripts, keys and certificates: absolute paths of files and, with a
 	// trailing /, of folders with all below them.
 	Files []string
+	// Env lists environment variables; a trailing * matches any rest. The credentials
+	// that they stand for may be sent to any address that the configuration chooses.
+	Env []string
+	// Destinations may receive credentials whatever Env says. See Config.Destinations.
+	Destinations []string
 }
 
-// permits returns nil if l allows the file or folder. A nil Leave allows everything.
-func (l *Leave) permits(file string) error {
-	if l == nil || file == "" {
+// access returns the way to the files and credentials that l permits. A nil Leave
+// permits all.
+func (l *Leave) access() *node.Access {
+	if l == nil {
 		return nil
 	}
-	abs, err := filepath.Abs(file)
-	if err == nil {
-		_, err = krakendfile.AllowList{Files: l.Files}.FindFile(abs)
-	}
-	return err
+	return &node.Access{Allow: krakendfile.AllowList{Env: l.Env, Files: l.Files}, Destinations: l.Destinations}
 }
 
 // mayName reports whether the configuration may name the file or folder, and
@@ -41,7 +46,7 @@ func (b *builder) mayName(path, file string) bool {
 	if b.dry && !b.here && file != "" {
 		b.file.Warn(path, "nodes run this only if they have the file, and name it in allow.files of their cluster block: found %q", file)
 	}
-	err := b.leave.permits(file)
+	err := b.leave.access().Check(file)
 	if err != nil {
 		b.fault(path, "a file is named that nodes do not open for revisions (allow.files of the cluster block): %s: %v", file, err)
 	}
@@ -54,26 +59,45 @@ func (b *builder) mayNameKeys(path, keys, authority string) bool {
 	return b.mayName(path+"/jwk_local_ca", authority) && ok
 }
 
-// mayNameCertificates applies mayName to the client certificates and CAs used for
-// backends.
-func (b *builder) mayNameCertificates() bool {
+// clientTLS returns the TLS settings for backends, or nil if there are none. A check for
+// other machines reads no certificates.
+func (b *builder) clientTLS() *tls.Config {
 	c := b.cfg.ClientTLS
 	if c == nil {
-		return true
+		return nil
 	}
-	ok := true
+	withoutFiles := *c
+	withoutFiles.CaCerts, withoutFiles.ClientCerts = nil, nil
+	conf := server.ParseClientTLSConfigWithLogger(&withoutFiles, b.lura)
+	b.luraErrors("/client_tls")
+	const unreadable = "the certificates for backends cannot be loaded: %v"
+	files, elsewhere := b.leave.access(), b.dry && !b.here
 	for i, file := range c.CaCerts {
-		ok = b.mayName(fmt.Sprintf("/client_tls/ca_certs/%d", i), file) && ok
+		if !b.mayName(fmt.Sprintf("/client_tls/ca_certs/%d", i), file) || elsewhere {
+			continue
+		}
+		if ca, err := files.ReadFile(file); err != nil {
+			b.fault("/client_tls", unreadable, err)
+		} else {
+			conf.RootCAs.AppendCertsFromPEM(ca)
+		}
 	}
 	for i, cert := range c.ClientCerts {
 		at := fmt.Sprintf("/client_tls/client_certs/%d", i)
-		ok = b.mayName(at+"/certificate", cert.Certificate) && ok
-		ok = b.mayName(at+"/private_key", cert.PrivateKey) && ok
+		ok := b.mayName(at+"/certificate", cert.Certificate)
+		if !b.mayName(at+"/private_key", cert.PrivateKey) || !ok || elsewhere {
+			continue
+		}
+		if pair, err := files.KeyPair(cert.Certificate, cert.PrivateKey); err != nil {
+			b.fault("/client_tls", unreadable, err)
+		} else {
+			conf.Certificates = append(conf.Certificates, pair)
+		}
 	}
-	return ok
+	return conf
 }
 
 // scripts are the limits of the configuration's Lua scripts.
 func (b *builder) scripts() script.Limits {
-	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs, Responses: b.scriptResponses}
+	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs, Output: b.accessLog, Responses: b.scriptResponses}
 }

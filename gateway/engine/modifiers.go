@@ -24,5 +24,6 @@ func (b *builder) modified(remote *config.Backend, next client.HTTPRequestExecut
 		return next
 	}
 	modifier.Files(block, func(at, file string) { b.mayName(path+at, file) })
+	m.Restrict(b.leave.access())
 	return m.Executor(next)
 }

@@ -77,5 +77,9 @@ func (f *schemaFiles) Load(url string) (any, error) {
 		f.withheld = true
 		return nil, errWithheld
 	}
-	return jsonschema.FileLoader{}.Load(url)
+	data, err := f.b.leave.access().ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return jsonschema.UnmarshalJSON(bytes.NewReader(data))
 }

@@ -1,8 +1,12 @@
 package engine
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 	lua "github.com/krakend/krakend-lua/v2"
@@ -69,6 +73,52 @@ func (b *builder) mayNameSources(path string, block map[string]any) bool {
 	return ok
 }
 
+var errSourceNotAllowed = errors.New("a Lua source is missing, or leads out of allow.files")
+
+// liveSourcesCheck returns a function to call before each run of a block's script. With
+// live, the module reads the sources by name for each request, and a link may have
+// changed since the build.
+func (b *builder) liveSourcesCheck(name string, e config.ExtraConfig) func() error {
+	block, _ := e[byName[name].key()].(map[string]any)
+	var sources []any
+	if live, _ := block["live"].(bool); live {
+		sources, _ = block["sources"].([]any)
+	}
+	files := b.leave.access()
+	return func() error {
+		for _, source := range sources {
+			if file, _ := source.(string); files.Check(file) != nil {
+				return errSourceNotAllowed
+			}
+		}
+		return nil
+	}
+}
+
+// confinedHandler applies the limits of scripts to handle, which runs the script in e.
+func (b *builder) confinedHandler(e config.ExtraConfig, timeout time.Duration, handle gin.HandlerFunc) gin.HandlerFunc {
+	limits, check := b.scripts(), b.liveSourcesCheck("modifier/lua-endpoint", e)
+	return func(c *gin.Context) {
+		if err := check(); err != nil {
+			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns what it was given
+			return
+		}
+		defer limits.Enter(c, timeout)()
+		handle(c)
+	}
+}
+
+// confinedProxy applies the limits of scripts to p, which runs the block called name.
+func (b *builder) confinedProxy(name string, e config.ExtraConfig, p proxy.Proxy) proxy.Proxy {
+	limited, check := b.scripts().Proxy(p), b.liveSourcesCheck(name, e)
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		if err := check(); err != nil {
+			return nil, err
+		}
+		return limited(ctx, r)
+	}
+}
+
 func (b *builder) luaParses(path, name, src string) {
 	chunk, err := luaparse.Parse(strings.NewReader(src), name)
 	if err != nil {
@@ -85,10 +135,7 @@ func (b *builder) luaService(r *gin.Engine) {
 	if !b.luaOK("", "modifier/lua-endpoint", b.cfg.ExtraConfig) {
 		return
 	}
-	r.Use(func(c *gin.Context) {
-		defer b.scripts().Enter(c, b.cfg.Timeout)()
-		c.Next()
-	})
+	r.Use(b.confinedHandler(b.cfg.ExtraConfig, b.cfg.Timeout, (*gin.Context).Next))
 	luagin.Register(b.lura, b.cfg.ExtraConfig, r)
 	r.Use(script.Leave)
 }
@@ -106,11 +153,7 @@ func (b *builder) luaHandler(at string, next luragin.HandlerFactory) luragin.Han
 		if !b.luaOK(at, "modifier/lua-endpoint", e.ExtraConfig) {
 			return next(e, p)
 		}
-		handle := scripted(e, p)
-		return func(c *gin.Context) {
-			defer b.scripts().Enter(c, e.Timeout)()
-			handle(c)
-		}
+		return b.confinedHandler(e.ExtraConfig, e.Timeout, scripted(e, p))
 	}
 }
 
@@ -125,7 +168,7 @@ func (b *builder) luaEndpointProxy(next proxy.Factory) proxy.Factory {
 		if err != nil {
 			return nil, err
 		}
-		return b.scripts().Proxy(p), nil
+		return b.confinedProxy("modifier/lua-proxy", e.ExtraConfig, p), nil
 	})
 }
 
@@ -136,6 +179,6 @@ func (b *builder) luaBackend(next proxy.BackendFactory) proxy.BackendFactory {
 		if !b.luaOK(b.backendPaths[remote], "modifier/lua-backend", remote.ExtraConfig) {
 			return next(remote)
 		}
-		return b.scripts().Proxy(scripted(remote))
+		return b.confinedProxy("modifier/lua-backend", remote.ExtraConfig, scripted(remote))
 	}
 }

@@ -18,7 +18,11 @@ func (b *builder) services(next proxy.BackendFactory) proxy.BackendFactory {
 		} {
 			n := byName[name]
 			if block := remote.ExtraConfig[n.key()]; block != nil {
-				if p := build(b.blockPath(b.backendPaths[remote], n), remote, block); p != nil {
+				path := b.blockPath(b.backendPaths[remote], n)
+				if !b.mayAuthenticate(path, destinationOf(name, remote.ExtraConfig, remote.Host)) {
+					return proxy.NoopProxy
+				}
+				if p := build(path, remote, block); p != nil {
 					return p
 				}
 				return proxy.NoopProxy // there is a fault, or this is a check
@@ -81,7 +85,12 @@ func (b *builder) subscriberBackend(path string, remote *config.Backend, block a
 	if b.dry {
 		return nil
 	}
-	s := pubsub.NewSubscriber(subscription, remote.Decoder, proxy.NewEntityFormatter(remote))
-	b.gen.onRelease(s.Close)
-	return s.Next
+	// NATS does not deliver again what a closed subscription had received.
+	key := sharedKey(remote.ParentEndpointMethod, remote.ParentEndpoint, remote.URLPattern, remote.Group, subscription)
+	s, release := b.shared.subscribers.acquire(key, func() (*pubsub.Subscriber, func()) {
+		s := pubsub.NewSubscriber(subscription, nil, nil)
+		return s, s.Close
+	})
+	b.gen.onRelease(release)
+	return s.Proxy(remote.Decoder, proxy.NewEntityFormatter(remote))
 }

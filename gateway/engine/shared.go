@@ -1,6 +1,9 @@
 package engine
 
-import "sync"
+import (
+	"encoding/json"
+	"sync"
+)
 
 // shared holds reference-counted resources for generations with equal configurations.
 // The first user opens a resource and the last one closes it. It is safe for concurrent
@@ -14,6 +17,15 @@ type sharedItem[T any] struct {
 	value T
 	close func()
 	users int
+}
+
+// sharedKey returns a key that is equal for equal settings.
+func sharedKey(settings ...any) string {
+	key, err := json.Marshal(settings)
+	if err != nil {
+		panic("BUG: settings that were read from JSON cannot be encoded: " + err.Error())
+	}
+	return string(key)
 }
 
 // acquire returns the value for key and a function that releases it once. open makes it

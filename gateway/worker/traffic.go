@@ -89,8 +89,8 @@ func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) er
 	return t.ApplyWithin(ctx, raw, ref, nil)
 }
 
-// ApplyWithin is Apply for a pushed revision, which may use only the files and Lua
-// libraries in leave. A nil leave allows all.
+// ApplyWithin is Apply for a pushed revision, which may use only the files, credentials
+// and Lua libraries in leave. A nil leave allows all.
 func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
 	t.applying.Lock()
 	defer t.applying.Unlock()
@@ -101,6 +101,7 @@ func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionR
 		}
 		return refused(fmt.Errorf("apply revision %d: %w", ref.Number, err))
 	}
+	conf.RestrictExporters(leave, t.opts.Log)
 	t.mu.Lock()
 	eng, stopping := t.engine, t.stopping
 	have, haveResource := t.settings, t.resource

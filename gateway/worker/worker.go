@@ -244,6 +244,9 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		if err := unmarshal(method, body, &a); err != nil {
 			return nil, nil, err
 		}
+		if a.Leave != nil && a.Leave.Env == nil { // an upgrade replaces the worker before its agent
+			a.Leave.Env = []string{"*"}
+		}
 		if err := w.traffic.ApplyWithin(ctx, a.Config, a.Ref, (*engine.Leave)(a.Leave)); err != nil {
 			return nil, nil, err
 		}

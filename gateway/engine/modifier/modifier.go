@@ -12,13 +12,19 @@ import (
 	"github.com/google/martian/v3"
 	"github.com/google/martian/v3/parse"
 	"github.com/luraproject/lura/v2/transport/http/client"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 )
 
 // Modifier is one block, ready to be used by many requests at a time.
 type Modifier struct {
 	request  martian.RequestModifier  // nil is none
 	response martian.ResponseModifier // nil is none
+	access   *node.Access
 }
+
+// Restrict limits the files that m serves. It must be called before the first request.
+func (m *Modifier) Restrict(a *node.Access) { m.access = a }
 
 // Parse reads a block. It returns what is wrong, and where; then there is no
 // Modifier.
@@ -70,7 +76,7 @@ func (m *Modifier) Executor(next client.HTTPRequestExecutor) client.HTTPRequestE
 func (m *Modifier) modify(resp *http.Response, req *http.Request) (*http.Response, error) {
 	// Modifiers cut the ranges that a client asks for out of a new body, and
 	// trust their bounds.
-	resp.Request = req.Clone(req.Context())
+	resp.Request = req.Clone(context.WithValue(req.Context(), accessKey{}, m.access))
 	resp.Request.Header.Del("Range")
 	length := resp.ContentLength
 	if err := m.response.ModifyResponse(resp); err != nil {

@@ -1,7 +1,6 @@
 package modifier
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	_ "github.com/google/martian/v3/priority"
 	_ "github.com/google/martian/v3/querystring"
 	_ "github.com/google/martian/v3/stash"
-	"github.com/google/martian/v3/static"
 	_ "github.com/google/martian/v3/status"
 	"github.com/google/uuid"
 )
@@ -27,35 +25,6 @@ var register = sync.OnceFunc(func() {
 	parse.Register("static.Modifier", staticFromJSON)
 	parse.Register("header.Id", idFromJSON)
 })
-
-// files answers with files instead of the backend.
-type files struct{ *static.Modifier }
-
-type filesJSON struct {
-	RootPath      string               `json:"rootPath"`
-	ExplicitPaths map[string]string    `json:"explicitPaths"`
-	Scope         []parse.ModifierType `json:"scope"`
-}
-
-func staticFromJSON(b []byte) (*parse.Result, error) {
-	var f filesJSON
-	if err := json.Unmarshal(b, &f); err != nil {
-		return nil, err
-	}
-	m := static.NewModifier(f.RootPath)
-	m.SetExplicitPathMappings(f.ExplicitPaths)
-	return parse.NewResult(&files{m}, f.Scope)
-}
-
-type answered struct{}
-
-// ModifyRequest keeps the request from the backend.
-func (*files) ModifyRequest(req *http.Request) error {
-	*req = *req.WithContext(context.WithValue(req.Context(), answered{}, true))
-	return nil
-}
-
-func answersItself(req *http.Request) bool { return req.Context().Value(answered{}) != nil }
 
 // id gives requests without one an identifier.
 type id struct{ header string }

@@ -6,6 +6,7 @@ package script
 
 import (
 	"context"
+	"io"
 	"reflect"
 	"sync"
 	"time"
@@ -25,6 +26,8 @@ type Limits struct {
 	// Libs lets scripts reach files, processes and the environment of the
 	// gateway, and load other Lua files.
 	Libs bool
+	// Output takes the lines of print; nil is standard output.
+	Output io.Writer
 	// Responses bounds the responses to the scripts' own calls; nil is no bound.
 	Responses *budget.Rule
 }
@@ -132,6 +135,9 @@ func (u *unbound) Done() <-chan struct{} {
 	u.scope = s
 	u.state.SetContext(s)
 	boundText(u.state, s.done)
+	if s.limits.Output != nil {
+		printTo(u.state, s.limits.Output)
+	}
 	if !s.limits.Libs {
 		confine(u.state)
 	}

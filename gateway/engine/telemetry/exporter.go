@@ -27,6 +27,9 @@ type Exporter struct {
 	// Interval is the time between exports of metrics.
 	Interval        time.Duration
 	Metrics, Traces bool
+	// NoEnvHeaders withholds the headers in OTEL_EXPORTER_OTLP_HEADERS and in its
+	// variants for metrics and traces.
+	NoEnvHeaders bool
 }
 
 func (x Exporter) check() error {
@@ -50,41 +53,48 @@ func transport() *http.Transport {
 	return &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4, IdleConnTimeout: 90 * time.Second}
 }
 
+// withHeaders adds the option that sets an exporter's headers, unless they come from the
+// environment. That option replaces those even if it is given none.
+func withHeaders[O any](x Exporter, headers map[string]string, option func(map[string]string) O, others ...O) []O {
+	if x.NoEnvHeaders || len(headers) > 0 {
+		return append(others, option(headers))
+	}
+	return others
+}
+
 // metrics returns an exporter of metrics. Nothing needs to listen yet.
 func (x Exporter) metrics(ctx context.Context, rt http.RoundTripper, headers map[string]string) (sdkmetric.Exporter, error) {
 	if x.GRPC {
-		return otlpmetricgrpc.New(ctx,
+		return otlpmetricgrpc.New(ctx, withHeaders(x, headers, otlpmetricgrpc.WithHeaders,
 			otlpmetricgrpc.WithEndpointURL(x.Endpoint),
 			otlpmetricgrpc.WithTimeout(exportTimeout),
 			otlpmetricgrpc.WithRetry(otlpmetricgrpc.RetryConfig{Enabled: false}),
-		)
+		)...)
 	}
-	return otlpmetrichttp.New(ctx,
+	return otlpmetrichttp.New(ctx, withHeaders(x, headers, otlpmetrichttp.WithHeaders,
 		otlpmetrichttp.WithEndpointURL(x.Endpoint+"/v1/metrics"),
-		otlpmetrichttp.WithHeaders(headers),
 		otlpmetrichttp.WithHTTPClient(&http.Client{Transport: rt}),
 		otlpmetrichttp.WithTimeout(exportTimeout),
 		otlpmetrichttp.WithRetry(otlpmetrichttp.RetryConfig{Enabled: false}),
-	)
+	)...)
 }
 
 // spans returns a client for traces, started.
 func (x Exporter) spans(ctx context.Context, rt http.RoundTripper, headers map[string]string) (otlptrace.Client, error) {
 	var c otlptrace.Client
 	if x.GRPC {
-		c = otlptracegrpc.NewClient(
+		c = otlptracegrpc.NewClient(withHeaders(x, headers, otlptracegrpc.WithHeaders,
 			otlptracegrpc.WithEndpointURL(x.Endpoint),
 			otlptracegrpc.WithTimeout(exportTimeout),
 			otlptracegrpc.WithRetry(otlptracegrpc.RetryConfig(spanRetry)),
-		)
+		)...)
 	} else {
-		c = otlptracehttp.NewClient(
+		c = otlptracehttp.NewClient(withHeaders(x, headers, otlptracehttp.WithHeaders,
 			otlptracehttp.WithEndpointURL(x.Endpoint+"/v1/traces"),
-			otlptracehttp.WithHeaders(headers),
 			otlptracehttp.WithHTTPClient(&http.Client{Transport: rt}),
 			otlptracehttp.WithTimeout(exportTimeout),
 			otlptracehttp.WithRetry(spanRetry),
-		)
+		)...)
 	}
 	return c, c.Start(ctx)
 }

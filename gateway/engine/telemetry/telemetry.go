@@ -200,6 +200,7 @@ func (t *Telemetry) receive(ctx context.Context, x Exporter, first bool, reader 
 	var headers map[string]string
 	if first {
 		rt, headers = &revisionMarker{t: t, base: transport()}, o.Headers
+		x.NoEnvHeaders = true
 	}
 	if x.Metrics {
 		e, err := x.metrics(ctx, rt, headers)

@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	gojose "github.com/go-jose/go-jose/v3"
+	"github.com/krakend/krakend-jose/v2"
+	josesecrets "github.com/krakend/krakend-jose/v2/secrets"
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// decryptTimeout bounds the call of the key service in secret_url, for which a build waits.
+const decryptTimeout = 10 * time.Second
+
+// keyConfig holds the settings that auth/validator and auth/signer have in common.
+type keyConfig struct {
+	Alg          string   `json:"alg"`
+	URL          string   `json:"jwk_url"`
+	Insecure     bool     `json:"disable_jwk_security"`
+	CipherSuites []uint16 `json:"cipher_suites"`
+	Fingerprints []string `json:"jwk_fingerprints"`
+	LocalCA      string   `json:"jwk_local_ca"`
+	LocalPath    string   `json:"jwk_local_path"`
+	SecretURL    string   `json:"secret_url"`
+	CipherKey    []byte   `json:"cypher_key"`
+}
+
+// keySource has the keys of a file or of a provider.
+type keySource struct {
+	file     jwks.Set
+	provider *jwks.Cache // nil for a file
+}
+
+// find returns a known key, or nil.
+func (s *keySource) find(id jwks.ID) *gojose.JSONWebKey {
+	if s.provider == nil {
+		return s.file.Find(id)
+	}
+	return s.provider.Find(id)
+}
+
+// get returns a key, and asks the provider if it is not known.
+func (s *keySource) get(ctx context.Context, id jwks.ID, cooldown time.Duration) (*gojose.JSONWebKey, error) {
+	if key := s.find(id); key != nil {
+		return key, nil
+	}
+	if s.provider == nil {
+		return nil, jwks.ErrUnknownKey
+	}
+	return s.provider.Fetch(ctx, id, cooldown)
+}
+
+// keysOf returns the keys of an endpoint's block called name. They are nil without an
+// error if a fault was recorded at path, or if a check cannot reach them.
+func (b *builder) keysOf(path, name string, e *config.EndpointConfig) (*keySource, error) {
+	if block, ok := e.ExtraConfig[byName[name].key()].(map[string]any); ok && b.dry {
+		if key, _ := block["cypher_key"].(string); krakendfile.StandsForReference(key) {
+			delete(block, "cypher_key") // the placeholder is not base64
+		}
+	}
+	var c keyConfig
+	if err := remarshal(e.ExtraConfig[byName[name].key()], &c); err != nil {
+		return nil, err
+	}
+	if !strings.HasPrefix(c.URL, "https://") && !c.Insecure {
+		return nil, krakendfile.Known("jwk_url is not https; set disable_jwk_security to allow that, also with jwk_local_path")
+	}
+	if _, known := jose.SupportedAlgorithm(c.Alg); !known {
+		return nil, fmt.Errorf("unknown algorithm %s", c.Alg)
+	}
+	fingerprints, err := jose.DecodeFingerprints(c.Fingerprints)
+	if err != nil {
+		return nil, err
+	}
+	if !b.mayNameKeys(path, c.LocalPath, c.LocalCA) || !b.mayAuthenticate(path, destinationOf(name, e.ExtraConfig, nil)) || b.dry && !b.here {
+		return nil, nil
+	}
+	p := jwks.Provider{URL: c.URL, Fingerprints: fingerprints, CipherSuites: c.CipherSuites, Insecure: c.Insecure}
+	if c.LocalCA != "" {
+		if p.CA, err = b.leave.access().ReadFile(c.LocalCA); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case c.LocalPath != "":
+		return b.fileKeys(c)
+	case b.dry:
+		return nil, nil
+	}
+	return &keySource{provider: b.providerKeys(p)}, nil
+}
+
+func (b *builder) fileKeys(c keyConfig) (*keySource, error) {
+	data, err := b.leave.access().ReadFile(c.LocalPath)
+	if err != nil || b.dry && c.SecretURL != "" {
+		return nil, err
+	}
+	if c.SecretURL != "" {
+		// Drivers keep the context of their first use for the life of the process.
+		keeper, err := josesecrets.New(context.Background(), c.SecretURL)
+		if err != nil {
+			return nil, fmt.Errorf("open secret_url: %w", err)
+		}
+		defer keeper.Close()
+		ctx, cancel := context.WithTimeout(b.ctx, decryptTimeout)
+		defer cancel()
+		if data, err = keeper.Decrypt(ctx, data, c.CipherKey); err != nil {
+			return nil, fmt.Errorf("decrypt %s: %w", c.LocalPath, err)
+		}
+	}
+	set, err := jwks.Parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", c.LocalPath, err)
+	}
+	return &keySource{file: set}, nil
+}
+
+// providerKeys returns the cache that all endpoints and generations share for p.
+func (b *builder) providerKeys(p jwks.Provider) *jwks.Cache {
+	cache, release := b.shared.keys.acquire(sharedKey(p), func() (*jwks.Cache, func()) {
+		ctx, cancel := context.WithCancel(context.Background())
+		client, log := p.Client(), b.log
+		if u, err := url.Parse(p.URL); err == nil {
+			log = log.With("host", u.Host)
+		}
+		download := func(ctx context.Context) (jwks.Set, error) { return p.Download(ctx, client) }
+		return jwks.NewCache(ctx, download, log), func() {
+			cancel()
+			client.CloseIdleConnections()
+		}
+	})
+	b.gen.onRelease(release)
+	return cache
+}
+
+// keepFresh refreshes cache in the background. Endpoints with the same maxAge share one
+// goroutine.
+func (b *builder) keepFresh(cache *jwks.Cache, maxAge time.Duration) {
+	_, release := b.shared.keyRefreshers.acquire(fmt.Sprintf("%p %s", cache, maxAge), func() (struct{}, func()) {
+		ctx, cancel := context.WithCancel(context.Background())
+		go cache.KeepFresh(ctx, maxAge)
+		return struct{}{}, cancel
+	})
+	b.gen.onRelease(release)
+}
