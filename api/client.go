@@ -102,6 +102,9 @@ func (c *Client) CreateRevision(ctx context.Context, g binnacle.Group, r NewRevi
 	if r.DryRun {
 		q.Set("dry_run", "true")
 	}
+	if r.ForRollout {
+		q.Set("for_rollout", "true")
+	}
 	if r.Format != "" {
 		q.Set("format", r.Format)
 	}

@@ -51,6 +51,9 @@ type NewRevision struct {
 	Commit, CommitURL string
 	// Sources are what Config was rendered from, if it was.
 	Sources *Sources
+	// ForRollout says that a rollout follows. An unknown group is then refused as a
+	// likely typo, unless Format is set or the configuration names the group.
+	ForRollout bool
 }
 
 // Fault is one reason why a configuration is refused.

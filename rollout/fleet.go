@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // fleet knows which groups exist and which nodes are alive. Its methods call the
@@ -43,8 +44,7 @@ func (f *fleet) candidates(g binnacle.Group) []candidate {
 }
 
 // A group exists if it is the default group, has a revision, or is named by a node or a
-// join token (see Names). A push creates a group only if it clearly asks to, so that a
-// typo creates none.
+// join token (see Names). Only a push creates a group; all else refuses an unknown one.
 
 // groupNames returns all groups by name.
 func (f *fleet) groupNames() []binnacle.Group {
@@ -77,17 +77,25 @@ func (f *fleet) checkGroup(g binnacle.Group) error {
 	return notFound("there is no group %.64q: there %s %s", string(g), isOrAre(len(names)), listOf(names))
 }
 
-// checkNewGroup checks that group g exists or may be created. A first revision creates
-// it if it states the format, which is fixed from then on, or if the configuration
-// names the group.
-func (f *fleet) checkNewGroup(g binnacle.Group, r api.NewRevision) error {
-	err := f.checkGroup(g)
-	if err == nil || r.Format != "" || groupIn(r.Config) == g {
-		return nil
+// checkNewGroup checks that group g exists or may be created. A push that states the
+// format, or whose configuration names the group, clearly asks for a new one. Any other
+// may have a typo. It gets a warning, or an error if a rollout follows, because a rollout
+// to no nodes would report success.
+func (f *fleet) checkNewGroup(g binnacle.Group, r api.NewRevision) (warnings []api.Fault, err error) {
+	names := f.groupNames()
+	if slices.Contains(names, g) || r.Format != "" || groupIn(r.Config) == g {
+		return nil, nil
 	}
-	p := err.(*api.Problem)
-	p.Detail += fmt.Sprintf("; if a new one is meant, say its format: `binnacle config push --group %s --format %s`", g, formatKrakenD)
-	return p
+	if r.ForRollout {
+		return nil, notFound("there is no group %q: there %s %s; to create it, add `--format %s` or push without a rollout",
+			string(g), isOrAre(len(names)), listOf(names), formatKrakenD)
+	}
+	verb := "created"
+	if r.DryRun {
+		verb = "would create"
+	}
+	message := fmt.Sprintf("this push %s the new group %q, which has no nodes; other groups: %s", verb, string(g), listOf(names))
+	return []api.Fault{{Stage: krakendfile.StageSchema, Message: message}}, nil
 }
 
 // groupIn returns the group that the cluster block of a configuration names, or "".

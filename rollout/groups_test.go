@@ -35,9 +35,12 @@ func TestGroupsThatAreNot(t *testing.T) {
 	b.Plan("n1", "edge")
 	const no = binnacle.Group("defualt")
 	for what, call := range map[string]func() error{
-		"push": func() error { _, err := b.CreateRevision(ctx, no, api.NewRevision{Config: config(1)}); return err },
+		"push for a rollout": func() error {
+			_, err := b.CreateRevision(ctx, no, api.NewRevision{Config: config(1), ForRollout: true})
+			return err
+		},
 		"dry run": func() error {
-			_, err := b.CreateRevision(ctx, no, api.NewRevision{Config: config(1), DryRun: true})
+			_, err := b.CreateRevision(ctx, no, api.NewRevision{Config: config(1), DryRun: true, ForRollout: true})
 			return err
 		},
 		"revisions":      func() error { _, err := b.Revisions(ctx, no); return err },
@@ -77,6 +80,7 @@ func TestGroupsThatAreNot(t *testing.T) {
 		{"proxies", api.NewRevision{Config: []byte("worker_processes 1;"), Format: "opaque"}},
 		{"shop", api.NewRevision{Config: config(1, `"extra_config": {"@cluster": {"manager": "m", "group": "shop"}},`)}},
 	} {
+		tc.r.ForRollout = true
 		if _, err := b.CreateRevision(ctx, tc.group, tc.r); err != nil {
 			t.Errorf("the first revision of %s: %v", tc.group, err)
 		}
@@ -84,10 +88,34 @@ func TestGroupsThatAreNot(t *testing.T) {
 	names(def, "edge", "krakens", "proxies", "shop")
 }
 
+func TestFirstPushCreatesTheGroup(t *testing.T) {
+	b := open(t, statetest.Memory(t), nil)
+	b.Plan("n1", "edge")
+	f := func(dryRun bool, want string) {
+		t.Helper()
+		rev, err := b.CreateRevision(t.Context(), "fresh", api.NewRevision{Config: config(1), DryRun: dryRun})
+		got := ""
+		for _, w := range rev.Warnings {
+			if strings.Contains(w.Message, "group") {
+				got += w.Message
+			}
+		}
+		if err != nil || got != want {
+			t.Errorf("got warning %q and error %v; want %q", got, err, want)
+		}
+		if exists := b.CheckGroup("fresh") == nil; exists == dryRun {
+			t.Errorf("dry run %v: the group exists: %v", dryRun, exists)
+		}
+	}
+	f(true, `this push would create the new group "fresh", which has no nodes; other groups: default, edge`)
+	f(false, `this push created the new group "fresh", which has no nodes; other groups: default, edge`)
+	f(false, "") // the warning is not stored with the revision
+}
+
 func TestGroupOfAJoinToken(t *testing.T) {
 	f := &fleet{groups: map[binnacle.Group][]binnacle.NodeID{}}
 	b := open(t, statetest.Memory(t), f, func(o *rollout.Options) { o.Nodes = namedFleet{f, []binnacle.Group{"edge"}} })
-	if _, err := b.CreateRevision(t.Context(), "edge", api.NewRevision{Config: config(1)}); err != nil {
+	if _, err := b.CreateRevision(t.Context(), "edge", api.NewRevision{Config: config(1), ForRollout: true}); err != nil {
 		t.Errorf("the first revision of a group that a token names: %v", err)
 	}
 }

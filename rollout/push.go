@@ -20,7 +20,8 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 	if err := binnacle.CheckName("group", string(g)); err != nil {
 		return api.CreatedRevision{}, invalid("%v", err)
 	}
-	if err := rs.fleet.checkNewGroup(g, r); err != nil {
+	groupWarnings, err := rs.fleet.checkNewGroup(g, r)
+	if err != nil {
 		return api.CreatedRevision{}, err
 	}
 	format, err := rs.formatFor(g, r.Format)
@@ -43,7 +44,7 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 	} else if old != nil {
 		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
 	}
-	created.Warnings = d.warnings
+	created.Warnings = append(groupWarnings, d.warnings...)
 	return created, err
 }
 

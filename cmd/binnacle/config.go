@@ -63,7 +63,7 @@ rollout to its end, and ends with 4 when it did not complete.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
 			defer cancel()
-			push := api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format, Commit: commit, CommitURL: commitURL}
+			push := api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format, Commit: commit, CommitURL: commitURL, ForRollout: flags.strategy != ""}
 			if sources != nil && !noSources {
 				if err := krakendfile.CheckSources(*sources); err != nil {
 					printf(cmd.ErrOrStderr(), "warning: the sources are not kept: %v\n", err)
@@ -119,7 +119,7 @@ rollout to its end, and ends with 4 when it did not complete.`,
 	f := cmd.Flags()
 	f.StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` whose configuration it is")
 	f.StringVarP(&message, "message", "m", "", "what changed and why (`TEXT`), kept with the revision")
-	f.StringVar(&format, "format", "", "`FORMAT` of a new group, which is made only with this flag if no node or join token names it: krakend, or opaque for programs under supervise")
+	f.StringVar(&format, "format", "", "`FORMAT` of a new group: krakend, or opaque for programs under supervise; --rollout needs it to create a group")
 	f.StringVar(&commit, "commit", "", "the `COMMIT` that the file is from, shown with the revision")
 	f.StringVar(&commitURL, "commit-url", "", "the web address of that commit (`URL`)")
 	f.BoolVar(&noSources, "no-sources", false, "send only what a flexible configuration renders to")
