@@ -14,7 +14,10 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 COPY --from=page /src/web/dist web/dist
-RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w" -o /out/ ./cmd/... \
+# The build context has no git history: --build-arg COMMIT=$(git rev-parse HEAD)
+ARG COMMIT
+RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
+    -ldflags "-s -w -X github.com/binnacle-project/binnacle/internal/buildinfo.linked=$COMMIT" -o /out/ ./cmd/... \
  && mkdir -p /out/empty
 
 FROM scratch

@@ -27,7 +27,8 @@ var layers = [][]string{
 	{"events"},
 	{"krakendfile"},
 	{"api", "state", "otlp/wire"},
-	{"", "internal/ratelimit", "internal/testkit"}, // "" is the root package
+	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
+	{""},         // the root package
 }
 
 // allowed are the imports within a layer that are wanted.
@@ -80,6 +81,44 @@ func TestImportsRunOneWay(t *testing.T) {
 				continue
 			}
 			t.Errorf("%s imports %s: imports run from cmd to manager and gateway to the features to events to krakendfile to api and state to the root; let the consumer declare an interface instead", fields[0], imp)
+		}
+	}
+}
+
+// publicPackages can be imported by other modules, so each of their exported names is a
+// promise. Add a package only if it is meant for users. Of those here, api, gateway and
+// manager are; most others stay because they were released.
+var publicPackages = []string{
+	".", "audit", "demo", "events", "grafana", "licensing", "web",
+	"alerting", "alerting/evaluator", "alerting/notify",
+	"api", "api/configschema",
+	"gateway", "gateway/adopt", "gateway/advice", "gateway/agent", "gateway/agent/process", "gateway/agent/program",
+	"gateway/agent/relay", "gateway/control", "gateway/engine", "gateway/engine/broker", "gateway/engine/condition",
+	"gateway/engine/configfile", "gateway/engine/direct", "gateway/engine/lambda", "gateway/engine/modifier",
+	"gateway/engine/pubsub", "gateway/engine/rawjson", "gateway/engine/script", "gateway/engine/telemetry", "gateway/krakendtest",
+	"gateway/systemd", "gateway/worker",
+	"krakendfile", "krakendfile/endpoints", "krakendfile/jsonedit",
+	"manager", "manager/access", "manager/backup", "manager/health", "manager/httpkit", "manager/nodeapi", "manager/operatorapi",
+	"manager/pagetls", "manager/peering", "manager/replication", "manager/revocations", "manager/sso", "manager/sso/ssotest",
+	"membership", "membership/bootstrap", "membership/gossip", "membership/pki",
+	"otlp", "otlp/forward", "otlp/wire",
+	"rollout", "rollout/blob", "rollout/configdiff", "rollout/gate", "rollout/measure", "rollout/validate",
+	"state", "state/atomicfile", "state/damage", "state/diskqueue", "state/diskspace", "state/etcd", "state/format",
+	"state/recordlog", "state/statetest",
+	"telemetry/activity", "telemetry/metrics", "telemetry/metrics/histsum", "telemetry/metrics/promapi", "telemetry/remote",
+	"telemetry/remote/dialect", "telemetry/remote/remotetest", "telemetry/traces", "telemetry/traces/jaegerapi",
+}
+
+func TestNewPackagesAreInternal(t *testing.T) {
+	out, err := exec.Command("go", "list", "-buildvcs=false", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	for pkg := range strings.FieldsSeq(string(out)) {
+		dir := path.Clean("." + strings.TrimPrefix(pkg, module))
+		folders := strings.Split(dir, "/")
+		if !slices.Contains(publicPackages, dir) && !slices.Contains(folders, "internal") && folders[0] != "e2e" && !slices.Contains(folders, "node_modules") {
+			t.Errorf("%s is a new public package: move it under an internal/ folder, or add it to publicPackages if it is meant for users", dir)
 		}
 	}
 }

@@ -13,8 +13,9 @@ import (
 )
 
 // Version is the version of this build, as reported by every binary, by
-// service.version of the project's own telemetry and by /v1/cluster.
-const Version = "0.1.0"
+// service.version of the project's own telemetry and by /v1/cluster. Raise it right
+// after each release, because a manager group elects its leader by it.
+const Version = "0.2.0"
 
 // ClusterID names one cluster. The manager makes it at its first start from
 // the fingerprint of the cluster key; it never changes.
@@ -81,8 +82,7 @@ func (o Outcome) String() string {
 // OutcomeOf classes an HTTP answer by its status code and error.type. A status
 // of 0 means that no answer came: a time-out or a transport failure.
 //
-// Source: DESIGN "Words"; error.type as in the OpenTelemetry HTTP semantic
-// conventions.
+// Source: error.type in the OpenTelemetry HTTP semantic conventions.
 func OutcomeOf(status int, errorType string) Outcome {
 	switch {
 	case errorType == ErrorTypeLimit:

@@ -15,7 +15,7 @@ name: binnacle
 # Each component gets the one token that it needs: gateways join.token, Grafana and
 # the traffic reader.token. admin.token stays with the manager.
 x-binnacle: &binnacle
-  image: binnacle:0.1.0
+  image: binnacle:0.2.0
   build: .
   restart: unless-stopped
 

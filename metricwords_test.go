@@ -57,6 +57,7 @@ var metricWords = map[string]string{
 	"binnacle_config_cache_misses_total":               "configurations that were read from the control state for a node",
 	"binnacle_dns_answers_total":                       "answers of discovery by DNS",
 	"binnacle_enrollments_total":                       "enrollments, by result",
+	"binnacle_build_info":                              "always 1; the labels identify the build of a manager or an agent",
 	"binnacle_events_dropped_total":                    "events that a slow reader of the stream missed; the log has them",
 	"binnacle_events_subscribers":                      "readers of the event stream",
 	"binnacle_events_total":                            "events, by kind and group: [events.md](events.md) lists the kinds",

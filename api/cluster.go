@@ -21,6 +21,8 @@ type Cluster struct {
 	Health    *Health           `json:"health"`
 	// Remotes lists the remote engines that telemetry is sent to or read from.
 	Remotes []Remote `json:"remotes,omitempty"`
+	// Commit identifies the source of the manager's build. Version 0.1.0 reports none.
+	Commit string `json:"commit,omitempty"`
 }
 
 // Backend is a service that nodes call.

@@ -21,7 +21,7 @@ const (
 // Condition is something true of a node beside its state.
 type Condition struct {
 	// Kind is draining, flapping, gossip_conflict, identity_conflict, udp_blocked,
-	// lease_ended, over_seats, drifted or series_limit.
+	// lease_ended, over_seats, drifted, series_limit, not_ready or exempt.
 	Kind  string    `json:"kind"`
 	Cause string    `json:"cause"`
 	Since time.Time `json:"since"`
@@ -39,6 +39,8 @@ const (
 	CondOverSeats        = "over_seats"
 	CondDrifted          = "drifted"
 	CondSeriesLimit      = "series_limit"
+	CondNotReady         = "not_ready" // see Status.NotReady
+	CondExempt           = "exempt"    // see Status.Exemption
 )
 
 // Node is one entry of GET /v1/nodes.
@@ -66,6 +68,8 @@ type Node struct {
 	// how many it may have now. Unmanaged senders share a limit, so theirs moves.
 	Series      int `json:"series,omitempty"`
 	SeriesLimit int `json:"series_limit,omitempty"`
+	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
+	Commit string `json:"commit,omitempty"`
 }
 
 // LeaseInfo shows a node's lease without its signature.
@@ -137,6 +141,14 @@ type Status struct {
 	Process string `json:"process,omitempty"`
 	// Leaving is set in the last status before a clean stop.
 	Leaving bool `json:"leaving,omitempty"`
+	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
+	Commit string `json:"commit,omitempty"`
+	// NotReady is set by a new node that has refused its group's revision. It then
+	// fails its health check, and also reports Draining.
+	NotReady bool `json:"not_ready,omitempty"`
+	// Exemption says why the node's allow block would refuse the running revision, if
+	// that runs only because it is older than the rule.
+	Exemption string `json:"exemption,omitempty"`
 }
 
 // RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by

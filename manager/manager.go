@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
@@ -141,6 +142,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 			err = errors.Join(err, m.Stop(context.Background()))
 		}
 	}()
+	buildinfo.Register(m.set)
 	// The cluster key, the control state, and the log of what happened.
 	var damagedKeys []damage.Report
 	if err := m.openKeys(ctx, func(r damage.Report) { damagedKeys = append(damagedKeys, r) }); err != nil {

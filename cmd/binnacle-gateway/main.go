@@ -18,9 +18,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
+	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/worker"
@@ -88,7 +88,8 @@ func newRoot() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newSupervise(), newAdopt(), newRelease(), newVersion())
+	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newSupervise(), newAdopt(), newRelease())
+	version.Add(root, "binnacle-gateway", noArgs)
 	return root
 }
 
@@ -250,16 +251,4 @@ func list(out io.Writer, file string) error {
 		}
 	}
 	return nil
-}
-
-func newVersion() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "binnacle-gateway", binnacle.Version)
-			return err
-		},
-	}
 }

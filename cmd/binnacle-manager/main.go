@@ -22,8 +22,8 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
 
-	"github.com/binnacle-project/binnacle"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
+	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/manager"
 )
 
@@ -49,11 +49,11 @@ func newRoot(stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "binnacle-manager",
 		Short:         "Manage a cluster of API gateways",
-		Version:       binnacle.Version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.AddCommand(newRun(stderr), newRestore(), newRecover())
+	version.Add(root, "binnacle-manager version", cobra.NoArgs)
 	return root
 }
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
+	"github.com/binnacle-project/binnacle/cmd/internal/version"
 )
 
 // Exit codes.
@@ -105,7 +105,6 @@ everything else needs one (--token-file).
 Exit codes: 0 done; 1 it could not be done; 2 flags or arguments are wrong; 3 the manager refused:
 a faulty configuration, no right, an endpoint with traffic would go; 4 a rollout ended otherwise
 than completed; 5 no manager answered.`,
-		Version:       binnacle.Version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -131,6 +130,7 @@ than completed; 5 no manager answered.`,
 		newManagers(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn))
 	group("this", "This command and machine:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn), newDemo(&conn))
+	version.Add(root, "binnacle version", noArgs).GroupID = "this"
 	completions(root, &conn)
 	return root
 }

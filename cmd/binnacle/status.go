@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,10 +25,11 @@ func newStatus(conn *connection) *cobra.Command {
 					if sentence := cl.Health.Sentence(clock); sentence != "" {
 						printf(w, "%s\n\n", sentence)
 					}
-					printf(w, "cluster\t%s\tmanager %s, up %s\n", cl.ID, cl.Version, since(cl.Started))
+					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
 					printf(w, "activity\t%s, %s errors, p99 %s\t%s requests in all\n", rate(cl.Activity), ratio(cl.Activity), p99(cl.Activity), total(cl.Activity))
 					printf(w, "license\t%s, %s\t%d of %s seats\n", cl.License.Plan, cl.License.State, cl.License.SeatsUsed, seats(cl.License.Seats))
+					printExemptions(w, cl.Health)
 					for _, r := range cl.Rollouts {
 						printf(w, "rollout\t%s\tgroup %s: %d to %d, %d of %d confirmed\n", r.ID, r.Group, r.From, r.To, len(r.Confirmed), len(r.Confirmed)+len(r.Pending)+len(r.Refused))
 					}
@@ -35,4 +37,21 @@ func newStatus(conn *connection) *cobra.Command {
 			})
 		},
 	})
+}
+
+// printExemptions warns of nodes that could not be replaced. The summary may leave them
+// out, because it names only the worst problems.
+func printExemptions(w io.Writer, h *api.Health) {
+	if h == nil {
+		return
+	}
+	var nodes []string
+	for _, t := range h.Attention {
+		if strings.HasPrefix(t.Key, "node/") && strings.HasSuffix(t.Key, "/"+api.CondExempt) {
+			nodes = append(nodes, t.Subject)
+		}
+	}
+	if len(nodes) > 0 {
+		printf(w, "warning\t%d running only by exemption\tsee `binnacle nodes show %s`\n", len(nodes), nodes[0])
+	}
 }

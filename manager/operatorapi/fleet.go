@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
@@ -32,8 +33,8 @@ func (a *API) handleMe(w http.ResponseWriter, r *http.Request) error {
 func (a *API) cluster(nodes []api.Node) api.Cluster {
 	operatorAddr, nodeAddr := a.Addresses()
 	c := api.Cluster{
-		ID: a.Cluster, Version: binnacle.Version, Started: a.Started,
-		Managers: []api.Manager{{Name: a.Name, Address: operatorAddr, NodeAddress: nodeAddr, Leader: true}},
+		ID: a.Cluster, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: a.Started,
+		Managers: []api.Manager{{Name: a.Name, Address: operatorAddr, NodeAddress: nodeAddr, Leader: true, Version: binnacle.Version, Commit: buildinfo.Commit()}},
 		Nodes:    map[api.NodeState]int{api.Alive: 0, api.Suspect: 0, api.Unreachable: 0, api.Down: 0, api.Left: 0},
 		Activity: a.Activity.Cluster(shortWindow),
 		License:  a.Keeper.Summary(),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 
@@ -27,6 +28,7 @@ const (
 type heartbeat struct {
 	ID      string    `json:"id"`
 	Version string    `json:"version"`
+	Commit  string    `json:"commit,omitempty"`
 	Started time.Time `json:"started"`
 	Now     time.Time `json:"now"`
 	// The rest is missing while it starts.
@@ -58,7 +60,7 @@ type view struct {
 }
 
 func (g *Group) ownHeartbeat() heartbeat {
-	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Started: g.started, Now: time.Now()}
+	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: g.started, Now: time.Now()}
 	local := g.local.Load()
 	if local == nil {
 		return h

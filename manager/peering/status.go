@@ -40,7 +40,7 @@ func (g *Group) Status(nodes map[string]int) api.ManagerGroup {
 	for _, v := range all {
 		m := api.Manager{
 			Name: v.Name, Address: v.beat.HTTPAddr, NodeAddress: v.Addr, Leader: v.leads() || len(all) == 1, Role: api.ManagerCopy,
-			Version: v.beat.Version, Nodes: nodes[v.ID], Clock: v.clock.Round(100 * time.Millisecond).Seconds(), History: v.beat.History,
+			Version: v.beat.Version, Commit: v.beat.Commit, Nodes: nodes[v.ID], Clock: v.clock.Round(100 * time.Millisecond).Seconds(), History: v.beat.History,
 		}
 		if m.Self = v.ID == g.id.ID; m.Self {
 			m.Nodes = nodes[""]

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 data:
   krakend.json: |
     {
@@ -33,7 +33,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   replicas: 3
   minReadySeconds: 10
@@ -50,7 +50,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: gateway
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
       annotations:
         checksum/config: "7d667207535db132091fa5480625f66fc0d720ac2032337b89e3902cf8042083"
     spec:
@@ -84,7 +84,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: gateway
-          image: "binnacle-gateway:0.1.0"
+          image: "binnacle-gateway:0.2.0"
           imagePullPolicy: IfNotPresent
           command: [binnacle-gateway]
           terminationMessagePolicy: FallbackToLogsOnError
@@ -151,7 +151,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -171,7 +171,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -191,7 +191,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 data:
   binnacle-manager-0.yaml: |
     name: binnacle-manager-0
@@ -214,7 +214,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   replicas: 1
   serviceName: binnacle-manager-peers
@@ -232,7 +232,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: manager
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
       annotations:
         checksum/config: "53a08c574603332d71b6d87e0514ab645106713298fc4045623804c0f1c6a435"
     spec:
@@ -266,7 +266,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: manager
-          image: "binnacle-manager:0.1.0"
+          image: "binnacle-manager:0.2.0"
           imagePullPolicy: IfNotPresent
           command: [binnacle-manager]
           terminationMessagePolicy: FallbackToLogsOnError
@@ -340,7 +340,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -363,7 +363,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   clusterIP: None
   # Managers must find each other before they are ready.
@@ -384,7 +384,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   podSelector:
     matchLabels:
@@ -419,7 +419,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   podSelector:
     matchLabels:
