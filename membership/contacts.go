@@ -49,7 +49,7 @@ func (r Report) compare(other *Report) (order int, ok bool) {
 func (r Report) bounded() *Report {
 	st := &r.Status
 	st.Overridden = nil // no manager keeps it
-	texts := []*string{&r.Order, &st.Process, &st.GossipKeyID, &st.RestartDone}
+	texts := []*string{&r.Order, &st.Process, &st.GossipKeyID, &st.RestartDone, &st.Commit, &st.Exemption}
 	for _, e := range []**api.LedgerEntry{&st.Attempted, &st.Applied, &st.LastGood} {
 		if *e != nil {
 			*e = new(**e)

@@ -71,7 +71,7 @@ func (r *Registry) list(now time.Time, keep func(api.Node, Verdict) bool) []api.
 }
 
 func (n *node) view(v Verdict) api.Node {
-	return api.Node{
+	view := api.Node{
 		ID:            n.rec.ID,
 		Name:          n.rec.Name,
 		Group:         n.rec.Group,
@@ -87,6 +87,26 @@ func (n *node) view(v Verdict) api.Node {
 		Enrolled:      n.rec.Enrolled,
 		LastPoll:      n.signs.LastPoll,
 	}
+	if r := n.contact.report; r != nil {
+		view.Commit = r.Status.Commit
+		if v.State == api.Alive || v.State == api.Suspect {
+			view.Conditions = append(view.Conditions, reportedConditions(r.Status)...)
+		}
+	}
+	return view
+}
+
+// reportedConditions returns the conditions that only the node itself can detect.
+func reportedConditions(st api.Status) (conds []api.Condition) {
+	if st.NotReady && st.Attempted != nil {
+		conds = append(conds, api.Condition{Kind: api.CondNotReady, Since: st.Attempted.Time,
+			Cause: "it fails its health check until it runs a revision of its group"})
+	}
+	if st.Exemption != "" && st.Applied != nil {
+		conds = append(conds, api.Condition{Kind: api.CondExempt, Since: st.Applied.Time,
+			Cause: "a new node with the same allow block would refuse revision " + st.Applied.Number.String() + " at " + st.Exemption})
+	}
+	return conds
 }
 
 func sortNodes(nodes []api.Node) {

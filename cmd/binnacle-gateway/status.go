@@ -68,7 +68,9 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	if s.Worker.Serving {
 		serving = "serving on " + s.Status.Address
 	}
-	if s.Status.Draining {
+	if s.Status.NotReady {
+		serving += ", not ready until it runs a revision"
+	} else if s.Status.Draining {
 		serving += ", draining"
 	}
 	if s.Stopping {
@@ -80,6 +82,9 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	row("last good", "%s", entry(s.Status.LastGood))
 	if len(s.Status.Overridden) > 0 {
 		row("own keys win", "%v", s.Status.Overridden)
+	}
+	if s.Status.Exemption != "" {
+		row("exemption", "%s", s.Status.Exemption)
 	}
 	row("lease", "%s: %s", s.Lease.State, s.Lease.Note)
 	if s.Lease.Refused != "" {

@@ -32,6 +32,7 @@ func (s *supervisor) desired(p api.Plan) api.RevisionRef {
 func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *identity) {
 	want := s.desired(p)
 	if want == s.run.ref {
+		s.markEstablished()
 		s.retryAt, s.retries = time.Time{}, 0
 		return
 	}
@@ -90,6 +91,7 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 		s.refuse(c.ref, p, err)
 		return
 	}
+	s.markEstablished()
 	s.log.Info("applied", "revision", c.ref.Number, "sha256", c.ref.SHA256)
 	s.a.metric(`binnacle_agent_applies_total{result="ok"}`).Inc()
 	s.a.state.pruneConfigs(s.configsInUse())
@@ -101,6 +103,7 @@ func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
 	s.ledger.recordRefusal(ref, time.Now().UTC(), err.Error())
 	s.refused = refusal{ref, p.Epoch, p.Serial}
+	s.markRefusedFirst()
 	s.saveLedger()
 }
 

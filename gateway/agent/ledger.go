@@ -22,6 +22,10 @@ type ledger struct {
 	// StoppedFor is a revision for which a working program was stopped, and which
 	// then did not serve. Another try would cost traffic again.
 	StoppedFor *api.PlanRevision `json:"stopped_for,omitempty"`
+	// Established is set once the node has run what its group wanted. RefusedFirst is set
+	// if it has refused a revision before that; see readiness.go.
+	Established  bool `json:"established,omitempty"`
+	RefusedFirst bool `json:"refused_first,omitempty"`
 }
 
 // stoppedFor reports whether the revision of p has already interrupted a working program

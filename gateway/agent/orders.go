@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"time"
-
-	"github.com/binnacle-project/binnacle/api"
 )
 
 // orders are a worker's settings apart from its configuration. Each new worker needs
@@ -26,22 +24,31 @@ func (s *supervisor) interval() time.Duration {
 // defaultInterval is how often telemetry is exported if the plan does not set it.
 const defaultInterval = 10 * time.Second
 
-// sendOrders sends the drain order and the export interval to the worker. The next
-// reconcile retries any failure.
-func (s *supervisor) sendOrders(ctx context.Context, p api.Plan) {
+// sendDrain makes the worker fail or pass its health check. The next reconcile retries
+// any failure.
+func (s *supervisor) sendDrain(ctx context.Context) {
+	drain := s.drainOrdered || s.notReady()
+	if s.worker == nil || drain == s.ordered.draining {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := s.worker.Drain(ctx, drain); err != nil {
+		s.log.Warn("could not change the worker's drain state", "err", err)
+		return
+	}
+	s.ordered.draining = drain
+	s.log.Info("draining changed", "draining", drain)
+}
+
+// sendInterval sends the export interval to the worker. The next reconcile retries any
+// failure.
+func (s *supervisor) sendInterval(ctx context.Context) {
 	if s.worker == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if p.Drain != s.ordered.draining {
-		if err := s.worker.Drain(ctx, p.Drain); err != nil {
-			s.log.Warn("could not change the worker's drain state", "err", err)
-		} else {
-			s.ordered.draining = p.Drain
-			s.log.Info("draining changed", "draining", p.Drain)
-		}
-	}
 	if d := s.interval(); d != s.ordered.interval {
 		if err := s.worker.SetInterval(ctx, d); err != nil {
 			s.log.Warn("could not set the worker's export interval", "err", err)

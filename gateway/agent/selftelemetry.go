@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 )
 
 const (
@@ -34,6 +35,7 @@ var ownProcess = []string{"go_goroutines", "process_cpu_seconds_total", "process
 
 // exportOwnMetrics exports the agent's own counters through the relay until ctx ends.
 func (a *Agent) exportOwnMetrics(ctx context.Context) {
+	buildinfo.Register(a.opts.Metrics)
 	for {
 		if sleep(ctx, max(a.supervisor.interval(), ownInterval)) != nil {
 			return

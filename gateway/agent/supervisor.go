@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 )
 
 // supervisor owns the serving process and the ledger, and reconciles them with the
@@ -44,6 +45,8 @@ type supervisor struct {
 	outOfMemory []time.Time               // the last ends for lack of memory
 
 	triedFromPeer bool
+	drainOrdered  bool                       // by the last plan that was followed
+	exemptions    map[api.RevisionRef]string // see checkExemption
 }
 
 const (
@@ -56,7 +59,8 @@ const (
 )
 
 func newSupervisor(a *Agent) *supervisor {
-	return &supervisor{a: a, log: a.log.With("part", "supervisor"), wake: make(chan struct{}, 1), hup: make(chan struct{}, 1), probed: make(chan probeResult, 1)}
+	return &supervisor{a: a, log: a.log.With("part", "supervisor"), wake: make(chan struct{}, 1), hup: make(chan struct{}, 1), probed: make(chan probeResult, 1),
+		exemptions: map[api.RevisionRef]string{}}
 }
 
 // wakeUp makes the supervisor reconcile.
@@ -86,6 +90,7 @@ func (s *supervisor) loop(ctx context.Context) {
 		case <-tick.C:
 			s.probe()
 			s.upgradeWorker(ctx)
+			s.checkExemption(ctx)
 		case r := <-s.probed:
 			s.recordProbe(r)
 		case <-ctx.Done():
@@ -121,6 +126,8 @@ func (s *supervisor) reconcile(ctx context.Context) {
 		}
 	}
 	s.sendLimit(ctx)
+	s.sendDrain(ctx) // a new worker must not wait for a slow fetch
+	defer s.sendDrain(ctx)
 	p := s.a.plan.Load()
 	if p == nil && s.worker != nil {
 		s.reconcileBootstrap(ctx)
@@ -137,7 +144,8 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	if p.Restart != nil && p.Restart.ID != s.ledger.RestartDone && s.run != nil {
 		s.restart(ctx, p.Restart.ID)
 	}
-	s.sendOrders(ctx, *p)
+	s.drainOrdered = p.Drain
+	s.sendInterval(ctx)
 }
 
 func (s *supervisor) saveLedger() {
@@ -153,15 +161,16 @@ func (s *supervisor) report() {
 		s.a.trafficPort.Store(int32(port))
 	}
 	st := api.Status{
-		Version: binnacle.Version, Address: s.a.advertised(), GossipAddress: s.a.gossipAdvertised(),
+		Version: binnacle.Version, Commit: buildinfo.Commit(), Address: s.a.advertised(), GossipAddress: s.a.gossipAdvertised(),
 		Serving:  s.worker != nil && s.run != nil && !s.worker.Gone() && (s.runner.failureThreshold() == 0 || s.healthy),
 		Draining: s.ordered.draining || s.restarting, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
 		Attempted: s.ledger.Attempted, Applied: s.ledger.Applied, LastGood: s.ledger.lastGood(),
-		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(),
+		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(), NotReady: s.notReady(),
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(),
 	}
 	if s.run != nil {
 		st.Overridden = s.run.overridden
+		st.Exemption = s.exemptions[s.run.ref]
 	}
 	if s.worker != nil {
 		st.Process = s.worker.Instance

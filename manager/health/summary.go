@@ -100,6 +100,8 @@ func serving(s *Seen) []api.Phrase {
 		case !n.Managed:
 			unmanaged++
 		case n.State == api.Left && !leaseless: // by its own will
+		case condition(n, api.CondNotReady) != nil:
+			want++
 		case condition(n, api.CondDraining) != nil:
 			drained++
 		default:

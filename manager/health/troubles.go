@@ -127,6 +127,8 @@ var conditionWords = map[string]struct {
 	api.CondUDPBlocked:       {api.Warning, "gets no UDP gossip"},
 	api.CondLeaseEnded:       {api.Critical, "has no valid lease and runs at the fallback rate"},
 	api.CondOverSeats:        {api.Critical, "is over the license's seats"},
+	api.CondNotReady:         {api.Warning, "is not ready"},
+	api.CondExempt:           {api.Warning, "runs its revision only by exemption"},
 }
 
 func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
@@ -151,6 +153,9 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 	for _, c := range n.Conditions {
 		if c.Kind == api.CondDrifted {
 			continue // said below, with what the node answered
+		}
+		if c.Kind == api.CondDraining && condition(n, api.CondNotReady) != nil {
+			continue // it drained itself
 		}
 		w, ok := conditionWords[c.Kind]
 		if !ok {
