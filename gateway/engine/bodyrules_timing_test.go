@@ -14,7 +14,7 @@ import (
 // BenchmarkBodyCosts compares what a body is charged with the peak of the live heap, both
 // in bytes for each of its bytes. Run it with -benchtime 1x after changing a decoder.
 func BenchmarkBodyCosts(b *testing.B) {
-	fill := func(head, item, tail string) string { return head + strings.Repeat(item, 2<<20/len(item)) + tail }
+	fill := func(head, item, tail string) string { return head + strings.Repeat(item, 512<<10/len(item)) + tail }
 	jsonDocs := map[string]string{
 		"records": fill(`{"a":[`, `{"id":12345,"name":"Blue crate","tags":["a","b"],"note":"stored in the north hall"},`, `1]}`),
 		"objects": fill(`{"a":[`, `{"a":1},`, `1]}`), "numbers": fill(`{"a":[`, `1,`, `1]}`), "markup": fill(`{"a":"`, `<`, `"}`),
@@ -30,7 +30,8 @@ func BenchmarkBodyCosts(b *testing.B) {
 	}
 	f("fast", jsonDocs, oneBackend)
 	f("plain", jsonDocs, backendWith(`"proxy": {}`))
-	f("flatmap", jsonDocs, backendWith(`"proxy": {"flatmap_filter": [{"type": "del", "args": ["b"]}]}`))
+	// flatmap takes quadratic time in the length of an array.
+	f("flatmap", map[string]string{"objects": fill(`{"a":[`, "["+strings.Repeat(`{"a":1},`, 99)+"1],", `1]}`)}, backendWith(`"proxy": {"flatmap_filter": [{"type": "del", "args": ["b"]}]}`))
 	f("to-xml", jsonDocs, `"output_encoding": "xml",`+oneBackend)
 	f("to-yaml", jsonDocs, `"output_encoding": "yaml",`+oneBackend)
 	f("xml", xmlDocs, `"backend": [{"url_pattern": "/", "encoding": "xml"}]`)

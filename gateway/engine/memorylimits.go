@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/httpcache"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 const (
@@ -96,10 +97,13 @@ func (b *builder) maxPayload(endpoint config.ExtraConfig) int64 {
 
 func (s *survey) payloadPitfalls(path string, l level, block any) {
 	path += "/" + keyMaxPayload
-	switch limit, valid := maxPayloadOf(block); {
+	m, _ := block.(map[string]any)
+	switch _, valid := maxPayloadOf(block); {
+	case m[keyMaxPayload] == nil:
+	case krakendfile.MeansOff(m[keyMaxPayload]):
+		s.file.Warn(path, "max_payload is turned off; only the bodies that the gateway holds in memory are limited")
 	case !valid:
 		s.faultUnlessStored(path, "max_payload must be a number of bytes, such as 1048576")
-	case limit == 0:
 	case l != atService && l != atEndpoint:
 		s.faultUnlessStored(path, "max_payload limits nothing here; move it to the proxy block of an endpoint or to the router block")
 	case !s.stored && !slices.ContainsFunc(s.file.Warnings, func(w api.Fault) bool { return strings.HasSuffix(w.Path, keyMaxPayload) }): // once is enough
