@@ -24,4 +24,7 @@ type prepared struct {
 	applied time.Time
 	crashes []time.Time // of workers that ran it
 	streak  probeStreak
+
+	exemption        string // see api.Status.Exemption
+	exemptionChecked bool
 }

@@ -60,5 +60,6 @@ func TestDestinationsOfCredentials(t *testing.T) {
 	n.run()
 	n.which("r3")
 	push(4, earlier, true)
+	testkit.WaitFor(t, "a report of the exemption", func() bool { return strings.Contains(m.last().Exemption, "allow.env") })
 	push(5, other, false)
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// checkExemption finds out, once for each exempt revision, whether the allow block would
-// refuse it. A node that replaces this one would then refuse it too.
+// checkExemption finds out whether the running revision needs a permission that this
+// node has only because it was upgraded. A node that replaces it would refuse the revision.
 func (s *supervisor) checkExemption(ctx context.Context) {
-	if s.worker == nil || s.a.opts.Program != nil {
+	a, run := s.a, s.run
+	if s.worker == nil || a.opts.Program != nil || run.ref.Number == 0 || run.exemptionChecked {
 		return
 	}
-	ref := s.run.ref
-	if _, checked := s.exemptions[ref]; checked || ref.Number == 0 || s.a.permissionsOf(ref) != nil {
+	run.exemptionChecked = true
+	if a.permissionsOf(run.ref) != nil && len(a.destinations.inherited) == 0 {
 		return
 	}
-	s.exemptions[ref] = ""
 	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
 	defer cancel()
-	allowed := engine.Leave{LuaLibs: s.a.opts.LuaLibs, Files: s.a.opts.Allow.Files}
-	faults, err := allowed.Violations(ctx, s.run.effective, ref)
+	ofNewNode := engine.Leave{LuaLibs: a.opts.LuaLibs, Files: a.opts.Allow.Files, Env: a.opts.Allow.Env, Destinations: a.destinationsIn(s.own.raw)}
+	faults, err := ofNewNode.Violations(ctx, run.effective, run.ref)
 	if err != nil {
-		s.log.Warn("could not check the running revision against the allow block", "revision", ref.Number, "err", err)
+		s.log.Warn("could not check the running revision against the allow block", "revision", run.ref.Number, "err", err)
 	} else if len(faults) > 0 {
 		first := krakendfile.Public(faults)[0]
-		s.exemptions[ref] = first.Path + ": " + strings.TrimRight(first.Message, ": …")
-		s.log.Warn("the revision runs only by exemption; extend the allow block, or new nodes will refuse it", "revision", ref.Number, "why", s.exemptions[ref])
+		run.exemption = first.Path + ": " + strings.TrimRight(first.Message, ": …")
+		s.log.Warn("the revision runs only by exemption; extend the allow block, or new nodes will refuse it", "revision", run.ref.Number, "why", run.exemption)
 	}
 }

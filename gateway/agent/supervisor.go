@@ -45,8 +45,7 @@ type supervisor struct {
 	outOfMemory []time.Time               // the last ends for lack of memory
 
 	triedFromPeer bool
-	drainOrdered  bool                       // by the last plan that was followed
-	exemptions    map[api.RevisionRef]string // see checkExemption
+	drainOrdered  bool // by the last plan that was followed
 }
 
 const (
@@ -59,8 +58,7 @@ const (
 )
 
 func newSupervisor(a *Agent) *supervisor {
-	return &supervisor{a: a, log: a.log.With("part", "supervisor"), wake: make(chan struct{}, 1), hup: make(chan struct{}, 1), probed: make(chan probeResult, 1),
-		exemptions: map[api.RevisionRef]string{}}
+	return &supervisor{a: a, log: a.log.With("part", "supervisor"), wake: make(chan struct{}, 1), hup: make(chan struct{}, 1), probed: make(chan probeResult, 1)}
 }
 
 // wakeUp makes the supervisor reconcile.
@@ -170,7 +168,7 @@ func (s *supervisor) report() {
 	}
 	if s.run != nil {
 		st.Overridden = s.run.overridden
-		st.Exemption = s.exemptions[s.run.ref]
+		st.Exemption = s.run.exemption
 	}
 	if s.worker != nil {
 		st.Process = s.worker.Instance
