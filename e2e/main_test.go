@@ -40,7 +40,7 @@ func buildAndRun(m *testing.M) (err error) {
 
 	// This builds where `make build` does, so that nothing is linked twice. The tests run
 	// copies, because agents replace their workers when another build touches the program.
-	build := exec.Command("sh", "-c", `CGO_ENABLED=0 go build -ldflags=-s -o bin/ ./cmd/... &&
+	build := exec.Command("sh", "-c", `CGO_ENABLED=0 scripts/build bin &&
 		cp bin/binnacle bin/binnacle-manager bin/binnacle-gateway "$0"`, bin)
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {

@@ -96,8 +96,10 @@ func TestRolloutThatCrashesAllNodes(t *testing.T) {
 		}
 		return nil
 	}
+	// A slow node reports the base revision because it has yet to apply the bad one.
+	f.awaitPlans(t)
 	testkit.Eventually(t, testkit.Timeout, fmt.Sprintf("all are back on revision %d", baseRevision), runs)
-	f.load.take()
+	f.load.reset()
 	for range 45 { // a node that drifts is asked to try again after 30 s
 		time.Sleep(time.Second)
 		if err := runs(); err != nil {

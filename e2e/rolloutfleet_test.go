@@ -28,6 +28,7 @@ type steadyLoad struct {
 	first    map[string]string
 	quit     chan struct{}
 	wg       sync.WaitGroup
+	inFlight sync.RWMutex // each request holds it for reading
 }
 
 // bearer sends every request with a token.
@@ -58,6 +59,8 @@ func startSteady(nodes []*node, perNode int, token string, paths ...string) *ste
 				}
 				path := fmt.Sprintf(paths[k%len(paths)], k)
 				l.wg.Go(func() { // open loop: a slow answer holds nothing up
+					l.inFlight.RLock()
+					defer l.inFlight.RUnlock()
 					err := once(client, "http://"+n.addr+path)
 					l.mu.Lock()
 					defer l.mu.Unlock()
@@ -76,6 +79,13 @@ func startSteady(nodes []*node, perNode int, token string, paths ...string) *ste
 }
 
 func (l *steadyLoad) stop() { close(l.quit); l.wg.Wait() }
+
+// reset waits for the requests in flight, and then forgets all failures.
+func (l *steadyLoad) reset() {
+	l.inFlight.Lock()
+	defer l.inFlight.Unlock()
+	l.take()
+}
 
 // take returns and forgets the failures by node.
 func (l *steadyLoad) take() (bad map[string]int, first map[string]string) {
@@ -228,6 +238,32 @@ func (f *rolloutFleet) check(t *testing.T, ro api.Rollout, run binnacle.Revision
 		return nil
 	})
 	t.Logf("%d failed on the canary %s, none elsewhere", bad[canary], canary)
+}
+
+// awaitPlans returns when every node has carried out its current plan. A drain order
+// serves as the barrier, because a node handles it after the plan's revision.
+func (f *rolloutFleet) awaitPlans(t *testing.T) {
+	t.Helper()
+	for _, n := range f.nodes {
+		for _, order := range []struct {
+			verb   string
+			health int
+		}{{"drain", http.StatusServiceUnavailable}, {"undrain", http.StatusOK}} {
+			if _, stderr, code := f.cli("nodes", order.verb, n.name); code != 0 {
+				t.Fatalf("%s %s: exit code %d: %s", order.verb, n.name, code, stderr)
+			}
+			testkit.Eventually(t, testkit.Timeout, n.name+" follows the order to "+order.verb, func() error {
+				resp, err := defaultClient.Get("http://" + n.addr + "/__health")
+				if err != nil {
+					return err
+				}
+				if resp.Body.Close(); resp.StatusCode != order.health {
+					return statusError(resp.StatusCode)
+				}
+				return nil
+			})
+		}
+	}
 }
 
 // last returns the newest rollout.

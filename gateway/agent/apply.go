@@ -175,7 +175,13 @@ func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
 		case control.HasCode(err, control.CodeRestart):
 			s.log.Info("this revision requires a new process", "revision", c.ref.Number, "why", err)
 		case errors.Is(err, control.ErrClosed):
-			return s.diedApplying(err)
+			// The running configuration serves until the switch, so it may have been the
+			// cause. A rollback or a fix must not be refused for that.
+			suspect := s.run != nil && (s.ledger.proven(c.ref) || len(s.run.crashes) > 0)
+			if err := s.diedApplying(err); !suspect || s.killed != s.worker {
+				return err
+			}
+			s.handleCrash()
 		default:
 			if s.worker.Gone() {
 				s.killed = s.worker

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -73,6 +74,7 @@ type fakeManager struct {
 	expired  bool         // certificates are too old for all but a renewal
 	renewals int
 	statuses []api.Status
+	reports  map[string]int // the newest number of each run of an agent
 	polls    int
 	exports  []string // "path revision"
 	lie      []byte   // sent for every configuration, if set
@@ -87,7 +89,7 @@ func newManager(t testing.TB) *fakeManager {
 		t.Fatal(err)
 	}
 	m := &fakeManager{t: t, auth: auth, secret: strings.Repeat("s", 43), changed: make(chan struct{}),
-		configs: map[string][]byte{}, nodes: map[string]binnacle.NodeID{}}
+		reports: map[string]int{}, configs: map[string][]byte{}, nodes: map[string]binnacle.NodeID{}}
 	m.plan = api.Plan{Epoch: 1, Serial: 1, Telemetry: api.TelemetryPlan{Interval: 10}}
 	m.addr = testkit.FreeAddr(t) // the kernel does not hand it out while the manager is stopped
 	m.start()
@@ -254,8 +256,15 @@ func (m *fakeManager) putStatus(w http.ResponseWriter, r *http.Request) {
 		problem(w, api.Problem{Title: "Bad Request", Status: http.StatusBadRequest, Detail: err.Error()})
 		return
 	}
+	run, number, _ := strings.Cut(r.Header.Get(api.HeaderReport), ".")
+	n, err := strconv.Atoi(number)
+	if err != nil {
+		m.t.Errorf("the number of a report: %v", err)
+	}
 	m.mu.Lock()
-	m.statuses = append(m.statuses, s)
+	if n > m.reports[run] { // a canceled report can arrive after the next one
+		m.reports[run], m.statuses = n, append(m.statuses, s)
+	}
 	m.mu.Unlock()
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -80,6 +80,27 @@ func TestRevisionWithdrawnDuringItsDownload(t *testing.T) {
 	}
 }
 
+func TestCrashDuringARollback(t *testing.T) {
+	testkit.EndToEnd(t)
+	m := newManager(t)
+	n := newNode(t, m).run()
+	good := m.push(1, n.config("one"))
+	m.proven(good)
+	m.applied(m.push(2, n.config("two")))
+
+	pid := n.agent.Status().Worker.PID
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	m.push(1, n.config("one"))
+	testkit.WaitFor(t, "the rollback to begin", func() bool { return m.last().Attempted.RevisionRef == good })
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	testkit.WaitFor(t, "the next worker", func() bool { s := n.agent.Status().Worker; return s.Serving && s.PID != pid })
+	n.which("one")
+}
+
 // holdRequest starts a request that stays in the backend until finish is called. finish
 // returns the client's error. more has further top-level keys of the configuration.
 func (n *node) holdRequest(more string) (finish func() error) {

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
@@ -72,6 +73,9 @@ func (e *stoppedForError) Error() string {
 // Unwrap returns the cause.
 func (e *stoppedForError) Unwrap() error { return e.error }
 
+// confirmGrace is how long a stop waits for a process that is about to serve.
+const confirmGrace = time.Second
+
 // activate applies next in a new process, and kills the process if that fails.
 func (s *supervisor) activate(ctx context.Context, p *process.Process, next *prepared, o *orders) error {
 	if o.limit != nil { // before it serves
@@ -80,7 +84,15 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *pre
 			o.limit = nil // so that sendLimit retries
 		}
 	}
-	err := p.Apply(ctx, next.ref, next.effective)
+	// A worker accepts connections just before it confirms. A stop at that moment must
+	// drain it rather than kill it, so the confirmation gets a little longer.
+	confirm, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(confirmGrace, func() { cancel(ctx.Err()) }) })()
+	err := p.Apply(confirm, next.ref, next.effective)
+	if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("the new process did not confirm the configuration: %w", context.Cause(confirm))
+	}
 	if err == nil {
 		return nil
 	}
