@@ -47,31 +47,31 @@ var namespaces = []namespace{
 	{name: "backend/http/client", levels: atBackend, shape: clientShape{}, exact: true, faultUnlessStored: true,
 		enterpriseKeys: []string{"client_tls", "no_redirect", "proxy_address"}, note: "`send_body_on_redirect`"},
 	{name: "backend/graphql", module: graphql.Namespace, levels: atBackend, shape: graphql.Options{}, faultUnlessStored: true,
-		note: "an unreadable `query_path` is refused. In a revision, the file must begin like a GraphQL document or be in `allow.files`; a node without such a file ignores the block and logs an error"},
+		note: "an unreadable `query_path` is refused. In a revision, the file must be a GraphQL document or be in `allow.files`; a node without such a file ignores the block and logs an error"},
 
 	// Backends that are not HTTP services.
 	{name: "backend/lambda", module: "github.com/devopsfaith/krakend-lambda", levels: atBackend, shape: lambda.Config{},
-		note: "needs no `host`. `max_retries` takes effect, unlike in KrakenD"},
+		note: "needs no `host`. Unlike in KrakenD, a function that throws is an error, large numbers keep their digits, and `max_retries` [takes effect](outside-services.md#lambda)"},
 	{name: "backend/pubsub/publisher", module: "github.com/devopsfaith/krakend-pubsub/publisher", levels: atBackend, shape: pubsub.PublisherConfig{},
-		note: "connects with the first request, and again after a failure"},
+		note: "connects with the first request, and again after a failure. Unlike in KrakenD, it [waits for NATS](outside-services.md#publishing-messages), and messages for RabbitMQ are persistent"},
 	{name: "backend/pubsub/subscriber", module: "github.com/devopsfaith/krakend-pubsub/subscriber", levels: atBackend, shape: pubsub.SubscriberConfig{},
 		note: "connects with the first request, and again after a failure"},
 	{name: "backend/amqp/consumer", module: "github.com/devopsfaith/krakend-amqp/consume", levels: atBackend, shape: broker.ConsumerConfig{},
-		note: "the connection survives swaps. After `max_retries` failed reconnects in a row (0 is no limit), the next request starts another round. Set `prefetch_count`, or the broker sends its whole queue"},
+		note: "the connection survives swaps. After `max_retries` failed reconnects in a row (0 is no limit), the next request starts another round. Unlike in KrakenD, `prefetch_count` defaults to 256, and with `auto_ack` the broker keeps a message until its processing begins"},
 	{name: "backend/amqp/producer", module: "github.com/devopsfaith/krakend-amqp/produce", levels: atBackend, shape: broker.ProducerConfig{},
-		note: "connects and retries like `backend/amqp/consumer`"},
+		note: "connects and retries like `backend/amqp/consumer`. Unlike in KrakenD, it [waits for confirmation](outside-services.md#publishing-messages), and `durable` makes messages persistent"},
 	{name: "async/amqp", module: "github.com/devopsfaith/krakend-amqp/agent", levels: atAgent, shape: broker.AgentConfig{},
-		note: "after `connection.max_retries` failed reconnects in a row (0 is no limit), the agent stops until the next revision or restart. At a swap or a stop it first finishes the messages that it has received"},
+		note: "after `connection.max_retries` failed reconnects in a row (0 is no limit), the agent stops until the next revision or restart. At a swap or a stop it finishes the messages that it has begun. It consumes like `backend/amqp/consumer`. Unlike in KrakenD, the status of a `no-op` backend counts, and a failed message is [requeued after a pause](outside-services.md#consuming-messages)"},
 
 	// Authentication.
 	{name: "auth/validator", module: jose.ValidatorNamespace, levels: atService | atEndpoint, shape: validatorShape{},
-		note: "an unknown algorithm or an insecure `jwk_url` is refused, because no token could pass. The first `shared_cache_duration` applies until the process ends"},
+		note: "an unknown algorithm or an insecure `jwk_url` is refused, because no token could pass. Unlike in KrakenD, [keys are cached by their source](outside-services.md#key-sets), briefly also without `cache`, and stay valid while the provider is down. Keys of unknown types are skipped"},
 	{name: "auth/signer", module: jose.SignerNamespace, levels: atEndpoint, shape: jose.SignerConfig{},
 		note: "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries"},
 	{name: "auth/revoker", module: revokerconfig.Namespace, levels: atService, shape: revokerconfig.Config{},
 		note: "revocations survive a swap, and are lost with the process. `BloomfilterRPC.Union` is not served: a malformed filter would end the process"},
 	{name: "auth/client-credentials", module: oauth2client.Namespace, levels: atBackend, shape: clientCredentials{}, exact: true,
-		note: "tokens are fetched with the service's own `client_tls` and within 10 s"},
+		note: "tokens are fetched with the service's own `client_tls`. Unlike in KrakenD, a token is [replaced after a 401](outside-services.md#access-tokens-for-backends), and follows no redirect to another server"},
 
 	// Security.
 	{name: "security/cors", module: cors.Namespace, levels: atService, shape: corsShape{}, exact: true,
@@ -106,7 +106,7 @@ var namespaces = []namespace{
 	{name: "modifier/lua-backend", module: luaproxy.BackendNamespace, levels: atBackend, shape: luaShape{}, exact: true,
 		note: "checked like `modifier/lua-endpoint`"},
 	{name: "modifier/martian", module: "github.com/devopsfaith/krakend-martian", levels: atBackend,
-		note: "an invalid block is refused; KrakenD skips it. Verifiers are refused, because they have no effect. Replacing a response body also corrects `Content-Length`"},
+		note: "an invalid block is refused; KrakenD skips it. Verifiers are refused, because they have no effect. Replacing a response body also corrects `Content-Length`. `static.Modifier` responds with 404 for a folder, and in a revision for a file outside `allow.files`"},
 
 	// Telemetry and logs.
 	{name: nsTelemetry, levels: atService | atEndpoint | atBackend,
