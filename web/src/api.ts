@@ -68,6 +68,7 @@ export interface Node {
   address: string;
   gossip_address?: string;
   version: string;
+  commit?: string;
   managed: boolean;
   state: NodeState;
   state_since?: string;
@@ -536,6 +537,7 @@ export interface Manager {
   self?: boolean;
   silent_since?: string;
   version?: string;
+  commit?: string;
   nodes?: number;
   /** By how many seconds its clock is ahead of the group's. */
   clock?: number;
@@ -564,6 +566,7 @@ export interface ManagerGroup {
 export interface Cluster {
   id: string;
   version: string;
+  commit?: string;
   started: string;
   managers: Manager[] | null;
   nodes: Partial<Record<NodeState, number>> | null;

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Node } from "./api";
-import { span } from "./format";
+import { buildOf, span } from "./format";
 import { AlertsPage } from "./pages/alerts";
 import { AuditPage } from "./pages/audit";
 import { ConfigPage } from "./pages/config";
@@ -69,6 +69,7 @@ export function App({ store }: { store: Store }) {
         <Visitor store={store} />
       </header>
       <Fresh store={store}>{view(store, route)}</Fresh>
+      <Footer store={store} />
     </>
   );
 }
@@ -151,6 +152,12 @@ function Status({ store }: { store: Store }) {
       {words}
     </span>
   );
+}
+
+/** The build of the manager that serves the page. */
+function Footer({ store }: { store: Store }) {
+  const cluster = useStore(store, (s) => s.overview?.cluster);
+  return cluster ? <footer class="build aside" data-testid="build">Binnacle {buildOf(cluster)}</footer> : null;
 }
 
 /** Who is logged in, with the way out; for anonymous visitors the way in. */

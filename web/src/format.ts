@@ -166,3 +166,9 @@ export function and(names: readonly string[]): string {
   if (names.length < 2) return names[0] ?? "";
   return `${names.slice(0, -1).join(", ")} and ${names[names.length - 1]}`;
 }
+
+/** A version with its commit, if that is known: "0.2.0 (0123456789ab)". */
+export function buildOf({ version, commit }: { version?: string; commit?: string }): string {
+  if (!version) return NONE;
+  return commit && commit !== "unknown" ? `${version} (${commit})` : version;
+}

@@ -11,7 +11,7 @@ import { activityColumns } from "../components/fleet";
 import { StateMark, Time } from "../components/marks";
 import { Ribbon } from "../components/ribbon";
 import { type Column, Table } from "../components/table";
-import { ago, countdown, exact, hoverTime, NONE, parseTime, plural, rate, ratio, seconds, span, windowName } from "../format";
+import { ago, buildOf, countdown, exact, hoverTime, NONE, parseTime, plural, rate, ratio, seconds, span, windowName } from "../format";
 import { navigate } from "../navigate";
 import { failsFrom, leaseEnded } from "../health";
 import { shade } from "../matrix";
@@ -58,7 +58,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Last poll">{parseTime(n.last_poll) === undefined ? NONE : <time title={hoverTime(parseTime(n.last_poll) ?? 0, now)}>{ago(parseTime(n.last_poll) ?? 0, now)}</time>}</Fact>
           <Fact name="Group">{n.group && may(me, "operator", "", n.group) ? <a href={groupHref(n.group)}>{n.group}</a> : n.group || NONE}</Fact>
           <Fact name="Address">{n.address || NONE}</Fact>
-          <Fact name="Version">{n.version || NONE}</Fact>
+          <Fact name="Version">{buildOf(n)}</Fact>
           <Fact name="Id"><code>{n.id}</code></Fact>
           {Object.entries(n.labels ?? {}).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}
         </Facts>

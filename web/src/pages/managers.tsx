@@ -5,7 +5,7 @@ import type { Manager } from "../api";
 import { Pending } from "../components/act";
 import { Shape, Time } from "../components/marks";
 import { type Column, Table } from "../components/table";
-import { exact, NONE, parseTime, span } from "../format";
+import { buildOf, exact, NONE, parseTime, span } from "../format";
 import { managersPath } from "../resources";
 import { managerNow, type Store, useData } from "../store";
 import { EventList } from "./events";
@@ -47,7 +47,7 @@ function columns(now: number): Column<Manager>[] {
     { key: "history", label: "History", title: "Other managers answer for the telemetry that it lacks", sort: history, cell: ifAnswers(history) },
     { key: "lag", label: "Lag", title: "How far its telemetry is behind", num: true, sort: (m) => m.history?.lag ?? 0, cell: ifAnswers((m) => seconds(m.history?.lag)) },
     { key: "clock", label: "Clock", title: "How far its clock is ahead", num: true, sort: (m) => m.clock ?? 0, cell: ifAnswers((m) => seconds(m.clock)) },
-    { key: "version", label: "Version", minor: true, sort: (m) => m.version, cell: (m) => m.version ?? NONE },
+    { key: "version", label: "Version", minor: true, sort: (m) => m.version, cell: buildOf },
     { key: "address", label: "Address", minor: true, sort: (m) => m.node_address, cell: (m) => <code>{m.node_address}</code> },
   ];
 }
