@@ -76,6 +76,7 @@ func testConfirms(t *testing.T, host string, ch *amqp.Channel) {
 		})
 	}
 	wantPostStatus(t, e, "/to/five/invalid", "", 500)
+	wantPostStatus(t, e, "/to/"+strings.Repeat("a", 256)+"/600000", "", 500)
 	wg.Wait()
 	for range 5 {
 		m, _, err := ch.Get("five", true)

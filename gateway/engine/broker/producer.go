@@ -101,10 +101,34 @@ func (p *Producer) Publish(ctx context.Context, r *proxy.Request) (*proxy.Respon
 	if s == nil {
 		return nil, errAway
 	}
+	if !encodable(key, m, s.conn.Config.FrameSize) {
+		return nil, errors.New("a parameter or header of the request is too long for an AMQP message")
+	}
 	if err := p.unconfirmed.Do(ctx, len(m.Body), func() error { return p.send(s, key, m) }); err != nil {
 		return nil, err
 	}
 	return &proxy.Response{IsComplete: true}, nil
+}
+
+// encodable reports whether the properties of m fit into AMQP's short strings and into one
+// frame. Otherwise the connection would be closed, which fails the requests of all clients.
+func encodable(key string, m amqp.Publishing, frameSize int) bool {
+	const (
+		maxShortString = 255
+		fieldOverhead  = 6 // lengths and type
+		frameOverhead  = 64
+	)
+	size, longest := frameOverhead, len(key)
+	for _, s := range []string{m.ContentType, m.Expiration, m.ReplyTo, m.MessageId} {
+		size, longest = size+len(s), max(longest, len(s))
+	}
+	for name, values := range m.Headers {
+		size, longest = size+fieldOverhead+len(name), max(longest, len(name))
+		for _, v := range values.([]any) {
+			size += fieldOverhead + len(v.(string))
+		}
+	}
+	return longest <= maxShortString && (frameSize == 0 || size <= frameSize)
 }
 
 func (p *Producer) send(s *session, key string, m amqp.Publishing) error {
