@@ -117,13 +117,11 @@ require (
 	github.com/krakend/bloomfilter/v2 v2.1.0 // indirect
 	github.com/krakend/flatmap v1.2.0 // indirect
 	github.com/krakend/go-auth0/v2 v2.0.1 // indirect
-	github.com/krakend/httpcache v1.1.1 // indirect
 	github.com/krakend/krakend-botdetector/v2 v2.3.1 // indirect
 	github.com/krakend/krakend-circuitbreaker/v3 v3.0.0 // indirect
 	github.com/krakend/krakend-cors/v2 v2.2.1 // indirect
 	github.com/krakend/krakend-gelf/v2 v2.1.0 // indirect
 	github.com/krakend/krakend-gologging/v2 v2.1.1 // indirect
-	github.com/krakend/krakend-httpcache/v2 v2.2.0 // indirect
 	github.com/krakend/krakend-httpsecure/v2 v2.2.1 // indirect
 	github.com/krakend/krakend-jose/v2 v2.12.3 // indirect
 	github.com/krakend/krakend-jsonschema/v2 v2.2.1 // indirect
@@ -133,7 +131,6 @@ require (
 	github.com/krakend/krakend-ratelimit/v3 v3.3.1 // indirect
 	github.com/krakend/krakend-rss/v2 v2.1.1 // indirect
 	github.com/krakend/krakend-xml/v2 v2.2.2 // indirect
-	github.com/krakend/lru v0.0.0-20250121172718-0e3a6eab620d // indirect
 	github.com/kylelemons/godebug v1.1.0 // indirect
 	github.com/leodido/go-urn v1.4.0 // indirect
 	github.com/mattn/go-colorable v0.1.14 // indirect

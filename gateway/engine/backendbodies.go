@@ -15,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 )
 
-// accounted gives each call of a backend an account, and skips the call if the request's
+// accounted gives a shadow backend its own account, and skips any backend if the request's
 // body has failed. Lura ignores errors when it copies a body, and would send a part as
 // the whole.
 func (b *builder) accounted(next proxy.BackendFactory) proxy.BackendFactory {
@@ -27,18 +27,33 @@ func (b *builder) accounted(next proxy.BackendFactory) proxy.BackendFactory {
 			if err := u.failure(); err != nil {
 				return nil, err
 			}
-			if !shadow && budget.From(ctx) != nil {
+			if !shadow {
 				return p(ctx, r)
 			}
-			// An agent has no request, and a shadow outlives its own.
-			account := &budget.Account{Pool: &b.memory.bodies, Optional: shadow}
+			// A shadow outlives its request.
+			account := &budget.Account{Pool: &b.memory.bodies, Optional: true}
 			defer account.Close()
-			if u != nil && !account.Take(2*u.size.Load()) { // as budget.Copy
+			if u != nil && !account.Take(2*u.size.Load()) { // its copy, with spare capacity
 				return nil, budget.ErrExhausted
 			}
 			return p(context.WithValue(ctx, budget.Key{}, account), r)
 		}
 	}
+}
+
+// accountedAgents gives each message of an async agent an account, as a request has.
+func (b *builder) accountedAgents(next proxy.Factory) proxy.Factory {
+	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
+		p, err := next.New(e)
+		if err != nil || b.endpointOf[e.Backend[0]] != nil {
+			return p, err
+		}
+		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			account := &budget.Account{Pool: &b.memory.bodies}
+			defer account.Close()
+			return p(context.WithValue(ctx, budget.Key{}, account), r)
+		}, nil
+	})
 }
 
 // decoding returns the parser of a backend whose responses are decoded. Unlike Lura's,

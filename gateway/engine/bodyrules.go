@@ -41,7 +41,7 @@ func (b *builder) uploadRules(endpoint config.ExtraConfig, timeout time.Duration
 
 // requestCost returns what an endpoint spends on a request body if it holds it.
 func requestCost(e *config.EndpointConfig) budget.Cost {
-	const scriptCopies = 3
+	const scriptCopies = 2
 	var steps []budget.Cost
 	if hasBlock(e.ExtraConfig, "validation/json-schema") {
 		steps = append(steps, budget.JSON, budget.Validation)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -307,4 +308,36 @@ func TestClientBucketsAreBounded(t *testing.T) {
 			t.Errorf("after their time: got %d clients; want 1", len(flooded.byHash))
 		}
 	})
+}
+
+func TestCostOfValidation(t *testing.T) {
+	var pool atomic.Pointer[budget.Pool]
+	e, base := boundedGateway(t, func(w http.ResponseWriter, r *http.Request) {
+		if used := pool.Load().Used(); used > 1<<20 {
+			t.Errorf("while the backend works, %d bytes are charged; want only those of the text", used)
+		}
+		readsAll(w, r)
+	}, `"@memory_limits": {"body_memory": 64000000}`, `"method": "POST", "extra_config": {"validation/json-schema": {"items": {"$ref": "#"}}},`+oneBackend)
+	pool.Store(&e.memory.bodies)
+	numbers := "[" + strings.Repeat("1,", 10_000) + "1]"
+	wantUpload(t, base+"/a", numbers, 200)
+	wantUpload(t, base+"/a", strings.Repeat("[", 5000)+strings.Repeat("]", 5000), 413)
+	wantUpload(t, base+"/a", `{"`+strings.Repeat("k", 10_000)+`":`+numbers+"}", 413)
+}
+
+func TestXMLDepthIsBounded(t *testing.T) {
+	for _, encoding := range []string{"xml", "rss"} {
+		_, base := boundedGateway(t, func(w http.ResponseWriter, r *http.Request) {
+			inner := strings.Repeat("<a></a>", maxXMLDepth)
+			if r.URL.Path == "/deep" {
+				inner = strings.Repeat("<a>", maxXMLDepth) + strings.Repeat("</a>", maxXMLDepth)
+			}
+			fmt.Fprintf(w, `<rss version="2.0"><channel>%s</channel></rss>`, inner)
+		}, "", `"backend": [{"url_pattern": "/{n}", "encoding": "`+encoding+`"}]`)
+		for path, want := range map[string]int{"/wide": 200, "/deep": 502} {
+			if got, _, _ := get(t, base+path); got != want {
+				t.Errorf("%s as %s: got %d; want %d", path, encoding, got, want)
+			}
+		}
+	}
 }

@@ -31,11 +31,11 @@ func (b *builder) proxyFactory() proxy.Factory {
 	}
 	factory := proxy.NewShadowFactory(wholeBodies(
 		proxy.NewDefaultFactoryWithSubscriber(b.accounted(escapingQueries(ownBodies(backends))), b.lura, b.subscriber)))
-	factory = b.endpointStages(b.luaEndpointProxy(b.conditioned(b.validated(factory))))
+	factory = b.endpointStages(b.luaEndpointProxy(b.conditioned(b.validated(afterValidation(factory)))))
 	if b.other != nil {
 		factory = b.other.Proxy(factory)
 	}
-	return factory
+	return b.accountedAgents(factory)
 }
 
 // detached gives p a context whose values are those of the request, and not

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -190,6 +191,24 @@ func (u *upload) pass(ctx context.Context, c *gin.Context, p proxy.Proxy, r *pro
 		c.Header("Connection", "close")
 	}
 	return resp, err
+}
+
+// afterValidation refunds what a JSON schema needed, so that a request does not hold it
+// while its backends work.
+func afterValidation(next proxy.Factory) proxy.Factory {
+	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
+		p, err := next.New(e)
+		decodesAgain := slices.ContainsFunc(e.Backend, func(b *config.Backend) bool { return hasBlock(b.ExtraConfig, "backend/graphql") })
+		if err != nil || decodesAgain || !hasBlock(e.ExtraConfig, "validation/json-schema") {
+			return p, err
+		}
+		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			if u := uploadOf(ctx); u != nil {
+				u.held.KeepText()
+			}
+			return p(ctx, r)
+		}, nil
+	})
 }
 
 // wholeBody is a body of which each backend gets its own reader.

@@ -15,8 +15,7 @@ import (
 	"time"
 )
 
-// smallCost is the highest cost of a body that may use the last quarter of a pool.
-// That quarter keeps ordinary requests working during a flood of large ones.
+// smallCost is the highest cost of a body that may use all of a pool.
 const smallCost = 1 << 20
 
 // Error reports a body that the gateway refuses to hold.
@@ -43,13 +42,17 @@ func (p *Pool) Resize(size int64) { p.size.Store(size) }
 // Used returns the bytes that accounts hold.
 func (p *Pool) Used() int64 { return p.used.Load() }
 
-// ceiling returns how far a body of the given cost may fill the pool.
+// ceiling returns how far a body of the given cost may fill the pool. The rest keeps
+// ordinary requests working during a flood of large ones.
 func (p *Pool) ceiling(cost int64) int64 {
-	size := p.size.Load()
-	if cost <= smallCost {
+	switch size := p.size.Load(); {
+	case cost <= smallCost:
 		return size
+	case cost <= size/32:
+		return size - size/8
+	default:
+		return size - size/4
 	}
-	return size - size/4
 }
 
 func (p *Pool) take(n, ceiling int64) bool {

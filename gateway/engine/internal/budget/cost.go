@@ -9,13 +9,14 @@ type Cost struct {
 	object  int32 // added for {
 	value   int32 // added for each of [ , :
 	tag     int32 // added for <, and a quarter of it for =
+	path    int32 // for each byte of an unusually long path; see paths
 }
 
 // The costs of the steps that a body can go through. BenchmarkBodyCosts in package
 // engine compares them with the heap.
 var (
 	// Copy is one copy in a buffer that grows by doubling.
-	Copy = Cost{each: 2}
+	Copy = Cost{each: 3}
 	// Bytes is reading a body and handing it to a script.
 	Bytes = Cost{each: 6}
 	// Text is reading a body and writing it as JSON, without building its values.
@@ -27,15 +28,15 @@ var (
 	// Tree is another form of the decoded values, as flatmap and Lua build.
 	Tree = Cost{each: 2, object: 300, value: 150, tag: 200}
 	// Validation is the errors of a JSON schema, of which each value can cause one.
-	Validation = Cost{value: 300}
+	Validation = Cost{value: 300, path: 8}
 	// YAML is encoding the decoded values as YAML.
-	YAML = Cost{each: 16, object: 1000, value: 1000, tag: 1000}
+	YAML = Cost{each: 16, object: 300, value: 300, tag: 300, path: 1}
 )
 
 // Sum returns the cost of several steps.
 func Sum(steps ...Cost) (sum Cost) {
 	for _, c := range steps {
-		sum = Cost{sum.each + c.each, sum.escaped + c.escaped, sum.object + c.object, sum.value + c.value, sum.tag + c.tag}
+		sum = Cost{sum.each + c.each, sum.escaped + c.escaped, sum.object + c.object, sum.value + c.value, sum.tag + c.tag, sum.path + c.path}
 	}
 	return sum
 }

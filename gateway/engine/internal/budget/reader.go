@@ -37,6 +37,7 @@ type Reader struct {
 	Account *Account
 
 	read, cost, charged int64
+	paths               *paths // nil unless the cost depends on them
 	refusal             *Error
 }
 
@@ -85,6 +86,12 @@ func (r *Reader) charge(part []byte) *Error {
 	} else {
 		r.cost += r.Rule.Cost.of(part)
 	}
+	if weight := int64(r.Rule.Cost.path); weight > 0 {
+		if r.paths == nil {
+			r.paths = new(paths)
+		}
+		r.cost += weight * r.paths.excess(part)
+	}
 	if err := r.checkSize(r.read, r.cost); err != nil || r.cost <= r.charged {
 		return err
 	}
@@ -112,6 +119,13 @@ func (r *Reader) Refusal() error {
 func (r *Reader) Discard() {
 	r.Account.Refund(r.charged)
 	r.charged = 0
+}
+
+// KeepText refunds the values that were decoded from the body, and are garbage now.
+func (r *Reader) KeepText() {
+	kept := min(r.charged, r.Rule.Cost.least(r.read))
+	r.Account.Refund(r.charged - kept)
+	r.cost, r.charged = kept, kept
 }
 
 // AsValues bounds again, which repeats the body of r for a decoder that builds its

@@ -1,0 +1,56 @@
+package budget
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+)
+
+func TestAwait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pool Pool
+		pool.Resize(10_000)
+		other := &Account{Pool: &pool}
+		other.Take(10_000)
+		await := func(size int) error {
+			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), Key{}, &Account{Pool: &pool}), time.Second)
+			defer cancel()
+			return Await(ctx, []byte(strings.Repeat("1", size)))
+		}
+		if err := await(10_000); err == nil || errors.Is(err, ErrExhausted) {
+			t.Errorf("a message that never fits: got %v", err)
+		}
+		if err := await(10); !errors.Is(err, ErrExhausted) {
+			t.Errorf("a full pool: got %v; want ErrExhausted", err)
+		}
+		time.AfterFunc(time.Second/2, other.Close)
+		if err := await(10); err != nil || other.Take(1) {
+			t.Errorf("after Close: got %v; want room, and no charge to the closed account", err)
+		}
+	})
+}
+
+// A sender must not lower the cost by how it splits a body.
+func FuzzCostIgnoresChunks(f *testing.F) {
+	f.Add(strings.Repeat(`{"a\"]":[`, 30) + `1,"<"]}}`)
+	f.Fuzz(func(t *testing.T, body string) {
+		var pool Pool
+		pool.Resize(1 << 60)
+		cost := func(body io.Reader) int64 {
+			r := &Reader{Body: body, Rule: &Rule{Cost: Sum(JSON, Validation), MaxBytes: 1 << 40}, Account: &Account{Pool: &pool}}
+			defer r.Account.Close()
+			if _, err := io.Copy(io.Discard, r); err != nil || pool.Used() < r.cost {
+				t.Fatalf("got %v, and %d of %d bytes charged", err, pool.Used(), r.cost)
+			}
+			return r.cost
+		}
+		if whole, split := cost(strings.NewReader(body)), cost(iotest.OneByteReader(strings.NewReader(body))); whole != split || pool.Used() != 0 {
+			t.Errorf("got costs %d and %d, and %d bytes left charged", whole, split, pool.Used())
+		}
+	})
+}
