@@ -25,8 +25,8 @@ build: binaries ## Build the page and the three binaries into bin/.
 web: ## Rebuild web/dist, the committed page, if its sources changed.
 	@scripts/page build
 
-web/node_modules: web/package.json web/package-lock.json
-	cd web && $(NPM) ci --no-audit --no-fund --loglevel=error
+%/node_modules: %/package.json %/package-lock.json
+	cd $* && $(NPM) ci --no-audit --no-fund --loglevel=error
 	@touch $@
 
 .PHONY: binaries
@@ -38,8 +38,12 @@ run: build ## Build everything and start a demo cluster.
 	$(BIN)/binnacle demo --dir demo-data $(DEMO_ARGS)
 
 .PHONY: test
-test: build web/node_modules ## Run all tests: the page's, then Go's, then whole processes.
+test: build web/node_modules ## Run the unit and in-process tests, and one short run of the programs.
 	@scripts/test
+
+.PHONY: test-e2e
+test-e2e: build e2e/testdata/oidc-provider/node_modules ## Run the tests with real processes, brokers and browsers, the large ones, and those of packaging.
+	@scripts/test e2e
 
 .PHONY: dist
 dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" and FORMATS="tar deb rpm image chart" choose parts.
@@ -54,8 +58,12 @@ test-dist: ## Install, upgrade and purge the packages in dist/ on a fresh Debian
 	@scripts/test-dist
 
 .PHONY: race
-race: ## Run the Go tests of our packages under the race detector.
-	CGO_ENABLED=1 $(GO) test -race -short -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -v /e2e)
+race: ## Run the packages with shared state under the race detector; needs a C compiler.
+	@scripts/test race
+
+.PHONY: vulncheck
+vulncheck: ## Look for known vulnerabilities with govulncheck; needs the network.
+	"$$($(GO) -C scripts/tools tool -n govulncheck)" ./...
 
 .PHONY: load-list
 load-list: ## The list of 5,000 nodes while they poll, report and send telemetry.
@@ -74,7 +82,7 @@ test-group: binaries ## Five faults of one manager in three, RUNS times each (de
 	BINNACLE_NET=1 $(GO) test -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
 
 .PHONY: lint
-lint: web/node_modules ## gofmt, go vet, staticcheck, and the page's type check and linter.
+lint: web/node_modules ## gofmt, go vet, staticcheck, actionlint, and the page's type check and linter.
 	@scripts/lint
 
 .PHONY: cross
@@ -228,9 +236,9 @@ tidy: ## Check that go.mod and go.sum are tidy.
 	$(GO) mod verify
 
 .PHONY: check
-check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint and test.
+check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test, test-e2e and race.
 	@scripts/check
 
 .PHONY: clean
 clean: ## Remove what was built.
-	rm -rf $(BIN) dist web/node_modules
+	rm -rf $(BIN) dist web/node_modules e2e/testdata/oidc-provider/node_modules

@@ -189,6 +189,7 @@ func zombie(pid int) bool {
 }
 
 func TestStandalone(t *testing.T) {
+	testkit.EndToEnd(t)
 	s := newSite(t)
 	s.write("one", "")
 	p := startProc(t, s.file)
@@ -223,6 +224,7 @@ func TestStandalone(t *testing.T) {
 // TestNextAgentTakesOver kills the agent alone, under load: the worker serves
 // on, and the next agent takes over its socket and replaces it.
 func TestNextAgentTakesOver(t *testing.T) {
+	testkit.EndToEnd(t)
 	s := newSite(t)
 	s.write("one", s.lonely())
 	first := startProc(t, s.file)
@@ -280,6 +282,7 @@ func TestNextAgentTakesOver(t *testing.T) {
 }
 
 func TestDieWithParent(t *testing.T) {
+	testkit.EndToEnd(t)
 	s := newSite(t)
 	s.write("one", s.lonely())
 	p := startProc(t, s.file, envDie+"=1")
@@ -300,6 +303,7 @@ func TestDieWithParent(t *testing.T) {
 // does: all processes of the node get the signal, and the agent still ends the
 // worker in order.
 func TestSignalToTheGroup(t *testing.T) {
+	testkit.EndToEnd(t)
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		t.Run(sig.String(), func(t *testing.T) {
 			s := newSite(t)
@@ -320,6 +324,7 @@ func TestSignalToTheGroup(t *testing.T) {
 }
 
 func TestTwoAgentsOneFolder(t *testing.T) {
+	testkit.EndToEnd(t)
 	s := newSite(t)
 	s.write("one", s.lonely())
 	startProc(t, s.file)

@@ -48,6 +48,7 @@ func superviseProcess(text string) int {
 // TestProgramOutlivesItsAgent kills the agent alone: the program runs on, and
 // the next agent takes it over as it is, or changes what it runs.
 func TestProgramOutlivesItsAgent(t *testing.T) {
+	testkit.EndToEnd(t)
 	dir := t.TempDir()
 	file, out := filepath.Join(dir, "any.conf"), filepath.Join(dir, "out")
 	write := func(s string) {

@@ -30,9 +30,7 @@ const listLimit = 200 * time.Millisecond
 // A manager of a large fleet answers its list of nodes quickly while they all
 // poll, report and send telemetry: 1,000 nodes here, 5,000 with `make load-list`.
 func TestListUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not short")
-	}
+	testkit.EndToEnd(t)
 	size, during := 1000, 3*time.Second
 	if testkit.FullLoad() {
 		size, during = 5000, 20*time.Second

@@ -390,6 +390,7 @@ func TestHistoryIsBounded(t *testing.T) {
 }
 
 func TestDryBuild(t *testing.T) {
+	testkit.EndToEnd(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -297,6 +297,7 @@ func (p *tab) calm() {
 const drawn = `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3`
 
 func TestOverviewInBrowser(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -379,6 +380,7 @@ func TestOverviewInBrowser(t *testing.T) {
 
 // TestKeyboard goes through a view without a mouse.
 func TestKeyboard(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL+"/nodes", 1280, 900)
@@ -417,6 +419,7 @@ func TestKeyboard(t *testing.T) {
 // browser keeps a left page for the way back, and a few kept streams would use
 // up all connections that it opens to one host.
 func TestLeavingLetsGo(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -437,6 +440,7 @@ func TestLeavingLetsGo(t *testing.T) {
 // TestManagerAway holds the page to its words while the manager restarts: last
 // data greyed with their age, then live again by itself.
 func TestManagerAway(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -451,6 +455,7 @@ func TestManagerAway(t *testing.T) {
 }
 
 func TestEmptyInBrowser(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, func() api.Overview {
 		return api.Overview{Cluster: api.Cluster{Managers: []api.Manager{{NodeAddress: "0.0.0.0:19899", Leader: true}}}}
@@ -472,6 +477,7 @@ func TestEmptyInBrowser(t *testing.T) {
 
 // TestWidths opens every view at three widths: nothing may stand out sideways.
 func TestWidths(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	for _, width := range []int64{390, 1280, 1920} {
@@ -492,6 +498,7 @@ func TestWidths(t *testing.T) {
 
 // TestManyNodes draws only the rows in view, and scrolling finds the last.
 func TestManyNodes(t *testing.T) {
+	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	o := fleet()
 	for i := range 1000 {

@@ -19,6 +19,7 @@ import (
 )
 
 func TestEnrollApplyStop(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -66,6 +67,7 @@ func TestEnrollApplyStop(t *testing.T) {
 // TestTelemetryCarriesTheRevision looks for an export under the revision that
 // was left and one under the revision that came, at once at the swap.
 func TestTelemetryCarriesTheRevision(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -84,6 +86,7 @@ func TestTelemetryCarriesTheRevision(t *testing.T) {
 }
 
 func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -100,6 +103,7 @@ func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -127,6 +131,7 @@ func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestBrokenRevisionChangesNothing(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -158,6 +163,7 @@ func twice(raw []byte) string {
 }
 
 func TestForgedRevisionsAreRefused(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -194,6 +200,7 @@ func TestForgedRevisionsAreRefused(t *testing.T) {
 }
 
 func TestOlderPlanIsRefused(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.plan.Epoch, m.plan.Serial = 3, 50
@@ -208,6 +215,7 @@ func TestOlderPlanIsRefused(t *testing.T) {
 }
 
 func TestWorkerKilled(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -227,6 +235,7 @@ func TestWorkerKilled(t *testing.T) {
 
 // TestCrashLoopFallsBack kills the worker twice within a minute of an apply.
 func TestCrashLoopFallsBack(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -262,6 +271,7 @@ func TestCrashLoopFallsBack(t *testing.T) {
 }
 
 func TestBootsFromLastGoodWithoutManager(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -291,6 +301,7 @@ func TestBootsFromLastGoodWithoutManager(t *testing.T) {
 }
 
 func TestManagerAwayAtFirstStart(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.stop()
@@ -304,6 +315,7 @@ func TestManagerAwayAtFirstStart(t *testing.T) {
 }
 
 func TestFullClusterIsAskedAgain(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.refusal = &api.Problem{Title: "Forbidden", Status: http.StatusForbidden, Detail: api.SeatsMessage}
@@ -317,6 +329,7 @@ func TestFullClusterIsAskedAgain(t *testing.T) {
 }
 
 func TestForgottenNodeEnrollsAnew(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -334,6 +347,7 @@ func TestForgottenNodeEnrollsAnew(t *testing.T) {
 }
 
 func TestDrainOrder(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -362,6 +376,7 @@ func TestDrainOrder(t *testing.T) {
 
 // TestOwnKeysWin pushes a revision that sets what belongs to the node.
 func TestOwnKeysWin(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -374,6 +389,7 @@ func TestOwnKeysWin(t *testing.T) {
 
 // TestOwnFileAgain moves the node to another port while it serves.
 func TestOwnFileAgain(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -395,6 +411,7 @@ func TestOwnFileAgain(t *testing.T) {
 }
 
 func TestStateCutInHalf(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -429,6 +446,7 @@ func TestStateCutInHalf(t *testing.T) {
 // clients until they stay away: whoever turns away within a second of the news
 // meets no closed port.
 func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -492,6 +510,7 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 
 // Clients that never turn away do not hold the end up for longer than the delay.
 func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -528,6 +547,7 @@ func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
 }
 
 func TestStateFolderAfterAStop(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -563,6 +583,7 @@ func TestStateFolderAfterAStop(t *testing.T) {
 }
 
 func TestExpiredCertificateIsRenewed(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -583,6 +604,7 @@ func TestExpiredCertificateIsRenewed(t *testing.T) {
 // TestKnownAgain has a manager deny a node that no token can bring back, and
 // then remember it.
 func TestKnownAgain(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -604,6 +626,7 @@ func TestKnownAgain(t *testing.T) {
 // TestDeathWhileApplying ends the worker while it builds a large revision: the
 // one before is served again, and the large one is not tried once more.
 func TestDeathWhileApplying(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -635,6 +658,7 @@ func TestDeathWhileApplying(t *testing.T) {
 }
 
 func TestGossip(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	id, err := m.auth.ManagerIdentity("m1")

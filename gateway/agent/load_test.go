@@ -191,6 +191,7 @@ func (n *node) footprint() footprint {
 // once with a worker that records no telemetry. Then come more swaps without load,
 // for what each might leave behind.
 func TestLoadSwap(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	t.Run("telemetry", func(t *testing.T) { loadSwap(t, true) })
 	t.Run("without", func(t *testing.T) { loadSwap(t, false, silentWorker) })
@@ -246,6 +247,7 @@ func loadSwap(t *testing.T, telemetry bool, workerArgs ...string) {
 // TestLoadRestart orders restart after restart of a node under load: each time
 // another process takes over the listening socket.
 func TestLoadRestart(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := mixedNode(t, m)
@@ -270,6 +272,7 @@ func TestLoadRestart(t *testing.T) {
 
 // TestStopWithIdleClients ends a node whose clients keep connections.
 func TestStopWithIdleClients(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()

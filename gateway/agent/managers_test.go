@@ -278,6 +278,7 @@ func TestNodeFollowsAGrowingAndShrinkingGroup(t *testing.T) {
 }
 
 func TestManagersOfThePlanOutlastARestart(t *testing.T) {
+	testkit.EndToEnd(t)
 	first, second := newManager(t), newManager(t)
 	second.stop()
 	second.auth = first.auth

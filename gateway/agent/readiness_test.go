@@ -40,6 +40,7 @@ func hasRefused(s api.Status, ref api.RevisionRef) bool {
 }
 
 func TestNewNodeThatRefusesIsNotReady(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -63,6 +64,7 @@ func TestNewNodeThatRefusesIsNotReady(t *testing.T) {
 }
 
 func TestRefusedFirstRolloutLeavesNodesReady(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -82,6 +84,7 @@ func TestRefusedFirstRolloutLeavesNodesReady(t *testing.T) {
 }
 
 func TestExemptionIsReported(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)

@@ -88,6 +88,7 @@ func TestNoValueInReports(t *testing.T) {
 // TestValuesStayOnTheNode: a revision that fails for what the node filled in is told
 // of by the reference, to the manager and on disk.
 func TestValuesStayOnTheNode(t *testing.T) {
+	testkit.EndToEnd(t)
 	t.Setenv("BINNACLE_TEST_SECRET", "http://svc:marked@127.0.0.1:port")
 	m := newManager(t)
 	n := newNode(t, m)

@@ -67,6 +67,7 @@ func install(t *testing.T, from, path string) {
 // TestWorkerUpgrade replaces the program on disk under load, first by one that
 // does not run, then by one that does.
 func TestWorkerUpgrade(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -104,6 +105,7 @@ func TestWorkerUpgrade(t *testing.T) {
 // TestDrainDelay stops a node: while requests come it serves on, and says that it is
 // not ready.
 func TestDrainDelay(t *testing.T) {
+	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)

@@ -107,6 +107,7 @@ func (w *wire) cut() {
 }
 
 func TestRabbitMQ(t *testing.T) {
+	testkit.EndToEnd(t)
 	port := rabbit(t)
 	t.Run("amqp", func(t *testing.T) { testAMQP(t, newWire(t, port)) })
 	t.Run("pubsub", func(t *testing.T) { testPubSub(t, port) })

@@ -23,6 +23,7 @@ import (
 // whose request arrives in two halves. None of them loses a request, and the
 // drain does not wait for those that say nothing.
 func TestDrainWithIdleClients(t *testing.T) {
+	testkit.EndToEnd(t)
 	t.Parallel()
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	e := newEngine(t, conf(`{"endpoint": "/x", "method": "POST", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/x", "method": "GET"}]}`))
@@ -113,6 +114,7 @@ func TestDrainWithIdleClients(t *testing.T) {
 
 // TestDrainTLS drains idle connections over TLS, HTTP/1.1 and HTTP/2.
 func TestDrainTLS(t *testing.T) {
+	testkit.EndToEnd(t)
 	t.Parallel()
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	e := newEngine(t, conf(`{"endpoint": "/x", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/x"}]}`))

@@ -507,6 +507,7 @@ func TestSwapsLeakNothing(t *testing.T) {
 }
 
 func TestDrain(t *testing.T) {
+	testkit.EndToEnd(t)
 	started, finish := make(chan struct{}), make(chan struct{})
 	b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {

@@ -230,6 +230,7 @@ func ask(t *testing.T, url string, conns int, d time.Duration) int {
 // with krakend-otel in the same engine beside it; a test run only shows that it
 // works.
 func TestNodeCPU(t *testing.T) {
+	testkit.EndToEnd(t)
 	cs := []contender{
 		{"reverse proxy", roleOptions{Mode: "proxy"}},
 		{"off", roleOptions{Mode: "off"}},
@@ -253,6 +254,7 @@ func TestNodeCPU(t *testing.T) {
 // TestNodeGC measures what the garbage collector's pace costs, with telemetry as
 // nodes have it. `make bench-gc` runs it in full.
 func TestNodeGC(t *testing.T) {
+	testkit.EndToEnd(t)
 	var cs []contender
 	for _, percent := range []int{100, 200, 400, 800} {
 		cs = append(cs, contender{fmt.Sprint("GOGC=", percent), roleOptions{Mode: "ten", GOGC: percent}})

@@ -5,11 +5,20 @@ import "testing"
 // EndToEnd marks a test that races real processes or servers against real
 // timeouts. `make test-e2e` runs it, and `make test` does not.
 //
-// Call it in the test function itself, where scripts/test looks for it.
+// Call it in the test function itself, where scripts/test-select looks for it.
 func EndToEnd(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("this is an end-to-end test: make test-e2e")
+	}
+}
+
+// Large marks a test at the size of a fleet that takes many seconds of CPU time.
+// It is used like EndToEnd. `make test-e2e` runs these before the clusters.
+func Large(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("this is a large test: make test-e2e")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -277,6 +278,7 @@ func (s *sim) close() {
 
 // A machine that dies is known dead to all others soon.
 func TestSimCrash(t *testing.T) {
+	testkit.Large(t)
 	f := func(n int, limit time.Duration) func(t *testing.T) {
 		return func(t *testing.T) {
 			if n > 100 {
@@ -313,6 +315,7 @@ func TestSimCrash(t *testing.T) {
 
 // Loss alone kills nobody.
 func TestSimLoss(t *testing.T) {
+	testkit.Large(t)
 	simulate(t, 50, func(s *sim) {
 		lasts := 10 * time.Minute
 		if os.Getenv("BINNACLE_HEAVY") == "" {
@@ -330,6 +333,7 @@ func TestSimLoss(t *testing.T) {
 
 // Members that stall take no healthy one with them.
 func TestSimStall(t *testing.T) {
+	testkit.Large(t)
 	simulate(t, 64, func(s *sim) {
 		stalled := []*simMember{s.members[1+s.dice.IntN(31)], s.members[32+s.dice.IntN(32)]}
 		for _, m := range stalled {
@@ -389,6 +393,7 @@ func TestSimUDPBlocked(t *testing.T) {
 
 // A split heals by itself, whatever happened meanwhile.
 func TestSimPartition(t *testing.T) {
+	testkit.Large(t)
 	type split func(i, n int) int
 	half := func(i, n int) int { return i * 2 / n }
 	one := func(i, n int) int {
@@ -474,6 +479,7 @@ func TestSimOneWayCuts(t *testing.T) {
 // Two clusters on one network stay two, also when one takes over addresses of
 // the other, and when somebody gave them one key and one label.
 func TestSimClustersStayApart(t *testing.T) {
+	testkit.Large(t)
 	f := func(name string, mixed bool) {
 		t.Run(name, func(t *testing.T) {
 			other, dir := newAuthority(t), t.TempDir()

@@ -224,6 +224,7 @@ func writeUntilKilled(dir string) {
 // TestKill kills a writing process without warning: what it was told to be
 // written is there.
 func TestKill(t *testing.T) {
+	testkit.EndToEnd(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

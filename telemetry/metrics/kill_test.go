@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestKill kills a process that writes, again and again, and wants each sample
@@ -16,12 +18,10 @@ import (
 // since each commit is in the system's hands. (What a power failure may lose is
 // bounded by TestRun.)
 func TestKill(t *testing.T) {
+	testkit.EndToEnd(t)
 	if dir := os.Getenv("BINNACLE_TEST_KILL"); dir != "" {
 		writeUntilKilled(t, dir)
 		return
-	}
-	if testing.Short() {
-		t.Skip("runs other processes for seconds")
 	}
 	dir := t.TempDir()
 	acknowledged := 0

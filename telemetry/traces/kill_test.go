@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // spansPerSecond is the pace of the process that TestKill kills.
@@ -22,12 +24,10 @@ const spansPerSecond = 200
 // that was acknowledged more than a second before to be there afterwards. The
 // process writes to a real disk in virtual time, so a stall does not use up that second.
 func TestKill(t *testing.T) {
+	testkit.EndToEnd(t)
 	if dir := os.Getenv("BINNACLE_TEST_KILL"); dir != "" {
 		synctest.Test(t, func(t *testing.T) { writeUntilKilled(t, dir) })
 		return
-	}
-	if testing.Short() {
-		t.Skip("runs other processes for seconds")
 	}
 	dir, now, seen := t.TempDir(), base, uint64(0)
 	for round := range 3 {

@@ -40,6 +40,7 @@ func TestOptions(t *testing.T) {
 // of the program that hold its port must not be in the way of the next one; what
 // else is in a group of that number stays.
 func TestChildrenOfADeadProgram(t *testing.T) {
+	testkit.EndToEnd(t)
 	cmd := exec.Command("sh", "-c", "sleep 600 & echo $!; tail -f /dev/null >/dev/null & echo $!")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, err := cmd.StdoutPipe()

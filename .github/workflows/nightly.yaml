@@ -1,0 +1,27 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  make:
+    name: make ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-group, test-net, test-power, test-remote, dist test-dist, sim, fuzz, vulncheck]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: |
+          sudo .ci/install
+          sudo apt-get install -y iproute2 iptables debootstrap debian-archive-keyring systemd-container
+      # The fault suites need root for network namespaces and loop devices.
+      - run: sudo env "PATH=$PATH" make ${{ matrix.target }}
