@@ -1,6 +1,6 @@
 package activity
 
-import "math"
+import "slices"
 
 // dealer divides an increase into shares of whole requests that add up to it exactly.
 type dealer struct {
@@ -10,17 +10,25 @@ type dealer struct {
 	share increase
 }
 
-func newDealer(inc *increase) dealer {
-	return dealer{inc: *inc, given: make([]uint64, len(inc.buckets)+1)}
+func newDealer(inc *increase) (d dealer) {
+	d.reset(inc)
+	return d
+}
+
+// reset begins with another increase, and keeps d's memory.
+func (d *dealer) reset(inc *increase) {
+	n := len(inc.buckets) + 1
+	d.inc, d.sum, d.given = *inc, 0, slices.Grow(d.given[:0], n)[:n]
+	clear(d.given)
 }
 
 // next returns the share that brings the total to the fraction upTo, which must be 1 in
 // the last call. Each bucket rounds at its own point, chosen by turn, so the remainders
 // do not all fall into one share. The result is valid until the next call.
 func (d *dealer) next(upTo float64, turn int) *increase {
-	const golden = 0.6180339887498949
+	const golden = 0x9e3779b9 // the fraction of the golden ratio, times 2^32
 	part := func(i int, n uint64) uint64 {
-		_, odd := math.Modf(float64(turn+i) * golden)
+		odd := float64(uint32(turn+i)*golden) / (1 << 32)
 		due := n
 		if upTo < 1 {
 			due = min(n, uint64(float64(n)*upTo+odd))

@@ -21,10 +21,11 @@ import (
 //
 // Gates cannot wait for the lag, so they read separate roll-ups without a flow.
 type flow struct {
-	shown cumulative // the value of the newest sample
-	parts []part     // increases that are not shown yet, oldest first
-	turn  int        // varies the rounding; see dealer.next
-	rose  int32      // the newest slot with an increase
+	shown  cumulative // the value of the newest sample
+	parts  []part     // increases that are not shown yet, oldest first
+	inflow inflow     // newer increases; call flush before reading parts
+	turn   int        // varies the rounding; see dealer.next
+	rose   int32      // the newest slot with an increase
 	// before and sending undo a failed write. They are shown before the write, and the
 	// parts that it added.
 	before  cumulative
@@ -94,17 +95,35 @@ func (kd rollupKind) pad() int32 {
 func slotStamp(at int32) int64 { return int64(at)*fineStep*1000 + flowStamp }
 func stampSlot(ms int64) int32 { return int32(ms / (fineStep * 1000)) }
 
-// add spreads an increase evenly over (from, to], Unix ns.
-func (f *flow) add(inc *increase, from, to int64) {
-	const slot = fineStep * int64(time.Second)
-	d := newDealer(inc)
+// add records an increase that is shown evenly over (from, to], Unix ns. every is the
+// number of slots between two samples.
+func (f *flow) add(inc *increase, from, to int64, every int32, d *dealer) {
+	if !f.inflow.fits(from, to) {
+		f.flush(every, d)
+	}
+	f.inflow.add(inc, from, to)
+}
+
+// flush turns the inflow into parts. d is scratch memory.
+func (f *flow) flush(every int32, d *dealer) {
+	if f.inflow.empty() {
+		return
+	}
+	inc, from, to := f.inflow.drain(d.inc.buckets)
+	d.reset(&inc)
+	f.spread(d, from, to, every)
+}
+
+// spread deals an increase evenly to the slots of (from, to] that get a sample.
+func (f *flow) spread(d *dealer, from, to int64, every int32) {
+	step := int64(every) * fineStep * int64(time.Second)
 	to = max(to, from+1)
-	for at := from/slot + 1; ; at++ {
-		if at*slot >= to {
-			f.deal(&d, int32(at), 1)
+	for at := from/step + 1; ; at++ {
+		if at*step >= to {
+			f.deal(d, int32(at)*every, 1)
 			return
 		}
-		f.deal(&d, int32(at), float64(at*slot-from)/float64(to-from))
+		f.deal(d, int32(at)*every, float64(at*step-from)/float64(to-from))
 	}
 }
 
@@ -139,6 +158,9 @@ func (f *flow) part(at int32) *cumulative {
 
 // show adds what is due in a slot.
 func (f *flow) show(at int32) {
+	if len(f.sending) == 0 {
+		f.before.set(&f.shown)
+	}
 	due := 0
 	for due < len(f.parts) && f.parts[due].at <= at {
 		f.shown.addCumulative(&f.parts[due].c)
@@ -152,8 +174,11 @@ func (f *flow) show(at int32) {
 }
 
 // stored records a successful write, and refused undoes a failed one.
-func (f *flow) stored() { f.sending = f.sending[:0] }
+func (f *flow) stored() { f.sending = slices.Delete(f.sending, 0, len(f.sending)) }
 func (f *flow) refused() {
+	if len(f.sending) == 0 {
+		return
+	}
 	f.shown.set(&f.before)
 	f.parts = slices.Insert(f.parts, 0, f.sending...)
 	f.sending = f.sending[:0]
@@ -166,7 +191,6 @@ func (r *rollup) nextFlow(upTo int32, fed bool, out []RollupSample) []RollupSamp
 	if r.floor != nil {
 		return out // the store is ahead, see settle
 	}
-	f.before.set(&f.shown)
 	at := stampSlot(r.wrote) + 1
 	if r.ended || r.wrote == 0 {
 		if len(f.parts) == 0 || f.parts[0].at > upTo {
@@ -225,6 +249,7 @@ func (s *sender) follow(p *process, at, written int64) {
 // of cum follows the schedule of the waiting parts, or is spread over one step if there
 // are none.
 func (f *flow) resume(cum, stored *cumulative, wrote int32) {
+	f.flush(1, new(dealer))
 	rest := cum.since(stored)
 	f.shown.set(stored)
 	f.rose = wrote
@@ -233,16 +258,16 @@ func (f *flow) resume(cum, stored *cumulative, wrote int32) {
 	if rest.count == 0 {
 		return
 	}
+	d := newDealer(&rest)
 	if len(waiting) == 0 {
 		begin := int64(wrote) * fineStep * int64(time.Second)
-		f.add(&rest, begin, begin+int64(rollupStep))
+		f.spread(&d, begin, begin+int64(rollupStep), 1)
 		return
 	}
 	var all, upTo uint64
 	for _, p := range waiting {
 		all += p.c.count
 	}
-	d := newDealer(&rest)
 	for _, p := range waiting {
 		upTo += p.c.count
 		f.deal(&d, p.at, float64(upTo)/float64(all))

@@ -27,6 +27,7 @@ func (s *openSlot) reset() { *s = openSlot{h: counts{n: s.h.n[:0]}} }
 type space struct {
 	sum    dense
 	late   openSlot
+	dealer dealer // used by flow.flush
 	packed []byte // what is entered
 	merged []byte // used by ring.put
 }

@@ -92,7 +92,7 @@ func (a *Aggregator) record(t *target, inc *increase, as timing) {
 	for _, r := range t.rollups {
 		r.add(inc, as.fresh, a.settling)
 		if r.flow != nil {
-			r.flow.add(inc, from, to)
+			r.flow.add(inc, from, to, r.id.kind.every(), &in.space.dealer)
 		}
 	}
 }

@@ -80,6 +80,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	if what.all {
 		a.setDelayLocked(at)
 	}
+	for _, r := range a.flows {
+		r.flow.flush(r.id.kind.every(), &a.in.space.dealer)
+	}
 	samples, of := a.collectLocked(at, what)
 	var pairs []byte
 	if what.checkpoint {

@@ -1,0 +1,49 @@
+package activity
+
+import "time"
+
+// inflowWidth is how far the periods of two increases may differ for a flow to spread
+// them as one. It is an eighth of a slot. Their mean period is used, so most of the error
+// cancels out.
+const inflowWidth = fineStep * int64(time.Second) / 8
+
+// inflow sums increases of nearly the same period. Spreading an increase over its slots
+// costs many times more than adding it, and a whole fleet feeds the flow of an endpoint.
+type inflow struct {
+	sum      cumulative
+	from, to int64 // of the first increase, Unix ns
+	// fromShift and toShift sum each request's distance from these.
+	fromShift, toShift float64
+}
+
+func (in *inflow) empty() bool { return in.to == 0 }
+
+// fits reports whether an increase of (from, to] may be added.
+func (in *inflow) fits(from, to int64) bool {
+	return in.empty() || max(from-in.from, in.from-from, to-in.to, in.to-to) <= inflowWidth
+}
+
+func (in *inflow) add(inc *increase, from, to int64) {
+	if in.empty() {
+		in.from, in.to = from, to
+	}
+	in.fromShift += float64(inc.count) * float64(from-in.from)
+	in.toShift += float64(inc.count) * float64(to-in.to)
+	in.sum.add(inc)
+}
+
+// drain returns the sum with its mean period, and empties in. The result uses mem, and has
+// one bucket for each of the senders' coarser ones.
+func (in *inflow) drain(mem []bucket) (inc increase, from, to int64) {
+	c := &in.sum
+	inc = increase{count: c.count, sum: c.sum, zero: c.zero, coarser: c.coarser, buckets: mem[:0]}
+	for i, n := range c.n {
+		if n > 0 {
+			inc.buckets = append(inc.buckets, bucket{(c.base + i) << c.coarser, n})
+		}
+	}
+	requests := float64(max(c.count, 1))
+	from, to = in.from+int64(in.fromShift/requests), in.to+int64(in.toShift/requests)
+	*in = inflow{sum: cumulative{counts: counts{n: c.n[:0]}}}
+	return inc, from, to
+}
