@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -34,7 +33,7 @@ type Options struct {
 	// Dir is the log's own folder, created if it is missing.
 	Dir string
 	// KeepBytes is the size beyond which the oldest files are deleted; 0 means
-	// DefaultKeepBytes.
+	// DefaultKeepBytes. Refused calls without a login do not count.
 	KeepBytes int64
 	// Known is a head of the log that another place remembers, such as the
 	// control state. A log that does not contain it was cut or rewritten.
@@ -61,12 +60,14 @@ type Log struct {
 	size  int64      // of file
 	head  Head       // after the last record
 	files []uint64   // the first record of each file, oldest first
+
+	anonymous map[uint64]int64 // results of anonymousBytes
 }
 
 // Open opens or creates the log in o.Dir. It quarantines an unfinished last line, as
 // left by a power failure, and continues after the last whole record.
 func Open(o Options) (*Log, error) {
-	l := &Log{dir: o.Dir, keep: o.KeepBytes, known: o.Known, log: o.Log}
+	l := &Log{dir: o.Dir, keep: o.KeepBytes, known: o.Known, log: o.Log, anonymous: map[uint64]int64{}}
 	if l.keep <= 0 {
 		l.keep = DefaultKeepBytes
 	}
@@ -230,17 +231,6 @@ func (l *Log) write(line []byte) error {
 	}
 	l.size += int64(len(line))
 	return nil
-}
-
-// dropOldest deletes files while all of them together have over keep bytes.
-func (l *Log) dropOldest() {
-	for int64(len(l.files))*fileBytes > l.keep && len(l.files) > 2 {
-		if err := os.Remove(l.path(l.files[0])); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.log.Warn("delete the oldest file of the audit log", "err", err)
-			return
-		}
-		l.files = l.files[1:]
-	}
 }
 
 // Close closes the newest file.

@@ -19,7 +19,7 @@ const (
 	// together, so that varied requests cannot fill the log.
 	maxRefusals = 20
 	// Callers without a login may add anonymousBurst bytes to the log, and then
-	// anonymousPerDay. At that rate they need over five years to fill it.
+	// anonymousPerDay. This spreads the room that the log has for them over years.
 	anonymousBurst  = 8 << 20
 	anonymousPerDay = 256 << 10
 	// countEvery is how often the count is written while that budget is used up.
@@ -58,13 +58,17 @@ func NewRefusals(to *Log, log *slog.Logger) *Refusals {
 func (f *Refusals) Add(r api.AuditRecord) {
 	r.Actor, r.Target, r.Reason = clip(r.Actor), clip(r.Target), clip(r.Reason)
 	k := refusal{r.Actor, r.Token, r.From, r.Action, r.Status}
+	limit := maxRefusals
+	if hasLogin(r) {
+		limit *= 2 // so that anonymous calls cannot hide the misuse of a token
+	}
 	f.mu.Lock()
 	if same := f.kinds[k]; same != nil {
 		same.Repeated++
 		f.mu.Unlock()
 		return
 	}
-	if len(f.kinds) >= maxRefusals {
+	if len(f.kinds) >= limit {
 		f.others++
 		f.mu.Unlock()
 		return
@@ -75,14 +79,16 @@ func (f *Refusals) Add(r api.AuditRecord) {
 	f.writeOrCount(r)
 }
 
+func hasLogin(r api.AuditRecord) bool { return r.Token != "" || r.Session != "" }
+
 // charge takes the size of r from the budget, and reports whether it was available.
 func (f *Refusals) charge(r api.AuditRecord) bool {
 	line, err := json.Marshal(r)
-	return err == nil && f.budget.AllowN(time.Now(), len(line)+chainBytes)
+	return err == nil && !f.to.overfull() && f.budget.AllowN(time.Now(), len(line)+chainBytes)
 }
 
 func (f *Refusals) writeOrCount(r api.AuditRecord) {
-	if r.Token != "" || r.Session != "" || f.charge(r) {
+	if hasLogin(r) || f.charge(r) {
 		f.write(r)
 		return
 	}

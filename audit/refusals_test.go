@@ -42,3 +42,15 @@ func TestAnonymousCallsStayWithinBudget(t *testing.T) {
 		}
 	})
 }
+
+func TestAnonymousCallsDoNotHideAToken(t *testing.T) {
+	l := openLog(t, Options{Dir: t.TempDir()})
+	f := NewRefusals(l, slog.New(slog.DiscardHandler))
+	for i := range 3 * maxRefusals {
+		f.Add(api.AuditRecord{From: fmt.Sprint(i), Status: 401})
+	}
+	f.Add(api.AuditRecord{Token: "t-1", Status: 403})
+	if got, err := l.List(Filter{Text: "t-1"}); err != nil || len(got) != 1 {
+		t.Errorf("got %d records of the token, %v; want 1", len(got), err)
+	}
+}
