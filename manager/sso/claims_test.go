@@ -118,6 +118,8 @@ func TestRenewals(t *testing.T) {
 	}{
 		"rate limit":              {script{id: inGroup}, script{tokenStatus: 429}, false, ErrUnavailable},
 		"timeout":                 {script{id: inGroup}, script{tokenStatus: 408, formAuth: true}, false, ErrUnavailable},
+		"page of a proxy":         {script{id: inGroup}, script{tokenStatus: 404}, false, ErrUnavailable},
+		"user info is denied":     {script{id: address + inGroup, info: notVerified}, script{id: address, infoStatus: 401}, false, ErrNoRole},
 		"refused":                 {script{id: inGroup}, script{tokenStatus: 400}, false, ErrEnded},
 		"user info is down":       {script{info: inGroup}, script{id: address + verified, infoStatus: 503}, false, ErrUnavailable},
 		"group stays":             {script{info: inGroup}, script{noID: true, info: inGroup}, true, nil},

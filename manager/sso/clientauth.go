@@ -78,7 +78,8 @@ func mayRejectClient(status int, body []byte) bool {
 	return json.Unmarshal(body, &e) != nil || !slices.Contains([]string{"invalid_grant", "authorization_pending", "slow_down", "expired_token"}, e.Error)
 }
 
-// temporary reports whether a request that failed with status may succeed later.
+// temporary reports whether a request that failed with status may succeed later. A proxy
+// in front of the provider may respond with 404 during a deployment.
 func temporary(status int) bool {
-	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+	return status == http.StatusNotFound || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
 }

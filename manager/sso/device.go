@@ -56,7 +56,7 @@ func (d *DeviceLogin) Wait(ctx context.Context) (Person, error) {
 	for { // DeviceAccessToken waits for the provider's interval before each request
 		t, err := d.provider.config(known, "").DeviceAccessToken(ctx, d.asked)
 		if err == nil {
-			return d.provider.person(ctx, known, t, "", nil)
+			return d.provider.person(ctx, known, t, "", Person{})
 		}
 		expired := ctx.Err() != nil || !d.Expires.IsZero() && !time.Now().Before(d.Expires)
 		if err = explain(err); expired || !errors.Is(err, ErrUnavailable) {

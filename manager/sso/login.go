@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -63,7 +64,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, redirect string, answe
 	if err != nil {
 		return Person{}, explain(err)
 	}
-	return p.person(ctx, known, t, a.Nonce, nil)
+	return p.person(ctx, known, t, a.Nonce, Person{})
 }
 
 // Person is an authenticated user and their session at the provider. Only Seal
@@ -91,8 +92,8 @@ type grant struct {
 }
 
 // person builds a Person from the provider's tokens. While the user info is unavailable,
-// the ID token is enough if it grants a role, and all those that the person had.
-func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.Token, nonce string, had []Rule) (Person, error) {
+// the ID token is enough if it grants a role, and all those of old, the login to renew.
+func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.Token, nonce string, old Person) (Person, error) {
 	raw, _ := t.Extra("id_token").(string)
 	id, err := known.VerifierContext(ctx, &oidc.Config{ClientID: p.options.ClientID}).Verify(ctx, raw)
 	if err != nil {
@@ -110,12 +111,15 @@ func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.T
 		info = assumeUnverified(signed)
 	} else if infoErr != nil {
 		return Person{}, infoErr
+	} else if info == nil { // an address that was unverified stays so
+		info = assumeUnverified(signed)
+		maps.DeleteFunc(info, func(mark string, _ any) bool { return old.grant.Claims[mark] != false })
 	}
 	claims := mergeClaims(signed, info)
 	who := Person{Subject: id.Subject, Name: nameOf(claims), Expires: id.Expiry, grant: grant{t.RefreshToken, carryOver(claims, info), id.Expiry}}
 	who.Session, _ = claims["sid"].(string)
 	who.Roles, err = p.rolesOf(id.Subject, claims)
-	if infoErr != nil && (err != nil || slices.ContainsFunc(had, func(r Rule) bool { return !r.matches(claims) })) {
+	if infoErr != nil && (err != nil || slices.ContainsFunc(old.Roles, func(r Rule) bool { return !r.matches(claims) })) {
 		return Person{}, infoErr
 	}
 	return who, err

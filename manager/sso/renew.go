@@ -39,7 +39,7 @@ func (p *Provider) Renew(ctx context.Context, old Person) (Person, error) {
 	if raw, _ := t.Extra("id_token").(string); raw == "" {
 		now, err = p.renewFromUserInfo(ctx, known, t, old)
 	} else {
-		now, err = p.person(ctx, known, t, "", old.Roles)
+		now, err = p.person(ctx, known, t, "", old)
 	}
 	switch {
 	case errors.Is(err, errOtherSubject), err == nil && now.Subject != old.Subject:
