@@ -52,7 +52,7 @@ func handleUnknown(w http.ResponseWriter, r *http.Request) error {
 func (a *API) guard(rt Route) httpkit.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if a.cross.Check(r) != nil {
-			return httpkit.Fail(http.StatusForbidden, "a page of another site may not change anything here. Is this page your own, behind a proxy? Have it pass the Host on, in nginx: proxy_set_header Host $host; proxy_set_header X-Forwarded-For $remote_addr;")
+			return httpkit.Fail(http.StatusForbidden, "a page of another site may not change anything here. Is this page your own, behind a proxy? Have it pass the Host on, in nginx: proxy_set_header Host $http_host; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; proxy_set_header X-Forwarded-Proto $scheme;")
 		}
 		if rt.Role == access.Nobody && rt.Right == "" {
 			return rt.handler(w, r)

@@ -18,10 +18,12 @@ const (
 	askProviderEvery = 5 * time.Minute
 	// checkPeopleEvery is how often due and failed renewals are tried.
 	checkPeopleEvery = 20 * time.Second
-	// finishRenewal is how long a renewal may delay the manager's stop. To cancel it could
+	// finishRenewal is how long a renewal may delay the manager's stop. Canceling it could
 	// lose the only valid refresh token.
 	finishRenewal = 3 * time.Second
 )
+
+var errSessionExpired = errors.New("the browser's session expired")
 
 // people keeps the logins by single sign-on as long as the provider's sessions last.
 // Only the leader renews them, because a refresh token may be valid just once.
@@ -36,8 +38,9 @@ type people struct {
 	unsaved map[string]sso.Person
 }
 
-// admit makes the token of somebody who has logged in at the provider.
-func (p *people) admit(ctx context.Context, who sso.Person) (api.CreatedToken, error) {
+// admit makes the token of somebody who has logged in at the provider. It expires after
+// life, unless that is 0.
+func (p *people) admit(ctx context.Context, who sso.Person, life time.Duration) (api.CreatedToken, error) {
 	if !who.Renewable() {
 		p.log.Info("the identity provider sent no refresh token, so this login ends with its ID token; see --oidc-scope and --oidc-param", "name", who.Name, "until", who.Expires)
 	}
@@ -45,7 +48,9 @@ func (p *people) admit(ctx context.Context, who sso.Person) (api.CreatedToken, e
 	if err != nil {
 		return api.CreatedToken{}, err
 	}
-	return p.access.CreateFor(ctx, login, tokenOf(who))
+	token := tokenOf(who)
+	token.ExpiresIn = life.Seconds()
+	return p.access.CreateFor(ctx, login, token)
 }
 
 // nextCheck returns when to ask again about a person whom the provider confirmed at now.
@@ -98,11 +103,18 @@ func (p *people) check(ctx context.Context, now time.Time) {
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(finishRenewal, cancel) })
 	defer stop()
 
-	stored := map[string]bool{}
+	expired, stored := map[string]bool{}, map[string]bool{}
+	for _, t := range p.access.List() {
+		expired[t.ID] = !t.Expires.IsZero() && now.After(t.Expires)
+	}
 	for id, login := range p.access.People() {
 		stored[login.Sealed] = true
 		if ctx.Err() != nil || p.leads != nil && !p.leads() {
 			return
+		}
+		if expired[id] {
+			p.end(calls, id, errSessionExpired)
+			continue
 		}
 		if now.Before(login.Until) {
 			continue

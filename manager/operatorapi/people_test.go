@@ -57,7 +57,13 @@ func TestLoginsEndWithTheProvidersSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := p.admit(t.Context(), who)
+	if _, err := p.admit(t.Context(), who, access.SessionLife); err != nil {
+		t.Fatal(err)
+	}
+	if p.check(t.Context(), time.Now().Add(access.SessionLife+time.Second)); len(acc.People()) > 0 {
+		t.Fatal("a browser's login is still renewed after its session expired")
+	}
+	token, err := p.admit(t.Context(), who, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"html"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/ratelimit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -86,12 +88,20 @@ func (a *API) handleSSOCallback(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return a.ssoFailed(w, r, err)
 	}
-	t, err := a.people.admit(r.Context(), who)
+	life := access.SessionLife // nobody can use a browser's token after that
+	if at.Port != 0 {
+		life = 0
+	}
+	t, err := a.people.admit(r.Context(), who, life)
 	if err != nil {
 		return err
 	}
 	if at.Port != 0 {
-		code := a.logins.ready(at.Challenge, t)
+		code, err := a.logins.ready(at.Challenge, who.Subject, t)
+		if err != nil {
+			a.people.end(r.Context(), t.ID, err)
+			return err
+		}
 		http.Redirect(w, r, fmt.Sprintf("http://127.0.0.1:%d/?code=%s", at.Port, url.QueryEscape(code)), http.StatusSeeOther)
 		return nil
 	}
@@ -157,24 +167,27 @@ func (a *API) handleDeviceLogin(w http.ResponseWriter, r *http.Request) error {
 	if in.Challenge == "" {
 		return httpkit.Fail(http.StatusBadRequest, "the challenge is missing")
 	}
-	l, err := a.logins.begin(in.Challenge)
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // callers without an address share one network
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), loginLife)
+	l, err := a.logins.begin(in.Challenge, loginOwner{name: ratelimit.Network(from.Addr()).String()}, cancel)
 	if err != nil {
+		cancel()
 		return err
 	}
-	d, err := a.SSO.BeginDevice(r.Context())
+	d, err := a.SSO.BeginDevice(ctx)
 	if err != nil {
+		cancel()
 		a.logins.end(l.code)
 		return httpkit.Fail(http.StatusServiceUnavailable, "%v", err)
 	}
 	go func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), loginLife)
 		defer cancel()
 		who, err := d.Wait(ctx)
 		var t api.CreatedToken
 		if err == nil {
-			t, err = a.people.admit(ctx, who)
+			t, err = a.people.admit(ctx, who, 0)
 		}
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			a.Log.Warn("a login by device code failed", "err", err)
 		}
 		l.finish(t, err)

@@ -1,6 +1,7 @@
 package operatorapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -8,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +22,7 @@ const (
 	loginLife = 10 * time.Minute
 	// collectWait is how long one question for the token is held.
 	collectWait = 20 * time.Second
-	// maxLogins bounds what strangers can begin.
+	// maxLogins bounds the device logins, and separately those confirmed in a browser.
 	maxLogins = 100
 )
 
@@ -36,7 +38,15 @@ type commandLogins struct {
 	by map[string]*commandLogin
 }
 
+// loginOwner is whose share of maxLogins a login uses.
+type loginOwner struct {
+	name   string // the caller's network, or the subject of a person
+	person bool
+}
+
 type commandLogin struct {
+	owner           loginOwner
+	cancel          func() // stops polling the provider
 	code, challenge string
 	began           time.Time
 	done            chan struct{} // closed when token and err are set
@@ -49,8 +59,9 @@ func (l *commandLogin) finish(t api.CreatedToken, err error) {
 	close(l.done)
 }
 
-// begin makes a login that whoever knows the secret behind challenge can collect.
-func (c *commandLogins) begin(challenge string) (*commandLogin, error) {
+// begin makes a login that whoever knows the secret behind challenge can collect. It
+// calls cancel if another login later takes its place.
+func (c *commandLogins) begin(challenge string, owner loginOwner, cancel func()) (*commandLogin, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for code, l := range c.by {
@@ -58,26 +69,50 @@ func (c *commandLogins) begin(challenge string) (*commandLogin, error) {
 			delete(c.by, code)
 		}
 	}
-	if len(c.by) >= maxLogins {
-		return nil, httpkit.Fail(http.StatusTooManyRequests, "%d logins wait for their person already: try again in a few minutes", maxLogins)
+	if !c.makeRoomLocked(owner) {
+		return nil, httpkit.Fail(http.StatusTooManyRequests, "too many logins from your address or account are pending: try again in a few minutes, or without --device")
 	}
 	if c.by == nil {
 		c.by = map[string]*commandLogin{}
 	}
-	l := &commandLogin{code: rand.Text(), challenge: challenge, began: time.Now(), done: make(chan struct{})}
+	l := &commandLogin{owner: owner, cancel: cancel, code: rand.Text(), challenge: challenge, began: time.Now(), done: make(chan struct{})}
 	c.by[l.code] = l
 	return l, nil
 }
 
-// ready makes a login whose person has confirmed, and returns its code; empty when
-// there are too many.
-func (c *commandLogins) ready(challenge string, t api.CreatedToken) string {
-	l, err := c.begin(challenge)
+// makeRoomLocked reports whether owner may begin a login. At the limit, it drops the
+// oldest login of whoever has the most, provided that owner has fewer.
+func (c *commandLogins) makeRoomLocked(owner loginOwner) bool {
+	var rivals []*commandLogin
+	count := map[loginOwner]int{}
+	for _, l := range c.by {
+		if l.owner.person == owner.person {
+			rivals = append(rivals, l)
+			count[l.owner]++
+		}
+	}
+	if len(rivals) < maxLogins {
+		return true
+	}
+	drop := slices.MaxFunc(rivals, func(a, b *commandLogin) int {
+		return cmp.Or(cmp.Compare(count[a.owner], count[b.owner]), b.began.Compare(a.began))
+	})
+	if count[drop.owner] <= count[owner] {
+		return false
+	}
+	drop.cancel()
+	delete(c.by, drop.code)
+	return true
+}
+
+// ready makes a login that a person has confirmed, and returns its code.
+func (c *commandLogins) ready(challenge, subject string, t api.CreatedToken) (string, error) {
+	l, err := c.begin(challenge, loginOwner{name: subject, person: true}, func() {})
 	if err != nil {
-		return ""
+		return "", err
 	}
 	l.finish(t, nil)
-	return l.code
+	return l.code, nil
 }
 
 func (c *commandLogins) end(code string) {
