@@ -137,16 +137,22 @@ func createdWith(tokens []api.Token, id string) (found []api.Token) {
 	return found
 }
 
-// tokenID finds a token by its id, or by its name where only one has it.
+// tokenID finds a token by its id, or by its name where only one has it. A person's name
+// may be given without "sso:".
 func tokenID(tokens []api.Token, s string) (string, error) {
-	var ids []string
+	var ids, people []string
 	for _, t := range tokens {
 		if t.ID == s {
 			return s, nil
 		}
 		if t.Name == s {
 			ids = append(ids, t.ID)
+		} else if t.Name == "sso:"+s {
+			people = append(people, t.ID)
 		}
+	}
+	if len(ids) == 0 {
+		ids = people
 	}
 	switch len(ids) {
 	case 0:
