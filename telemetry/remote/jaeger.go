@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -83,7 +84,11 @@ func (j *jaeger) operations(ctx context.Context, service string) ([]jaegerapi.Op
 }
 
 func (j *jaeger) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error) {
-	return fetch(j, j.preferV1.Load(), func(a jaegerAPI) ([]ptrace.Traces, error) { return a.trace(ctx, id) })
+	found, err := fetch(j, j.preferV1.Load(), func(a jaegerAPI) ([]ptrace.Traces, error) { return a.trace(ctx, id) })
+	if status := statusOf(err); status == http.StatusNotFound || status == http.StatusBadRequest {
+		return nil, nil // neither version has the trace
+	}
+	return found, err
 }
 
 func (j *jaeger) find(ctx context.Context, q jaegerapi.Query) (_ []ptrace.Traces, err error) {
@@ -93,6 +98,7 @@ func (j *jaeger) find(ctx context.Context, q jaegerapi.Query) (_ []ptrace.Traces
 			return nil, err
 		}
 	}
+	services = slices.DeleteFunc(services, func(s string) bool { return s == q.ExcludeService })
 	// Most versions of Jaeger that have both APIs silently ignore attributes in /api/v3.
 	v1First := j.preferV1.Load() || len(q.Tags) > 0
 	return gather(ctx, services, func(ctx context.Context, service string) ([]ptrace.Traces, error) {

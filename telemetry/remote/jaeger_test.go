@@ -43,6 +43,7 @@ func TestJaegerVersions(t *testing.T) {
 		}
 		for _, path := range []string{
 			"services", "operations?service=shop/4", "traces/77", "traces/4", "traces?lookback=9h&limit=2", "traces?tag=big:1", "dependencies",
+			"traces?lookback=9h&excludeService=shop/4",
 			"traces?service=shop/4&operation=GET+/a&tag=error:true", "traces?operation=none", "traces?minDuration=1s", "traces?maxDuration=1ms",
 		} {
 			if got, want := get(h, path), get(all, path); got != want {
@@ -61,5 +62,31 @@ func TestJaegerV3Stream(t *testing.T) {
 		if _, err := decodeV3Traces([]byte(message+end), nil); err == nil {
 			t.Errorf("a stream that ends in %s counts as complete", end)
 		}
+	}
+}
+
+func TestJaegerFailureIsNotAMissingTrace(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/api/v3/", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error":{"httpCode":500,"message":"storage"}}`, http.StatusInternalServerError)
+	})
+	engine := httptest.NewServer(mux)
+	defer engine.Close()
+	for _, preferV1 := range []bool{false, true} {
+		j := &jaeger{client: newClient(endpoint(t, engine.URL), "traces")}
+		j.preferV1.Store(preferV1)
+		if _, err := j.trace(t.Context(), [16]byte{1}); err == nil {
+			t.Errorf("preferV1 %v: the error is lost", preferV1)
+		}
+	}
+}
+
+func TestExcludeService(t *testing.T) {
+	h := traceStore(t, time.Now(), 0, 1, 3).Handler()
+	if got := get(h, "traces?lookback=9h&excludeService=shop/4"); strings.Contains(got, "shop/4") || !strings.Contains(got, "shop/1") {
+		t.Errorf("got %s; want the traces of the other services", got)
+	}
+	if got, want := traceQL(jaegerapi.Query{ExcludeService: "a"}), `{resource.service.name != "a"}`; got != want {
+		t.Errorf("got %s; want %s", got, want)
 	}
 }

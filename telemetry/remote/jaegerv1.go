@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -93,8 +94,8 @@ func jaegerSearch(service string, q jaegerapi.Query) url.Values {
 
 func (j jaegerV1) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error) {
 	found, err := decodeJaegerTraces(j.call(ctx, http.MethodGet, fmt.Sprintf("api/traces/%x", id[:]), nil))
-	if statusOf(err) == http.StatusNotFound {
-		return nil, nil
+	if e, ok := errors.AsType[*statusError](err); ok && e.status == http.StatusNotFound && json.Valid(e.body) {
+		return nil, nil // the route exists, and the trace does not
 	}
 	return found, err
 }

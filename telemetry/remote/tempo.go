@@ -133,6 +133,9 @@ func traceQL(q jaegerapi.Query) string {
 	if q.Service != "" {
 		all = append(all, "resource.service.name = "+strconv.Quote(q.Service))
 	}
+	if q.ExcludeService != "" {
+		all = append(all, "resource.service.name != "+strconv.Quote(q.ExcludeService))
+	}
 	if q.Operation != "" {
 		all = append(all, "name = "+strconv.Quote(q.Operation))
 	}

@@ -62,7 +62,7 @@ func (s *Store) search(ctx context.Context, q Query) (found []ptrace.Traces, lef
 	}
 	q.Limit = min(q.Limit, jaegerapi.MaxTraces)
 	m := block.NewMatcher(block.Query{
-		Service: q.Service, Operation: q.Operation, Tags: q.Tags,
+		Service: q.Service, ExcludeService: q.ExcludeService, Operation: q.Operation, Tags: q.Tags,
 		Start: clampTime(q.Start), End: clampTime(q.End), MinDuration: q.MinDuration, MaxDuration: q.MaxDuration,
 	})
 	best := newNewest(q.Limit)

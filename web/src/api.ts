@@ -58,6 +58,7 @@ export interface Ledger {
   attempted: LedgerEntry | null;
   applied: LedgerEntry | null;
   last_good: LedgerEntry | null;
+  out_of_memory?: string;
 }
 
 export interface Node {

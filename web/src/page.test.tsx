@@ -238,7 +238,7 @@ describe("hostile values from other parts of the API stay text", () => {
     "/v1/configs/aa": `a\n${evil}`,
     "/v1/configs/bb": `b\n${evil}`,
     "/jaeger/api/services": { data: [evil] },
-    "/jaeger/api/traces?limit=50&lookback=300s": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], processID: "p1" }], warnings: [evil] }] },
+    "/jaeger/api/traces?limit=50&excludeService=binnacle-manager&lookback=300s": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], processID: "p1" }], warnings: [evil] }] },
     "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [{ key: evil, type: "string", value: evil }] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], logs: [{ timestamp: 1, fields: [{ key: evil, type: "string", value: evil }] }], processID: "p1", warnings: [evil] }] }] },
     "/v1/managers": { writable: false, summary: evil, managers: [{ name: evil, address: evil, node_address: evil, version: evil, leader: true }], attention: [{ key: evil, severity: "warning", subject: evil, text: evil, link: "/managers" }] },
     "/v1/license": { plan: evil, state: "valid", seats: 1, seats_used: 1, id: evil, customer: evil, issuer: evil, features: [evil], grace: 1, fallback_rate: 5, problem: evil },

@@ -117,11 +117,17 @@ export function parseTags(text: string): Record<string, string> {
   return tags;
 }
 
+export const MANAGER_SERVICE = "binnacle-manager";
+
+/** The page's own calls would fill a search that names no service, operation or attribute. */
+export const hidesManager = (s: TraceSearch): boolean => !s.service && !s.operation && !s.tags;
+
 /** The search behind a view of /traces. Live windows are a lookback, so that the address stays the same. */
 export function tracesPath(q: URLSearchParams): Path<JaegerList<JaegerTrace>> {
   const s = parseTraceSearch(q);
   const p = new URLSearchParams({ limit: String(s.limit) });
   if (s.service) p.set("service", s.service);
+  if (hidesManager(s)) p.set("excludeService", MANAGER_SERVICE);
   if (s.operation) p.set("operation", s.operation);
   if (s.min) p.set("minDuration", s.min);
   if (s.max) p.set("maxDuration", s.max);

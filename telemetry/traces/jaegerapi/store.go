@@ -53,6 +53,8 @@ type Query struct {
 	MinDuration, MaxDuration time.Duration
 	// Limit is the number of traces; default 20, at most MaxTraces.
 	Limit int
+	// ExcludeService is a service.name whose spans do not match; empty means none.
+	ExcludeService string
 }
 
 // Operation is a span name with its kind ("server", "client" …).

@@ -28,9 +28,9 @@ func parseTraceID(text string) (id pcommon.TraceID, err error) {
 // parseQuery reads the parameters of GET /api/traces: service, operation,
 // start and end (Unix microseconds) or lookback ("1h", "2d"), minDuration and
 // maxDuration ("1.2s", "100ms", "500us"), limit, tags (a JSON object) and tag
-// ("key:value", repeated).
+// ("key:value", repeated). Jaeger itself has no excludeService.
 func parseQuery(f url.Values, now time.Time) (q Query, err error) {
-	q = Query{Service: f.Get("service"), Operation: f.Get("operation"), Tags: map[string]string{}}
+	q = Query{Service: f.Get("service"), ExcludeService: f.Get("excludeService"), Operation: f.Get("operation"), Tags: map[string]string{}}
 	if q.Start, err = parseMicros(f, "start"); err != nil {
 		return q, err
 	}

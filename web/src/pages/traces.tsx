@@ -12,7 +12,7 @@ import { Scatter } from "../components/scatter";
 import { type Column, Table } from "../components/table";
 import { exact, plural, seconds } from "../format";
 import { navigate } from "../navigate";
-import { operationsPath, parseTraceSearch, servicesPath, tracePath, tracesPath } from "../resources";
+import { hidesManager, MANAGER_SERVICE, operationsPath, parseTraceSearch, servicesPath, tracePath, tracesPath } from "../resources";
 import { backendHref, nodeHref, traceHref, withKeys } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
@@ -65,6 +65,7 @@ export function TracesPage({ store }: { store: Store }) {
       <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
         {warning && <p class="note">{warning[0]?.toUpperCase()}{warning.slice(1)}.</p>}
         {traces.length >= search.limit && <p class="aside">These are the newest {exact(traces.length)} of the window; there are more.</p>}
+        {hidesManager(search) && services.body?.data?.includes(MANAGER_SERVICE) && <p class="aside"><a href={withKeys(query, { service: MANAGER_SERVICE })}>The manager's own traces</a> are not listed.</p>}
         {traces.length > 0 && <Scatter traces={traces} />}
         <Table
           caption="Traces" columns={columns(now)} rows={traces} id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)}

@@ -12,6 +12,7 @@ import (
 // Query selects the spans that meet all its conditions. A zero field is no condition.
 type Query struct {
 	Service, Operation string
+	ExcludeService     string
 	// Tags are attributes of the span or its resource, or derivedTags, as text.
 	Tags map[string]string
 	// Start and End bound the span's start. They must fit into Unix nanoseconds.
@@ -22,6 +23,7 @@ type Query struct {
 // Matcher is a compiled Query. It is safe for concurrent use.
 type Matcher struct {
 	service, operation       string
+	excludeService           string
 	tags                     map[string]string
 	terms                    []uint64 // index terms that every matching row has
 	start, end               uint64   // Unix nanoseconds, inclusive
@@ -31,7 +33,7 @@ type Matcher struct {
 // NewMatcher compiles q.
 func NewMatcher(q Query) *Matcher {
 	m := &Matcher{
-		service: q.Service, operation: q.Operation, tags: q.Tags,
+		service: q.Service, excludeService: q.ExcludeService, operation: q.Operation, tags: q.Tags,
 		end: math.MaxUint64, maxDuration: math.MaxUint64,
 	}
 	if !q.Start.IsZero() {
@@ -107,13 +109,17 @@ func (m *Matcher) Overlaps(minStart, maxStart uint64) bool {
 	return minStart <= m.end && maxStart >= m.start
 }
 
+func (m *Matcher) matchesService(name string) bool {
+	return (m.service == "" || name == m.service) && (m.excludeService == "" || name != m.excludeService)
+}
+
 // matchesSummary reports whether any operation in a summary may match.
 func (m *Matcher) matchesSummary(s *summaryReader) bool {
 	if !s.complete {
 		return true
 	}
 	for s.next() {
-		if (m.service == "" || m.service == string(s.service)) &&
+		if m.matchesService(string(s.service)) &&
 			(m.operation == "" || m.operation == string(s.name)) &&
 			s.op.maxDuration >= m.minDuration && s.op.minDuration <= m.maxDuration {
 			return true
@@ -153,11 +159,11 @@ func (m *blockMatcher) resolve() bool {
 		}
 		m.name = n
 	}
-	if m.service != "" {
+	if m.service != "" || m.excludeService != "" {
 		any := false
 		m.resources = make([]bool, len(m.b.resources))
 		for i, r := range m.b.resources {
-			m.resources[i] = m.b.strs.list[r.service] == m.service
+			m.resources[i] = m.matchesService(m.b.strs.list[r.service])
 			any = any || m.resources[i]
 		}
 		return any
