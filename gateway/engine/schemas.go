@@ -2,9 +2,14 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 
 	krakendschema "github.com/krakend/krakend-jsonschema/v2"
 	"github.com/luraproject/lura/v2/config"
@@ -12,41 +17,80 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// validated wraps next in the JSON schemas of endpoints. The module skips
-// a schema that does not compile.
+// validated wraps next in the JSON schemas of endpoints. The module's own middleware would
+// open referenced files by name, and skip a schema that does not compile.
 func (b *builder) validated(next proxy.Factory) proxy.Factory {
-	validated := krakendschema.ProxyFactory(b.lura, next)
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
-		if !b.schemaOK(b.endpointPaths[e], e.ExtraConfig) {
-			return next.New(e)
+		schema := b.compileSchema(b.endpointPaths[e], e.ExtraConfig)
+		p, err := next.New(e)
+		if schema == nil || err != nil {
+			return p, err
 		}
-		return validated.New(e)
+		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			if err := validateBody(schema, r); err != nil {
+				return nil, err
+			}
+			return p(ctx, r)
+		}, nil
 	})
 }
 
-// schemaOK reports whether there is a usable schema, and records its faults.
-func (b *builder) schemaOK(at string, e config.ExtraConfig) bool {
+// validateBody checks the body of r, and leaves it readable. Its errors are KrakenD's.
+func validateBody(schema *jsonschema.Schema, r *proxy.Request) error {
+	var body []byte
+	if r.Body != nil {
+		var err error
+		if body, err = io.ReadAll(r.Body); err != nil {
+			return err
+		}
+		r.Body.Close()
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	if len(body) == 0 {
+		return krakendschema.ErrEmptyBody
+	}
+	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
+	if err != nil {
+		return invalidBodyError(err.Error())
+	}
+	if err := schema.Validate(document); err != nil {
+		heading, causes, _ := strings.Cut(err.Error(), "\n") // the heading names the working directory
+		return invalidBodyError(cmp.Or(causes, heading))
+	}
+	return nil
+}
+
+// invalidBodyError says why a body is not JSON, or does not match its schema.
+type invalidBodyError string
+
+func (e invalidBodyError) Error() string { return string(e) }
+
+// StatusCode tells Lura the status of the response.
+func (invalidBodyError) StatusCode() int { return http.StatusBadRequest }
+
+// compileSchema returns the schema in e, or nil, and records its faults.
+func (b *builder) compileSchema(at string, e config.ExtraConfig) (compiled *jsonschema.Schema) {
 	block, ok := e[krakendschema.Namespace]
 	if !ok {
-		return false
+		return nil
 	}
 	path := b.blockPath(at, byName["validation/json-schema"])
 	schema, err := schemaOf(block)
 	if err != nil {
 		b.fault(path, "%v", err)
-		return false
+		return nil
 	}
 	files := &schemaFiles{b: b, path: path}
 	c := jsonschema.NewCompiler()
 	c.UseLoader(files)
 	const name = "./schema.json" // as the module calls it
 	if err = c.AddResource(name, schema); err == nil {
-		_, err = c.Compile(name)
+		compiled, err = c.Compile(name)
 	}
 	if err != nil && !files.withheld {
 		b.fault(path, "the schema does not compile: %v", err)
 	}
-	return err == nil
+	return compiled
 }
 
 func schemaOf(block any) (any, error) {

@@ -1,66 +1,81 @@
 package engine
 
 import (
-	"context"
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/gin-gonic/gin"
 	lua "github.com/krakend/krakend-lua/v2"
 	luaproxy "github.com/krakend/krakend-lua/v2/proxy"
-	luagin "github.com/krakend/krakend-lua/v2/router/gin"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	luaparse "github.com/yuin/gopher-lua/parse"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 )
 
-// luaOK reports whether the block at name can be built, and records its faults. The
-// module itself skips a script that it cannot load, and finds syntax errors only on the
-// first request. Files are the node's, so a check does not open them and builds
-// nothing.
-func (b *builder) luaOK(at, name string, e config.ExtraConfig) bool {
+// luaConfig returns the script of the block called name, and records its faults. It
+// returns nil if there is none to run, as in a check. The module's own parser would open
+// the sources by name, skip a script that it cannot load, and miss syntax errors.
+func (b *builder) luaConfig(at, name string, e config.ExtraConfig) *lua.Config {
 	n := byName[name]
 	block, ok := e[n.key()].(map[string]any)
 	if !ok {
-		return false
+		return nil
 	}
-	path := b.blockPath(at, n)
-	faults := len(b.faults)
-	for _, key := range []string{"pre", "post"} {
-		src, _ := block[key].(string)
-		b.luaParses(path+"/"+key, key, src)
-	}
+	path, faults := b.blockPath(at, n), len(b.faults)
+	conf := &lua.Config{SkipNext: block["skip_next"] == true, AllowOpenLibs: block["allow_open_libs"] == true}
+	conf.PreCode, _ = block["pre"].(string)
+	conf.PostCode, _ = block["post"].(string)
+	b.luaParses(path+"/pre", "pre", conf.PreCode)
+	b.luaParses(path+"/post", "post", conf.PostCode)
 	if !b.mayNameSources(path, block) || b.dry && !b.here {
-		return false
+		return nil
 	}
-	conf, err := lua.Parse(b.lura, e, n.key())
-	if err != nil {
+	names, texts := b.readSources(path, block)
+	conf.Sources, conf.SourceLoader = names, texts
+	if block["live"] == true {
+		conf.SourceLoader = liveSources{b.leave.access()}
+	} else if err := texts.verify(block); err != nil {
 		b.fault(path, "the scripts cannot be loaded: %v", err)
-		return false
 	}
-	b.luraErrors(path) // sources that could not be read
+	if len(b.faults) > faults || b.dry {
+		return nil
+	}
+	return conf
+}
+
+// readSources reads the sources of a block, and records their faults.
+func (b *builder) readSources(path string, block map[string]any) (names []string, texts fixedSources) {
+	texts = fixedSources{}
+	faults := len(b.faults)
 	var all []string
-	for i, source := range conf.Sources {
-		at := fmt.Sprintf("%s/sources/%d", path, i)
-		src, ok := conf.Get(source)
-		if live, _ := block["live"].(bool); live && !ok {
-			b.fault(at, "a source cannot be read: %s", source)
+	sources, _ := block["sources"].([]any)
+	for i, source := range sources {
+		name, ok := source.(string)
+		if !ok {
+			continue
 		}
-		b.luaParses(at, source, src)
-		all = append(all, src)
+		at := fmt.Sprintf("%s/sources/%d", path, i)
+		text, err := b.leave.access().ReadFile(name)
+		if err != nil {
+			b.fault(at, "a source cannot be read: %v", err)
+		}
+		texts[name] = string(text)
+		names, all = append(names, name), append(all, texts[name])
+		b.luaParses(at, name, texts[name])
 	}
 	if len(b.faults) == faults { // the module runs them as one script
 		if _, err := luaparse.Parse(strings.NewReader(strings.Join(all, "\n")), "sources"); err != nil {
 			b.fault(path+"/sources", "the sources run as one script, and do not parse together; does one end with a return? %v", err)
 		}
 	}
-	return len(b.faults) == faults && !b.dry // a check runs no script
+	return names, texts
 }
 
 func (b *builder) mayNameSources(path string, block map[string]any) bool {
@@ -73,50 +88,33 @@ func (b *builder) mayNameSources(path string, block map[string]any) bool {
 	return ok
 }
 
-var errSourceNotAllowed = errors.New("a Lua source is missing, or leads out of allow.files")
+// fixedSources has the texts that were read during the build, by name.
+type fixedSources map[string]string
 
-// liveSourcesCheck returns a function to call before each run of a block's script. With
-// live, the module reads the sources by name for each request, and a link may have
-// changed since the build.
-func (b *builder) liveSourcesCheck(name string, e config.ExtraConfig) func() error {
-	block, _ := e[byName[name].key()].(map[string]any)
-	var sources []any
-	if live, _ := block["live"].(bool); live {
-		sources, _ = block["sources"].([]any)
-	}
-	files := b.leave.access()
-	return func() error {
-		for _, source := range sources {
-			if file, _ := source.(string); files.Check(file) != nil {
-				return errSourceNotAllowed
-			}
-		}
-		return nil
-	}
+// Get implements lua.SourceLoader.
+func (s fixedSources) Get(name string) (string, bool) {
+	text, ok := s[name]
+	return text, ok
 }
 
-// confinedHandler applies the limits of scripts to handle, which runs the script in e.
-func (b *builder) confinedHandler(e config.ExtraConfig, timeout time.Duration, handle gin.HandlerFunc) gin.HandlerFunc {
-	limits, check := b.scripts(), b.liveSourcesCheck("modifier/lua-endpoint", e)
-	return func(c *gin.Context) {
-		if err := check(); err != nil {
-			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns what it was given
-			return
+// verify compares the texts with the checksums of their block.
+func (s fixedSources) verify(block map[string]any) error {
+	sums, _ := block["md5"].(map[string]any)
+	for name, want := range sums {
+		if got := fmt.Sprintf("%x", md5.Sum([]byte(s[name]))); got != want {
+			return lua.ErrWrongChecksum{Source: name, Actual: got, Expected: fmt.Sprint(want)}
 		}
-		defer limits.Enter(c, timeout)()
-		handle(c)
 	}
+	return nil
 }
 
-// confinedProxy applies the limits of scripts to p, which runs the block called name.
-func (b *builder) confinedProxy(name string, e config.ExtraConfig, p proxy.Proxy) proxy.Proxy {
-	limited, check := b.scripts().Proxy(p), b.liveSourcesCheck(name, e)
-	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		if err := check(); err != nil {
-			return nil, err
-		}
-		return limited(ctx, r)
-	}
+// liveSources reads a source for each request.
+type liveSources struct{ files *node.Access }
+
+// Get implements lua.SourceLoader.
+func (s liveSources) Get(name string) (string, bool) {
+	text, err := s.files.ReadFile(name)
+	return string(text), err == nil
 }
 
 func (b *builder) luaParses(path, name, src string) {
@@ -130,55 +128,69 @@ func (b *builder) luaParses(path, name, src string) {
 	}
 }
 
-// luaService adds the service's script before all endpoints.
+// luaService adds the service's script before all endpoints. As in KrakenD, it cannot
+// choose the status of its errors.
 func (b *builder) luaService(r *gin.Engine) {
-	if !b.luaOK("", "modifier/lua-endpoint", b.cfg.ExtraConfig) {
+	conf := b.luaConfig("", "modifier/lua-endpoint", b.cfg.ExtraConfig)
+	if conf == nil {
 		return
 	}
-	r.Use(b.confinedHandler(b.cfg.ExtraConfig, b.cfg.Timeout, (*gin.Context).Next))
-	luagin.Register(b.lura, b.cfg.ExtraConfig, r)
-	r.Use(script.Leave)
+	limits, timeout, log := b.scripts(), b.cfg.Timeout, b.lura
+	r.Use(func(c *gin.Context) {
+		if err := limits.Run(c, conf, timeout); err != nil {
+			log.Error("[SERVICE: Gin][Lua]", err.Error())
+			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns err
+		}
+	})
 }
 
 // luaHandler wraps next in the scripts of endpoints.
 func (b *builder) luaHandler(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
-	scripted := luagin.HandlerFactory(b.lura, func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
-		handle := next(e, p)
-		return func(c *gin.Context) {
-			script.Leave(c)
-			handle(c)
-		}
-	})
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
-		if !b.luaOK(at, "modifier/lua-endpoint", e.ExtraConfig) {
-			return next(e, p)
+		conf, handle := b.luaConfig(at, "modifier/lua-endpoint", e.ExtraConfig), next(e, p)
+		if conf == nil {
+			return handle
 		}
-		return b.confinedHandler(e.ExtraConfig, e.Timeout, scripted(e, p))
+		limits, log := b.scripts(), b.lura
+		return func(c *gin.Context) {
+			err := limits.Run(c, conf, e.Timeout)
+			if err == nil {
+				handle(c)
+				return
+			}
+			status := http.StatusInternalServerError
+			if custom, ok := errors.AsType[lua.ErrInternalHTTPWithContentType](err); ok {
+				status = custom.StatusCode()
+				c.Writer.Header().Add("Content-Type", custom.Encoding())
+			} else if custom, ok := errors.AsType[lua.ErrInternalHTTP](err); ok {
+				status = custom.StatusCode()
+			} else {
+				log.Error("[ENDPOINT: "+e.Endpoint+"][Lua]", err.Error())
+			}
+			_ = c.AbortWithError(status, err) // it returns err
+		}
 	}
 }
 
 // luaEndpointProxy wraps next in the scripts of endpoints' proxies.
 func (b *builder) luaEndpointProxy(next proxy.Factory) proxy.Factory {
-	scripted := luaproxy.ProxyFactory(b.lura, next)
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
-		if !b.luaOK(b.endpointPaths[e], "modifier/lua-proxy", e.ExtraConfig) {
-			return next.New(e)
+		conf := b.luaConfig(b.endpointPaths[e], "modifier/lua-proxy", e.ExtraConfig)
+		p, err := next.New(e)
+		if conf == nil || err != nil {
+			return p, err
 		}
-		p, err := scripted.New(e)
-		if err != nil {
-			return nil, err
-		}
-		return b.confinedProxy("modifier/lua-proxy", e.ExtraConfig, p), nil
+		return b.scripts().Proxy(luaproxy.New(*conf, p)), nil
 	})
 }
 
 // luaBackend wraps next in the scripts of backends.
 func (b *builder) luaBackend(next proxy.BackendFactory) proxy.BackendFactory {
-	scripted := luaproxy.BackendFactory(b.lura, next)
 	return func(remote *config.Backend) proxy.Proxy {
-		if !b.luaOK(b.backendPaths[remote], "modifier/lua-backend", remote.ExtraConfig) {
+		conf := b.luaConfig(b.backendPaths[remote], "modifier/lua-backend", remote.ExtraConfig)
+		if conf == nil {
 			return next(remote)
 		}
-		return b.confinedProxy("modifier/lua-backend", remote.ExtraConfig, scripted(remote))
+		return b.scripts().Proxy(luaproxy.New(*conf, next(remote)))
 	}
 }

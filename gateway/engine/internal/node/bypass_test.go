@@ -23,7 +23,7 @@ var (
 	// or has a module do so.
 	reaching = regexp.MustCompile(`^(` + strings.Join([]string{
 		`(os|syscall|unix|ioutil)\.(Open\w*|Create|ReadFile|ReadDir|WriteFile|DirFS|Getenv|LookupEnv|Environ|ExpandEnv)`,
-		`http\.(Dir|ServeFile)`, `exec\.Command\w*`, `plugin\.Open`, `lua\.Parse`, `\w*secrets\.New`, `(krakendschema|jsonschema)\.(ProxyFactory|NewCompiler)`,
+		`http\.(Dir|ServeFile)`, `exec\.Command\w*`, `plugin\.Open`, `\w*lua(gin|proxy)?\.(Parse|Register|\w+Factory)`, `\w*secrets\.New`, `(krakendschema|jsonschema)\.(ProxyFactory|NewCompiler)`,
 		`\w*jose\.(SecretProvider|NewValidator|HandlerFactory|TokenSign\w+)`, `otlp\w+\.New\w*`,
 		`\w+\.(LoadX509KeyPair|ParseFiles|ParseGlob|LoadDefaultConfig|\w*Default\w*Credentials?|DefaultURLMux|OpenKeeper|OpenTopic|OpenSubscription)`,
 	}, "|") + `)$`)
@@ -41,13 +41,8 @@ var reviewed = map[string]string{
 	"engine/telemetry/exporter.go":              "otlpmetricgrpc.New otlpmetrichttp.New otlptracegrpc.NewClient otlptracehttp.NewClient",
 	"krakend/krakend-jose/v2/secrets/cypher.go": "secrets.OpenKeeper",
 
-	// These modules accept only names. Access.Check comes right before each read.
-	"engine/schemas.go":                           "jsonschema.NewCompiler krakendschema.ProxyFactory",
-	"engine/scripts.go":                           "lua.Parse",
-	"krakend/krakend-jsonschema/v2/jsonschema.go": "jsonschema.NewCompiler",
-	"krakend/krakend-lua/v2/config.go":            "os.ReadFile",
-	"krakend/krakend-lua/v2/proxy/proxy.go":       "lua.Parse",
-	"krakend/krakend-lua/v2/router/gin/lua.go":    "lua.Parse",
+	// The compiler gets a loader that uses Access.
+	"engine/schemas.go": "jsonschema.NewCompiler",
 
 	// The engine reads the files, and removes their names from the settings.
 	"luraproject/lura/v2/transport/http/client/graphql/graphql.go": "os.ReadFile",
@@ -61,6 +56,10 @@ var reviewed = map[string]string{
 	"krakend/binder/binder.go":                     "ioutil.ReadFile",
 	"krakend/krakend-jose/v2/gin/jose.go":          "krakendjose.NewValidator",
 	"krakend/krakend-jose/v2/jwk.go":               "os.ReadFile secrets.New",
+	"krakend/krakend-jsonschema/v2/jsonschema.go":  "jsonschema.NewCompiler",
+	"krakend/krakend-lua/v2/config.go":             "os.ReadFile",
+	"krakend/krakend-lua/v2/proxy/proxy.go":        "lua.Parse",
+	"krakend/krakend-lua/v2/router/gin/lua.go":     "lua.Parse",
 	"luraproject/lura/v2/config/parser.go":         "os.ReadFile",
 	"luraproject/lura/v2/plugin/plugin.go":         "os.ReadDir",
 	"luraproject/lura/v2/proxy/plugin/modifier.go": "plugin.Open",

@@ -38,8 +38,8 @@ func (a *Access) Open(name string) (*os.File, error) {
 	return a.Allow.Open(path)
 }
 
-// Check returns nil if name is empty or allowed. It is for early errors, and for modules
-// that accept only a name. All other code uses Open.
+// Check returns nil if name is empty or allowed. It only serves early errors: the file must
+// still be opened with Open.
 func (a *Access) Check(name string) error {
 	if a == nil || name == "" {
 		return nil
