@@ -26,7 +26,7 @@ func (b *builder) messaging(next proxy.BackendFactory) proxy.BackendFactory {
 			consumer, giveBack := b.shared.consumers.acquire(b.brokerKey(n, remote), func() (*broker.Consumer, func()) {
 				return running(broker.NewConsumer(remote.Host[0], c, b.log), b.leave)
 			})
-			b.gen.onRelease(giveBack)
+			b.gen.onHandover(remote.Timeout, giveBack)
 			return consumer.Proxy(remote.Decoder, proxy.NewEntityFormatter(remote))
 		}
 		if n := byName["backend/amqp/producer"]; remote.ExtraConfig[n.key()] != nil {

@@ -39,7 +39,9 @@ type generation struct {
 	revoker *revoker
 	// agents work from the swap on until the next, by name.
 	agents map[string]*broker.Agent
-	end    context.CancelFunc // ends them; nil before begin
+	// active ends, by end, when another generation or process takes over.
+	active context.Context
+	end    context.CancelFunc
 
 	refs     atomic.Int64 // begins at 1, for whoever built it; 0 is final
 	closers  []func()     // run last to first
@@ -48,6 +50,7 @@ type generation struct {
 
 func newGeneration() *generation {
 	g := &generation{sampleRatio: -1, agents: map[string]*broker.Agent{}, released: make(chan struct{})}
+	g.active, g.end = context.WithCancel(context.Background())
 	g.refs.Store(1)
 	return g
 }
@@ -80,13 +83,11 @@ func (g *generation) handler(l *limiter) http.Handler {
 
 // begin starts the agents, once. Each is a user until it has finished.
 func (g *generation) begin() {
-	ctx, cancel := context.WithCancel(context.Background())
-	g.end = cancel
 	for _, a := range g.agents {
 		g.acquire()
 		go func() {
 			defer g.release()
-			a.Run(ctx)
+			a.Run(g.active)
 		}()
 	}
 }

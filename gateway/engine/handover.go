@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"time"
 
 	"github.com/luraproject/lura/v2/config"
@@ -18,6 +19,23 @@ func (e *Engine) Yield() {
 	if g.revoker != nil {
 		g.revoker.stopServing()
 	}
+}
+
+// handoverGrace covers the requests that still arrive on open connections after Yield.
+const handoverGrace = 3 * time.Second
+
+// onHandover is onRelease for a consumer of messages whose requests end within timeout.
+// A stream of another endpoint can keep a replaced generation for hours, and its consumers
+// must not take the messages of their successors for that long. release may be called twice.
+func (g *generation) onHandover(timeout time.Duration, release func()) {
+	g.onRelease(release)
+	context.AfterFunc(g.active, func() {
+		select {
+		case <-time.After(timeout + handoverGrace):
+			release()
+		case <-g.released:
+		}
+	})
 }
 
 // LongestTimeout returns the longest endpoint timeout of all configurations that the

@@ -91,6 +91,6 @@ func (b *builder) subscriberBackend(path string, remote *config.Backend, block a
 		s := pubsub.NewSubscriber(subscription, nil, nil)
 		return s, s.Close
 	})
-	b.gen.onRelease(release)
+	b.gen.onHandover(remote.Timeout, release)
 	return s.Proxy(remote.Decoder, proxy.NewEntityFormatter(remote))
 }
