@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/dnswatch"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/pubsub"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
@@ -103,7 +104,8 @@ type builder struct {
 	endpointOf    map[*config.Backend]*config.EndpointConfig
 	conditions    map[*config.EndpointConfig]*condition.Set
 
-	lookups srvLookups
+	lookups   srvLookups
+	addresses *dnswatch.Watcher
 
 	faults []api.Fault
 }
@@ -182,9 +184,11 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.transport = newTransport(cfg, b.lura)
 	b.transport.TLSClientConfig = b.clientTLS()
 	b.gen.onRelease(b.transport.CloseIdleConnections)
+	b.addresses = dnswatch.New(b.transport)
 	b.chooseFastPath()
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()
 	b.lookups.first.Wait()
+	go b.addresses.Run(b.ctx, b.dnsTTL())
 	return b.gen, nil
 }
 

@@ -12,7 +12,7 @@ import (
 // client builds a backend's HTTP client: the cache, then the credentials, then the
 // generation's instrumented transport. KrakenD makes one for each request.
 func (b *builder) client(remote *config.Backend) *http.Client {
-	transport := b.transportOf(remote)
+	transport := b.addresses.Follow(remote.Host, remote.Timeout, b.transportOf(remote))
 	if b.scope != nil {
 		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote), b.backendTelemetry(remote).BackendOptions, transport)
 	}

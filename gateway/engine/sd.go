@@ -36,10 +36,6 @@ func (b *builder) subscriber(remote *config.Backend) sd.Subscriber {
 	if b.dry {
 		return sd.FixedSubscriber(nil)
 	}
-	ttl := b.cfg.DNSCacheTTL
-	if ttl < minDNSTTL {
-		ttl = defaultDNSTTL
-	}
 	// SRV names come without a scheme; Lura's cleaning adds one.
 	name := strings.TrimPrefix(strings.TrimPrefix(remote.Host[0], "http://"), "https://")
 	scheme := cmp.Or(remote.SDScheme, "http")
@@ -47,8 +43,16 @@ func (b *builder) subscriber(remote *config.Backend) sd.Subscriber {
 		return &dnsSubscriber{name: name, scheme: scheme, log: b.log, lookup: net.DefaultResolver.LookupSRV}, func() {}
 	})
 	b.gen.onRelease(release)
-	b.lookups.start(b.ctx, s, ttl)
+	b.lookups.start(b.ctx, s, b.dnsTTL())
 	return s
+}
+
+// dnsTTL returns the time between two lookups of a name.
+func (b *builder) dnsTTL() time.Duration {
+	if b.cfg.DNSCacheTTL < minDNSTTL {
+		return defaultDNSTTL
+	}
+	return b.cfg.DNSCacheTTL
 }
 
 // srvLookups refreshes the SRV names of one generation, each name once.

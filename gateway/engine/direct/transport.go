@@ -64,6 +64,13 @@ func (t *Transport) Close() {
 	}
 }
 
+// CloseIdleConnections closes those of the transport's own connections that are idle now.
+func (t *Transport) CloseIdleConnections() {
+	if t.pool != nil {
+		t.pool.closeIdle(func(*conn) bool { return true })
+	}
+}
+
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // RoundTrip implements http.RoundTripper.
