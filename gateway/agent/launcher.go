@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -17,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/logqueue"
 )
 
 // launcher starts workers.
@@ -95,7 +97,6 @@ func (l *launcher) launch(ctx context.Context, listeners []net.Listener, interva
 	}
 	cmd := exec.Command(l.command[0], l.command[1:]...)
 	cmd.Env = append(os.Environ(), control.WorkerEnv+"="+string(env))
-	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	cmd.ExtraFiles = files
 	if err := l.start(p, cmd, crash, sock); err != nil {
 		return nil, fmt.Errorf("start a worker (%s): %w", l.command[0], err)
@@ -118,7 +119,18 @@ func (l *launcher) launch(ctx context.Context, listeners []net.Listener, interva
 }
 
 // start runs cmd and watches for its end.
+//
+// A worker logs to its standard output, which still works if the agent dies. Its standard
+// error goes through a queue: the Go runtime writes a crash there with blocking calls, so
+// a stalled reader would keep a crashed worker from exiting and from being replaced.
 func (l *launcher) start(p *process.Process, cmd *exec.Cmd, crash, sock string) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer w.Close() // the child has its own
+	cmd.Stdout, cmd.Stderr = os.Stderr, w
+	go forwardLines(logqueue.New(os.Stderr, nil), r)
 	return p.Start(cmd, l.dieWithParent, func(err error) error {
 		cause := exitCause(err, readCrash(crash))
 		os.Remove(crash)
@@ -126,6 +138,19 @@ func (l *launcher) start(p *process.Process, cmd *exec.Cmd, crash, sock string) 
 		p.Relay.Close()
 		return cause
 	})
+}
+
+// forwardLines copies lines until from ends, and then closes both.
+func forwardLines(to *logqueue.Queue, from *os.File) {
+	defer to.Close()
+	defer from.Close()
+	for lines := bufio.NewReader(from); ; {
+		line, err := lines.ReadSlice('\n')
+		_, _ = to.Write(line) // never fails
+		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
+			return
+		}
+	}
 }
 
 // exitCause says why a process ended; nil for a clean end.

@@ -10,8 +10,10 @@ import (
 
 // allocationFailure matches the crash of a Go program that the kernel refused memory.
 // The crash file of a worker lacks the runtime's message, so the pattern also matches
-// the functions that throw it.
+// the functions that throw it. The collector's span queue does not check its allocation,
+// and faults instead.
 var allocationFailure = regexp.MustCompile(`fatal error: (runtime: )?(out of memory|cannot allocate memory)|` +
+	`SIGSEGV(.*\n){1,10}runtime\.\(\*spanQueue\)\.(tryDrain|drain)\(|` +
 	`runtime\.throw\(.*\n.*\nruntime\.(sysMapOS|sysUsedOS|newosproc|persistentalloc1|stackalloc|stackpoolalloc|getempty|newArenaMayUnlock|\(\*(mcache|mheap|pageAlloc)\)\.\w+)\(`)
 
 // outOfMemory reports whether a process ended, or did not start, for lack of memory.

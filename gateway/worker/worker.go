@@ -69,10 +69,10 @@ func Main() int {
 		return passOn(os.Stdin, out, l.Output)
 	}
 	set := metrics.NewSet()
-	stderr := logqueue.New(os.Stderr, set)
-	defer stderr.Close()
-	stdlog.SetOutput(stderr) // which some modules use
-	log := NewLogger(stderr, l.LogFormat, l.LogLevel).With("component", "worker", "pid", os.Getpid())
+	out := logqueue.New(os.Stdout, set) // standard error is a pipe that ends with the agent
+	defer out.Close()
+	stdlog.SetOutput(out) // which some modules use
+	log := NewLogger(out, l.LogFormat, l.LogLevel).With("component", "worker", "pid", os.Getpid())
 	TuneMemory(log)
 	switch cut, err := run(ctx, l, log, set); {
 	case err != nil:
