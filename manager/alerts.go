@@ -88,7 +88,11 @@ func (m *Manager) queryForAlerts(ctx context.Context, expr string, at time.Time)
 func (m *Manager) writeSituation(w io.Writer) {
 	now := time.Now()
 	rollouts, _ := m.rollout.Rollouts(context.Background()) // fails only when its context ends
-	health.WriteMetrics(w, &health.Seen{Now: now, Nodes: m.registry.Nodes(now), Rollouts: rollouts})
+	nodes := m.registry.Nodes(now)
+	for i := range nodes {
+		nodes[i].Ledger = m.rollout.Ledger(nodes[i].ID)
+	}
+	health.WriteMetrics(w, &health.Seen{Now: now, Nodes: nodes, Rollouts: rollouts})
 
 	// Binnacle renews all other certificates by itself.
 	if m.opts.TLSCert != "" && m.pageTLS != nil {
