@@ -84,7 +84,7 @@ func decode(doc map[string]any, into *config.ServiceConfig) error {
 		DecodeHook: func(_, to reflect.Type, v any) (any, error) {
 			s, ok := v.(string)
 			switch {
-			case ok && to == durationType && (s == "" || s == placeholder):
+			case ok && to == durationType && (MeansOff(s) || s == placeholder):
 				return time.Duration(0), nil
 			case ok && to == durationType:
 				return time.ParseDuration(s)

@@ -155,7 +155,10 @@ func (f Fit) scalar(path string, v any, t reflect.Type) {
 		}
 		if isText && s != "" {
 			_, err := time.ParseDuration(s)
-			ok = err == nil
+			if ok = err == nil; !ok && f.Loose && MeansOff(s) {
+				f.Report.Warn(path, "this value is ignored, and the default applies: want %s, found %q", Known(KindName(t)), s)
+				return
+			}
 		}
 		ok = ok || isText && s == ""
 	case t.Kind() == reflect.String:

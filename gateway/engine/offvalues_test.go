@@ -35,6 +35,16 @@ func TestValuesThatMeanOffAreWarnings(t *testing.T) {
 	f(atBackend, "backend/graphql", `{"type": "query", "query": "{a}", "variables": []}`, "whole block is ignored")
 }
 
+func TestDurationThatMeansOff(t *testing.T) {
+	raw := []byte(`{"version": 3, "cache_ttl": "off", "read_timeout": "false"}`)
+	if faults, warnings := check(t.Context(), raw); len(faults) > 0 || len(warnings) != 2 {
+		t.Errorf("got faults %v and warnings %v; want two warnings", faults, warnings)
+	}
+	if s, err := SettingsOf(raw); err != nil || s.ReadTimeout != 0 {
+		t.Errorf("got the read timeout %v, %v; want none", s.ReadTimeout, err)
+	}
+}
+
 func TestIgnoringMustNotChangeTheMeaning(t *testing.T) {
 	f := func(l level, name, block string) {
 		t.Helper()
