@@ -128,6 +128,9 @@ func printNode(w io.Writer, n api.Node, calls api.ActivityList) {
 	}
 	printf(w, "node\t%s\nid\t%s\ngroup\t%s\nstate\t%s for %s%s\naddress\t%s\nversion\t%s\nlast poll\t%s ago\n",
 		n.Name, n.ID, n.Group, n.State, since(n.StateSince), cause, n.Address, n.Version, since(n.LastPoll))
+	if n.Commit != "" {
+		printf(w, "commit\t%s\n", n.Commit)
+	}
 	for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
 		printf(w, "label\t%s=%s\n", k, n.Labels[k])
 	}

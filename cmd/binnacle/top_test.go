@@ -102,7 +102,8 @@ func TestExitCodes(t *testing.T) {
 		{"config push missing.json", exitUsage, "no such file"},
 		{"grafana provision", exitUsage, "--url is missing"},
 		{"context use nobody", exitUsage, "no context"},
-		{"version", exitUsage, "unknown command"},
+		{"version", 0, "commit "},
+		{"version -o xml", exitUsage, "text or json"},
 		{"--version", 0, ""},
 	} {
 		var stdout, stderr bytes.Buffer

@@ -27,7 +27,8 @@ func (s *supervisor) checkExemption(ctx context.Context) {
 		s.log.Warn("could not check the running revision against the allow block", "revision", run.ref.Number, "err", err)
 	} else if len(faults) > 0 {
 		first := krakendfile.Public(faults)[0]
-		run.exemption = first.Path + ": " + strings.TrimRight(first.Message, ": …")
+		reason, _, _ := strings.Cut(first.Message, ": …") // up to the withheld file name
+		run.exemption = first.Path + ": " + reason
 		s.log.Warn("the revision runs only by exemption; extend the allow block, or new nodes will refuse it", "revision", run.ref.Number, "why", run.exemption)
 	}
 }

@@ -72,7 +72,7 @@ func nameTrouble(t *api.Trouble, now time.Time) []api.Phrase {
 		kind = " Backend "
 	case strings.HasPrefix(t.Key, nodeKey):
 		kind = " Node "
-		if strings.HasSuffix(t.Key, "/state") {
+		if strings.HasSuffix(t.Key, "/state") || strings.HasSuffix(t.Key, "/"+api.CondExempt) {
 			text, _, _ = strings.Cut(text, ": ")
 		}
 	}
