@@ -29,7 +29,7 @@ var apiWords = map[string][2]string{
 	"GET /grafana/":           {"dashboards and provisioning files, for download", "grafana export DIR"},
 	"GET /metrics":            {"the manager's own counters, Prometheus text", "api GET /metrics"},
 	"GET /v1/me":              {"who the caller is: name, role, rights", "whoami"},
-	"GET /v1/cluster":         {"id, version, managers, nodes by state, activity, license summary, running rollouts; in words what needs attention", "status"},
+	"GET /v1/cluster":         {"id, version, commit, managers, nodes by state, activity, license summary, running rollouts; in words what needs attention", "status"},
 
 	"GET /v1/nodes":               {"all nodes with state, conditions, lease, ledger, activity; `?window=` 30, 60, 300 or 3600 seconds", "nodes"},
 	"GET /v1/nodes/{id}":          {"one of them", "nodes show NODE"},
@@ -54,7 +54,7 @@ var apiWords = map[string][2]string{
 
 	"GET /v1/groups":                       {"configuration lines", "config groups"},
 	"GET /v1/groups/{group}/revisions":     {"the revisions of a group", "config history"},
-	"POST /v1/groups/{group}/revisions":    {"validate the body and make a revision; touches no node; `?message=`, `&dry_run=`, `&format=`, `&commit=`, `&commit_url=`", "config push FILE"},
+	"POST /v1/groups/{group}/revisions":    {"validate the body and make a revision; touches no node; `?message=`, `&dry_run=`, `&format=`, `&commit=`, `&commit_url=`; `&for_rollout=true` refuses an unknown group", "config push FILE"},
 	"GET /v1/groups/{group}/revisions/{n}": {"one of them", "config show REVISION"},
 	"GET /v1/configs/{sha256}":             {"its bytes", "config show --raw"},
 	"GET /v1/groups/{group}/diff":          {"structural diff of two revisions with traffic; `?from=`, `&to=`", "config diff FROM TO"},
