@@ -1,34 +1,30 @@
 package e2e
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/released"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// releasedCommit is the last release.
-const releasedCommit = "b3688dc"
-
-// buildReleased builds the released manager and gateway from git history and
-// returns their folder. It uses today's versions of their libraries, which are
-// compiled already; BINNACLE_LOAD=full uses the released ones and takes minutes.
-func buildReleased(t *testing.T) string {
+// buildReleased returns the folder with the three programs of a released commit.
+func buildReleased(t *testing.T, commit string) string {
 	t.Helper()
-	if exec.Command("git", "cat-file", "-e", releasedCommit+"^{commit}").Run() != nil {
-		t.Skipf("the git history lacks the released commit %s: git fetch --unshallow", releasedCommit)
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Skipf("the git history lacks the released commit %s: git fetch --unshallow", commit)
 	}
-	source, out := t.TempDir(), must(filepath.Abs("../bin/"+releasedCommit))
-	mustRun(t, "sh", "-c", `git -C .. archive "$0" | tar -x -C "$1"`, releasedCommit, source)
-	if !testkit.FullLoad() {
-		mustRun(t, "sh", "-c", `cp ../go.mod "$0" && cat ../go.sum >>"$0/go.sum"`, source)
-	}
-	mustRun(t, "env", "CGO_ENABLED=0", "go", "-C", source, "build", "-mod=mod", "-ldflags=-s", "-o", out+"/", "./cmd/binnacle-manager", "./cmd/binnacle-gateway")
-	return out
+	mustRun(t, "../scripts/build-released", commit)
+	return must(filepath.Abs("../bin/" + commit))
 }
 
 // mustRun runs a command to its end and returns what it printed.
@@ -41,17 +37,23 @@ func mustRun(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// TestMixedVersions takes the manager from the last release to this version and
+// TestMixedVersions takes the manager from each release to this version and
 // back, on one data folder. Under each, nodes of both versions poll, apply a
 // revision and deliver telemetry, and a node of the other version enrolls.
 func TestMixedVersions(t *testing.T) {
 	testkit.Parallel(t)
-	released, b, c := buildReleased(t), startBackends(t), prepareManager(t)
+	for _, commit := range released.Commits {
+		t.Run(commit, func(t *testing.T) { testMixedVersions(t, buildReleased(t, commit)) })
+	}
+}
+
+func testMixedVersions(t *testing.T, old string) {
+	b, c := startBackends(t), prepareManager(t)
 	alive := map[string]api.NodeState{}
 	for i, step := range []struct{ name, manager, newNode string }{
-		{"released", released, bin},
-		{"upgraded", bin, released},
-		{"downgraded", released, ""},
+		{"released", old, bin},
+		{"upgraded", bin, old},
+		{"downgraded", old, ""},
 	} {
 		c.programs = step.manager
 		c.runManager()
@@ -80,4 +82,181 @@ func TestMixedVersions(t *testing.T) {
 		})
 		c.manager.stop(t)
 	}
+}
+
+// TestRollingUpgrade replaces the managers of a group one by one under traffic, from the
+// last release to this version and back. After each step, a manager of the oldest version
+// leads, and every manager takes changes and has all earlier state and telemetry.
+func TestRollingUpgrade(t *testing.T) {
+	testkit.Parallel(t)
+	old, backend := buildReleased(t, released.Commits[len(released.Commits)-1]), startBackends(t).healthy.URL
+	a := prepareManager(t, "--name", "a")
+	a.programs = old
+	a.runManager()
+	g := newManagerGroup(a)
+	for _, name := range []string{"b", "c"} {
+		c := prepareManager(t)
+		c.programs = old
+		g.add(name, c, "--join", a.nodeAPI, "--invitation-file", textFile(t, a.must("managers", "invite")))
+	}
+	for i, programs := range []string{bin, old} {
+		a.programs = programs
+		a.addNode(fmt.Sprint("gw-", i), strictConfig(backend))
+	}
+	g.awaitOldestLeader()
+	defer g.watchDiscovery(len(a.nodes))()
+	for _, n := range a.nodes {
+		load := startStrictLoad(n.addr, 4, 8)
+		defer func() {
+			load.stop()
+			if failed, first := failures(load.take()); failed > 0 {
+				t.Errorf("%d requests failed at %s: %s", failed, n.name, first)
+			}
+		}()
+	}
+
+	var tokens []string
+	for step, programs := range []string{bin, bin, bin, old, old, old} {
+		name := g.except()[step%3]
+		replaced := g.by[name]
+		replaced.manager.stop(t)
+		replaced.programs = programs
+		replaced.runManager()
+		t.Logf("step %d: replaced %s, and %s leads", step, name, g.awaitOldestLeader())
+
+		for _, c := range g.by {
+			token, err := c.client.CreateToken(t.Context(), api.NewToken{Kind: "join"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			tokens = append(tokens, token.ID)
+		}
+		path, config := fmt.Sprint("/step-", step), strictConfig(backend)
+		config["endpoints"] = append(config["endpoints"].([]any), passThrough("GET", path, backend))
+		replaced.must("config", "push", "--rollout=all", "--yes", jsonFile(t, config))
+		for _, n := range a.nodes {
+			if err := once(defaultClient, "http://"+n.addr+path); err != nil {
+				t.Fatalf("%s does not serve the new revision: %v", n.name, err)
+			}
+		}
+		for name, c := range g.by {
+			testkit.Eventually(t, testkit.Timeout, name+" has all tokens and the requests of all steps", func() error {
+				const query = `count by (instance, http_route) (last_over_time(http_server_request_duration_seconds{http_route=~"/step-.*"}[1h]))`
+				series, err := c.client.Query(t.Context(), query, time.Time{}, 0, 0)
+				if want := (step + 1) * len(a.nodes); err == nil && len(series) != want {
+					err = fmt.Errorf("got %v; want %d series", series, want)
+				}
+				return errors.Join(err, c.hasTokens(tokens...))
+			})
+		}
+	}
+}
+
+// awaitOldestLeader waits until the group is complete, knows who runs this version, and is
+// led by an older one if there is any. It returns the leader's name.
+func (g *managerGroup) awaitOldestLeader() (leader string) {
+	g.t.Helper()
+	mixed := slices.ContainsFunc(g.except(), func(name string) bool { return g.by[name].programs != bin })
+	testkit.Eventually(g.t, testkit.Timeout, "the oldest version leads", func() error {
+		leader = g.await("any one may fail", g.except()...)
+		status, err := g.by[leader].client.Managers(g.t.Context())
+		for _, m := range status.Managers {
+			current := g.by[m.Name].programs == bin
+			if current != (m.Version == binnacle.Version) || m.History.CatchingUp || m.Name == leader && current && mixed {
+				return fmt.Errorf("got %+v", status.Managers)
+			}
+		}
+		return err
+	})
+	return leader
+}
+
+// jsonFile returns a new file that holds v.
+func jsonFile(t *testing.T, v any) string { return textFile(t, string(must(json.Marshal(v)))) }
+
+// TestUpgradeWithExemptRevision starts from a revision of the first release that names a
+// Lua file, which nodes now have to allow.
+func TestUpgradeWithExemptRevision(t *testing.T) {
+	testkit.Parallel(t)
+	c, backend := prepareManager(t), startBackends(t).healthy.URL
+	c.programs = buildReleased(t, released.Commits[0])
+	c.runManager()
+	old := c.addNode("old", strictConfig(backend))
+	c.waitStates(testkit.Timeout, map[string]api.NodeState{"old": api.Alive})
+	script, endpoint := textFile(t, "function nothing() end"), passThrough("GET", "/lua", backend)
+	endpoint["extra_config"] = map[string]any{"modifier/lua-proxy": map[string]any{"sources": []string{script}, "pre": "nothing()"}}
+	c.must("config", "push", "--rollout=all", "--yes", jsonFile(t, map[string]any{"version": 3, "endpoints": []any{endpoint}}))
+	old.stop(t)
+	c.manager.stop(t)
+
+	c.programs = bin
+	c.runManager()
+	c.runNode(old)
+	added := c.addNode("added", strictConfig(backend))
+	awaitStatus := func(words ...string) {
+		t.Helper()
+		testkit.Eventually(t, testkit.Timeout, fmt.Sprintf("status says %q", words), func() error {
+			if out := c.must("status"); slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+	awaitStatus("1 of 2 nodes serve", "1 running only by exemption")
+	if err := once(defaultClient, "http://"+added.addr+"/__health"); err == nil || !strings.Contains(err.Error(), "503") {
+		t.Errorf("the health check of the added node: got %v; want 503", err)
+	}
+	if err := once(defaultClient, "http://"+old.addr+"/lua"); err != nil {
+		t.Errorf("the upgraded node: %v", err)
+	}
+
+	for _, n := range []*node{old, added} {
+		n.stop(t)
+		n = c.addNodeWith(n.name, strictConfig(backend), func(block map[string]any) { block["allow"] = map[string]any{"files": []string{script}} })
+		testkit.Eventually(t, testkit.Timeout, n.name+" is ready with allow.files", func() error {
+			return errors.Join(once(defaultClient, "http://"+n.addr+"/lua"), once(defaultClient, "http://"+n.addr+"/__health"))
+		})
+	}
+	awaitStatus("All 2 nodes serve", "Nothing needs attention")
+}
+
+// TestBuildIdentity expects the same version and commit from all programs, the API and
+// the metrics.
+func TestBuildIdentity(t *testing.T) {
+	testkit.Parallel(t)
+	c := startManager(t)
+	c.addNode("gw", startBackends(t).config())
+	var build struct{ Version, Commit string }
+	if err := json.Unmarshal([]byte(c.must("version", "-o", "json")), &build); err != nil || build.Version != binnacle.Version {
+		t.Fatalf("got %+v, %v", build, err)
+	}
+	if exec.Command("git", "--git-dir=../.git", "rev-parse", "HEAD").Run() == nil {
+		mustRun(t, "git", "cat-file", "-e", strings.TrimSuffix(build.Commit, "-dirty")+"^{commit}")
+	}
+	for _, prefix := range []string{"binnacle version", "binnacle-manager version", "binnacle-gateway"} {
+		for _, arg := range []string{"version", "--version"} {
+			var stderr strings.Builder
+			cmd := exec.Command(filepath.Join(bin, strings.Fields(prefix)[0]), arg)
+			cmd.Stderr = &stderr
+			if out, err := cmd.Output(); err != nil || string(out) != prefix+" "+build.Version+"\n" || !strings.Contains(stderr.String(), "commit "+build.Commit) {
+				t.Errorf("%s: got %q, %q, %v", cmd, out, &stderr, err)
+			}
+		}
+	}
+	testkit.Eventually(t, testkit.Timeout, "manager and agent have a build metric", func() error {
+		series, err := c.client.Query(t.Context(), fmt.Sprintf(`binnacle_build_info{version=%q,commit=%q} == 1`, build.Version, build.Commit), time.Time{}, 0, 0)
+		if err == nil && len(series) != 2 {
+			err = fmt.Errorf("got %v", series)
+		}
+		return err
+	})
+	c.manager.stop(t) // a node's commit is not stored, so the node must report it again
+	c.runManager()
+	testkit.Eventually(t, testkit.Timeout, "the API has all commits", func() error {
+		got := []string{must(c.client.Cluster(t.Context())).Commit, must(c.client.Managers(t.Context())).Managers[0].Commit, must(c.client.Nodes(t.Context()))[0].Commit}
+		if !slices.Equal(got, slices.Repeat([]string{build.Commit}, 3)) {
+			return fmt.Errorf("got %q; want %s", got, build.Commit)
+		}
+		return nil
+	})
 }

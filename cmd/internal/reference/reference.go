@@ -41,6 +41,7 @@ func Check(t *testing.T, root *cobra.Command, env string, replace ...string) {
 		}
 		return // the generator changed the commands
 	}
+	checkReleased(t, root)
 	file := filepath.Join("..", "..", "docs", "reference", root.Name()+".md")
 	got := strings.NewReplacer(replace...).Replace(Markdown(root, env))
 	if *update {

@@ -1,0 +1,42 @@
+package reference
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/internal/released"
+)
+
+// helpLine matches a flag in a command's help: shorthand, name, argument and default.
+var helpLine = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)(?: (\S+))?  +.*?(?:\(default ([^()]*)\))?$`)
+
+// checkReleased requires each released command and flag of a program, with its default.
+func checkReleased(t *testing.T, root *cobra.Command) {
+	t.Helper()
+	present := map[string]bool{}
+	var walk func(*cobra.Command)
+	walk = func(cmd *cobra.Command) {
+		present[cmd.CommandPath()] = true
+		for _, m := range helpLine.FindAllStringSubmatch(cmd.LocalFlags().FlagUsages(), -1) {
+			flag := m[2] + " " + cmp.Or(m[3], "bool")
+			if m[4] != "" {
+				flag += " = " + m[4]
+			}
+			present[cmd.CommandPath()+" "+flag] = true
+			present[cmd.CommandPath()+" "+m[1]+" "+flag] = true
+		}
+		for _, sub := range cmd.Commands() {
+			walk(sub)
+		}
+	}
+	root.InitDefaultVersionFlag()
+	walk(root)
+	released.Require(t, "flags", func(entry string) bool {
+		program, _, _ := strings.Cut(entry, " ")
+		return program != root.Name() || present[entry]
+	})
+}
