@@ -72,6 +72,7 @@ type buildOptions struct {
 type sharedResources struct {
 	revokers      shared[*revoker]
 	srvNames      shared[*dnsSubscriber]
+	lastAddresses dnswatch.Fallback
 	logs          shared[*logSink]
 	consumers     shared[*broker.Consumer]
 	producers     shared[*broker.Producer]
@@ -184,6 +185,9 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.transport = newTransport(cfg, b.lura)
 	b.transport.TLSClientConfig = b.clientTLS()
 	b.gen.onRelease(b.transport.CloseIdleConnections)
+	if !b.dry {
+		b.transport.DialContext = b.shared.lastAddresses.Wrap(b.transport.DialContext)
+	}
 	b.addresses = dnswatch.New(b.transport)
 	b.chooseFastPath()
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()

@@ -1,7 +1,8 @@
 // Package dnswatch moves requests to new connections when the addresses of a backend's
 // host name change. A busy connection would otherwise stay with its address for ever.
+// It also keeps backends reachable while DNS fails. Package engine handles SRV records.
 //
-// A maximum age for connections would have that effect too. But it would repeat handshakes
+// A maximum age for connections would follow changes too. But it would repeat handshakes
 // while nothing changes, and it would turn a failure of DNS into failed requests.
 package dnswatch
 
