@@ -37,7 +37,6 @@ type transfer struct {
 	values  transferValues
 	upload  *upload // nil if the request has no body
 
-	deadline  time.Time     // of the endpoint's timeout
 	paced     bool          // no write_timeout is set
 	writeBy   time.Time     // the write deadline that pace has set
 	refusal   *budget.Error // of a backend's response, if that fails the request
@@ -130,7 +129,7 @@ func (t *transfer) WriteString(s string) (int, error) { return t.Write([]byte(s)
 
 func (t *transfer) pace() {
 	if time.Until(t.writeBy) < clientSilence {
-		t.writeBy = time.Now().Add(max(0, time.Until(t.deadline)) + clientSilence + time.Second)
+		t.writeBy = time.Now().Add(max(0, time.Until(t.account.Deadline)) + clientSilence + time.Second)
 		_ = http.NewResponseController(t).SetWriteDeadline(t.writeBy) // not every writer has one
 	}
 }
@@ -139,7 +138,7 @@ func (t *transfer) pace() {
 func (t *transfer) truncate() {
 	t.truncated = true
 	errorType := errorTypeIncomplete
-	if !time.Now().Before(t.deadline) {
+	if !time.Now().Before(t.account.Deadline) {
 		errorType = errorTypeTimeout
 	} else if t.values.Err() != nil { // the client has left
 		return

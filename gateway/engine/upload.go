@@ -143,7 +143,7 @@ func forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 	return func(ctx context.Context, r *proxy.Request) (resp *proxy.Response, err error) {
 		c := ctx.Value(gin.ContextKey).(*gin.Context)
 		t := transferOf(c)
-		t.deadline, _ = ctx.Deadline()
+		t.account.Deadline, _ = ctx.Deadline()
 		if len(e.HeadersToPass) > 0 {
 			hopbyhop.RemoveStandard(r.Headers)
 		}

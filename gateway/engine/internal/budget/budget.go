@@ -18,6 +18,12 @@ import (
 // smallCost is the highest cost of a body that may use all of a pool.
 const smallCost = 1 << 20
 
+// A body waits for room for at most maxWait, and looks for it once in pollInterval.
+const (
+	maxWait      = 2 * time.Second
+	pollInterval = 10 * time.Millisecond
+)
+
 // Error reports a body that the gateway refuses to hold.
 type Error struct {
 	Status  int
@@ -34,7 +40,7 @@ func (e *Error) StatusCode() int { return e.Status }
 var ErrExhausted = &Error{http.StatusServiceUnavailable, "the gateway has no memory left for this body (body_memory); try again later"}
 
 // Pool is the memory that all requests share. It is safe for concurrent use.
-type Pool struct{ size, used atomic.Int64 }
+type Pool struct{ size, used, waiting atomic.Int64 }
 
 // Resize sets the size in bytes. Accounts keep what they hold.
 func (p *Pool) Resize(size int64) { p.size.Store(size) }
@@ -55,6 +61,9 @@ func (p *Pool) ceiling(cost int64) int64 {
 	}
 }
 
+// maxReserved returns the highest cost of a body that gets its room in advance.
+func (p *Pool) maxReserved() int64 { return p.size.Load() / 8 }
+
 func (p *Pool) take(n, ceiling int64) bool {
 	for {
 		used := p.used.Load()
@@ -72,6 +81,8 @@ type Account struct {
 	Pool *Pool
 	// Optional marks work that yields to other requests. It may fill only half of the pool.
 	Optional bool
+	// Deadline is when the request times out. Without one, its bodies never wait for room.
+	Deadline time.Time
 
 	mu     sync.Mutex // guards what follows
 	held   int64
@@ -102,6 +113,21 @@ func (a *Account) Grow(n, total int64) bool {
 		return false
 	}
 	a.held += n
+	return true
+}
+
+// reserve is Grow with a short wait for room. So few may wait that what they hold
+// meanwhile, at most reserveAfter each, stays within an eighth of the pool.
+func (a *Account) reserve(n, total int64) bool {
+	mayWait := a.Pool.waiting.Add(1) <= a.Pool.size.Load()/8/reserveAfter
+	defer a.Pool.waiting.Add(-1)
+	giveUp := time.Now().Add(min(maxWait, time.Until(a.Deadline)/2))
+	for !a.Grow(n, total) {
+		if !mayWait || !time.Now().Before(giveUp) {
+			return false
+		}
+		time.Sleep(pollInterval)
+	}
 	return true
 }
 
@@ -150,7 +176,7 @@ func Await(ctx context.Context, message []byte) error {
 		select {
 		case <-ctx.Done():
 			return ErrExhausted
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(pollInterval):
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -31,6 +33,33 @@ func TestAwait(t *testing.T) {
 		time.AfterFunc(time.Second/2, other.Close)
 		if err := await(10); err != nil || other.Take(1) {
 			t.Errorf("after Close: got %v; want room, and no charge to the closed account", err)
+		}
+	})
+}
+
+func TestBurstsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pool Pool
+		pool.Resize(64 << 20) // for 6 bodies
+		body := strings.Repeat("x", 1<<20)
+		for held, want := range map[time.Duration]int64{100 * time.Millisecond: 20, time.Minute: 5} {
+			var served atomic.Int64
+			var all sync.WaitGroup
+			for range 20 {
+				all.Go(func() {
+					a := &Account{Pool: &pool, Deadline: time.Now().Add(time.Hour)}
+					defer a.Close()
+					r := &Reader{Body: strings.NewReader(body), Length: 1 << 20, Rule: &Rule{Cost: Text, MaxBytes: 1 << 20}, Account: a}
+					if _, err := io.Copy(io.Discard, r); err == nil {
+						served.Add(1)
+						time.Sleep(held)
+					}
+				})
+			}
+			all.Wait()
+			if got := served.Load(); got != want && got != want+1 {
+				t.Errorf("bodies held for %v: got %d served; want about %d", held, got, want)
+			}
 		}
 	})
 }

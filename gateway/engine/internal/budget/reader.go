@@ -10,6 +10,8 @@ const (
 	minCharge = 4 << 10
 	// maxRead bounds what is read before it is charged.
 	maxRead = 256 << 10
+	// reserveAfter is the cost from which the rest of a body is extrapolated.
+	reserveAfter = 128 << 10
 	// unscannedText is how much Text is charged by its length alone. Escaping adds
 	// little to so few bytes, and most responses on the fast path need no scan.
 	unscannedText = 64 << 10
@@ -32,7 +34,7 @@ func (r *Rule) TooLarge() *Error {
 // *Error. It is not safe for concurrent use.
 type Reader struct {
 	Body    io.Reader
-	Length  int64 // as declared, if positive; it only makes a refusal come sooner
+	Length  int64 // as declared, if positive
 	Rule    *Rule
 	Account *Account
 
@@ -62,7 +64,7 @@ func (r *Reader) checkLength() *Error {
 	if err := r.checkSize(r.Length, cost); err != nil {
 		return err
 	}
-	if cost > smallCost && pool.Used()+cost > pool.ceiling(cost) {
+	if cost > pool.maxReserved() && pool.Used()+cost > pool.ceiling(cost) {
 		return ErrExhausted
 	}
 	return nil
@@ -94,6 +96,17 @@ func (r *Reader) charge(part []byte) *Error {
 	}
 	if err := r.checkSize(r.read, r.cost); err != nil || r.cost <= r.charged {
 		return err
+	}
+	// In a burst, bodies that all grow bit by bit would all run out of room. Those of
+	// a known and moderate size take turns instead.
+	if r.charged <= reserveAfter && r.cost > reserveAfter && r.Length >= r.read {
+		if total := (r.cost + r.read - 1) / r.read * r.Length; total <= r.Account.Pool.maxReserved() {
+			if !r.Account.reserve(total-r.charged, total) {
+				return ErrExhausted
+			}
+			r.charged = total
+			return nil
+		}
 	}
 	n := max(r.cost-r.charged, minCharge)
 	if !r.Account.Grow(n, r.cost) {
