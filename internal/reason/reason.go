@@ -1,0 +1,114 @@
+// Package reason lists why a request was not served in full. The gateway sets a reason where
+// the failure happens. Metrics, spans, logs, the summary and alerts all use this one list.
+package reason
+
+import "strings"
+
+// Reason is the value of the attribute Attribute. Released values never change their meaning.
+type Reason string
+
+// Names in OTLP.
+const (
+	// Attribute holds the reason on spans and on the two counters.
+	Attribute = "binnacle.reason"
+	// MetricRequests counts requests that were not served in full, by method, route, status and reason.
+	MetricRequests = "binnacle.gateway.request.failures"
+	// MetricCalls counts failed calls to backends, by server address, port and reason.
+	MetricCalls = "binnacle.gateway.backend.failures"
+)
+
+// The reasons. All describes each.
+const (
+	ConnectionRefused  Reason = "connection_refused"
+	ConnectionLost     Reason = "connection_lost"
+	DNS                Reason = "dns"
+	CertificateExpired Reason = "certificate_expired"
+	TLS                Reason = "tls"
+	BackendTimeout     Reason = "backend_timeout"
+	BackendStatus      Reason = "backend_status"
+	Undecodable        Reason = "undecodable"
+	Incomplete         Reason = "incomplete"
+	Truncated          Reason = "truncated"
+	ResponseTooLarge   Reason = "response_too_large"
+	BreakerOpen        Reason = "breaker_open"
+	KeysUnavailable    Reason = "keys_unavailable"
+	ScriptError        Reason = "script_error"
+	Overloaded         Reason = "overloaded"
+	Internal           Reason = "internal"
+	TokenMissing       Reason = "token_missing"
+	TokenExpired       Reason = "token_expired"
+	TokenInvalid       Reason = "token_invalid"
+	UnknownKey         Reason = "unknown_key"
+	Role               Reason = "role"
+	Denied             Reason = "denied"
+	RateLimit          Reason = "rate_limit"
+	Schema             Reason = "schema"
+	RequestTooLarge    Reason = "request_too_large"
+	BadRequest         Reason = "bad_request"
+	NoRoute            Reason = "no_route"
+	ClientGaveUp       Reason = "client_gave_up"
+)
+
+// Kind says what happened to the request, as a past participle.
+type Kind string
+
+// The kinds.
+const (
+	// Failed means that the gateway or a backend could not do its work.
+	Failed Kind = "failed"
+	// Rejected means that the gateway refused the request on purpose.
+	Rejected Kind = "rejected"
+	// Abandoned means that the client left first.
+	Abandoned Kind = "abandoned"
+)
+
+// Description explains one reason.
+type Description struct {
+	Reason Reason
+	Kind   Kind
+	// Text is a short phrase that can end a sentence after a colon.
+	Text string
+}
+
+// All lists the reasons in the order of the manual. Callers must not change it.
+var All = []Description{
+	{ConnectionRefused, Failed, "connection refused"},
+	{ConnectionLost, Failed, "connection lost"},
+	{DNS, Failed, "DNS lookup failed"},
+	{CertificateExpired, Failed, "certificate expired"},
+	{TLS, Failed, "TLS handshake failed"},
+	{BackendTimeout, Failed, "backend timeout"},
+	{BackendStatus, Failed, "backend returned an error status"},
+	{Undecodable, Failed, "undecodable response"},
+	{Incomplete, Failed, "incomplete response"},
+	{Truncated, Failed, "truncated response"},
+	{ResponseTooLarge, Failed, "response too large"},
+	{BreakerOpen, Failed, "circuit breaker open"},
+	{KeysUnavailable, Failed, "signing keys unavailable"},
+	{ScriptError, Failed, "script error"},
+	{Overloaded, Failed, "gateway overloaded"},
+	{Internal, Failed, "internal error"},
+	{TokenMissing, Rejected, "token missing"},
+	{TokenExpired, Rejected, "token expired"},
+	{TokenInvalid, Rejected, "invalid token"},
+	{UnknownKey, Rejected, "unknown signing key"},
+	{Role, Rejected, "missing role or scope"},
+	{Denied, Rejected, "denied by a rule"},
+	{RateLimit, Rejected, "rate limit"},
+	{Schema, Rejected, "schema violation"},
+	{RequestTooLarge, Rejected, "request too large"},
+	{BadRequest, Rejected, "malformed request"},
+	{NoRoute, Rejected, "no route"},
+	{ClientGaveUp, Abandoned, "client gave up"},
+}
+
+// Describe returns the description of r. A reason that only a newer node knows counts as
+// Failed, and its name serves as its text.
+func (r Reason) Describe() Description {
+	for _, d := range All {
+		if d.Reason == r {
+			return d
+		}
+	}
+	return Description{r, Failed, strings.ReplaceAll(string(r), "_", " ")}
+}
