@@ -48,6 +48,9 @@ type Trouble struct {
 	// earlier: nothing older is known.
 	Since  time.Time `json:"since,omitzero"`
 	Longer bool      `json:"longer,omitempty"`
+	// Incident is set if the trouble was found in the traffic. Its Summary and Change
+	// then say the same as Subject, Text and Since, with links.
+	Incident *Incident `json:"incident,omitempty"`
 }
 
 // Sentence writes the summary as one text; moment writes times.

@@ -1,0 +1,95 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// IncidentKind says what an incident is about.
+type IncidentKind string
+
+// The kinds of incidents. The first three are found in the traffic.
+const (
+	// IncidentFailing means that unusually many requests are not served in full.
+	IncidentFailing IncidentKind = "failing"
+	// IncidentSlow means that requests take much longer than usual.
+	IncidentSlow IncidentKind = "slow"
+	// IncidentNoTraffic means that requests have stopped arriving.
+	IncidentNoTraffic IncidentKind = "no_traffic"
+	// IncidentAlert is an alert that fired.
+	IncidentAlert IncidentKind = "alert"
+	// IncidentOther is any other line of the summary, such as a node that is down.
+	IncidentOther IncidentKind = "other"
+)
+
+// Incident is one problem with one cause, now or in the past.
+type Incident struct {
+	// Key is the key of its Trouble. A later incident may have the same key.
+	Key      string       `json:"key"`
+	Kind     IncidentKind `json:"kind"`
+	Severity Severity     `json:"severity"`
+	// Summary is a sentence that says what is wrong, since when and why.
+	Summary []Phrase `json:"summary"`
+	// Change is a sentence that names the change just before the incident, or says that
+	// there was none. It begins with a space. Only incidents of the traffic have one.
+	Change []Phrase `json:"change,omitempty"`
+	// Since is the start, and Until the end. Until is zero while the incident lasts.
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until,omitzero"`
+
+	// Cause is the part of Summary that says why, and Reason is the value of
+	// binnacle.reason behind it. Reason is empty if the gateways do not report one.
+	Cause  string `json:"cause,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// Requests counts the requests that were affected. For IncidentNoTraffic it
+	// estimates those that did not arrive.
+	Requests uint64 `json:"requests,omitempty"`
+
+	// Groups and Backends list what is affected or to blame.
+	Groups   []binnacle.Group     `json:"groups,omitempty"`
+	Backends []binnacle.BackendID `json:"backends,omitempty"`
+	// Nodes is set if only some nodes of the group are affected.
+	Nodes []binnacle.NodeID `json:"nodes,omitempty"`
+	// Endpoints lists up to 20 of EndpointCount affected endpoints, the worst first.
+	Endpoints     []IncidentEndpoint `json:"endpoints,omitempty"`
+	EndpointCount int                `json:"endpoint_count,omitempty"`
+	// Rollout is the id of the rollout that Change names.
+	Rollout string `json:"rollout,omitempty"`
+	// Alert is the name of the rule, for IncidentAlert.
+	Alert string `json:"alert,omitempty"`
+
+	// Link is the path of the view on the page that shows most about it. Examples is the
+	// path of the search for affected requests, if there can be any.
+	Link     string `json:"link,omitempty"`
+	Examples string `json:"examples,omitempty"`
+}
+
+// IncidentEndpoint names an endpoint.
+type IncidentEndpoint struct {
+	Group  binnacle.Group `json:"group"`
+	Method string         `json:"method"`
+	Route  string         `json:"route"`
+}
+
+// Sentence writes Summary and Change as one text; moment writes times.
+func (i *Incident) Sentence(moment func(time.Time) string) string {
+	return (&Health{Summary: slices.Concat(i.Summary, i.Change)}).Sentence(moment)
+}
+
+// Incidents calls GET /v1/incidents. It lists the incidents that overlap the time range,
+// the latest first. A zero time leaves that end of the range open.
+func (c *Client) Incidents(ctx context.Context, since, until time.Time) ([]Incident, error) {
+	q := url.Values{}
+	for name, t := range map[string]time.Time{"since": since, "until": until} {
+		if !t.IsZero() {
+			q.Set(name, t.UTC().Format(time.RFC3339))
+		}
+	}
+	list, err := call[List[Incident]](ctx, c, http.MethodGet, "/v1/incidents?"+q.Encode(), nil)
+	return list.Items, err
+}
