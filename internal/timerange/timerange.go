@@ -1,0 +1,92 @@
+// Package timerange parses the "since" and "until" of commands and routes. Each is a
+// duration before now, a time of day, a date, or a time in RFC 3339. Callers choose the
+// defaults and the time zone.
+package timerange
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Forms lists what Parse accepts, for help texts and errors.
+const Forms = "a duration (90m, 2d), a time of day (10:20), a date (2026-01-31 10:20) or RFC 3339"
+
+// maxDays keeps a duration in days from overflowing.
+const maxDays = 36500
+
+// Parse returns the range that since and until name. An empty text gives the zero time.
+//
+// Durations count back from now. Times without a zone are in the zone of now, and a time of
+// day is its most recent occurrence. If that puts until before since, as with 10:20 and 10:40
+// at 10:30, until is the next occurrence.
+func Parse(since, until string, now time.Time) (from, to time.Time, err error) {
+	if from, err = Time(since, now); err != nil {
+		return time.Time{}, time.Time{}, fmt.Errorf("since %w", err)
+	}
+	if to, err = Time(until, now); err != nil {
+		return time.Time{}, time.Time{}, fmt.Errorf("until %w", err)
+	}
+	if from.IsZero() || to.IsZero() || to.After(from) {
+		return from, to, nil
+	}
+	if next, ok := timeOfDay(until, now.AddDate(0, 0, 1)); ok && to.Before(from) && next.After(from) {
+		return from, next, nil
+	}
+	return time.Time{}, time.Time{}, fmt.Errorf("since %q is not before until %q", since, until)
+}
+
+// Time parses one end of a range, as Parse does.
+func Time(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if text == "now" {
+		return now, nil
+	}
+	if d, ok := duration(text); ok {
+		return now.Add(-d), nil
+	}
+	if t, ok := timeOfDay(text, now); ok {
+		return t, nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil && !t.IsZero() {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("%q: want %s", text, Forms)
+}
+
+// duration parses a Go duration that is not negative and may begin with days, as in 1d12h.
+func duration(text string) (time.Duration, bool) {
+	var days uint64
+	if before, after, ok := strings.Cut(text, "d"); ok {
+		var err error
+		if days, err = strconv.ParseUint(before, 10, 64); err != nil || days > maxDays {
+			return 0, false
+		}
+		text = "0s" + after
+	}
+	d, err := time.ParseDuration(text)
+	total := d + time.Duration(days)*24*time.Hour
+	return total, err == nil && d >= 0 && total >= 0
+}
+
+// timeOfDay returns the most recent occurrence of a time such as 10:20 or 10:20:30.
+func timeOfDay(text string, now time.Time) (time.Time, bool) {
+	clock, err := time.Parse(time.TimeOnly, text)
+	if err != nil {
+		if clock, err = time.Parse("15:04", text); err != nil {
+			return time.Time{}, false
+		}
+	}
+	on := func(day int) time.Time {
+		return time.Date(now.Year(), now.Month(), day, clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), now.Location())
+	}
+	if t := on(now.Day()); !t.After(now) {
+		return t, true
+	}
+	return on(now.Day() - 1), true
+}
