@@ -1,0 +1,90 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// RequestQuery holds the parameters of GET /v1/requests. A request must meet all conditions;
+// empty fields are none. Parameters have the names of KeptRequest's JSON fields.
+type RequestQuery struct {
+	// Since and Until bound the start of the requests. Until defaults to now. Since defaults to
+	// an hour before Until, or to no bound with a TraceID or RequestID.
+	Since, Until time.Time
+	// TraceID may also be a whole traceparent or traceresponse header.
+	TraceID string
+	// RequestID is the header X-Request-Id.
+	RequestID string
+	// Client is the client's IP address.
+	Client string
+	// Path is the request's path without its query, and Route the endpoint's template.
+	Path, Method, Route string
+	// Status is a code such as 401, or a class such as 5xx.
+	Status string
+	Reason string
+	// Failed selects the requests that have a reason, and Slow those that the gateway found
+	// unusually slow.
+	Failed, Slow bool
+	Group        binnacle.Group
+	Node         binnacle.NodeID
+	// Backend selects the requests that called it, or whose failure it caused.
+	Backend binnacle.BackendID
+	// Limit is the most requests to return: 50 by default, and at most 500.
+	Limit int
+}
+
+// RequestList answers GET /v1/requests.
+type RequestList struct {
+	// Items has the newest first.
+	Items []KeptRequest `json:"items"`
+	// Warnings say what the search left out, or why a request may not have been kept.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// KeptRequest is a request whose server span is in the trace store.
+type KeptRequest struct {
+	Time    time.Time `json:"time"`
+	TraceID string    `json:"trace_id"`
+	SpanID  string    `json:"span_id"`
+	// Duration is in seconds.
+	Duration  float64         `json:"duration"`
+	Method    string          `json:"method"`
+	Path      string          `json:"path"`
+	Route     string          `json:"route,omitempty"`
+	Status    int             `json:"status"`
+	Client    string          `json:"client,omitempty"`
+	RequestID string          `json:"request_id,omitempty"`
+	Group     binnacle.Group  `json:"group,omitempty"`
+	Node      binnacle.NodeID `json:"node,omitempty"`
+	Slow      bool            `json:"slow,omitempty"`
+	// Reason is empty if the request was served in full. ReasonText and Derived are as Text and
+	// Derived of ReasonCount.
+	Reason     string `json:"reason,omitempty"`
+	ReasonText string `json:"reason_text,omitempty"`
+	Derived    bool   `json:"derived,omitempty"`
+	// Error is the text of the error, and Backend the backend that is to blame.
+	Error   string             `json:"error,omitempty"`
+	Backend binnacle.BackendID `json:"backend,omitempty"`
+}
+
+// Requests calls GET /v1/requests.
+func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, error) {
+	params := map[string]string{
+		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path, "method": q.Method, "route": q.Route,
+		"status": q.Status, "reason": q.Reason, "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend),
+	}
+	if q.Failed {
+		params["failed"] = "true"
+	}
+	if q.Slow {
+		params["slow"] = "true"
+	}
+	if q.Limit != 0 {
+		params["limit"] = strconv.Itoa(q.Limit)
+	}
+	return call[RequestList](ctx, c, http.MethodGet, "/v1/requests?"+rangeQuery(q.Since, q.Until, params), nil)
+}

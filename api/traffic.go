@@ -1,0 +1,154 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// TrafficQuery holds the parameters of GET /v1/traffic. Empty fields select everything.
+type TrafficQuery struct {
+	// By is cluster (the default), group, node, backend, "node,backend" or endpoint.
+	By ActivityBy
+	// Since and Until bound the range. Until defaults to now, and Since to five minutes
+	// before Until.
+	Since, Until time.Time
+	Group        binnacle.Group
+	Node         binnacle.NodeID
+	// Backend selects the calls to one backend, in place of the requests of clients.
+	Backend binnacle.BackendID
+	// Method and Route select endpoints. Route is a template such as /users/{id}. With By
+	// backend, Route selects the calls that this route made.
+	Method, Route string
+}
+
+// TrafficList answers GET /v1/traffic.
+type TrafficList struct {
+	By ActivityBy `json:"by"`
+	// Since and Until are the range that was read. It is aligned to ten seconds.
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
+	// Rows has the busiest first. Keys without requests in the range have no row.
+	Rows []TrafficRow `json:"rows"`
+}
+
+// TrafficRow is the traffic of one key in a range. Only the keys that the list is by are set.
+// An endpoint without a Route stands for the requests that matched none. In a row of a backend,
+// requests are the calls to it.
+type TrafficRow struct {
+	Group   binnacle.Group     `json:"group,omitempty"`
+	Node    binnacle.NodeID    `json:"node,omitempty"`
+	Backend binnacle.BackendID `json:"backend,omitempty"`
+	Method  string             `json:"method,omitempty"`
+	Route   string             `json:"route,omitempty"`
+
+	// These fields mean the same as in Activity.
+	Requests          uint64   `json:"requests"`
+	RequestsPerSecond float64  `json:"requests_per_second"`
+	Errors            uint64   `json:"errors"`
+	ClientErrors      uint64   `json:"client_errors"`
+	Limited           uint64   `json:"limited"`
+	Latency           *Latency `json:"latency"`
+
+	// Failures counts the requests that were not served in full, whatever their status. It is
+	// the sum of Reasons.
+	Failures uint64 `json:"failures"`
+	// Reasons has the most frequent first.
+	Reasons []ReasonCount `json:"reasons"`
+	// Statuses counts responses by status code; 0 is a call without a response. Codes from 100
+	// to 399 are included only if the query names a node, a backend or a route.
+	Statuses map[int]uint64 `json:"statuses"`
+	// Split is set if the query is by endpoint and names a route, and its gateways report it.
+	Split *LatencySplit `json:"split,omitempty"`
+}
+
+// LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose
+// client gave up are left out.
+type LatencySplit struct {
+	// Backends is the time in which at least one call to a backend was under way.
+	Backends float64 `json:"backends"`
+	// Gateway is the rest.
+	Gateway float64 `json:"gateway"`
+}
+
+// Reason says why a request was not served in full. GET /v1/reasons lists all.
+type Reason struct {
+	// Reason is the identifier, such as unknown_key.
+	Reason string `json:"reason"`
+	// Kind is failed, rejected or abandoned.
+	Kind string `json:"kind"`
+	// Text is a short phrase, such as "unknown signing key".
+	Text string `json:"text"`
+}
+
+// ReasonCount counts the failures with one reason.
+type ReasonCount struct {
+	Reason
+	Count uint64 `json:"count"`
+	// Derived says that the manager inferred the reason from status codes and error types,
+	// because the gateway reports none. A reason can occur both derived and reported.
+	Derived bool `json:"derived,omitempty"`
+	// Status is the most frequent status code of these requests, or 0 for calls to a backend.
+	Status int `json:"status,omitempty"`
+	// NodeCount is the number of nodes with such failures. Nodes names up to ten of them, and
+	// Backends up to ten backends that are to blame. Both have the most affected first.
+	NodeCount int                  `json:"node_count"`
+	Nodes     []binnacle.NodeID    `json:"nodes"`
+	Backends  []binnacle.BackendID `json:"backends,omitempty"`
+}
+
+// EndpointChange is a revision that changed an endpoint, compared with its parent.
+type EndpointChange struct {
+	Revision binnacle.Revision `json:"revision"`
+	Created  time.Time         `json:"created"`
+	Author   string            `json:"author,omitempty"`
+	Message  string            `json:"message,omitempty"`
+	// Change is added, removed or changed.
+	Change string      `json:"change"`
+	Fields []FieldDiff `json:"fields,omitempty"`
+}
+
+// EndpointChanges answers GET /v1/groups/{group}/changes?method=&route=.
+type EndpointChanges struct {
+	// Items has the newest first.
+	Items []EndpointChange `json:"items"`
+	// Oldest is set if the search stopped early. It is the oldest revision that was examined.
+	Oldest binnacle.Revision `json:"oldest,omitempty"`
+}
+
+// Traffic calls GET /v1/traffic.
+func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, error) {
+	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+rangeQuery(q.Since, q.Until, map[string]string{
+		"by": string(q.By), "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend), "method": q.Method, "route": q.Route,
+	}), nil)
+}
+
+// Reasons calls GET /v1/reasons.
+func (c *Client) Reasons(ctx context.Context) ([]Reason, error) {
+	return items[Reason](ctx, c, "/v1/reasons")
+}
+
+// EndpointChanges calls GET /v1/groups/{group}/changes.
+func (c *Client) EndpointChanges(ctx context.Context, g binnacle.Group, method, route string) (EndpointChanges, error) {
+	q := url.Values{"method": {method}, "route": {route}}
+	return call[EndpointChanges](ctx, c, http.MethodGet, "/v1/groups/"+url.PathEscape(string(g))+"/changes?"+q.Encode(), nil)
+}
+
+// rangeQuery encodes since, until and params, leaving out what is empty.
+func rangeQuery(since, until time.Time, params map[string]string) string {
+	q := url.Values{}
+	for name, t := range map[string]time.Time{"since": since, "until": until} {
+		if !t.IsZero() {
+			q.Set(name, t.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	for name, value := range params {
+		if value != "" {
+			q.Set(name, value)
+		}
+	}
+	return q.Encode()
+}
