@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/route"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -82,7 +83,7 @@ func placeOf(m metric, attrs wire.PointAttrs) place {
 	p.outcome = binnacle.OutcomeOf(status, strAttr(attrs, "error.type"))
 	if !m.client {
 		p.method = method(strAttr(attrs, "http.request.method", "http.method"))
-		p.route = route(strAttr(attrs, "http.route"))
+		p.route = route.Template(strAttr(attrs, "http.route"))
 		return p
 	}
 	p.address = strAttr(attrs, "server.address", "net.peer.name")
@@ -97,9 +98,9 @@ func placeOf(m metric, attrs wire.PointAttrs) place {
 	}
 	// Our gateway names its own route; krakend-otel's http.route of a call is
 	// the backend's pattern.
-	p.endpoint = route(strAttr(attrs, "krakend.endpoint.route"))
+	p.endpoint = route.Template(strAttr(attrs, "krakend.endpoint.route"))
 	if p.endpoint == "" && !m.krakend {
-		p.endpoint = route(strAttr(attrs, "http.route"))
+		p.endpoint = route.Template(strAttr(attrs, "http.route"))
 	}
 	return p
 }
@@ -120,24 +121,6 @@ func method(s string) string {
 		return s
 	}
 	return "_OTHER"
-}
-
-// route converts a route to KrakenD's form: gin's ":id" and "*rest" become "{id}"
-// and "{rest}". It returns "" for anything but a path, such as "404 Not Found".
-func route(s string) string {
-	if !strings.HasPrefix(s, "/") {
-		return ""
-	}
-	if !strings.Contains(s, "/:") && !strings.Contains(s, "/*") {
-		return s
-	}
-	parts := strings.Split(s, "/")
-	for i, p := range parts {
-		if len(p) > 1 && (p[0] == ':' || p[0] == '*') {
-			parts[i] = "{" + p[1:] + "}"
-		}
-	}
-	return strings.Join(parts, "/")
 }
 
 // lookup is the attributes of a resource or a point.

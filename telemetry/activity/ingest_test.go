@@ -59,20 +59,6 @@ func FuzzWriteMetrics(f *testing.F) {
 }
 
 func TestPlaces(t *testing.T) {
-	for _, tc := range []struct{ in, want string }{
-		{"/users/{id}", "/users/{id}"},
-		{"/users/:id", "/users/{id}"},
-		{"/users/:id/orders/:order", "/users/{id}/orders/{order}"},
-		{"/static/*rest", "/static/{rest}"},
-		{"/a:b/c", "/a:b/c"},
-		{"404 Not Found", ""},
-		{"204 No Content", ""},
-		{"", ""},
-	} {
-		if got := route(tc.in); got != tc.want {
-			t.Errorf("route(%q): got %q; want %q", tc.in, got, tc.want)
-		}
-	}
 	for in, want := range map[string]string{"GET": "GET", "": "", "PROPFIND": "_OTHER", "get": "_OTHER"} {
 		if got := method(in); got != want {
 			t.Errorf("method(%q): got %q; want %q", in, got, want)
