@@ -49,6 +49,12 @@ const (
 	ClientGaveUp       Reason = "client_gave_up"
 )
 
+// Reasons that no gateway sets. The manager derives them where telemetry says no more.
+const (
+	NoResponse Reason = "no_response"
+	Unknown    Reason = "unknown"
+)
+
 // Kind says what happened to the request, as a past participle.
 type Kind string
 
@@ -100,6 +106,8 @@ var All = []Description{
 	{BadRequest, Rejected, "malformed request"},
 	{NoRoute, Rejected, "no route"},
 	{ClientGaveUp, Abandoned, "client gave up"},
+	{NoResponse, Failed, "no response from the backend"},
+	{Unknown, Failed, "cause not reported"},
 }
 
 // Describe returns the description of r. A reason that only a newer node knows counts as
