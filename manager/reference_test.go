@@ -41,6 +41,8 @@ var apiWords = map[string][2]string{
 
 	"GET /v1/activity":        {"requests, errors, latency; `?by=` cluster, group, node, backend, node,backend, endpoint or revision, `&window=`, `&node=`, `&backend=`", "activity"},
 	"GET /v1/activity/stream": {"the overview every two seconds, as server-sent events", "top"},
+	"GET /v1/traffic":         {"requests, errors, latency, status codes and reasons of any time range; `?by=` cluster, group, node, backend, node,backend or endpoint, `&since=`, `&until=`, `&group=`, `&node=`, `&backend=`, `&method=`, `&route=`", "traffic"},
+	"GET /v1/reasons":         {"the reasons why a request is not served in full", "traffic reasons"},
 	"GET /v1/backends":        {"backends with their row of the node x backend matrix", "backends"},
 	"GET /v1/backends/{id}":   {"one of them", "backends show BACKEND"},
 	"GET /v1/events":          {"the event log; `?kind=` (a prefix), `&group=`, `&node=`, `&after=` (an id), `&limit=`", "events"},

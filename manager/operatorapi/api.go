@@ -43,6 +43,8 @@ type Options struct {
 	Audit    *audit.Log
 	Refusals *audit.Refusals
 	Notifier *notify.Notifier
+	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
+	Telemetry rollout.Telemetry
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.
@@ -92,11 +94,16 @@ type API struct {
 	failed   failedLogins
 	people   *people
 	logins   commandLogins
+	reads    chan struct{} // holds a token for each running search of traffic or requests
 }
 
 // New returns the operator API over the parts of a manager.
 func New(o Options) *API {
 	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{})}
+	a.reads = make(chan struct{}, maxReads)
+	if a.Telemetry == nil {
+		a.Telemetry = o.Metrics
+	}
 	if a.TraceAPI == nil {
 		a.TraceAPI = o.Traces.Handler()
 	}

@@ -54,6 +54,8 @@ func (a *API) Routes() []Route {
 		{"GET /v1/nodes/{id}", access.Viewer, "", wholeCluster, a.handleNode},
 		{"GET /v1/activity", access.Viewer, "", wholeCluster, a.handleActivity},
 		{"GET /v1/activity/stream", access.Viewer, "", wholeCluster, a.handleActivityStream},
+		{"GET /v1/traffic", access.Viewer, "", wholeCluster, a.handleTraffic},
+		{"GET /v1/reasons", access.Viewer, "", wholeCluster, handleReasons},
 		{"GET /v1/backends", access.Viewer, "", wholeCluster, a.handleBackends},
 		{"GET /v1/backends/{id}", access.Viewer, "", wholeCluster, a.handleBackend},
 		{"GET /v1/discovery/http_sd", access.Viewer, "", wholeCluster, a.handleHTTPSD},

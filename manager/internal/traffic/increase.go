@@ -1,0 +1,173 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+const (
+	// lookback is how far before a range its series' last values are sought.
+	lookback = 5 * time.Minute
+	// maxSteps bounds the steps of a subquery or range query, and maxPoints its result.
+	maxSteps, maxPoints = 2000, 2_000_000
+	// gatewayPrefix begins the metrics of our own gateway.
+	gatewayPrefix = "binnacle_gateway_"
+	// everyExport is a metric that is part of each export of our gateway.
+	everyExport = gatewayPrefix + "attribute_sets"
+)
+
+// counter is one series of a counter within the range.
+type counter struct {
+	labels   labels.Labels
+	increase float64
+	last     float64
+}
+
+// counters holds counters by their labels without the metric name, which PromQL's functions
+// may drop.
+type counters map[string]*counter
+
+func idOf(l labels.Labels) string { return string(l.BytesWithoutLabels(nil, "__name__")) }
+
+// increases returns the exact increase of each selected series that has a sample in the range.
+//
+// PromQL's increase() extrapolates, and misses a series' first value. So this subtracts from
+// the last value the one before the range. A series that has none, because it is new or has
+// paused, counts from its first sample: the store begins a new series with a zero, and a roll-up
+// repeats its old value after a pause.
+func (r *reading) increases(ctx context.Context, selector string) (counters, error) {
+	inRange := selector + "[" + promDuration(r.length()) + "]"
+	ends, err := r.instant(ctx, "last_over_time("+inRange+")", r.Until)
+	if err != nil || len(ends) == 0 {
+		return nil, err
+	}
+	all, open := counters{}, counters{} // open has those whose first value is not known yet
+	for _, s := range ends {
+		id, c := idOf(s.Metric), &counter{labels: s.Metric, last: s.F}
+		all[id], open[id] = c, c
+	}
+	var begun []*counter // within the range, and above zero
+	for i, first := range []struct {
+		expr string
+		at   time.Time
+	}{
+		{"last_over_time(" + selector + "[" + promDuration(lookback) + "])", r.Since},
+		{"min_over_time(" + inRange + ")", r.Until},
+		// Remote engines have no minimum over the counts of a native histogram.
+		{fmt.Sprintf("min_over_time(%s[%s:%s])", selector, promDuration(r.length()), promDuration(r.resolution(maxSteps))), r.Until},
+	} {
+		if len(open) == 0 {
+			break
+		}
+		firsts, err := r.instant(ctx, first.expr, first.at)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range firsts {
+			id := idOf(s.Metric)
+			if c := open[id]; c != nil {
+				c.increase = growth(s.F, c.last)
+				delete(open, id)
+				if i > 0 && s.F > 0 {
+					begun = append(begun, c)
+				}
+			}
+		}
+	}
+	if strings.HasPrefix(selector, gatewayPrefix) && len(begun) > 0 {
+		if err := r.countFirstValues(ctx, inRange, begun); err != nil {
+			return nil, err
+		}
+	}
+	return all, r.countResets(ctx, selector, all)
+}
+
+// countFirstValues counts from zero the series that appeared after an earlier export of their
+// process. The store gives no zero to the first series of a metric if its start time is missing
+// or more than an hour old.
+func (r *reading) countFirstValues(ctx context.Context, inRange string, begun []*counter) error {
+	later, err := r.instant(ctx, fmt.Sprintf("count_over_time(%s) < on (%s) group_left () max by (%[2]s) (count_over_time(%s{%s}[%s]))",
+		inRange, binnacle.LabelInstance+","+binnacle.LabelProcess, everyExport, ofSenders(begun), promDuration(r.length()+lookback)), r.Until)
+	isLater := map[string]bool{}
+	for _, s := range later {
+		isLater[idOf(s.Metric)] = true
+	}
+	for _, c := range begun {
+		if isLater[idOf(c.labels)] {
+			c.increase = c.last
+		}
+	}
+	return err
+}
+
+// countResets recounts the series that fell within the range, by walking through it in steps.
+// Each worker of a node has its own series, but a stock KrakenD continues in the same series
+// after a restart. Requests in the last step before a reset can be missed.
+func (r *reading) countResets(ctx context.Context, selector string, all counters) error {
+	fallen, err := r.instant(ctx, "resets("+selector+"["+promDuration(r.length()+lookback)+"]) > 0", r.Until)
+	var reset []*counter
+	for _, s := range fallen {
+		if c := all[idOf(s.Metric)]; c != nil {
+			reset = append(reset, c)
+		}
+	}
+	if err != nil || len(reset) == 0 {
+		return err
+	}
+	steps := min(max(maxPoints/len(all), 1), maxSteps)
+	every := r.resolution(steps)
+	// The steps end at Until, and begin before the range to find each series' last value there.
+	start := r.Until.Add(-(r.length() + lookback + every).Truncate(every))
+	narrowed := strings.TrimSuffix(selector, "}")
+	if !strings.HasSuffix(narrowed, "{") {
+		narrowed += ","
+	}
+	walk, err := r.metrics.QueryRange(ctx, fmt.Sprintf("last_over_time(%s%s}[%s])", narrowed, ofSenders(reset), promDuration(every)), start, r.Until, every)
+	byID := map[string][]promql.FPoint{}
+	for _, s := range walk {
+		byID[idOf(s.Metric)] = s.Floats
+	}
+	for _, c := range reset {
+		points := byID[idOf(c.labels)]
+		c.increase = 0
+		for i := 1; i < len(points); i++ {
+			if points[i].T > r.Since.UnixMilli() {
+				c.increase += growth(points[i-1].F, points[i].F)
+			}
+		}
+	}
+	return err
+}
+
+// growth is the increase between two values of a counter. A decrease is a reset to zero.
+func growth(before, after float64) float64 {
+	if after < before {
+		return after
+	}
+	return after - before
+}
+
+// ofSenders returns a matcher for the senders of some series.
+func ofSenders(series []*counter) string {
+	ids := make([]string, len(series))
+	for i, c := range series {
+		ids[i] = c.labels.Get(binnacle.LabelInstance)
+	}
+	return oneOf(binnacle.LabelInstance, ids)
+}
+
+func (r *reading) length() time.Duration { return r.Until.Sub(r.Since) }
+
+// resolution returns the whole seconds that divide the range into at most so many steps.
+func (r *reading) resolution(steps int) time.Duration {
+	return (r.length() / time.Duration(steps)).Truncate(time.Second) + time.Second
+}
+
+func promDuration(d time.Duration) string { return fmt.Sprintf("%dms", d.Milliseconds()) }
