@@ -80,6 +80,7 @@ var metricWords = map[string]string{
 	"binnacle_gateway_log_lines_dropped_total":         "log lines dropped because their receiver was slow; each worker sends it with its telemetry",
 	"binnacle_gateway_retired_generations":             "old configurations that still finish requests; each worker sends it with its telemetry",
 	"binnacle_gateway_spans_lost_total":                "spans that were not exported; each worker sends it with its telemetry",
+	"binnacle_gateway_traces_dropped_total":            "failed or slow requests that were not kept because of `@keep_rate`, by reason; each worker sends it with its telemetry",
 	"binnacle_gossip_events_dropped_total":             "changes seen by gossip that a slow reader missed; the next full look repairs it",
 	"binnacle_gossip_events_total":                     "changes seen by gossip, by kind",
 	"binnacle_gossip_health_score":                     "0 is well; higher: this process is slow to answer, and doubts others less for it",

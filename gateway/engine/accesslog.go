@@ -2,47 +2,89 @@ package engine
 
 import (
 	"encoding/json"
+	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
+	gologging "github.com/krakend/krakend-gologging/v2"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // ProbeAddr is the remote address of the node's own probe requests. They are not in the
 // access log.
 const ProbeAddr = "127.0.0.1:0"
 
-// logAccess writes a line for each request, in gin's form as KrakenD does, or in
-// that of the process's log when it is JSON.
+// maxLoggedRequestID bounds the X-Request-Id in a line, in bytes.
+const maxLoggedRequestID = 256
+
+// logAccess writes a line for each request, in gin's form as KrakenD does. The lines are
+// JSON if the configuration asks for that, or if the process's log is JSON.
 func (b *builder) logAccess(r *gin.Engine) {
-	w := b.accessWriter()
+	w, asJSON := b.accessWriter(), b.asksForJSONAccessLog()
 	if w == nil || b.router.DisableAccessLog {
 		return
 	}
-	c := gin.LoggerConfig{
+	if _, ok := b.log.Handler().(*slog.JSONHandler); asJSON || ok && w == b.accessLog {
+		r.Use(b.jsonAccessLog(w))
+		return
+	}
+	r.Use(gin.LoggerWithConfig(gin.LoggerConfig{
 		Output: w, SkipPaths: b.router.LoggerSkipPaths,
 		SkipQueryString: true, // it may hold keys and tokens
-		Skip:            func(c *gin.Context) bool { return c.Request.RemoteAddr == ProbeAddr },
-	}
-	if _, ok := b.log.Handler().(*slog.JSONHandler); ok && w == b.accessLog {
-		c.Formatter = accessJSON
-	}
-	r.Use(gin.LoggerWithConfig(c))
+		Skip:            isProbe,
+	}))
 }
 
-func accessJSON(p gin.LogFormatterParams) string {
-	line, err := json.Marshal(struct {
-		Time    time.Time `json:"time"`
-		Level   string    `json:"level"`
-		Message string    `json:"msg"`
-		Status  int       `json:"status"`
-		Seconds float64   `json:"seconds"`
-		Client  string    `json:"client"`
-		Method  string    `json:"method"`
-		Path    string    `json:"path"`
-	}{p.TimeStamp, "INFO", "request", p.StatusCode, p.Latency.Seconds(), p.ClientIP, p.Method, p.Path})
-	if err != nil {
-		return ""
+func isProbe(c *gin.Context) bool { return c.Request.RemoteAddr == ProbeAddr }
+
+// asksForJSONAccessLog reads access_log_format, a key of KrakenD Enterprise.
+func (b *builder) asksForJSONAccessLog() bool {
+	block, _ := b.gen.logging[gologging.Namespace].(map[string]any)
+	format, _ := block["access_log_format"].(string)
+	if format != "" && format != "default" && format != "json" {
+		b.file.Warn(b.blockPath("", byName["telemetry/logging"])+"/access_log_format", "want default or json; the access log keeps its default format: found %q", format)
 	}
-	return string(line) + "\n"
+	return format == "json"
+}
+
+// accessLine is a line of the JSON access log. Its first fields are those of slog.
+type accessLine struct {
+	Time      time.Time     `json:"time"`
+	Level     string        `json:"level"`
+	Message   string        `json:"msg"`
+	Status    int           `json:"status"`
+	Seconds   float64       `json:"seconds"`
+	Client    string        `json:"client"`
+	Method    string        `json:"method"`
+	Path      string        `json:"path"`
+	TraceID   string        `json:"trace_id,omitempty"`
+	RequestID string        `json:"request_id,omitempty"`
+	Reason    reason.Reason `json:"reason,omitempty"`
+	Backend   string        `json:"backend,omitempty"`
+}
+
+func (b *builder) jsonAccessLog(w io.Writer) gin.HandlerFunc {
+	skipped, gen := b.router.LoggerSkipPaths, b.gen
+	return func(c *gin.Context) {
+		start, path := time.Now(), c.Request.URL.Path
+		c.Next()
+		if isProbe(c) || slices.Contains(skipped, path) {
+			return
+		}
+		t, now, id := transferOf(c), time.Now(), c.GetHeader("X-Request-Id")
+		line := accessLine{
+			Time: now, Level: "INFO", Message: "request", Status: t.Status(), Seconds: now.Sub(start).Seconds(),
+			Client: c.ClientIP(), Method: c.Request.Method, Path: path,
+			TraceID: telemetry.TraceID(t), RequestID: id[:min(len(id), maxLoggedRequestID)],
+		}
+		if path != gen.health { // its 503 during a drain is no failure
+			f := t.conclusion(c)
+			line.Reason, line.Backend = f.Reason, f.Backend
+		}
+		_ = json.NewEncoder(w).Encode(&line) // one Write; a log that fails must not fail the request
+	}
 }

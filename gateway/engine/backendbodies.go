@@ -13,6 +13,8 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/client"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // accounted gives a shadow backend its own account, and skips any backend if the request's
@@ -68,17 +70,27 @@ func (b *builder) decoding(remote *config.Backend) proxy.HTTPResponseParser {
 		}{heldBody(ctx, resp, rule), proxy.Response{IsComplete: true}}
 		if resp.Header.Get("Content-Encoding") == "gzip" {
 			if d.body.Body, err = gzip.NewReader(resp.Body); err != nil {
-				return nil, err
+				return nil, failure.Mark(reason.Undecodable, err)
 			}
 		}
-		err = decode(&d.body, &d.out.Data)
-		if err = cmp.Or(d.body.Refusal(), err); err != nil {
+		if err = decode(&d.body, &d.out.Data); err != nil || d.body.Refusal() != nil {
 			d.body.Discard()
-			return nil, err
+			return nil, decodeError(&d.body, err)
 		}
 		d.out = formatter.Format(d.out)
 		return &d.out, nil
 	}
+}
+
+// decodeError tells a body that did not arrive from one that cannot be decoded.
+func decodeError(body *budget.Reader, err error) error {
+	switch {
+	case body.Refusal() != nil:
+		return body.Refusal()
+	case body.Err() != nil:
+		return failure.Mark(failure.OfBody(body.Err()), err)
+	}
+	return failure.Mark(reason.Undecodable, err)
 }
 
 func heldBody(ctx context.Context, resp *http.Response, rule *budget.Rule) budget.Reader {
@@ -100,16 +112,21 @@ func (b *builder) boundingErrors(handle client.HTTPStatusHandler) client.HTTPSta
 		body := heldBody(ctx, resp, rule)
 		resp.Body = io.NopCloser(&body)
 		out, err := handle(ctx, resp)
+		if invalid, ok := err.(*client.ErrInvalidStatus); ok { //nolint:errorlint // it is not wrapped
+			err = refusedStatusError{invalid, resp.StatusCode}
+		}
 		return out, cmp.Or(body.Refusal(), err)
 	}
 }
 
+// mergeError is Lura's error for an endpoint with several backends.
+type mergeError interface {
+	error
+	Errors() []error
+}
+
 // refusalIn returns the bound that caused err or one of the errors of a merge, or nil.
 func refusalIn(err error) *budget.Error {
-	type mergeError interface {
-		error
-		Errors() []error
-	}
 	if merged, ok := errors.AsType[mergeError](err); ok {
 		err = errors.Join(merged.Errors()...)
 	}

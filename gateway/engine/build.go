@@ -264,7 +264,7 @@ func (b *builder) settings() {
 	if b.telemetry != nil {
 		b.scope = b.telemetry.NewScope(telemetry.ScopeOptions{
 			Revision: b.ref.Number, SkipPaths: append(slices.Clip(ts.SkipPaths), b.router.healthPath()),
-			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.proxies(),
+			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.proxies(), KeepRate: ts.KeepRate,
 		})
 	}
 }

@@ -17,6 +17,9 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 const (
@@ -140,7 +143,7 @@ func (t *tokenTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if req.Body != nil {
 			req.Body.Close()
 		}
-		return nil, err
+		return nil, failure.Mark(reason.CredentialsUnavailable, err)
 	}
 	req = req.Clone(req.Context())
 	token.SetAuthHeader(req)

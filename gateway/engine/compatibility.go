@@ -110,9 +110,9 @@ var namespaces = []namespace{
 
 	// Telemetry and logs.
 	{name: nsTelemetry, levels: atService | atEndpoint | atBackend,
-		note: "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), and of `layers`: static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys, including `exporters.prometheus`, are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics follow the semantic conventions and use exponential histograms"},
+		note: "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, [`@keep_rate`](reasons.md#which-requests-are-kept), `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), and of `layers`: `global.disable_traces`, static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys, including `exporters.prometheus`, are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics follow the semantic conventions and use exponential histograms"},
 	{name: "telemetry/logging", module: gologging.Namespace, levels: atService, shape: loggingShape{}, exact: true,
-		note: "applies to the messages of Lura and its modules. Lines are queued, so a slow receiver delays no request. When the queue is full, lines are dropped and counted"},
+		note: "applies to the messages of Lura and its modules. Lines are queued, so a slow receiver delays no request. When the queue is full, lines are dropped and counted. `\"access_log_format\": \"json\"` makes the [access log](reasons.md#the-access-log) JSON"},
 	{name: "telemetry/logstash", module: logstash.Namespace, levels: atService, note: "needs telemetry/logging, as in KrakenD"},
 	{name: "telemetry/gelf", module: gelf.Namespace, levels: atService, shape: gelfShape{}, exact: true,
 		note: "uses the queue of `telemetry/logging`, and also receives the access log"},
@@ -288,6 +288,7 @@ type (
 		Stdout         bool   `json:"stdout"`
 		Format         string `json:"format"`
 		CustomFormat   string `json:"custom_format"`
+		AccessFormat   string `json:"access_log_format"`
 	}
 	gelfShape struct {
 		Address   string `json:"address"`

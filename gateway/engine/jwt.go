@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 const (
@@ -108,7 +110,7 @@ func (b *builder) newTokenValidator(e *config.EndpointConfig, c *jose.SignatureC
 func (v *tokenValidator) serve(c *gin.Context) {
 	token, err := v.token(c.Request)
 	if err != nil {
-		v.refuse(c, http.StatusUnauthorized, err)
+		v.refuse(c, tokenReason(err), err)
 		return
 	}
 	if !v.conf.CacheEnabled && v.keys.provider != nil {
@@ -122,7 +124,7 @@ func (v *tokenValidator) serve(c *gin.Context) {
 		ctx, cancel := context.WithTimeout(outer, v.endpoint.Timeout)
 		defer cancel()
 		if key, err = v.keys.get(ctx, id, v.cooldown); err != nil {
-			v.refuse(c, http.StatusUnauthorized, err)
+			v.refuse(c, keyReason(err), fmt.Errorf("get the key %.64q: %w", id.Value, err))
 			return
 		}
 		c.Request = c.Request.WithContext(ctx)
@@ -130,11 +132,11 @@ func (v *tokenValidator) serve(c *gin.Context) {
 	}
 	claims, err := v.verify(token, key)
 	if err != nil {
-		v.refuse(c, http.StatusUnauthorized, err)
+		v.refuse(c, tokenReason(err), err)
 		return
 	}
 	if err := v.authorize(claims); err != nil {
-		v.refuse(c, http.StatusForbidden, err)
+		v.refuse(c, reason.Role, err)
 		return
 	}
 	v.propagate(c, claims)
@@ -214,7 +216,32 @@ func (v *tokenValidator) propagate(c *gin.Context, claims jose.Claims) {
 	}
 }
 
-func (v *tokenValidator) refuse(c *gin.Context, status int, err error) {
+func tokenReason(err error) reason.Reason {
+	switch {
+	case errors.Is(err, auth0.ErrTokenNotFound):
+		return reason.TokenMissing
+	case errors.Is(err, jwt.ErrExpired):
+		return reason.TokenExpired
+	}
+	return reason.TokenInvalid
+}
+
+func keyReason(err error) reason.Reason {
+	switch {
+	case errors.Is(err, jwks.ErrUnknownKey):
+		return reason.UnknownKey
+	case errors.Is(err, context.Canceled):
+		return reason.ClientGaveUp
+	}
+	return reason.KeysUnavailable
+}
+
+func (v *tokenValidator) refuse(c *gin.Context, why reason.Reason, err error) {
+	fail(c, why, err)
+	status := http.StatusUnauthorized
+	if why == reason.Role {
+		status = http.StatusForbidden
+	}
 	if v.conf.OperationDebug {
 		v.log.Error("[ENDPOINT: "+v.endpoint.Endpoint+"][JWTValidator]", "The token is refused:", err.Error())
 	}

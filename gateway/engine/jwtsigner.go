@@ -19,6 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // signed returns the handler of an endpoint whose responses are signed; ok is false for
@@ -97,6 +98,7 @@ func (s *signer) serve(c *gin.Context, e *config.EndpointConfig, p proxy.Proxy, 
 		s.warning.Do(func() {
 			s.log.Warn("auth/signer has no key; its endpoint responds with 503", "endpoint", template(e.Endpoint), "err", err)
 		})
+		fail(c, reason.KeysUnavailable, err)
 		c.Header("Retry-After", "1")
 		c.AbortWithStatus(http.StatusServiceUnavailable)
 		return

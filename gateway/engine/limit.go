@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
@@ -10,8 +11,12 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
+
+var errFallbackRate = errors.New("this node has no valid lease and is at its fallback rate")
 
 // limiter is the fallback rate of a node whose lease has ended: a token bucket
 // that holds the requests of one second and is full at first, so that a node
@@ -59,9 +64,10 @@ func (l *limiter) handler(health string, next http.Handler) http.Handler {
 		}
 		l.limited.Inc()
 		telemetry.SetErrorType(w, binnacle.ErrorTypeLimit)
+		telemetry.SetFailure(w, failure.Failure{Reason: reason.RateLimit, Err: errFallbackRate})
 		seconds := int64((wait + time.Second - 1) / time.Second)
 		w.Header().Set("Retry-After", strconv.FormatInt(seconds, 10))
-		http.Error(w, "this node has no valid lease and is at its fallback rate", http.StatusTooManyRequests)
+		http.Error(w, errFallbackRate.Error(), http.StatusTooManyRequests)
 	})
 }
 

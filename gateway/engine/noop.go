@@ -13,7 +13,10 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // headWait is how long a stream's header is held back to be sent with the first bytes.
@@ -32,7 +35,7 @@ func (b *builder) passThrough(remote *config.Backend) proxy.HTTPResponseParser {
 	rule := b.responseRule(budget.Bytes)
 	return func(ctx context.Context, resp *http.Response) (*proxy.Response, error) {
 		hopbyhop.Remove(resp.Header)
-		p := &passingBody{body: resp.Body, held: heldBody(ctx, resp, rule), streams: streams(resp)}
+		p := &passingBody{body: resp.Body, request: resp.Request, held: heldBody(ctx, resp, rule), streams: streams(resp)}
 		// The request's end closes what nobody read to its end.
 		p.stop = context.AfterFunc(ctx, func() { p.body.Close() })
 		p.response = proxy.Response{
@@ -59,16 +62,23 @@ func streams(resp *http.Response) bool {
 
 // passingBody is the body of a pass-through answer. Readers do not close it.
 type passingBody struct {
-	body      io.ReadCloser
-	held      budget.Reader // reads body
-	stop      func() bool
-	streams   bool
-	truncated bool
-	response  proxy.Response // here to share the allocation
+	body     io.ReadCloser
+	held     budget.Reader // reads body
+	stop     func() bool
+	streams  bool
+	request  *http.Request  // to the backend; may be nil
+	err      error          // why the body could not be read to its end
+	response proxy.Response // here to share the allocation
 }
 
 // Read serves those who hold the body in memory, such as scripts.
-func (b *passingBody) Read(p []byte) (int, error) { return b.noteEnd(b.held.Read(p)) }
+func (b *passingBody) Read(p []byte) (int, error) {
+	n, err := b.noteEnd(b.held.Read(p))
+	if b.err != nil {
+		err = failure.Mark(failure.OfBody(b.err), b.err)
+	}
+	return n, err
+}
 
 // streamedBody is a passingBody that is read without a bound.
 type streamedBody struct{ b *passingBody }
@@ -79,7 +89,9 @@ func (s streamedBody) Read(p []byte) (int, error) { return s.b.noteEnd(s.b.body.
 // noteEnd passes on the result of a read, and closes the body at its end.
 func (b *passingBody) noteEnd(n int, err error) (int, error) {
 	if err != nil {
-		b.truncated = err != io.EOF //nolint:errorlint // a wrapped EOF is a failure
+		if err != io.EOF { //nolint:errorlint // a wrapped EOF is a failure
+			b.err = err
+		}
 		if b.stop() {
 			b.body.Close()
 		}
@@ -97,10 +109,24 @@ func (b *passingBody) WriteTo(w io.Writer) (n int64, err error) {
 	} else {
 		n, err = io.CopyBuffer(w, streamedBody{b}, buf[:])
 	}
-	if t, ok := w.(*transfer); ok && b.truncated { // Lura's render ignores the error
-		t.truncate()
+	if t, ok := w.(*transfer); ok && err != nil { // Lura's render ignores the error
+		b.report(t, err)
 	}
 	return n, err
+}
+
+// report tells t why the body was not copied to its end.
+func (b *passingBody) report(t *transfer, err error) {
+	if b.err != nil {
+		backend := ""
+		if b.request != nil {
+			backend = telemetry.BackendName(b.request.URL)
+		}
+		t.truncate(backend, b.err)
+	}
+	if t.failure == nil && !b.streams { // leaving is how a client ends a stream
+		t.failure = &failure.Failure{Reason: reason.ClientGaveUp, Err: err}
+	}
 }
 
 // stream passes on each part that the backend sends. A short answer, which

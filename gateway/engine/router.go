@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,7 +24,9 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/server"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -156,11 +159,11 @@ func (b *builder) register(path, what string, f func()) {
 		if r == nil {
 			return
 		}
-		reason := what + ": " + panicText(r)
-		if strings.Contains(reason, "already registered") || strings.Contains(reason, "conflicts with") { // gin's words
-			b.fault(path, "the route conflicts with another one: %s", reason)
+		text := what + ": " + panicText(r)
+		if strings.Contains(text, "already registered") || strings.Contains(text, "conflicts with") { // gin's words
+			b.fault(path, "the route conflicts with another one: %s", text)
 		} else {
-			b.fault(path, "a module rejects these settings: %s", reason)
+			b.fault(path, "a module rejects these settings: %s", text)
 		}
 	}()
 	f()
@@ -252,7 +255,12 @@ func (b *builder) route(method, ginPath string, own telemetry.StaticAttributes) 
 // unmatched answers requests that match no endpoint. body is error_body, or nil for
 // gin's default text.
 func unmatched(status int, body any) gin.HandlerFunc {
+	f := &failure.Failure{Reason: reason.NoRoute, Err: errors.New("no endpoint has this path")}
+	if status == http.StatusMethodNotAllowed {
+		f.Err = errors.New("no endpoint with this path has this method")
+	}
 	return func(c *gin.Context) {
+		transferOf(c).failure = f
 		c.Header(core.KrakendHeaderName, core.KrakendHeaderValue)
 		c.Header(server.CompleteResponseHeaderName, server.HeaderIncompleteResponseValue)
 		if body != nil {
@@ -300,6 +308,7 @@ func (b *builder) recovery(c *gin.Context) {
 			panic(r)
 		}
 		b.log.Error("a request panicked", "method", c.Request.Method, "path", c.Request.URL.Path, "panic", r, "stack", string(debug.Stack()))
+		fail(c, reason.Internal, fmt.Errorf("panic: %v", r))
 		c.AbortWithStatus(http.StatusInternalServerError)
 	}()
 	c.Next()
@@ -318,6 +327,7 @@ func checkParams(c *gin.Context) {
 		if err == nil {
 			err = fmt.Errorf("encoded url params")
 		}
+		fail(c, reason.BadRequest, fmt.Errorf("the path parameter %s is encoded twice, or contains ? or #", p.Key))
 		c.Status(http.StatusBadRequest)
 		luragin.ErrorResponseWriter(c, fmt.Errorf("error: %w", err))
 		c.Abort()

@@ -15,6 +15,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 )
 
 // validated wraps next in the JSON schemas of endpoints. The module's own middleware would
@@ -51,19 +52,40 @@ func validateBody(schema *jsonschema.Schema, r *proxy.Request) error {
 	}
 	document, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
 	if err != nil {
-		return invalidBodyError(err.Error())
+		return invalidBodyError{text: err.Error()}
 	}
 	if err := schema.Validate(document); err != nil {
 		heading, causes, _ := strings.Cut(err.Error(), "\n") // the heading names the working directory
-		return invalidBodyError(cmp.Or(causes, heading))
+		violation, _ := errors.AsType[*jsonschema.ValidationError](err)
+		return invalidBodyError{cmp.Or(causes, heading), violation}
 	}
 	return nil
 }
 
 // invalidBodyError says why a body is not JSON, or does not match its schema.
-type invalidBodyError string
+type invalidBodyError struct {
+	text      string
+	violation *jsonschema.ValidationError // nil if the body is not JSON
+}
 
-func (e invalidBodyError) Error() string { return string(e) }
+func (e invalidBodyError) Error() string { return e.text }
+
+// withoutValues names the first violation. The error's own text quotes the body, which
+// only its sender may see.
+func (e invalidBodyError) withoutValues() error {
+	v := e.violation
+	if v == nil {
+		return fmt.Errorf("the body is not JSON: %w", e)
+	}
+	for len(v.Causes) > 0 {
+		v = v.Causes[0]
+	}
+	at := "/" + strings.Join(v.InstanceLocation, "/")
+	if required, ok := v.ErrorKind.(*kind.Required); ok {
+		return fmt.Errorf("the body lacks %s at %s", strings.Join(required.Missing, ", "), at)
+	}
+	return fmt.Errorf("the body violates %s at %s", cmp.Or(strings.Join(v.ErrorKind.KeywordPath(), "/"), "the schema"), at)
+}
 
 // StatusCode tells Lura the status of the response.
 func (invalidBodyError) StatusCode() int { return http.StatusBadRequest }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/md5"
 	"errors"
 	"fmt"
@@ -15,8 +16,10 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	luaparse "github.com/yuin/gopher-lua/parse"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // luaConfig returns the script of the block called name, and records its faults. It
@@ -139,6 +142,7 @@ func (b *builder) luaService(r *gin.Engine) {
 	r.Use(func(c *gin.Context) {
 		if err := limits.Run(c, conf, timeout); err != nil {
 			log.Error("[SERVICE: Gin][Lua]", err.Error())
+			scriptFailed(c, err)
 			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns err
 		}
 	})
@@ -167,9 +171,16 @@ func (b *builder) luaHandler(at string, next luragin.HandlerFactory) luragin.Han
 			} else {
 				log.Error("[ENDPOINT: "+e.Endpoint+"][Lua]", err.Error())
 			}
+			scriptFailed(c, err)
 			_ = c.AbortWithError(status, err) // it returns err
 		}
 	}
+}
+
+// scriptFailed records the error of a script among the handlers.
+func scriptFailed(c *gin.Context, err error) {
+	t := transferOf(c)
+	t.failure = cmp.Or(t.uploadFailure(), &failure.Failure{Reason: cmp.Or(moduleReason(err), reason.ScriptError), Err: err})
 }
 
 // luaEndpointProxy wraps next in the scripts of endpoints' proxies.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -11,6 +12,13 @@ import (
 	httpsecure "github.com/krakend/krakend-httpsecure/v2"
 	httpsecuregin "github.com/krakend/krakend-httpsecure/v2/gin"
 	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+var (
+	errHostNotAllowed = errors.New("the host is not in allowed_hosts of security/http")
+	errBot            = errors.New("security/bot-detector rejects the user agent")
 )
 
 // crossOrigin returns the CORS handler of the service; nil when it has none.
@@ -42,9 +50,15 @@ func (b *builder) secure(r *gin.Engine) {
 	}
 	path := b.blockPath("", byName[n])
 	b.register(path, n, func() {
-		if err := httpsecuregin.Register(b.cfg.ExtraConfig, r); err != nil {
-			b.fault(path, "the security settings are invalid: %v", err)
+		if httpsecure.ConfigGetter(b.cfg.ExtraConfig) == nil {
+			b.fault(path, "the security settings are invalid: %v", httpsecuregin.ErrNoConfig)
 		}
+		check := httpsecuregin.NewSecureMw(b.cfg.ExtraConfig)
+		r.Use(func(c *gin.Context) {
+			if check(c); c.IsAborted() { // the only other cause is a redirect, which is no failure
+				fail(c, reason.Denied, errHostNotAllowed)
+			}
+		})
 	})
 }
 
@@ -76,6 +90,7 @@ func (b *builder) botDetector(at string, e config.ExtraConfig) gin.HandlerFunc {
 			detect = uncached.IsBot
 		}
 		if detect(c.Request) {
+			fail(c, reason.Denied, errBot)
 			c.AbortWithStatus(http.StatusForbidden)
 		}
 	}

@@ -25,10 +25,12 @@ type layersBlock struct {
 }
 
 type globalLayer struct {
-	Report  bool       `json:"report_headers"`
-	Skip    []string   `json:"skip_headers"`
-	Metrics []keyValue `json:"metrics_static_attributes"`
-	Traces  []keyValue `json:"traces_static_attributes"`
+	// DisableTraces counts in the service's block only. Earlier versions ignored it, so no value is a fault.
+	DisableTraces any        `json:"disable_traces"`
+	Report        bool       `json:"report_headers"`
+	Skip          []string   `json:"skip_headers"`
+	Metrics       []keyValue `json:"metrics_static_attributes"`
+	Traces        []keyValue `json:"traces_static_attributes"`
 }
 
 type proxyLayer struct {

@@ -22,6 +22,8 @@ type TelemetrySettings struct {
 	TelemetryProcess
 	// SampleRatio is negative when the configuration does not say it.
 	SampleRatio float64
+	// KeepRate is that of telemetry.ScopeOptions.
+	KeepRate float64
 	// SkipPaths are neither counted nor traced.
 	SkipPaths []string
 	// Server attributes stand on all that is measured of requests, ServerHeaders
@@ -78,6 +80,7 @@ type telemetryBlock struct {
 	ServiceVersion  string      `json:"service_version"`
 	DeployEnv       string      `json:"deploy_env"`
 	SampleRate      *float64    `json:"trace_sample_rate"`
+	KeepRate        *float64    `json:"@keep_rate"` // requests a second
 	SkipPaths       []string    `json:"skip_paths"`
 	ReportingPeriod float64     `json:"metric_reporting_period"` // seconds
 	Exporters       otlpBlock   `json:"exporters"`
@@ -100,6 +103,7 @@ type otlpBlock struct {
 // those of its layers.
 var effective = []string{
 	"service_name", "service_version", "deploy_env", "trace_sample_rate", "skip_paths", "metric_reporting_period", "exporters/otlp",
+	"layers/global/disable_traces",
 }
 
 // telemetrySettings reads the block; ignored names what in it has no effect
@@ -122,6 +126,15 @@ func telemetrySettings(e config.ExtraConfig) (s TelemetrySettings, ignored []str
 			return fail("trace_sample_rate is %v, want 0 to 1", *r)
 		}
 		s.SampleRatio = min(*r, 1)
+	}
+	if v.Layers.Global.DisableTraces == true {
+		s.SampleRatio = 0
+	}
+	if r := v.KeepRate; r != nil {
+		if *r < 0 {
+			return fail("@keep_rate is %v, want requests a second, or 0 for none", *r)
+		}
+		s.KeepRate = cmp.Or(*r, -1)
 	}
 	s.ServiceName, s.ServiceVersion, s.Environment = v.ServiceName, v.ServiceVersion, v.DeployEnv
 	if len(v.SkipPaths) > 0 {

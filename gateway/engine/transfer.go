@@ -3,14 +3,18 @@ package engine
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 const (
@@ -36,6 +40,9 @@ type transfer struct {
 	account budget.Account
 	values  transferValues
 	upload  *upload // nil if the request has no body
+
+	failure *failure.Failure // nil while nothing has failed; only handlers use it
+	calls   atomic.Pointer[failedCall]
 
 	paced     bool          // no write_timeout is set
 	writeBy   time.Time     // the write deadline that pace has set
@@ -75,6 +82,12 @@ func (b *builder) transferring(c *gin.Context) {
 	// Any later, a client could name the headers that the gateway adds, such as claims.
 	hopbyhop.RemoveNamed(c.Request.Header)
 	c.Next()
+	if f := t.conclusion(c); f.Reason != "" {
+		telemetry.SetFailure(t, f)
+		if f.Reason == reason.ClientGaveUp {
+			t.countAbandoned(b.scope)
+		}
+	}
 	if t.truncated {
 		t.abort(c.Request)
 	}
@@ -134,16 +147,18 @@ func (t *transfer) pace() {
 	}
 }
 
-// truncate notes that the response cannot be completed.
-func (t *transfer) truncate() {
+// truncate notes that the response cannot be completed, because reading it from a backend
+// has failed.
+func (t *transfer) truncate(backend string, err error) {
 	t.truncated = true
+	f := &failure.Failure{Reason: reason.Truncated, Backend: backend, Err: fmt.Errorf("read the response's body: %w", err)}
 	errorType := errorTypeIncomplete
 	if !time.Now().Before(t.account.Deadline) {
-		errorType = errorTypeTimeout
+		errorType, f.Reason = errorTypeTimeout, reason.BackendTimeout
 	} else if t.values.Err() != nil { // the client has left
 		return
 	}
-	t.failed = true
+	t.failed, t.failure = true, f
 	telemetry.SetAborted(t, errorType)
 }
 

@@ -68,6 +68,7 @@ func receiving(rules *uploadRules, routed bool) gin.HandlerFunc {
 		u.rules, u.held.Rule = rules, &rules.held
 		if routed && r.ContentLength > rules.payload.MaxBytes {
 			_ = c.Error(u.fail(rules.payload.TooLarge())) // it returns what it was given
+			t.failure = t.uploadFailure()
 			c.Status(rules.payload.Status)
 			c.Abort()
 		}
@@ -140,6 +141,7 @@ func (u *upload) underWay() bool { return u.begun.Load() && !u.ended.Load() }
 
 // forwarding connects an endpoint's proxy to the transfer of each request.
 func forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
+	judge := newResultJudge(e)
 	return func(ctx context.Context, r *proxy.Request) (resp *proxy.Response, err error) {
 		c := ctx.Value(gin.ContextKey).(*gin.Context)
 		t := transferOf(c)
@@ -153,8 +155,10 @@ func forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 			resp, err = t.upload.pass(ctx, c, p, r)
 		}
 		if refusal := t.upload.refusal(); refusal != nil {
+			t.failure = t.uploadFailure()
 			return nil, refusal // static data must not hide it
 		}
+		t.failure = judge.failureOf(ctx, t, resp, err)
 		if resp == nil {
 			t.refusal = refusalIn(err)
 		}

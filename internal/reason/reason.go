@@ -19,34 +19,35 @@ const (
 
 // The reasons. All describes each.
 const (
-	ConnectionRefused  Reason = "connection_refused"
-	ConnectionLost     Reason = "connection_lost"
-	DNS                Reason = "dns"
-	CertificateExpired Reason = "certificate_expired"
-	TLS                Reason = "tls"
-	BackendTimeout     Reason = "backend_timeout"
-	BackendStatus      Reason = "backend_status"
-	Undecodable        Reason = "undecodable"
-	Incomplete         Reason = "incomplete"
-	Truncated          Reason = "truncated"
-	ResponseTooLarge   Reason = "response_too_large"
-	BreakerOpen        Reason = "breaker_open"
-	KeysUnavailable    Reason = "keys_unavailable"
-	ScriptError        Reason = "script_error"
-	Overloaded         Reason = "overloaded"
-	Internal           Reason = "internal"
-	TokenMissing       Reason = "token_missing"
-	TokenExpired       Reason = "token_expired"
-	TokenInvalid       Reason = "token_invalid"
-	UnknownKey         Reason = "unknown_key"
-	Role               Reason = "role"
-	Denied             Reason = "denied"
-	RateLimit          Reason = "rate_limit"
-	Schema             Reason = "schema"
-	RequestTooLarge    Reason = "request_too_large"
-	BadRequest         Reason = "bad_request"
-	NoRoute            Reason = "no_route"
-	ClientGaveUp       Reason = "client_gave_up"
+	ConnectionRefused      Reason = "connection_refused"
+	ConnectionLost         Reason = "connection_lost"
+	DNS                    Reason = "dns"
+	CertificateExpired     Reason = "certificate_expired"
+	TLS                    Reason = "tls"
+	BackendTimeout         Reason = "backend_timeout"
+	BackendStatus          Reason = "backend_status"
+	Undecodable            Reason = "undecodable"
+	Incomplete             Reason = "incomplete"
+	Truncated              Reason = "truncated"
+	ResponseTooLarge       Reason = "response_too_large"
+	BreakerOpen            Reason = "breaker_open"
+	KeysUnavailable        Reason = "keys_unavailable"
+	CredentialsUnavailable Reason = "credentials_unavailable"
+	ScriptError            Reason = "script_error"
+	Overloaded             Reason = "overloaded"
+	Internal               Reason = "internal"
+	TokenMissing           Reason = "token_missing"
+	TokenExpired           Reason = "token_expired"
+	TokenInvalid           Reason = "token_invalid"
+	UnknownKey             Reason = "unknown_key"
+	Role                   Reason = "role"
+	Denied                 Reason = "denied"
+	RateLimit              Reason = "rate_limit"
+	Schema                 Reason = "schema"
+	RequestTooLarge        Reason = "request_too_large"
+	BadRequest             Reason = "bad_request"
+	NoRoute                Reason = "no_route"
+	ClientGaveUp           Reason = "client_gave_up"
 )
 
 // Reasons that no gateway sets. The manager derives them where telemetry says no more.
@@ -91,6 +92,7 @@ var All = []Description{
 	{ResponseTooLarge, Failed, "response too large"},
 	{BreakerOpen, Failed, "circuit breaker open"},
 	{KeysUnavailable, Failed, "signing keys unavailable"},
+	{CredentialsUnavailable, Failed, "no access token for the backend"},
 	{ScriptError, Failed, "script error"},
 	{Overloaded, Failed, "gateway overloaded"},
 	{Internal, Failed, "internal error"},

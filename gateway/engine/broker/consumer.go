@@ -14,7 +14,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // defaultPrefetch bounds the messages in memory if prefetch_count is not set. Without a
@@ -138,7 +140,7 @@ func (c *Consumer) Proxy(decode encoding.Decoder, format proxy.EntityFormatter) 
 		}
 		var data map[string]any
 		if err := decode(bytes.NewReader(m.Body), &data); err != nil && err != io.EOF { // nothing is an empty answer
-			return nil, errors.Join(err, c.refuse(m, !c.conf.NackDiscard))
+			return nil, errors.Join(failure.Mark(reason.Undecodable, err), c.refuse(m, !c.conf.NackDiscard))
 		}
 		if err := c.accept(m); err != nil {
 			return nil, err

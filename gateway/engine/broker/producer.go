@@ -11,11 +11,13 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/inflight"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
-var errAway = errors.New("the message broker is away")
+var errAway = failure.Mark(reason.ConnectionRefused, errors.New("the message broker is away"))
 
 // ProducerConfig is the block of backend/amqp/producer. Keys that end in _key
 // name parameters of the endpoint.
@@ -102,7 +104,7 @@ func (p *Producer) Publish(ctx context.Context, r *proxy.Request) (*proxy.Respon
 		return nil, errAway
 	}
 	if !encodable(key, m, s.conn.Config.FrameSize) {
-		return nil, errors.New("a parameter or header of the request is too long for an AMQP message")
+		return nil, failure.Mark(reason.BadRequest, errors.New("a parameter or header of the request is too long for an AMQP message"))
 	}
 	if err := p.unconfirmed.Do(ctx, len(m.Body), func() error { return p.send(s, key, m) }); err != nil {
 		return nil, err

@@ -18,6 +18,8 @@ import (
 	"cel.dev/cel-go/ext"
 	"github.com/luraproject/lura/v2/proxy"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -118,7 +120,7 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 				"req_method": r.Method, "req_path": r.Path, "req_params": r.Params, "req_headers": r.Headers,
 				"req_querystring": map[string][]string(r.Query),
 			}); err != nil {
-				return nil, err
+				return nil, failure.Mark(reason.Denied, err)
 			}
 		}
 		resp, err := next(ctx, r)
@@ -132,7 +134,7 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 			"resp_completed": resp.IsComplete, "resp_metadata_status": resp.Metadata.StatusCode,
 			"resp_metadata_headers": resp.Metadata.Headers, "resp_data": resp.Data,
 		}); err != nil {
-			return nil, err
+			return nil, failure.Mark(reason.Denied, err)
 		}
 		return resp, nil
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -118,7 +120,7 @@ func decode(payload []byte) (map[string]any, error) {
 	d := json.NewDecoder(bytes.NewReader(payload))
 	d.UseNumber()
 	if !json.Valid(payload) || d.Decode(&data) != nil {
-		return nil, errors.New("the function's response is not a JSON object")
+		return nil, failure.Mark(reason.Undecodable, errors.New("the function's response is not a JSON object"))
 	}
 	toFloats(data)
 	return data, nil

@@ -13,6 +13,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"gocloud.dev/pubsub"
 	"gocloud.dev/pubsub/natspubsub"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 const (
@@ -22,7 +25,7 @@ const (
 	natsPingInterval = 10 * time.Second
 )
 
-var errNATSAway = errors.New("the connection to the NATS server is lost")
+var errNATSAway = failure.Mark(reason.ConnectionLost, errors.New("the connection to the NATS server is lost"))
 
 // dialNATS opens a connection that reconnects for ever, and buffers no message meanwhile.
 // The driver's own connection is dialed once in the life of the process.
@@ -46,7 +49,7 @@ func dialNATS(u *url.URL) (opener, func(), error) {
 		return nil, nil, errors.New("NATS_SERVER_URL is not an address such as nats://host:4222")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("connect to NATS_SERVER_URL: %w", err)
+		return nil, nil, failure.Mark(cmp.Or(failure.Of(err), reason.ConnectionRefused), fmt.Errorf("connect to NATS_SERVER_URL: %w", err))
 	}
 	return o, o.Connection.Close, nil
 }

@@ -24,7 +24,9 @@ import (
 	_ "gocloud.dev/pubsub/kafkapubsub"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/inflight"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 const (
@@ -173,7 +175,9 @@ func (s *Subscriber) next(ctx context.Context, decode encoding.Decoder, format p
 	}
 	var data map[string]any
 	if err = budget.Await(ctx, m.Body); err == nil {
-		err = decode(bytes.NewReader(m.Body), &data)
+		if err = decode(bytes.NewReader(m.Body), &data); err != nil {
+			err = failure.Mark(reason.Undecodable, err)
+		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) { // nothing is an empty answer
 		if m.Nackable() {

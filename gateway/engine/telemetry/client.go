@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -16,6 +17,9 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // maxTargets bounds the hosts that one backend is counted under: its own are
@@ -186,6 +190,18 @@ type exchange struct {
 	ended    atomic.Bool
 	unsized  bool // the response has no Content-Length
 
+	// How it ended.
+	gaveUp    bool // the gateway canceled it before the response
+	took      time.Duration
+	err       error
+	errorType string
+	reason    reason.Reason
+
+	// These serve a request that is not sampled, but may be kept when it has ended.
+	flight  *flight
+	url     *url.URL
+	earlier *exchange
+
 	// span is the exchange's own when the trace is kept. What it says of the
 	// request is noted before that is sent: the transport may still read it
 	// when the exchange ends.
@@ -230,31 +246,20 @@ func (x *exchange) finish(err error) {
 	if !x.ended.CompareAndSwap(false, true) {
 		return
 	}
-	now := time.Now()
-	o := outcome{method: x.method, status: x.status}
-	gaveUp := false
-	switch {
-	case err == nil:
-		o.errorType = statusType(x.status, 400)
-	case x.canceled(err):
-		// With an answer in hand the status stands; without, nothing is known.
-		gaveUp = x.status == 0
-		o.errorType = statusType(x.status, 400)
-	default:
-		o.errorType = errorType(x.ctx, err)
-		if x.status != 0 && o.errorType == errOther {
-			o.errorType = errBody
-		}
+	x.took, x.err = time.Since(x.start), err
+	x.judge()
+	if x.reason != "" {
+		x.b.scope.t.failedCalls.add(callFailure{x.target.address, x.target.port, x.reason})
 	}
-	r := x.target.table.row(o)
-	if gaveUp {
+	r := x.target.table.row(outcome{method: x.method, status: x.status, errorType: x.errorType})
+	if x.gaveUp {
 		x.b.scope.t.canceled.Add(context.Background(), 1, r.add...)
 	} else {
 		var sc trace.SpanContext
 		if x.span != nil {
 			sc = x.span.sc
 		}
-		r.series.record(now.Sub(x.start).Seconds(), sc)
+		r.series.record(x.took.Seconds(), sc)
 	}
 	if x.status != 0 {
 		sizes := x.target.sized
@@ -264,7 +269,38 @@ func (x *exchange) finish(err error) {
 		sizes.record(float64(x.read.Load()), trace.SpanContext{})
 	}
 	if x.span != nil {
-		x.endSpan(o, gaveUp, err, now)
+		x.writeSpan(x.span)
+	} else if x.flight != nil {
+		x.flight.remember(x)
+	}
+}
+
+// judge settles whether the exchange has failed, and why.
+func (x *exchange) judge() {
+	if x.status >= http.StatusBadRequest {
+		x.errorType, x.reason = statusType(x.status, 400), reason.BackendStatus
+	}
+	if x.err == nil {
+		return
+	}
+	if x.canceled(x.err) {
+		// With an answer in hand the status stands; without, nothing is known.
+		x.gaveUp = x.status == 0
+		return
+	}
+	if x.errorType = errorType(x.ctx, x.err); x.status != 0 && x.errorType == errOther {
+		x.errorType = errBody
+	}
+	switch {
+	case x.ctx.Err() == context.DeadlineExceeded:
+		x.reason = reason.BackendTimeout
+	case x.status != 0:
+		x.reason = failure.OfBody(x.err)
+	default:
+		x.reason = cmp.Or(failure.Of(x.err), reason.ConnectionLost)
+	}
+	if x.reason == reason.RequestTooLarge { // the client's fault
+		x.reason = ""
 	}
 }
 
@@ -276,10 +312,10 @@ func (x *exchange) canceled(err error) bool {
 // trace puts the trace of f into req's headers: that of the exchange's own span
 // if it is kept, else that of the request.
 func (x *exchange) trace(f *flight, req *http.Request) {
+	x.flight, x.url = f, req.URL
 	span := &f.carried
 	if f.sc.IsSampled() {
-		full := url.URL{Scheme: req.URL.Scheme, Host: req.URL.Host, Path: req.URL.Path}
-		x.span = &clientSpan{url: full.String()}
+		x.span = &clientSpan{url: withoutQuery(req.URL)}
 		if x.b.headers != nil {
 			x.span.request = req.Header.Clone()
 		}
@@ -294,12 +330,17 @@ func (x *exchange) trace(f *flight, req *http.Request) {
 	}
 }
 
-func (x *exchange) endSpan(o outcome, gaveUp bool, err error, now time.Time) {
-	b := x.b
-	w := openSpan(x.span.identity, kindClient, x.method, b.template, x.start, now)
+func withoutQuery(u *url.URL) string {
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
+}
+
+// writeSpan writes the span of an exchange that has ended.
+func (x *exchange) writeSpan(span *clientSpan) {
+	b, now := x.b, x.start.Add(x.took)
+	w := openSpan(span.identity, kindClient, x.method, b.template, x.start, now)
 	w.raw(b.span)
 	w.text(keyMethod, x.method)
-	w.text(keyFull, x.span.url)
+	w.text(keyFull, span.url)
 	w.text(keyTemplate, b.template)
 	w.text(keyServerAddress, x.target.address)
 	if x.target.port != 0 {
@@ -311,32 +352,35 @@ func (x *exchange) endSpan(o outcome, gaveUp bool, err error, now time.Time) {
 	if x.protocol[0] != 0 {
 		w.text(keyProtocolVersion, protocolVersion(x.protocol[0], x.protocol[1]))
 	}
-	if o.status != 0 {
-		w.number(keyStatus, o.status)
+	if x.status != 0 {
+		w.number(keyStatus, x.status)
 	}
-	b.headers.write(w, requestHeader, x.span.request)
-	b.headers.write(w, responseHeader, x.span.response)
-	failed := o.errorType
+	b.headers.write(w, requestHeader, span.request)
+	b.headers.write(w, responseHeader, span.response)
+	if x.reason != "" {
+		w.text(keyReason, string(x.reason))
+	}
+	failed := x.errorType
 	switch {
-	case gaveUp:
+	case x.gaveUp:
 		failed = errCanceled
 		w.text(keyErrorType, errCanceled) // no one's error: the status stays unset
-	case o.errorType != "":
-		w.text(keyErrorType, o.errorType)
-		if err != nil {
-			w.failed(err.Error())
+	case x.errorType != "":
+		w.text(keyErrorType, x.errorType)
+		if x.err != nil {
+			w.failed(x.err.Error())
 		} else {
 			w.failed("")
 		}
 	}
-	t, sc := b.scope.t, x.span.sc
+	t, sc := b.scope.t, span.sc
 	t.endSpan(w)
-	if x.span.phases != nil {
-		x.span.phases.write(t, x.target, sc, now, failed)
+	if span.phases != nil {
+		span.phases.write(t, x.target, sc, now, failed)
 	}
-	if b.o.Body && x.body != nil {
-		w := openSpan(newIdentity(sc, true), kindInternal, spanBody, "", x.span.answered, now)
-		if err != nil {
+	if b.o.Body && x.body != nil && !span.answered.IsZero() {
+		w := openSpan(newIdentity(sc, true), kindInternal, spanBody, "", span.answered, now)
+		if x.err != nil {
 			w.text(keyErrorType, failed)
 		}
 		t.endSpan(w)

@@ -22,6 +22,8 @@ type flight struct {
 
 	taken atomic.Bool // first is in use
 	first exchange
+	// ended lists the calls of a request that is not sampled, in case it is kept after all.
+	ended atomic.Pointer[exchange]
 }
 
 // identity is one span, kept or not.
@@ -78,6 +80,25 @@ func (f *flight) exchange() *exchange {
 	return new(exchange)
 }
 
+// remember adds a call that has ended.
+func (f *flight) remember(x *exchange) {
+	for {
+		if x.earlier = f.ended.Load(); f.ended.CompareAndSwap(x.earlier, x) {
+			return
+		}
+	}
+}
+
+// writeCalls writes the remembered calls as children of the server span. f may be nil.
+func (f *flight) writeCalls(server trace.SpanContext) {
+	if f == nil {
+		return
+	}
+	for x := f.ended.Load(); x != nil; x = x.earlier {
+		x.writeSpan(&clientSpan{carried: carried{identity: newIdentity(server, true)}, url: withoutQuery(x.url)})
+	}
+}
+
 // Value finds the flight itself, too.
 func (f *flight) Value(key any) any {
 	if key == (flightKey{}) {
@@ -105,7 +126,7 @@ func Detach(ctx, values context.Context, w http.ResponseWriter) context.Context 
 		return &detached{ctx, values}
 	}
 	f := newFlight(detached{ctx, values}, rec.identity)
-	rec.told = &f.carried
+	rec.flight, rec.told = f, &f.carried
 	return f
 }
 

@@ -42,6 +42,14 @@ func newHeaderFilter(o HeaderOptions) *headerFilter {
 	return f
 }
 
+// writeRequestID adds X-Request-Id to a span that reports no other headers.
+func writeRequestID(w *spanWriter, h http.Header, skip []string) {
+	const name = "x-request-id"
+	if ids := h["X-Request-Id"]; len(ids) > 0 && !slices.ContainsFunc(skip, func(s string) bool { return strings.EqualFold(s, name) }) {
+		w.texts(requestHeader+name, ids[:1])
+	}
+}
+
 // write adds h to the span, as the conventions have it: one attribute with all
 // values of a header, its name in lower case.
 func (f *headerFilter) write(w *spanWriter, prefix string, h http.Header) {

@@ -35,6 +35,7 @@ type responseCounters struct {
 	// merged is set by the first merged response. From then on incomplete is exported,
 	// even at 0, so that rate() sees its first increase.
 	merged atomic.Bool
+	usual  usualDuration
 }
 
 func (s *endpointCounters) of(method, route string) *responseCounters {

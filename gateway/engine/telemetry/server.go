@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -11,8 +12,12 @@ import (
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binnacle-project/binnacle"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // statusClientGone is recorded for a request whose client left before the response. It
@@ -27,6 +32,7 @@ type Scope struct {
 	unmatched *Route
 	sent      *series // sizes of response bodies
 	headers   *headerFilter
+	keepRate  float64
 	// revision is an attribute of all spans of a managed node.
 	revision []byte
 }
@@ -43,6 +49,9 @@ type ScopeOptions struct {
 	Headers HeaderOptions
 	// Proxies decide the client.address and url.scheme of server spans.
 	Proxies Proxies
+	// KeepRate is how many failed or slow requests a second are kept although they are
+	// not sampled. 0 is 20, and a negative rate keeps none.
+	KeepRate float64
 }
 
 // StaticAttributes are the same for all requests. None of them outweighs an
@@ -51,7 +60,7 @@ type StaticAttributes struct{ Metrics, Traces []attribute.KeyValue }
 
 // NewScope returns the scope of a generation.
 func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
-	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), headers: newHeaderFilter(o.Headers)}
+	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), headers: newHeaderFilter(o.Headers), keepRate: cmp.Or(o.KeepRate, defaultKeepRate)}
 	if t.managed {
 		var w spanWriter
 		w.text(binnacle.AttrRevision, o.Revision.String())
@@ -121,6 +130,14 @@ func SetTimedOut(w http.ResponseWriter) {
 	if rec := recorderOf(w); rec != nil {
 		rec.timedOut = true
 	}
+}
+
+// TraceID returns the trace id of the request that w answers, or "" if it is not measured.
+func TraceID(w http.ResponseWriter) string {
+	if rec := recorderOf(w); rec != nil {
+		return rec.sc.TraceID().String()
+	}
+	return ""
 }
 
 // recorderOf finds the recorder under w; nil when the request is not measured.
@@ -195,10 +212,35 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 	if r.TLS != nil {
 		o.scheme = "https"
 	}
+	end := start.Add(took)
+	s.judge(rec, o, took, end)
+	if (rec.failure.Reason != "" || rec.slow) && !rec.sc.IsSampled() && s.keeps(classOf(rec.failure.Reason, status), end) {
+		rec.sc = rec.sc.WithTraceFlags(trace.FlagsSampled)
+		rec.flight.writeCalls(rec.sc)
+	}
 	rec.route.table.row(o).series.record(took.Seconds(), rec.sc)
 	s.countResponse(rec)
 	if rec.sc.IsSampled() {
-		s.writeSpan(rec, r, o, start, start.Add(took))
+		s.writeSpan(rec, r, o, start, end)
+	}
+}
+
+// judge settles whether a request has failed or was slow, and counts its failure.
+func (s *Scope) judge(rec *recorder, o outcome, took time.Duration, end time.Time) {
+	f := &rec.failure
+	if o.status == statusClientGone && rec.status != statusClientGone {
+		f.Reason = reason.ClientGaveUp
+	} else if f.Reason == "" {
+		f.Reason = failure.OfStatus(o.status)
+	}
+	if f.Reason != "" {
+		s.t.failedRequests.add(requestFailure{o.method, rec.route.Template, o.status, f.Reason})
+	}
+	if c := rec.route.responses; c != nil {
+		rec.slow = c.usual.isSlow(took)
+		if f.Reason == "" {
+			c.usual.learn(took, end)
+		}
 	}
 }
 
@@ -238,8 +280,15 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	if ua := r.UserAgent(); ua != "" {
 		w.text(keyUserAgent, ua)
 	}
+	if s.headers == nil {
+		writeRequestID(w, r.Header, s.o.Headers.Skip)
+	}
 	s.headers.write(w, requestHeader, r.Header)
 	s.headers.write(w, responseHeader, rec.Header())
+	w.explain(rec.failure)
+	if rec.slow {
+		w.flag(keySlow, true)
+	}
 	if o.errorType != "" {
 		w.text(keyErrorType, o.errorType)
 		if rec.errorType == "" || o.status >= 500 {
@@ -258,8 +307,11 @@ type recorder struct {
 	errorType string // what the gateway itself says, see SetErrorType
 	timedOut  bool   // see SetTimedOut
 	aborted   bool   // see SetAborted
+	slow      bool
+	failure   failure.Failure
 	identity
-	told *carried // once somebody is told of identity
+	flight *flight  // nil if the request reached no proxy
+	told   *carried // once somebody is told of identity
 }
 
 // tell returns the request's trace context as a header value. If the request called no

@@ -160,7 +160,7 @@ func (w *spanWriter) attribute(k attribute.Key, value int) []byte {
 
 // failed marks the span as an error.
 func (w *spanWriter) failed(description string) {
-	description = valid(maskURLs(description)) // net/http quotes the URL in its errors
+	description = valid(maskError(description))
 	n := protowire.SizeTag(statusCode) + 1
 	if description != "" {
 		n += sizeBytes(statusMessage, len(description))

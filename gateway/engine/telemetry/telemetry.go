@@ -31,6 +31,8 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle"
+
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // DefaultSampleRatio is the share of traces kept when nothing says otherwise:
@@ -80,7 +82,8 @@ type Options struct {
 	Interval time.Duration
 	// SampleRatio is the share of new traces that are kept, 0 to 1; negative
 	// is DefaultSampleRatio. A configuration's trace_sample_rate wins over it,
-	// and a caller's traceparent over both.
+	// and a caller's traceparent over both. Unless the ratio is 0, failed and slow
+	// requests are kept beyond it (see ScopeOptions.KeepRate).
 	SampleRatio float64
 	// Log takes export failures; nil discards them.
 	Log *slog.Logger
@@ -103,6 +106,9 @@ type Telemetry struct {
 	sent, read     *instrument // sizes of bodies
 	phases, stages *instrument
 	responses      endpointCounters
+	failedRequests *failureCounter[requestFailure]
+	failedCalls    *failureCounter[callFailure]
+	keeper         *keeper
 	canceled       metric.Int64Counter
 	own            *ownCounters
 
@@ -154,6 +160,9 @@ func New(o Options) (*Telemetry, error) {
 	t.read = newInstrument(metricReadBody, "Bytes read from the body of a backend's response.", "client", t.log).coarse("By")
 	t.phases = newInstrument(metricPhase, "Duration of the phases of traced backend requests.", "client", t.log).coarse("s")
 	t.stages = newInstrument(metricStage, "Duration of the stages of traced requests.", "server", t.log).coarse("s")
+	t.failedRequests = newFailureCounter[requestFailure](reason.MetricRequests, "Requests that were not served in full, by reason.")
+	t.failedCalls = newFailureCounter[callFailure](reason.MetricCalls, "Failed calls to backends, by reason.")
+	t.keeper = newKeeper(o.Metrics)
 	t.own = &ownCounters{set: o.Metrics, start: time.Now()}
 	if t.first {
 		receivers[0].Interval = o.Interval

@@ -41,6 +41,7 @@ type Reader struct {
 	read, cost, charged int64
 	paths               *paths // nil unless the cost depends on them
 	refusal             *Error
+	err                 error // of Body; never io.EOF
 }
 
 // Read implements io.Reader.
@@ -52,6 +53,9 @@ func (r *Reader) Read(p []byte) (int, error) {
 		return 0, r.refusal
 	}
 	n, err := r.Body.Read(p[:min(len(p), maxRead)])
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
 	if r.refusal = r.charge(p[:n]); r.refusal != nil {
 		return 0, r.refusal
 	}
@@ -127,6 +131,9 @@ func (r *Reader) Refusal() error {
 	}
 	return r.refusal
 }
+
+// Err returns the error with which Body has failed, or nil.
+func (r *Reader) Err() error { return r.err }
 
 // Discard refunds the body, which the caller has dropped.
 func (r *Reader) Discard() {
