@@ -11,6 +11,11 @@ type Reason string
 const (
 	// Attribute holds the reason on spans and on the two counters.
 	Attribute = "binnacle.reason"
+	// AttributeError and AttributeBackend hold, on the server span of a failed request, the text
+	// of the error and the backend that is to blame. AttributeSlow marks an unusually slow request.
+	AttributeError   = "binnacle.error"
+	AttributeBackend = "binnacle.backend"
+	AttributeSlow    = "binnacle.slow"
 	// MetricRequests counts requests that were not served in full, by method, route, status and reason.
 	MetricRequests = "binnacle.gateway.request.failures"
 	// MetricCalls counts failed calls to backends, by server address, port and reason.

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
@@ -24,10 +25,13 @@ type Rule struct {
 	// Share of the traces that are kept, 0 to 1.
 	Share      float64
 	conditions []condition
+	// explicit says that a condition selects failed or slow requests. Other rules never drop them.
+	explicit bool
 }
 
 // Rules are tried in order, and the first match decides. A trace without a match is
-// kept.
+// kept. So is one with a failed or slow request of our gateway, unless a rule that names
+// failures or slowness drops it.
 type Rules []Rule
 
 // condition tests one span.
@@ -106,11 +110,22 @@ func parseRule(line string) (r Rule, err error) {
 			return r, err
 		}
 		r.conditions = append(r.conditions, c)
+		r.explicit = r.explicit || explicitForm.MatchString(word)
 	}
 	if !kept {
 		return r, errors.New("keep= is missing: say which share is kept, such as keep=10%")
 	}
 	return r, nil
+}
+
+// explicitForm matches the conditions that select failed or slow requests.
+var explicitForm = regexp.MustCompile(`^((status|http\.response\.status_code)="?(error|4|5)|duration>|(binnacle\.(reason|slow)|error\.type)=|binnacle\.reason!=)`)
+
+// notable reports whether a gateway has marked a span as failed or slow.
+func notable(s block.Span) bool {
+	_, failed := s.Attr(reason.Attribute)
+	_, slow := s.Attr(reason.AttributeSlow)
+	return failed || slow
 }
 
 func parseShare(text string) (float64, error) {

@@ -130,11 +130,48 @@ func FuzzParseRules(f *testing.F) {
 		if err != nil {
 			return
 		}
-		bits := rs.matches(b.Span(0))
-		if v := rs.judge(traceID(1), bits); v.rule != noRule && int(v.rule) >= len(rs) {
+		if v := rs.judge(traceID(1), evidence{rs.matches(b.Span(0)), true}); v.rule != noRule && int(v.rule) >= len(rs) {
 			t.Fatalf("%q: judged by rule %d of %d", text, v.rule, len(rs))
 		}
 	})
+}
+
+func TestFailedAndSlowRequestsSurviveRules(t *testing.T) {
+	rejected := []string{"http.route", "/a", "binnacle.reason", "token_expired"}
+	for _, c := range []struct {
+		rules string
+		attrs []string
+		want  bool
+	}{
+		{"rest: keep=0%", []string{"http.route", "/a"}, false},
+		{"errors: status=error keep=100%; rest: keep=0%", rejected, true},
+		{"rest: keep=0%", []string{"binnacle.slow", "true"}, true},
+		{"a: route=/a keep=0%", rejected, true},
+		{"fine: status!=error keep=0%", rejected, true},
+		{"expired: binnacle.reason=token_* keep=0%", rejected, false},
+		{"a: route=/a keep=0%; expired: binnacle.reason=* keep=0%", rejected, false},
+		{"a: route=/a keep=100%; expired: binnacle.reason=* keep=0%", rejected, true},
+	} {
+		rules, err := ParseRules(c.rules)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, late := range []bool{false, true} {
+			d, b := newVerdicts(rules), block.New()
+			add(b, makeTraces(spec{service: "gw", name: "call", trace: 1, id: 2, attrs: []string{"http.route", "/a"}}))
+			d.observe(b, 0)
+			if late {
+				d.decide(traceID(1))
+			}
+			add(b, makeTraces(spec{service: "gw", name: "request", trace: 1, id: 1, attrs: c.attrs}))
+			d.observe(b, 1)
+			// A trace that no rule matched at first stays kept.
+			want := c.want || late && rules.matches(b.Span(0)) == 0
+			if v, _ := d.decide(traceID(1)); v.kept != want {
+				t.Errorf("%q, %q, late %v: got kept %v; want %v", c.rules, c.attrs, late, v.kept, want)
+			}
+		}
+	}
 }
 
 // TestShare: shares are what they say, and nest.

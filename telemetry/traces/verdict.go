@@ -18,14 +18,33 @@ type verdict struct {
 
 const noRule = maxRules
 
-// judge returns the verdict for a trace. matched has a bit for each rule that its
-// spans have matched.
-func (rs Rules) judge(id pcommon.TraceID, matched uint64) verdict {
-	if matched == 0 {
+// evidence is what the spans of a trace have shown so far.
+type evidence struct {
+	matched uint64 // a bit for each rule
+	notable bool   // a request failed or was slow
+}
+
+// add returns e with what s shows.
+func (e evidence) add(rs Rules, s block.Span) evidence {
+	return evidence{e.matched | rs.matches(s), e.notable || notable(s)}
+}
+
+// judge returns the verdict for a trace. The first rule that matches decides, but a notable
+// trace is dropped only by the first explicit one.
+func (rs Rules) judge(id pcommon.TraceID, e evidence) verdict {
+	if e.matched == 0 {
 		return verdict{noRule, true}
 	}
-	first := uint8(bits.TrailingZeros64(matched))
-	return verdict{first, inShare(id, rs[first].Share)}
+	first := uint8(bits.TrailingZeros64(e.matched))
+	if kept := inShare(id, rs[first].Share); kept || !e.notable {
+		return verdict{first, kept}
+	}
+	for i, r := range rs {
+		if r.explicit && e.matched&(1<<i) != 0 {
+			return verdict{uint8(i), inShare(id, r.Share)}
+		}
+	}
+	return verdict{first, true}
 }
 
 func (rs Rules) name(v verdict) string {
@@ -39,9 +58,8 @@ func (rs Rules) name(v verdict) string {
 // it.
 type verdicts struct {
 	rules Rules
-	// pending has a bit for each rule that an undecided trace has matched so far.
-	// The undecided blocks bound its size.
-	pending map[pcommon.TraceID]uint64
+	// pending has the undecided traces. The undecided blocks bound its size.
+	pending map[pcommon.TraceID]evidence
 	// recent and older are two generations of verdicts, which late spans follow.
 	recent, older map[pcommon.TraceID]verdict
 	rotated       time.Time // when recent was started
@@ -55,7 +73,7 @@ const (
 )
 
 func newVerdicts(rules Rules) *verdicts {
-	return &verdicts{rules: rules, pending: map[pcommon.TraceID]uint64{}, recent: map[pcommon.TraceID]verdict{}}
+	return &verdicts{rules: rules, pending: map[pcommon.TraceID]evidence{}, recent: map[pcommon.TraceID]verdict{}}
 }
 
 // known returns the verdict of a trace that has one.
@@ -75,8 +93,11 @@ func (d *verdicts) observe(b *block.Block, from int) (lateKept, lateDropped int)
 		id := s.TraceID()
 		v, ok := d.known(id)
 		if !ok {
-			d.pending[id] |= d.rules.matches(s)
+			d.pending[id] = d.pending[id].add(d.rules, s)
 			continue
+		}
+		if !v.kept && notable(s) { // a slow request ends long after its first call
+			v = d.rules.judge(id, evidence{matched: 1 << v.rule}.add(d.rules, s))
 		}
 		d.recent[id] = v // keep the verdict until this span's block is decided
 		if v.kept {

@@ -28,6 +28,10 @@ type Store interface {
 // ErrTooMuch says that a query asks for more than the store reads for one.
 var ErrTooMuch = errors.New("ask for less time or name the service")
 
+// NotKept explains why a request may have no trace.
+const NotKept = "Gateways keep only a sample of successful requests (10 % by default), and failed or slow ones up to a rate. " +
+	"A trace takes some seconds to arrive, and is kept for the manager's --traces-retention unless --traces-sample drops it."
+
 // Answer is the result of a query.
 type Answer struct {
 	Traces []ptrace.Traces

@@ -77,7 +77,7 @@ func (a *api) one(r *http.Request, start, end time.Time) (ptrace.Traces, error) 
 		return ptrace.Traces{}, err
 	}
 	if len(found.Traces) == 0 {
-		return ptrace.Traces{}, &queryError{http.StatusNotFound, errors.New("trace not found")}
+		return ptrace.Traces{}, &queryError{http.StatusNotFound, errors.New("trace not found. " + NotKept)}
 	}
 	return found.Traces[0], nil
 }
