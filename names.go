@@ -48,6 +48,9 @@ const (
 	ServiceGateway = "binnacle-gateway"
 )
 
+// ScopeGateway is the instrumentation scope of our gateway's metrics and spans.
+const ScopeGateway = "github.com/binnacle-project/binnacle/gateway"
+
 // OTLP names of the two dialects that are read.
 const (
 	// OpenTelemetry HTTP semantic conventions, seconds.

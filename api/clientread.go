@@ -57,22 +57,20 @@ type EventFilter struct {
 	Kind  string
 	Group binnacle.Group
 	Node  binnacle.NodeID
+	// Since and Until bound the time of events; zero is no bound.
+	Since, Until time.Time
 }
 
 // FindEvents calls GET /v1/events with a filter; the newest comes last.
 func (c *Client) FindEvents(ctx context.Context, f EventFilter) ([]Event, error) {
-	q := url.Values{}
-	set := func(k, v string) {
-		if v != "" && v != "0" {
-			q.Set(k, v)
-		}
+	params := map[string]string{"kind": f.Kind, "group": string(f.Group), "node": string(f.Node)}
+	if f.After != 0 {
+		params["after"] = strconv.FormatUint(f.After, 10)
 	}
-	set("after", strconv.FormatUint(f.After, 10))
-	set("limit", strconv.Itoa(f.Limit))
-	set("kind", f.Kind)
-	set("group", string(f.Group))
-	set("node", string(f.Node))
-	return items[Event](ctx, c, "/v1/events?"+q.Encode())
+	if f.Limit != 0 {
+		params["limit"] = strconv.Itoa(f.Limit)
+	}
+	return items[Event](ctx, c, "/v1/events?"+rangeQuery(f.Since, f.Until, params))
 }
 
 // Do calls any path of the API and returns the body with its content type. An

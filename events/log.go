@@ -265,10 +265,13 @@ type Filter struct {
 	Kind  string
 	Group binnacle.Group
 	Node  binnacle.NodeID
+	// Since and Until bound the time of events, both included.
+	Since, Until time.Time
 }
 
 func (f Filter) match(e *api.Event) bool {
 	return strings.HasPrefix(e.Kind, f.Kind) &&
+		!e.Time.Before(f.Since) && (f.Until.IsZero() || !e.Time.After(f.Until)) &&
 		(f.Group == "" || f.Group == e.Group) &&
 		(f.Node == "" || f.Node == e.Node)
 }

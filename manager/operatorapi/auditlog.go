@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
@@ -29,12 +28,8 @@ func (a *API) handleAudit(w http.ResponseWriter, r *http.Request) error {
 			return httpkit.Fail(http.StatusBadRequest, "refused=%q: want true or false", s)
 		}
 	}
-	for name, to := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
-		if s := q.Get(name); s != "" {
-			if *to, err = time.Parse(time.RFC3339, s); err != nil {
-				return httpkit.Fail(http.StatusBadRequest, "%s=%q: want a time such as 2026-01-31T08:00:00Z", name, s)
-			}
-		}
+	if f.Since, f.Until, err = boundsOf(r); err != nil {
+		return err
 	}
 	records, err := a.Audit.List(f)
 	if err != nil {

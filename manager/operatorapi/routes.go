@@ -77,6 +77,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/groups/{group}/revisions/{n}", access.Operator, "", ofGroup, a.handleRevision},
 		{"GET /v1/configs/{sha256}", access.Operator, "", ofConfig, a.handleConfig},
 		{"GET /v1/groups/{group}/diff", access.Operator, "", ofGroup, a.handleDiff},
+		{"GET /v1/groups/{group}/changes", access.Operator, "", ofGroup, a.handleChanges},
 		{"POST /v1/groups/{group}/diff", access.Operator, "", ofGroup, a.handleDiffConfig},
 		{"POST /v1/groups/{group}/rollouts", access.Operator, "", ofGroup, a.handleStartRollout},
 		{"POST /v1/groups/{group}/rollback", access.Operator, "", ofGroup, a.handleRollback},
@@ -92,6 +93,7 @@ func (a *API) Routes() []Route {
 		{"POST /v1/nodes/{id}/undrain", access.Operator, "", ofNode, a.handleDrain(false)},
 		{"POST /v1/nodes/{id}/restart", access.Operator, "", ofNode, a.handleRestart},
 		{"POST /v1/login-codes", access.Operator, "", anyGroup, a.handleLoginCode},
+		{"GET /v1/requests", access.Operator, access.RightTracesRead, anyGroup, a.handleRequests},
 		{"GET /jaeger/api/", access.Operator, access.RightTracesRead, anyGroup, jaeger},
 		// Some versions of Grafana search here, whatever path the data source's URL has.
 		{"GET /api/traces", access.Operator, access.RightTracesRead, anyGroup, plain(traceAPI)},

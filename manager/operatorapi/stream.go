@@ -101,9 +101,13 @@ func (a *API) handleEvents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	since, until, err := boundsOf(r)
+	if err != nil {
+		return err
+	}
 	q := r.URL.Query()
 	list, err := a.Events.List(r.Context(), events.Filter{
-		After: uint64(after), Limit: limit, Kind: q.Get("kind"),
+		After: uint64(after), Limit: limit, Kind: q.Get("kind"), Since: since, Until: until,
 		Group: binnacle.Group(q.Get("group")), Node: binnacle.NodeID(q.Get("node")),
 	})
 	if err != nil {

@@ -51,7 +51,7 @@ var (
 const (
 	// ofGateways leaves out instrumented backends and our other programs. Series of nodes and
 	// of KrakenD have no scope, and those of our gateway outside a cluster have its own.
-	ofGateways = `otel_scope_name=~"|github.com/binnacle-project/binnacle/gateway",job!="` + binnacle.ServiceManager + `",job!="` + binnacle.ServiceAgent + `"`
+	ofGateways = `otel_scope_name=~"|` + binnacle.ScopeGateway + `",job!="` + binnacle.ServiceManager + `",job!="` + binnacle.ServiceAgent + `"`
 	// notSuccessful selects the statuses from 400 on, and calls without a response.
 	notSuccessful = labelStatus + `!~"[123]..",` + labelOldStatus + `!~"[123].."`
 )
