@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -21,12 +22,13 @@ var activityBy = map[api.ActivityBy]string{
 
 func newActivity(conn *connection) *cobra.Command {
 	var window time.Duration
+	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "activity [cluster | group | node | backend | node,backend | endpoint | revision]",
 		Short: "Show requests, errors and latency by what you name, the busiest first",
 		Long: `Activity lists requests, errors and latency of a sliding window. "node,backend" is the matrix
-that tells a broken backend (all nodes fail) from a cut network (one node fails). For longer times
-and for the past ask with binnacle query.`,
+that tells a broken backend (all nodes fail) from a cut network (one node fails). With --since or
+--until it shows that range as binnacle traffic does, with the reasons of failures.`,
 		Example:   "  binnacle activity endpoint --window 5m\n  binnacle activity node,backend --watch",
 		ValidArgs: []string{"cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"},
 		Args:      maxArgs(1),
@@ -39,7 +41,13 @@ and for the past ask with binnacle query.`,
 			if !ok {
 				return usageError{fmt.Errorf("activity by %q: want one of %s", by, strings.Join(cmd.ValidArgs, ", "))}
 			}
+			if within.given() && (by == api.ByRevision || cmd.Flags().Changed("window")) {
+				return usageError{errors.New("--since and --until go neither with --window nor with revision")}
+			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				if within.given() {
+					return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by}, within)
+				}
 				list, err := c.Activity(ctx, by, window)
 				if err != nil {
 					return err
@@ -55,6 +63,7 @@ and for the past ask with binnacle query.`,
 		},
 	}
 	cmd.Flags().DurationVar(&window, "window", time.Minute, "sliding window: 30s, 1m, 5m or 1h (`DURATION`)")
+	within.register(cmd.Flags(), "")
 	return conn.watchable(cmd)
 }
 

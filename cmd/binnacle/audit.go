@@ -19,7 +19,7 @@ import (
 
 func newAudit(conn *connection) *cobra.Command {
 	var filter api.AuditFilter
-	var since time.Duration
+	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "audit",
 		Short: "Show who changed what, and which calls were refused, newest last",
@@ -30,8 +30,12 @@ apart from the control state: a restore does not take it back.`,
   binnacle audit export audit.jsonl && binnacle audit verify audit.jsonl`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if since > 0 {
-				filter.Since = time.Now().Add(-since)
+			if d, err := time.ParseDuration(within.since); err == nil && d <= 0 {
+				within.since = "" // this flag has always taken 0 for no bound
+			}
+			var err error
+			if filter.Since, filter.Until, err = within.times(); err != nil {
+				return err
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				page, err := c.AuditList(ctx, filter)
@@ -47,7 +51,7 @@ apart from the control state: a restore does not take it back.`,
 	}
 	f := cmd.Flags()
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of records")
-	f.DurationVar(&since, "since", 0, "only those of the last `TIME`, such as 24h")
+	within.register(f, "")
 	f.StringVar(&filter.Text, "text", "", "only those with this `TEXT` in who, what, about what, from where or why")
 	f.BoolVar(&filter.Refused, "refused", false, "only refused and failed calls")
 	cmd.AddCommand(newAuditExport(conn), newAuditVerify(conn))

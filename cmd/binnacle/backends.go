@@ -12,12 +12,16 @@ import (
 )
 
 func newBackends(conn *connection) *cobra.Command {
+	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "backends",
 		Short: "List the backends that nodes call; show one",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				if within.given() {
+					return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend}, within)
+				}
 				bs, err := c.Backends(ctx)
 				if err != nil {
 					return err
@@ -31,8 +35,15 @@ func newBackends(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	cmd.AddCommand(conn.watchable(&cobra.Command{
-		Use: "show BACKEND", Short: "Show a backend from each node that calls it, and the endpoints behind", Args: exactArgs(1),
+	within.register(cmd.Flags(), "")
+	cmd.AddCommand(newBackendsShow(conn))
+	return conn.watchable(cmd)
+}
+
+func newBackendsShow(conn *connection) *cobra.Command {
+	var within rangeFlags
+	cmd := &cobra.Command{
+		Use: "show BACKEND", Short: "Show a backend from each node that calls it, its endpoints, and why calls fail", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := backendID(ctx, c, args[0])
@@ -43,17 +54,47 @@ func newBackends(conn *connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return conn.print(cmd.OutOrStdout(), b, func(w io.Writer) {
-					printf(w, "backend\t%s\nactivity\t%s, %s errors, p50 %s, p99 %s, %s in all\n", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
-					printf(w, "endpoints\t%s\n", firstOf(strings.Join(b.Endpoints, ", "), dash))
-					fmt.Fprintln(w, "\nFROM NODE\tREQUESTS\tERRORS\tP50\tP99")
-					names := namesOfNodes(ctx, c)
-					for _, r := range b.Nodes {
-						printf(w, "%s\t%s\t%s\t%s\t%s\n", names.of(r.Node), rate(r.Activity), ratio(r.Activity), quantile(r.Activity, 50), p99(r.Activity))
+				traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend, Backend: id}, within)
+				if err != nil {
+					return err
+				}
+				if done, err := conn.encode(cmd.OutOrStdout(), struct {
+					api.Backend
+					Traffic *api.TrafficList `json:"traffic,omitempty"`
+				}{b, traffic}); done {
+					return err
+				}
+				var byNode *api.TrafficList
+				if within.given() {
+					if byNode, err = readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNodeBackend, Backend: id}, within); err != nil {
+						return err
 					}
+				}
+				names := namesOfNodes(ctx, c)
+				return conn.table(cmd.OutOrStdout(), func(w io.Writer) {
+					printBackend(w, b, byNode, names)
+					printReasons(w, traffic, names)
 				})
 			})
 		},
-	}))
+	}
+	within.register(cmd.Flags(), trafficDefault)
 	return conn.watchable(cmd)
+}
+
+// printBackend prints the calls of each node: those in past if it is not nil, or else the current ones.
+func printBackend(w io.Writer, b api.Backend, past *api.TrafficList, names nodeNames) {
+	printf(w, "backend\t%s\n", b.ID)
+	if past == nil {
+		printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in all\n", rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
+	}
+	printf(w, "endpoints\t%s\n\n", firstOf(strings.Join(b.Endpoints, ", "), dash))
+	if past != nil {
+		printTraffic(w, *past, names)
+		return
+	}
+	fmt.Fprintln(w, "FROM NODE\tREQUESTS\tERRORS\tP50\tP99")
+	for _, r := range b.Nodes {
+		printf(w, "%s\t%s\t%s\t%s\t%s\n", names.of(r.Node), rate(r.Activity), ratio(r.Activity), quantile(r.Activity, 50), p99(r.Activity))
+	}
 }

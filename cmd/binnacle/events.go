@@ -19,17 +19,26 @@ func newEvents(conn *connection) *cobra.Command {
 	var filter api.EventFilter
 	var group, node string
 	var followOn bool
+	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "events",
 		Short: "Show the newest events, newest last; with --follow also those to come",
 		Long:  "Events lists what happened and who did it. docs/reference/events.md lists the kinds.",
 		Example: `  binnacle events --kind rollout. --follow
-  binnacle events --node gw-1 --limit 10`,
+  binnacle events --node gw-1 --limit 10
+  binnacle events --since 22:00 --until 06:00`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			filter.Group = binnacle.Group(group)
+			if followOn && within.until != "" {
+				return usageError{errors.New("--until does not go with --follow")}
+			}
+			var err error
+			if filter.Since, filter.Until, err = within.times(); err != nil {
+				return err
+			}
 			var list []api.Event
-			err := conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+			err = conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if node != "" {
 					id, err := nodeID(ctx, c, node)
 					if err != nil {
@@ -41,6 +50,9 @@ func newEvents(conn *connection) *cobra.Command {
 				if list, err = c.FindEvents(ctx, filter); err != nil || followOn {
 					return err
 				}
+				if within.since != "" && len(list) == filter.Limit {
+					defer printf(cmd.ErrOrStderr(), "These are the newest %d events of the range; --limit shows more.\n", len(list))
+				}
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printEvents(w, list) })
 			})
 			if err != nil || !followOn {
@@ -50,6 +62,7 @@ func newEvents(conn *connection) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
+	within.register(f, "")
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of past events")
 	f.StringVar(&filter.Kind, "kind", "", "only this `KIND`, or those that begin with it, such as node.")
 	f.StringVar(&group, "group", "", "only those of this `GROUP`")

@@ -96,8 +96,9 @@ whoever has the machine.`,
 }
 
 func newNodesShow(conn *connection) *cobra.Command {
-	return conn.watchable(&cobra.Command{
-		Use: "show NODE", Short: "Show all that is known of a node: its ledger, lease, conditions, calls", Args: exactArgs(1),
+	var within rangeFlags
+	cmd := &cobra.Command{
+		Use: "show NODE", Short: "Show all that is known of a node: its ledger, lease, conditions, calls, and why requests fail", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := nodeID(ctx, c, args[0])
@@ -108,20 +109,44 @@ func newNodesShow(conn *connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if done, err := conn.encode(cmd.OutOrStdout(), n); done {
-					return err
-				}
-				calls, err := c.Activity(ctx, api.ByNodeBackend, time.Minute)
+				traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNode, Node: id}, within)
 				if err != nil {
 					return err
 				}
-				return conn.table(cmd.OutOrStdout(), func(w io.Writer) { printNode(w, n, calls) })
+				if done, err := conn.encode(cmd.OutOrStdout(), struct {
+					api.Node
+					Traffic *api.TrafficList `json:"traffic,omitempty"`
+				}{n, traffic}); done {
+					return err
+				}
+				var calls api.ActivityList
+				var past api.TrafficList
+				if within.given() {
+					past, err = readTraffic(ctx, c, api.TrafficQuery{By: api.ByBackend, Node: id}, within)
+				} else {
+					calls, err = c.Activity(ctx, api.ByNodeBackend, time.Minute)
+				}
+				if err != nil {
+					return err
+				}
+				return conn.table(cmd.OutOrStdout(), func(w io.Writer) {
+					printNode(w, n)
+					fmt.Fprintln(w)
+					if within.given() {
+						printTraffic(w, past, nil)
+					} else {
+						printCalls(w, n.ID, calls)
+					}
+					printReasons(w, traffic, nodeNames{n.ID: n.Name})
+				})
 			})
 		},
-	})
+	}
+	within.register(cmd.Flags(), trafficDefault)
+	return conn.watchable(cmd)
 }
 
-func printNode(w io.Writer, n api.Node, calls api.ActivityList) {
+func printNode(w io.Writer, n api.Node) {
 	cause := ""
 	if n.StateCause != "" {
 		cause = ": " + n.StateCause
@@ -154,9 +179,13 @@ func printNode(w io.Writer, n api.Node, calls api.ActivityList) {
 			printf(w, "%s\t%s\t%.12s\t%s\t%s\n", e.name, entry(e.e), e.e.SHA256, e.e.Time.Local().Format(time.DateTime), e.e.Error)
 		}
 	}
-	fmt.Fprintln(w, "\nBACKEND\tCALLS\tERRORS\tP50\tP99")
+}
+
+// printCalls prints one node's row of the matrix of nodes and backends.
+func printCalls(w io.Writer, id binnacle.NodeID, calls api.ActivityList) {
+	fmt.Fprintln(w, "BACKEND\tCALLS\tERRORS\tP50\tP99")
 	for _, r := range calls.Rows {
-		if r.Node == n.ID {
+		if r.Node == id {
 			printf(w, "%s\t%s\t%s\t%s\t%s\n", r.Backend, rate(r.Activity), ratio(r.Activity), quantile(r.Activity, 50), p99(r.Activity))
 		}
 	}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,26 +15,35 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/timerange"
 )
 
 func newQuery(conn *connection) *cobra.Command {
 	var at string
+	var within rangeFlags
 	var length, step time.Duration
 	cmd := &cobra.Command{
 		Use:   "query PROMQL",
 		Short: "Ask the manager's metrics store by PromQL",
-		Long: `Query asks the Prometheus HTTP API of the manager, now or at --at; with --range it asks for the
-past, and the table shows the first, the lowest, the highest and the last value of each series.`,
+		Long: `Query asks the Prometheus HTTP API of the manager, now or at --at; with --range or --since it
+asks for the past, and the table shows the first, lowest, highest and last value of each series.`,
 		Example: `  binnacle query 'histogram_quantile(0.99, sum(rate(group:http_server_request_duration_seconds[5m])))'
   binnacle query --range 6h 'sum by (kind) (increase(binnacle_events_total[5m]))'`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var when time.Time
-			if at != "" {
-				var err error
-				if when, err = time.Parse(time.RFC3339, at); err != nil {
-					return usageError{fmt.Errorf("--at %q: want a time such as 2026-11-28T03:00:00Z", at)}
+			when, err := timerange.Time(at, time.Now())
+			if err != nil {
+				return usageError{fmt.Errorf("--at %w", err)}
+			}
+			if within.given() {
+				if within.since == "" || at != "" || length != 0 {
+					return usageError{errors.New("give either --since with an optional --until, or --at and --range")}
 				}
+				var from time.Time
+				if from, when, err = within.times(); err != nil {
+					return err
+				}
+				length = cmp.Or(when, time.Now()).Sub(from).Round(time.Second)
 			}
 			if length > 0 && step == 0 {
 				step = max(length/240, time.Second).Round(time.Second)
@@ -53,7 +64,8 @@ past, and the table shows the first, the lowest, the highest and the last value 
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&at, "at", "", "ask as of this `TIME` (RFC 3339)")
+	f.StringVar(&at, "at", "", "ask as of this `TIME`, written as for --since")
+	within.register(f, "")
 	f.DurationVar(&length, "range", 0, "ask for the past `DURATION` before that")
 	f.DurationVar(&step, "step", 0, "`DURATION` between values of a range (default a 240th of it)")
 	return conn.watchable(cmd)

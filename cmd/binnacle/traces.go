@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // What the commands read of Jaeger's query API; times are microseconds.
@@ -96,15 +98,23 @@ func newTraces(conn *connection) *cobra.Command {
 	var limit int
 	var failed bool
 	var tags []string
+	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "traces",
 		Short: "Find traces, newest first; show one",
-		Long: `Traces lists those of a service. Answers of the gateway carry a traceresponse header: its second
-part is the id to give to binnacle traces show.`,
-		Example: "  binnacle traces --errors --lookback 10m\n  binnacle traces --operation 'GET /users/{id}' --min-duration 500ms",
+		Long: `Traces lists those of all services but the manager, or of one. Responses of the gateway carry a
+traceresponse header: its second part is the id to give to binnacle traces show. To find a request
+by its client, path, status or reason, use binnacle requests.`,
+		Example: "  binnacle traces --errors --since 10m\n  binnacle traces --operation 'GET /users/{id}' --min-duration 500ms",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			q := url.Values{"service": {service}, "lookback": {lookback}, "limit": {strconv.Itoa(limit)}}
+			q := url.Values{"service": {service}, "limit": {strconv.Itoa(limit)}}
+			if service == "" {
+				q.Set("excludeService", binnacle.ServiceManager)
+			}
+			if err := setTraceRange(q, within, lookback, cmd.Flags().Changed("lookback")); err != nil {
+				return err
+			}
 			if operation != "" {
 				q.Set("operation", operation)
 			}
@@ -132,9 +142,10 @@ part is the id to give to binnacle traces show.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&service, "service", "binnacle-gateway", "`NAME` of the service (binnacle traces services lists them)")
+	f.StringVar(&service, "service", "", "only those of the service with this `NAME` (binnacle traces services lists them)")
 	f.StringVar(&operation, "operation", "", "only traces with a span of this `NAME`")
-	f.StringVar(&lookback, "lookback", "1h", "how far back (`DURATION`, such as 10m or 2d)")
+	f.StringVar(&lookback, "lookback", "1h", "how far back from now (`DURATION`, such as 10m or 2d)")
+	within.register(f, "1h before --until")
 	f.DurationVar(&minDuration, "min-duration", 0, "only spans that took at least this `DURATION`")
 	f.BoolVar(&failed, "errors", false, "only traces with an error; the same as --tag error=true")
 	f.StringSliceVar(&tags, "tag", nil, "only spans with this attribute (`KEY=VALUE`); may be given several times")
@@ -189,6 +200,22 @@ part is the id to give to binnacle traces show.`,
 	return cmd
 }
 
+// setTraceRange adds the time range to the parameters of a search.
+func setTraceRange(q url.Values, within rangeFlags, lookback string, lookbackGiven bool) error {
+	if !within.given() {
+		q.Set("lookback", lookback)
+		return nil
+	}
+	if lookbackGiven {
+		return usageError{errors.New("--lookback does not go with --since or --until")}
+	}
+	from, to, err := within.times()
+	to = cmp.Or(to, time.Now())
+	q.Set("start", strconv.FormatInt(cmp.Or(from, to.Add(-time.Hour)).UnixMicro(), 10))
+	q.Set("end", strconv.FormatInt(to.UnixMicro(), 10))
+	return err
+}
+
 func jaeger(ctx context.Context, c *api.Client, path string, out any) error {
 	b, _, err := c.Do(ctx, http.MethodGet, path, nil)
 	if err != nil {
@@ -202,7 +229,7 @@ func jaeger(ctx context.Context, c *api.Client, path string, out any) error {
 
 func printTraces(w io.Writer, ts []trace, service string) {
 	if len(ts) == 0 {
-		printf(w, "no trace of %s matches: `binnacle traces services` lists who sent spans\n", service)
+		printf(w, "no trace of %s matches: `binnacle traces services` lists who sent spans\n", firstOf(service, "any service"))
 		return
 	}
 	fmt.Fprintln(w, "TRACE\tSTART\tOPERATION\tDURATION\tSPANS\tERRORS")
@@ -267,6 +294,26 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 		}
 	}
 	draw("", 0)
+	for _, s := range t.Spans {
+		printCause(w, s)
+	}
+}
+
+// printCause says why a request failed, or what error a call or another span had.
+func printCause(w io.Writer, s span) {
+	why, detail := "", firstOf(s.tag(reason.AttributeError), s.tag("otel.status_description"))
+	if r := s.tag(reason.Attribute); r != "" {
+		why = reason.Reason(r).Describe().Text
+	}
+	if why == "" && (detail == "" || !s.failed()) {
+		return
+	}
+	printf(w, "\n%s span %s\n", firstOf(s.tag("span.kind"), "internal"), s.OperationName)
+	for _, line := range [][2]string{{"reason", why}, {"backend", s.tag(reason.AttributeBackend)}, {"error", detail}} {
+		if line[1] != "" {
+			printf(w, "  %s\t%s\n", line[0], line[1])
+		}
+	}
 }
 
 // bar draws a span's position on the timeline of its trace.

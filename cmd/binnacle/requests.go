@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func newRequests(conn *connection) *cobra.Command {
+	var q api.RequestQuery
+	var within rangeFlags
+	cmd := &cobra.Command{
+		Use:   "requests",
+		Short: "Find failed, slow and sampled requests, newest first",
+		Long: `Requests searches what gateways have kept: failed and unusually slow requests up to a rate, and a
+sample of the others. A request must meet all conditions. binnacle traces show TRACE prints its calls
+to backends.`,
+		Example: `  binnacle requests --failed --since 10:20 --until 10:25
+  binnacle requests --request-id 7f3c9a
+  binnacle requests --status 5xx --route '/users/{id}'`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
+				q := q
+				if q.Since, q.Until, err = within.times(); err != nil {
+					return err
+				}
+				if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
+					return err
+				}
+				list, err := c.Requests(ctx, q)
+				if err != nil {
+					return err
+				}
+				err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
+				for _, w := range list.Warnings {
+					printf(cmd.ErrOrStderr(), "%s\n", w)
+				}
+				return err
+			})
+		},
+	}
+	f := cmd.Flags()
+	within.register(f, "1h before --until, or no bound with an id")
+	f.StringVar(&q.TraceID, "trace-id", "", "only this trace: its `ID`, or the value of a traceresponse header")
+	f.StringVar(&q.RequestID, "request-id", "", "only with this `ID` in X-Request-Id")
+	f.StringVar(&q.Client, "client", "", "only from this IP `ADDRESS`")
+	f.StringVar(&q.Path, "path", "", "only for this `PATH`, such as /users/7")
+	f.StringVar(&q.Route, "route", "", "only for this `ROUTE`, such as /users/{id}")
+	f.StringVar(&q.Method, "method", "", "only with this `METHOD`")
+	f.StringVar(&q.Status, "status", "", "only with this `STATUS`, such as 401 or 5xx")
+	f.StringVar(&q.Reason, "reason", "", "only with this `REASON` (binnacle traffic reasons lists them)")
+	f.BoolVar(&q.Failed, "failed", false, "only those that were not served in full")
+	f.BoolVar(&q.Slow, "slow", false, "only those that were unusually slow")
+	f.StringVar((*string)(&q.Group), "group", "", "only of this `GROUP`")
+	f.StringVar((*string)(&q.Node), "node", "", "only of this `NODE`, by name or id")
+	f.StringVar((*string)(&q.Backend), "backend", "", "only those that called this `BACKEND`, or failed because of it")
+	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")
+	return conn.watchable(cmd)
+}
+
+func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
+	if len(list) == 0 {
+		fmt.Fprintln(w, "No kept request matches.")
+		return
+	}
+	fmt.Fprintln(w, "TIME\tTRACE\tNODE\tCLIENT\tREQUEST\tSTATUS\tDURATION\tREASON")
+	for _, r := range list {
+		why := reasonText(r.ReasonText, r.Derived)
+		if r.Backend != "" {
+			why += " at " + string(r.Backend)
+		}
+		if r.Error != "" && r.Error != r.ReasonText {
+			why += ": " + r.Error
+		}
+		if why == "" && r.Slow {
+			why = "slow"
+		}
+		printf(w, "%s\t%s\t%s\t%s\t%s %.80s\t%d\t%s\t%s\n", r.Time.Local().Format("01-02 15:04:05.000"), r.TraceID, names.of(r.Node), firstOf(r.Client, dash),
+			r.Method, r.Path, r.Status, duration(r.Duration), firstOf(why, dash))
+	}
+}
