@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -99,11 +100,11 @@ func TestEditCommands(t *testing.T) {
 
 	runaways := map[string]string{`{{ env "PATH" }}`: "cannot be rendered"}
 	if runtime.GOOS == "linux" { // other systems have no hard bound of memory
-		runaways[`{{ indent 4000000000 "x" }}`] = "the rendering ended"
+		runaways[`{{ indent 4000000000 "x" }}`] = "the rendering (ran out of memory|ended with)" // by the manager's watch or the kernel's limit
 	}
 	for text, want := range runaways {
 		_, err := c.client.PutSources(t.Context(), "flex", api.Sources{Main: "k", Files: map[string]string{"k": text}}, api.EditOptions{IfMatch: "*"})
-		if p, ok := err.(*api.Problem); !ok || p.Status != http.StatusUnprocessableEntity || !strings.Contains(p.Detail, want) {
+		if p, ok := err.(*api.Problem); !ok || p.Status != http.StatusUnprocessableEntity || !regexp.MustCompile(want).MatchString(p.Detail) {
 			t.Errorf("%s: got %v; want %q", text, err, want)
 		}
 	}

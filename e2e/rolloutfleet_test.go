@@ -249,7 +249,7 @@ func (f *rolloutFleet) awaitPlans(t *testing.T) {
 			verb   string
 			health int
 		}{{"drain", http.StatusServiceUnavailable}, {"undrain", http.StatusOK}} {
-			if _, stderr, code := f.cli("nodes", order.verb, n.name); code != 0 {
+			if _, stderr, code := f.cli(order.verb, n.name); code != 0 {
 				t.Fatalf("%s %s: exit code %d: %s", order.verb, n.name, code, stderr)
 			}
 			testkit.Eventually(t, testkit.Timeout, n.name+" follows the order to "+order.verb, func() error {

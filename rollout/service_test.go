@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -430,7 +431,8 @@ func TestDryBuild(t *testing.T) {
 		t.Errorf("what the build sees: %s; want nothing of the manager's environment", faults)
 	}
 	if runtime.GOOS == "linux" {
-		if _, faults := try("memory", ""); !strings.Contains(faults, "the build ended with") && !strings.Contains(faults, "the build did not end") { // as fast as the machine is
+		// The manager's watch, the kernel's limit or the deadline ends it, whichever comes first.
+		if _, faults := try("memory", ""); !regexp.MustCompile(`the build (ran out of memory|ended with|did not end)`).MatchString(faults) {
 			t.Errorf("memory: %.200s", faults)
 		}
 	}
