@@ -76,13 +76,6 @@ func startCommand(t *testing.T, name, path string, args ...string) *process {
 	return p
 }
 
-func tail(s string, n int) string {
-	if len(s) > n {
-		return "…" + s[len(s)-n:]
-	}
-	return s
-}
-
 // stop asks the process to end and kills its group when it does not.
 func (p *process) stop(t *testing.T) {
 	select {

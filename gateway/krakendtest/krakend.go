@@ -22,7 +22,7 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	"github.com/luraproject/lura/v2/transport/http/server"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 const env = "BINNACLE_TEST_KRAKEND"
@@ -86,7 +86,11 @@ func readByExtension(name string) ([]byte, error) {
 	if err != nil || !slices.Contains([]string{".yaml", ".yml", ".toml"}, filepath.Ext(name)) {
 		return raw, err
 	}
-	return configfile.ToJSON(name, raw)
+	source, err := krakendfile.NewSource(name, raw)
+	if err != nil {
+		return nil, err
+	}
+	return source.JSON, nil
 }
 
 func serve(ctx context.Context, cfg config.ServiceConfig, listen luragin.RunServerFunc, middleware ...gin.HandlerFunc) {
