@@ -95,6 +95,9 @@ func (b *Backend) RoundTrip(req *http.Request) (*http.Response, error) {
 	if f != nil {
 		x.trace(f, req)
 	}
+	if x.timesWait() {
+		f.wait.begin(x.start)
+	}
 	if x.span != nil && b.o.Connection {
 		x.span.phases = new(phases)
 		req = req.WithContext(x.span.phases.traced(x.ctx))
@@ -247,6 +250,9 @@ func (x *exchange) finish(err error) {
 		return
 	}
 	x.took, x.err = time.Since(x.start), err
+	if x.timesWait() {
+		x.flight.wait.end(x.start.Add(x.took))
+	}
 	x.judge()
 	if x.reason != "" {
 		x.b.scope.t.failedCalls.add(callFailure{x.target.address, x.target.port, x.reason})

@@ -18,9 +18,9 @@ import (
 // Attributes that explain a request.
 const (
 	keyReason  = attribute.Key(reason.Attribute)
-	keyError   = attribute.Key("binnacle.error")
-	keyBackend = attribute.Key("binnacle.backend")
-	keySlow    = attribute.Key("binnacle.slow")
+	keyError   = attribute.Key(reason.AttributeError)
+	keyBackend = attribute.Key(reason.AttributeBackend)
+	keySlow    = attribute.Key(reason.AttributeSlow)
 )
 
 // SetFailure records why the request that w answers was not served in full.

@@ -24,6 +24,7 @@ type flight struct {
 	first exchange
 	// ended lists the calls of a request that is not sampled, in case it is kept after all.
 	ended atomic.Pointer[exchange]
+	wait  waitClock
 }
 
 // identity is one span, kept or not.

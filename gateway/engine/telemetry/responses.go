@@ -9,6 +9,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // Metrics of response bodies. Endpoints get counters only, because a third histogram
@@ -32,6 +34,7 @@ type endpoint struct{ method, route string }
 
 type responseCounters struct {
 	bytes, incomplete atomic.Int64
+	waited            atomic.Int64 // microseconds; see metricBackendWait
 	// merged is set by the first merged response. From then on incomplete is exported,
 	// even at 0, so that rate() sees its first increase.
 	merged atomic.Bool
@@ -47,9 +50,14 @@ func (s *endpointCounters) register(m metric.Meter) error {
 	bytes, errBytes := m.Int64ObservableCounter(metricResponseSize, metric.WithUnit("By"), metric.WithDescription("Bytes of response bodies, by endpoint."))
 	incomplete, errIncomplete := m.Int64ObservableCounter(metricIncomplete, metric.WithUnit("{response}"),
 		metric.WithDescription("Successful responses that lack the part of a backend, by endpoint."))
+	waited, errWaited := m.Float64ObservableCounter(metricBackendWait, metric.WithUnit("s"),
+		metric.WithDescription("Time in which requests waited for at least one backend, by merging endpoint."))
 	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
 		for key, value := range s.byEndpoint.Range {
 			e, c := key.(endpoint), value.(*responseCounters)
+			if n := c.waited.Load(); n > 0 {
+				o.ObserveFloat64(waited, float64(n)/1e6, metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route)))
+			}
 			if n := c.bytes.Load(); n > 0 {
 				attrs := metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route))
 				o.ObserveInt64(bytes, n, attrs)
@@ -59,8 +67,8 @@ func (s *endpointCounters) register(m metric.Meter) error {
 			}
 		}
 		return nil
-	}, bytes, incomplete)
-	return errors.Join(errBytes, errIncomplete, err)
+	}, bytes, incomplete, waited)
+	return errors.Join(errBytes, errIncomplete, errWaited, err)
 }
 
 // countResponse records the body of an endpoint's response.
@@ -71,6 +79,9 @@ func (s *Scope) countResponse(rec *recorder) {
 	}
 	c.bytes.Add(rec.written)
 	s.sent.record(float64(rec.written), trace.SpanContext{})
+	if rec.route.Merges && rec.flight != nil && rec.failure.Reason != reason.ClientGaveUp {
+		c.waited.Add(rec.flight.wait.total().Microseconds())
+	}
 	if !rec.route.Merges || rec.status/100 != 2 {
 		return
 	}

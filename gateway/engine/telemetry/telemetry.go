@@ -50,7 +50,7 @@ const DefaultInterval = 10 * time.Second
 const maxAttributeSets = 20_000
 
 // scopeName names the instrumentation, with the version of the build.
-const scopeName = "github.com/binnacle-project/binnacle/gateway"
+const scopeName = binnacle.ScopeGateway
 
 // Options say where telemetry goes and what it is called.
 type Options struct {
