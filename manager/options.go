@@ -120,8 +120,8 @@ type Options struct {
 	QueryTimeout     time.Duration
 	QueryConcurrency int
 	// ForwardOTLP is the base URL of a remote engine that gets a copy of all that
-	// is received, over OTLP/HTTP; empty means none. ForwardSignals is metrics,
-	// traces or both with a comma, ForwardTokenFile holds a bearer token for it, and
+	// is received, over OTLP/HTTP; empty means none. ForwardSignals lists metrics,
+	// traces and logs with commas, ForwardTokenFile holds a bearer token for it, and
 	// ForwardBytes bounds the queue on disk for when it is away.
 	ForwardOTLP      string
 	ForwardSignals   string
@@ -134,6 +134,9 @@ type Options struct {
 	// back. RemoteTimeout bounds a query to them; the page waits for 15 s.
 	RemoteMetrics, RemoteTraces Remote
 	RemoteTimeout               time.Duration
+	// LogsWrite is the base URL of an OTLP/HTTP receiver for logs, in place of ForwardOTLP.
+	// LogsHeadersFile holds headers for it. Logs are refused without a destination.
+	LogsWrite, LogsHeadersFile string
 	// MaxRequestBytes bounds one OTLP request, on the wire and inflated.
 	MaxRequestBytes int64
 
@@ -328,6 +331,7 @@ func (o Options) forward() forward.Options {
 	return forward.Options{
 		URL: o.ForwardOTLP, Signals: o.ForwardSignals, TokenFile: o.ForwardTokenFile, HeadersFile: o.ForwardHeadersFile, MaxBytes: o.ForwardBytes,
 		MetricsTo: o.RemoteMetrics.writeTarget(), TracesTo: o.RemoteTraces.writeTarget(),
+		LogsTo:  forward.Target{URL: o.LogsWrite, HeadersFile: o.LogsHeadersFile},
 		Headers: o.ForwardHeaders, Dir: filepath.Join(o.DataDir, "forward"), Log: o.Log,
 	}
 }

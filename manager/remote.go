@@ -108,7 +108,16 @@ func (r *remotes) status() []api.Remote {
 	if r.traces != nil {
 		traces.Read = r.traces.Status()
 	}
-	return slices.DeleteFunc([]api.Remote{metrics, traces}, func(r api.Remote) bool { return r.Write == nil })
+	logs := api.Remote{Signal: "logs", Write: r.forward.LogsStatus()}
+	return slices.DeleteFunc([]api.Remote{metrics, traces, logs}, func(r api.Remote) bool { return r.Write == nil })
+}
+
+// logs returns where received logs go, or nil if they have no destination.
+func (r *remotes) logs() func(*wire.Logs) error {
+	if r.forward == nil {
+		return nil
+	}
+	return r.forward.Logs()
 }
 
 // tap returns the context for one write to the metrics store that the engine is

@@ -56,7 +56,7 @@ func (r Remote) readTarget(written forward.Target) forward.Target {
 }
 
 func (o Options) forwards() bool {
-	return cmp.Or(o.ForwardOTLP, o.RemoteMetrics.Write, o.RemoteTraces.Write) != ""
+	return cmp.Or(o.ForwardOTLP, o.RemoteMetrics.Write, o.RemoteTraces.Write, o.LogsWrite) != ""
 }
 
 // victoria reports whether the metrics engine is VictoriaMetrics.
@@ -97,6 +97,12 @@ func (o Options) validateRemotes() error {
 		if s.retention < s.least && (s.retention != 0 || s.Read == "") {
 			bad("--%[1]s-retention %[2]v: want at least %[3]v, or 0 together with --%[1]s-read", s.name, s.retention, s.least)
 		}
+	}
+	if err := o.forward().LogsTo.Validate(); err != nil {
+		bad("--logs-write: %w", err)
+	}
+	if strings.HasSuffix(o.LogsWrite, "/v1/logs") {
+		bad("--logs-write: leave out /v1/logs, which the manager adds")
 	}
 	if o.RemoteTimeout <= 0 && cmp.Or(o.RemoteMetrics.Read, o.RemoteTraces.Read) != "" {
 		bad("--remote-timeout %v: want more than 0", o.RemoteTimeout)

@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// batch is one export request, of metrics or spans. It lets both signals share the
+// batch is one export request, of any signal. It lets the signals share the
 // code between socket and sink.
 type batch interface {
 	// decode reads a body within the limits, and charges its memory to sh. The batch
@@ -37,9 +37,12 @@ const (
 	logsSignal    signal = "logs"
 )
 
-func newBatch(s signal) batch {
-	if s == metricsSignal {
+func (r *Receiver) newBatch(s signal) batch {
+	switch s {
+	case metricsSignal:
 		return metricsBatches.Get().(*metricsBatch)
+	case logsSignal:
+		return &logsBatch{to: r.o.Logs}
 	}
 	return tracesBatches.Get().(*tracesBatch)
 }

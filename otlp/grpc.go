@@ -197,7 +197,7 @@ func (r *Receiver) export(stream grpc.ServerStream, sig signal) error {
 
 func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcResponse, Result, error) {
 	var none Result
-	if sig == logsSignal {
+	if sig == logsSignal && r.o.Logs == nil {
 		return nil, none, errLogs
 	}
 	ctx := stream.Context()
@@ -212,7 +212,7 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	defer func() { <-r.reading }()
 	sh := r.budget.reserve(from.origin.Peer)
 	defer sh.release()
-	b := newBatch(sig)
+	b := r.newBatch(sig)
 	defer b.release()
 	req := &grpcRequest{ctx: ctx, r: r, sig: sig, origin: from.origin, b: b, sh: sh}
 	// RecvMsg passes the message's bytes through the codec to grpcRequest.receive.

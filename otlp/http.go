@@ -23,8 +23,8 @@ const (
 )
 
 // HTTPHandler serves OTLP/HTTP and authenticates senders with identify. It accepts
-// POST /v1/metrics and /v1/traces, as protobuf or JSON, plain or with gzip or zstd.
-// POST /v1/logs answers that logs are not supported.
+// POST /v1/metrics, /v1/traces and /v1/logs, as protobuf or JSON, plain or with gzip or
+// zstd. Logs are refused without Options.Logs.
 func (r *Receiver) HTTPHandler(identify Identify) http.Handler {
 	mux := http.NewServeMux()
 	for _, sig := range []signal{metricsSignal, tracesSignal, logsSignal} {
@@ -97,7 +97,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	if err != nil {
 		return nil, none, err
 	}
-	if h.sig == logsSignal {
+	if h.sig == logsSignal && h.r.o.Logs == nil {
 		return nil, none, errLogs
 	}
 	if err := h.r.admission.enter(); err != nil {
@@ -114,7 +114,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 		return nil, none, err
 	}
 	defer h.r.bodies.put(body)
-	b := newBatch(h.sig)
+	b := h.r.newBatch(h.sig)
 	defer b.release()
 	var res Result
 	receive := func() { res, err = h.r.receive(ctx, h.sig, origin, body, json, b, sh) }
@@ -129,8 +129,6 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	answer, err := b.response(res, json)
 	return answer, res, err
 }
-
-var errLogs = refuse(unsupported, "logs are not supported: Binnacle keeps metrics and traces; turn the exporter of logs off")
 
 // identifyHTTP authenticates the sender of req.
 func identifyHTTP(identify Identify, req *http.Request) (binnacle.Origin, error) {

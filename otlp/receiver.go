@@ -20,6 +20,8 @@ import (
 type Options struct {
 	// Sink receives the data; use Fan for several. Required.
 	Sink Sink
+	// Logs receives log records, under the rules of a Sink. If it is nil, logs are refused.
+	Logs func(*wire.Logs) error
 	// IsNode reports whether an ID belongs to an enrolled node. Unmanaged senders that
 	// claim one are refused. It may be nil.
 	IsNode func(binnacle.NodeID) bool

@@ -20,6 +20,8 @@ func remoteFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.StringVar(&t.Read, "traces-read", "", "`URL` of that engine's query API (/api is added); it answers for what is older than --traces-retention, which may then be 0")
 	f.StringVar(&t.Engine, "traces-engine", "", "`DIALECT` of it: jaeger (the default; also VictoriaTraces) or tempo")
 	f.StringVar(&t.HeadersFile, "traces-headers-file", "", "`FILE` with headers for writing and reading traces, one \"Name: value\" a line")
+	f.StringVar(&o.LogsWrite, "logs-write", "", "`URL` that gets the logs over OTLP/HTTP (/v1/logs is added), in place of --forward-otlp; without a destination, logs are refused")
+	f.StringVar(&o.LogsHeadersFile, "logs-headers-file", "", "`FILE` with headers for writing logs, one \"Name: value\" a line")
 	f.DurationVar(&o.RemoteTimeout, "remote-timeout", o.RemoteTimeout, "`DURATION` after which a query to a remote engine is ended")
 }
 

@@ -64,16 +64,24 @@ func halve(s signal, r record) []record {
 	return []record{{first, pack(body[:middle])}, {r.items - first, pack(body[middle:])}}
 }
 
-// countItems returns the points or spans of a request, 0 if it is malformed.
+// countItems returns the points, spans or log records of a request, 0 if it is malformed.
 func countItems(s signal, body []byte) int {
 	// The receiver has applied its limits already.
 	lim := wire.Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Events: math.MaxInt, Depth: math.MaxInt}
-	if s == metricsSignal {
+	switch s {
+	case metricsSignal:
 		if m := new(wire.Metrics); m.Read(body, lim) == nil {
 			return m.Points()
 		}
-	} else if t := new(wire.Traces); t.Read(body, lim) == nil {
-		return t.Spans()
+	case tracesSignal:
+		if t := new(wire.Traces); t.Read(body, lim) == nil {
+			return t.Spans()
+		}
+	case logsSignal:
+		var l wire.Logs
+		if _, err := l.Decode(body, lim); err == nil {
+			return l.Records()
+		}
 	}
 	return 0
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -26,7 +27,7 @@ const (
 	maxBrokenHalf = 3
 	// maxStrained is after how many retrySmaller answers a request is halved.
 	maxStrained = 2
-	// probeName names the point or span that tests whether the remote takes anything.
+	// probeName names the point, span or log record that tests whether the remote takes anything.
 	probeName = "binnacle_forward_probe"
 )
 
@@ -140,6 +141,16 @@ func probe(s signal) []byte {
 		p.SetTimestamp(now)
 		p.SetIntValue(1)
 		body, _ := new(pmetric.ProtoMarshaler).MarshalMetrics(md) // never fails
+		return pack(body)
+	}
+	if s == logsSignal {
+		ld := plog.NewLogs()
+		rl := ld.ResourceLogs().AppendEmpty()
+		rl.Resource().Attributes().PutStr("service.name", binnacle.ServiceManager)
+		record := rl.ScopeLogs().AppendEmpty().LogRecords().AppendEmpty()
+		record.SetTimestamp(now)
+		record.Body().SetStr(probeName)
+		body, _ := new(plog.ProtoMarshaler).MarshalLogs(ld) // never fails
 		return pack(body)
 	}
 	td := ptrace.NewTraces()

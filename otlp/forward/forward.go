@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -24,10 +25,10 @@ const formatVersion = 1
 
 // Options configures a Forwarder. Zero numbers take the defaults named here.
 type Options struct {
-	// URL is the base of the remote's OTLP over HTTP: /v1/metrics and /v1/traces
-	// are added to its path.
+	// URL is the base of the remote's OTLP over HTTP: /v1/metrics, /v1/traces or
+	// /v1/logs is added to its path.
 	URL string
-	// Signals is "metrics", "traces" or "metrics,traces". Default both.
+	// Signals lists metrics, traces and logs, with commas. Default "metrics,traces".
 	Signals string
 	// TokenFile holds a bearer token, and is reread for each request. It is optional.
 	TokenFile string
@@ -36,8 +37,8 @@ type Options struct {
 	HeadersFile string
 	// Headers are such lines, given directly.
 	Headers []string
-	// MetricsTo and TracesTo give one signal a target of its own, in place of the above.
-	MetricsTo, TracesTo Target
+	// MetricsTo, TracesTo and LogsTo give one signal a target of its own, in place of the above.
+	MetricsTo, TracesTo, LogsTo Target
 	// Dir holds the queues, a folder for each signal. Required.
 	Dir string
 	// MaxBytes bounds the queues on disk, shared alike between the signals;
@@ -57,11 +58,10 @@ func (o Options) Validate() error {
 	if _, err := o.signals(); err != nil {
 		return err
 	}
-	metrics, traces := o.Targets()
-	if metrics.URL == "" && traces.URL == "" {
+	if o.forwarded() == 0 {
 		return errors.New("no URL is given")
 	}
-	for _, t := range []Target{metrics, traces} {
+	for _, t := range o.targets() {
 		if err := t.Validate(); err != nil {
 			return err
 		}
@@ -83,9 +83,24 @@ func (o Options) signals() ([numSignals]bool, error) {
 	return parseSignals(cmp.Or(o.Signals, "metrics,traces"))
 }
 
-// Targets returns where each signal goes. The URL is empty for one that is not
+// Targets returns where metrics and traces go. The URL is empty for a signal that is not
 // forwarded.
 func (o Options) Targets() (metrics, traces Target) {
+	all := o.targets()
+	return all[metricsSignal], all[tracesSignal]
+}
+
+// forwarded counts the signals that have a target.
+func (o Options) forwarded() (n int64) {
+	for _, t := range o.targets() {
+		if t.URL != "" {
+			n++
+		}
+	}
+	return n
+}
+
+func (o Options) targets() [numSignals]Target {
 	on, _ := o.signals() // Validate reports the error
 	of := func(s signal, own Target) Target {
 		if own.URL != "" || !on[s] {
@@ -93,14 +108,14 @@ func (o Options) Targets() (metrics, traces Target) {
 		}
 		return Target{o.URL, o.TokenFile, cmp.Or(own.HeadersFile, o.HeadersFile), strings.Join(o.Headers, "\n")}
 	}
-	return of(metricsSignal, o.MetricsTo), of(tracesSignal, o.TracesTo)
+	return [...]Target{of(metricsSignal, o.MetricsTo), of(tracesSignal, o.TracesTo), of(logsSignal, o.LogsTo)}
 }
 
 // Forwarder is an otlp.Sink that queues telemetry for a remote engine. Its writes
 // never block or fail.
 //
 // Each signal has its own queue and sender, so a remote that refuses one does not
-// block the other.
+// block the others.
 type Forwarder struct {
 	lanes [numSignals]*lane // nil where the signal is not forwarded
 	share int64             // of Options.MaxBytes, for each lane
@@ -123,12 +138,8 @@ func Open(o Options) (*Forwarder, error) {
 	if err := format.Check("forwarding queue", o.Dir, formatVersion); err != nil {
 		return nil, err
 	}
-	var targets [numSignals]Target
-	targets[metricsSignal], targets[tracesSignal] = o.Targets()
-	f := Forwarder{share: o.MaxBytes}
-	if targets[metricsSignal].URL != "" && targets[tracesSignal].URL != "" {
-		f.share /= 2
-	}
+	targets := o.targets()
+	f := Forwarder{share: o.MaxBytes / o.forwarded()}
 	for s := range numSignals {
 		out := remote{targets[s], newClient()}
 		if out.URL == "" {
@@ -168,6 +179,22 @@ func (f *Forwarder) WriteTraces(_ context.Context, _ binnacle.Origin, t *wire.Tr
 		l.enqueue(t.Spans(), body, err)
 	}
 	return otlp.Result{}, nil
+}
+
+// Logs returns the value for otlp.Options.Logs, which is nil if logs are not forwarded. The
+// queue has their only copy, so senders are asked to wait while it cannot be written.
+func (f *Forwarder) Logs() func(*wire.Logs) error {
+	l := f.lanes[logsSignal]
+	if l == nil {
+		return nil
+	}
+	return func(logs *wire.Logs) error {
+		if l.congested() {
+			return otlp.Retry(errors.New("the queue of logs cannot be written: the manager's disk is full or too slow"), 5*time.Second)
+		}
+		l.enqueue(logs.Records(), logs.AppendRequest(nil), nil)
+		return nil
+	}
 }
 
 // QueueMetrics queues an ExportMetricsServiceRequest in protobuf, and keeps body.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/plog"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -58,6 +59,17 @@ func newEngine() *engine {
 			}
 			return e.keep(names)
 		},
+	}, Logs: func(l *wire.Logs) error {
+		ld, err := new(plog.ProtoUnmarshaler).UnmarshalLogs(l.AppendRequest(nil))
+		if err != nil {
+			return err
+		}
+		var names []string
+		for _, rl := range ld.ResourceLogs().All() {
+			names = append(names, rl.ScopeLogs().At(0).LogRecords().At(0).Body().Str())
+		}
+		_, err = e.keep(names)
+		return err
 	}})
 	e.receiver = http.StripPrefix("/otlp", r.HTTPHandler(func(_ context.Context, s otlp.Sender) (binnacle.Origin, error) {
 		e.mu.Lock()
@@ -406,7 +418,7 @@ func TestDamageIsCounted(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	for _, o := range []Options{{URL: ""}, {URL: "host:4318"}, {URL: "ftp://host/"}, {URL: "http://host:4318", Signals: "logs"}} {
+	for _, o := range []Options{{URL: ""}, {URL: "host:4318"}, {URL: "ftp://host/"}, {URL: "http://host:4318", Signals: "profiles"}} {
 		if _, err := Open(Options{URL: o.URL, Signals: o.Signals, Dir: t.TempDir()}); err == nil {
 			t.Errorf("Open(%+v): want an error", o)
 		}

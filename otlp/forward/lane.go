@@ -219,6 +219,6 @@ func (l *lane) leaveOut(d *diskqueue.DamageError) {
 	}
 	l.report.Report(l.log, damage.Report{
 		Store: "forward", File: filepath.Join(l.signal.String(), name), KeptAt: aside, Err: d.Err,
-		Lost: fmt.Sprintf("%d points or spans, and any other damaged data in that file, are not forwarded", d.Items),
+		Lost: fmt.Sprintf("%d points, spans or log records, and any other damaged data in that file, are not forwarded", d.Items),
 	})
 }

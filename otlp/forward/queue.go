@@ -12,7 +12,7 @@ import (
 //	| items u32, big-endian | body |
 //	+-----------------------+------+
 type record struct {
-	items uint32 // data points or spans
+	items uint32 // data points, spans or log records
 	body  []byte // OTLP in protobuf, gzip
 }
 

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/plog/plogotlp"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 )
@@ -171,6 +172,11 @@ func partial(s signal, body []byte) (rejected int, message string) {
 		resp := ptraceotlp.NewExportResponse()
 		if resp.UnmarshalProto(body) == nil {
 			n, message = resp.PartialSuccess().RejectedSpans(), resp.PartialSuccess().ErrorMessage()
+		}
+	case logsSignal:
+		resp := plogotlp.NewExportResponse()
+		if resp.UnmarshalProto(body) == nil {
+			n, message = resp.PartialSuccess().RejectedLogRecords(), resp.PartialSuccess().ErrorMessage()
 		}
 	}
 	return int(max(n, 0)), fmt.Sprintf("%.200s", message)

@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// signal is metrics or traces.
+// signal is metrics, traces or logs.
 type signal uint8
 
 const (
 	metricsSignal signal = iota
 	tracesSignal
+	logsSignal
 	numSignals
 )
 
-func (s signal) String() string { return [numSignals]string{"metrics", "traces"}[s] }
+func (s signal) String() string { return [numSignals]string{"metrics", "traces", "logs"}[s] }
 
 func parseSignals(text string) (on [numSignals]bool, err error) {
 	for name := range strings.SplitSeq(text, ",") {
@@ -23,8 +24,10 @@ func parseSignals(text string) (on [numSignals]bool, err error) {
 			on[metricsSignal] = true
 		case "traces":
 			on[tracesSignal] = true
+		case "logs":
+			on[logsSignal] = true
 		default:
-			return on, fmt.Errorf("signal %q: want metrics, traces or metrics,traces", name)
+			return on, fmt.Errorf("signal %q: want metrics, traces or logs, or several with commas", name)
 		}
 	}
 	return on, nil

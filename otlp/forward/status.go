@@ -52,16 +52,22 @@ func (s *status) get() (w api.RemoteWrite, lag time.Duration) {
 	return w, lag
 }
 
-// Status returns the state of both queues, nil for a signal that is not forwarded.
+// Status returns the state of the queues of metrics and traces, nil for a signal that is not
+// forwarded.
 func (f *Forwarder) Status() (metrics, traces *api.RemoteWrite) {
-	var all [numSignals]*api.RemoteWrite
-	for s, l := range f.lanes {
-		if l != nil {
-			w, _ := l.status.get()
-			w.Items, w.Bytes = l.queue.Size()
-			w.MaxBytes = f.share
-			all[s] = &w
-		}
+	return f.statusOf(metricsSignal), f.statusOf(tracesSignal)
+}
+
+// LogsStatus is Status for logs.
+func (f *Forwarder) LogsStatus() *api.RemoteWrite { return f.statusOf(logsSignal) }
+
+func (f *Forwarder) statusOf(s signal) *api.RemoteWrite {
+	l := f.lanes[s]
+	if l == nil {
+		return nil
 	}
-	return all[metricsSignal], all[tracesSignal]
+	w, _ := l.status.get()
+	w.Items, w.Bytes = l.queue.Size()
+	w.MaxBytes = f.share
+	return &w
 }
