@@ -35,13 +35,14 @@ type Agent struct {
 
 	destinations destinations
 
-	managers   *managers
-	lease      *leaseHolder
-	relay      *relay.Relay
-	reporter   *reporter
-	gossip     *gossiper
-	supervisor *supervisor
-	peer       *peer
+	managers    *managers
+	lease       *leaseHolder
+	relay       *relay.Relay
+	reporter    *reporter
+	diagnostics *diagnostics
+	gossip      *gossiper
+	supervisor  *supervisor
+	peer        *peer
 
 	identity    atomic.Pointer[identity]         // nil: not a member
 	plan        atomic.Pointer[api.Plan]         // nil: never had one
@@ -84,7 +85,8 @@ func New(o Options) (_ *Agent, err error) {
 		return nil, fmt.Errorf("the @cluster block: %w", err)
 	}
 	a := &Agent{opts: o, redactor: new(redactor), join: joinWaiting, started: time.Now()}
-	a.log = a.redactor.logTo(o.Log).With("component", "agent")
+	a.diagnostics = newDiagnostics(a.redactor)
+	a.log = a.diagnostics.own.Tee(a.redactor.logTo(o.Log)).With("component", "agent")
 	if a.state, err = openState(o.StateDir, a.log); err != nil {
 		return nil, err
 	}
@@ -133,7 +135,8 @@ func (a *Agent) newWorkerRunner() (runner, []byte, error) {
 	a.trafficPort.Store(int32(settings.Port))
 	l := &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
 		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, permissions: a.permissionsOf}
-	return &workerRunner{launcher: l, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor, log: a.supervisor.log}, own, nil
+	return &workerRunner{launcher: l, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor,
+		diagnostics: a.diagnostics, log: a.supervisor.log}, own, nil
 }
 
 // newProgramRunner returns the runner of Options.Program, and the node's own file.
@@ -146,7 +149,8 @@ func (a *Agent) newProgramRunner() (runner, []byte, error) {
 		return nil, nil, err
 	}
 	a.trafficPort.Store(int32(p.Port()))
-	return &programRunner{program: p, allow: o.Allow, redactor: a.redactor, drainTimeout: o.DrainTimeout, log: a.supervisor.log}, own, nil
+	return &programRunner{program: p, allow: o.Allow, redactor: a.redactor, diagnostics: a.diagnostics,
+		dir: a.state.dir, drainTimeout: o.DrainTimeout, log: a.supervisor.log}, own, nil
 }
 
 // loadState reads the files of earlier runs. A damaged file is logged, moved aside and
@@ -234,6 +238,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		a.reporter.run(reportCtx)
 	}()
 	wg.Go(func() { a.exportOwnMetrics(bg) })
+	wg.Go(func() { a.sendDiagnostics(bg) })
 	wg.Go(func() { a.gossip.run(bg) })
 	wg.Go(func() { a.lease.run(bg) })
 	wg.Go(func() { a.peer.run(bg) })
@@ -271,6 +276,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}
 	fcancel()
 	if !silent {
+		a.sendDiagnosticsOnce(bg, stopReportTimeout)
 		last.Serving, last.Leaving = false, true
 		a.reportAtStop(bg, last) //nolint:errcheck // it logs the error
 	}

@@ -8,7 +8,7 @@
 //
 //   - assembly: agent, options, status
 //   - membership: enroll, identity, lease, gossip, address
-//   - talking to managers: poll, longpoll, report, selftelemetry
+//   - talking to managers: poll, longpoll, report, selftelemetry, diagnostics
 //   - choosing a manager: managers, link, scout
 //   - starting from a peer: bootstrap (the new node), peer (the one that serves it)
 //   - supervising: supervisor, config, boot, apply, replace, crash, probe, orders, upgrade

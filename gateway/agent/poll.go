@@ -147,6 +147,7 @@ func (p *poller) connected(addr string) {
 	}
 	// Even the same address may lead to a restarted manager, or to another one.
 	a.reporter.resend()
+	a.diagnostics.resend()
 	signal(a.peer.wake)
 }
 

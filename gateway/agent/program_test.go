@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,6 +87,16 @@ func TestSuperviseNginx(t *testing.T) {
 	n.which("own")
 	own := api.RevisionRef{SHA256: hashOf(n.nginx("own", ""))}
 	m.applied(own)
+
+	n.status("/missing?token=hunter2")
+	testkit.WaitFor(t, "the error of nginx, masked", func() bool {
+		d := n.agent.diagnostics
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return slices.ContainsFunc(d.log.Lines(), func(l api.LogLine) bool {
+			return l.Source == "program" && l.Level == api.LogError && strings.Contains(l.Message, "/missing?token=REDACTED")
+		})
+	})
 
 	stop := n.load(4)
 	good := m.push(1, n.nginx("one", ""))

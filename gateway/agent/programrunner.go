@@ -20,12 +20,17 @@ type programRunner struct {
 	program      *program.Program
 	allow        krakendfile.AllowList
 	redactor     *redactor
+	diagnostics  *diagnostics
+	dir          string // the state folder
 	drainTimeout time.Duration
 	log          *slog.Logger
 }
 
 func (r *programRunner) takeOver(context.Context, []byte) (inherited *process.Process, replace []*process.Process, err error) {
-	return r.program.LeftBehind(), nil, nil
+	if inherited = r.program.LeftBehind(); inherited != nil {
+		go r.diagnostics.followOutput(r.dir, inherited)
+	}
+	return inherited, nil, nil
 }
 
 // prepare fills in the references of a revision; the own file stays as it is.
@@ -60,6 +65,7 @@ func (r *programRunner) launch(_ context.Context, next, current *prepared, old *
 		finish(false)
 		return nil, nil, err
 	}
+	go r.diagnostics.followOutput(r.dir, p)
 	return p, finish, nil
 }
 

@@ -19,12 +19,13 @@ import (
 // workerRunner runs our own worker. It owns the listening socket and passes copies to
 // workers. So a new worker can accept connections while the old one drains.
 type workerRunner struct {
-	launcher *launcher
-	file     string // the node's own file
-	readFile func(path string) ([]byte, error)
-	allow    krakendfile.AllowList
-	redactor *redactor
-	log      *slog.Logger
+	launcher    *launcher
+	file        string // the node's own file
+	readFile    func(path string) ([]byte, error)
+	allow       krakendfile.AllowList
+	redactor    *redactor
+	diagnostics *diagnostics
+	log         *slog.Logger
 
 	listener net.Listener
 	addr     string  // the configured address of listener
@@ -139,6 +140,7 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *prepared, _ *process
 		finish(false)
 		return nil, nil, err
 	}
+	go r.diagnostics.follow(p.Conductor.(workerConductor).client)
 	return p, finish, nil
 }
 

@@ -30,7 +30,13 @@ const (
 	// MethodAdopt hands copies of the worker's listening sockets to the caller,
 	// as files beside a WorkerStatus, in the order of its Listeners.
 	MethodAdopt = "adopt"
+	// MethodDiagnostics answers with the api.Diagnostics since the last such call. Its
+	// lines are not masked yet. A log relay (see Launch.Output) has only this method.
+	MethodDiagnostics = "diagnostics"
 )
+
+// OutputSocket returns the name of the control socket of a program's log relay.
+func OutputSocket(instance string) string { return "program-" + instance + ".sock" }
 
 // MethodNode is the one method of an agent's own socket; it answers with the
 // shape that gateway/agent documents.
@@ -136,7 +142,7 @@ type Launch struct {
 	DrainDelaySeconds float64 `json:"drain_delay_seconds,omitempty"`
 	// Output, if set, makes the process a log relay instead of a worker. It copies
 	// standard input to standard error, and finally saves the last lines in this
-	// file.
+	// file. It opens Socket itself.
 	Output string `json:"output,omitempty"`
 	// LogFormat is text or json, LogLevel as slog.Level prints it.
 	LogFormat string `json:"log_format"`

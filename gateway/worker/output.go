@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 )
 
 const (
@@ -16,14 +18,18 @@ const (
 )
 
 // passOn copies what a program writes from in to out until it ends, and keeps its
-// last words in file.
-func passOn(in io.Reader, out io.Writer, file string) (code int) {
+// last words in file. Its warnings and errors also go to lines.
+func passOn(in io.Reader, out io.Writer, file string, lines *nodelog.Capture) (code int) {
 	var w lastWords
 	r := bufio.NewReaderSize(in, 64<<10)
-	for {
+	for startsLine := true; ; {
 		part, err := r.ReadSlice('\n')
 		out.Write(part) //nolint:errcheck // the program must not wait for a reader that is gone
 		w.add(part)
+		if startsLine {
+			lines.AddOutput(part)
+		}
+		startsLine = err == nil
 		if err != nil && err != bufio.ErrBufferFull {
 			break
 		}

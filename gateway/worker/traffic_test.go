@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
@@ -182,7 +183,7 @@ func TestLastWords(t *testing.T) {
 		t.Helper()
 		var out strings.Builder
 		file := filepath.Join(t.TempDir(), "out")
-		code := passOn(strings.NewReader(in), &out, file)
+		code := passOn(strings.NewReader(in), &out, file, nodelog.NewCapture(nodelog.Program))
 		got, err := os.ReadFile(file)
 		if code != 0 || err != nil || string(got) != want || out.String() != in {
 			t.Errorf("of %.80q: code %d, %q, %v, and %d of %d bytes passed on; want %q", in, code, got, err, out.Len(), len(in), want)

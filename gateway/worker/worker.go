@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/logqueue"
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 )
 
 // firstFile is the descriptor of Launch.Files[0], as os/exec numbers them.
@@ -66,7 +67,9 @@ func Main() int {
 		signal.Ignore(syscall.SIGTERM) // it ends with the program whose words it has
 		out := logqueue.New(os.Stderr, nil)
 		defer out.Close()
-		return passOn(os.Stdin, out, l.Output)
+		lines := nodelog.NewCapture(nodelog.Program)
+		defer serveLines(l.Socket, lines)()
+		return passOn(os.Stdin, out, l.Output, lines)
 	}
 	set := metrics.NewSet()
 	out := logqueue.New(os.Stdout, set) // standard error is a pipe that ends with the agent
@@ -100,13 +103,15 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 	if l.Socket != "" {
 		defer os.Remove(l.Socket)
 	}
-	w := &worker{launch: l, log: log, started: time.Now(), stop: make(chan time.Duration, 2)}
+	w := &worker{launch: l, started: time.Now(), stop: make(chan time.Duration, 2), diagnostics: newDiagnostics()}
+	log = w.diagnostics.lines.Tee(log)
+	w.log = log
 	o := TrafficOptions{Log: log, Metrics: set, AccessLog: os.Stdout}
 	if l.Relay != "" {
 		o.Telemetry = &telemetry.Options{
 			Endpoint: l.Relay, InstanceID: l.Instance, Managed: true,
 			Interval: time.Duration(l.IntervalSeconds * float64(time.Second)),
-			Log:      log, Metrics: set,
+			Log:      log, Metrics: set, CountClient: w.diagnostics.countClient,
 		}
 	}
 	w.traffic = NewTraffic(o, listeners)
@@ -207,11 +212,12 @@ func inherit(l control.Launch) (ctl net.Listener, traffic []net.Listener, err er
 }
 
 type worker struct {
-	launch  control.Launch
-	log     *slog.Logger
-	started time.Time
-	traffic *Traffic
-	stop    chan time.Duration // the limits of stop calls
+	launch      control.Launch
+	log         *slog.Logger
+	started     time.Time
+	traffic     *Traffic
+	diagnostics *diagnostics
+	stop        chan time.Duration // the limits of stop calls
 }
 
 // agentGone is called when the last control connection has ended.
@@ -288,6 +294,8 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		}
 		w.askStop(time.Duration(s.Seconds * float64(time.Second)))
 		return w.status(), nil, nil
+	case control.MethodDiagnostics:
+		return w.diagnostics.take(), nil, nil
 	case control.MethodAdopt:
 		files, err := w.traffic.files()
 		return w.status(), files, err

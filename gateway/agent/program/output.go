@@ -35,7 +35,7 @@ func (pr *Program) startOutput(instance string) (*output, error) {
 	}
 	defer r.Close()
 	o := &output{in: w, file: pr.outputFile(instance), ended: make(chan struct{})}
-	launch, err := json.Marshal(control.Launch{Output: o.file})
+	launch, err := json.Marshal(control.Launch{Output: o.file, Socket: filepath.Join(pr.host.Dir, control.OutputSocket(instance))})
 	if err != nil {
 		w.Close()
 		return nil, fmt.Errorf("take the program's output: %w", err)

@@ -60,6 +60,7 @@ type StaticAttributes struct{ Metrics, Traces []attribute.KeyValue }
 
 // NewScope returns the scope of a generation.
 func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
+	o.Proxies = o.Proxies.canonical()
 	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), headers: newHeaderFilter(o.Headers), keepRate: cmp.Or(o.KeepRate, defaultKeepRate)}
 	if t.managed {
 		var w spanWriter
@@ -185,6 +186,7 @@ func (s *Scope) serve(next http.Handler, w http.ResponseWriter, r *http.Request)
 	// A panic, also the deliberate http.ErrAbortHandler, still counts.
 	defer func() {
 		s.finish(rec, r, start)
+		s.countClient(rec, r)
 		*rec = recorder{} // keep nothing alive from the pool
 		recorders.Put(rec)
 	}()

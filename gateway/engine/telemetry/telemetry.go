@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"math"
 	"net/http"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -85,6 +86,9 @@ type Options struct {
 	// and a caller's traceparent over both. Unless the ratio is 0, failed and slow
 	// requests are kept beyond it (see ScopeOptions.KeepRate).
 	SampleRatio float64
+	// CountClient, if set, is called for each request with the address that its span
+	// would name, and whether the gateway rejected it. It must be fast.
+	CountClient func(client netip.Addr, rejected bool)
 	// Log takes export failures; nil discards them.
 	Log *slog.Logger
 	// Metrics takes counters of exports; nil makes a private set.
@@ -98,6 +102,8 @@ type Telemetry struct {
 	log     *slog.Logger
 	managed bool
 	ratio   float64 // of Options
+
+	countClient func(netip.Addr, bool) // may be nil
 
 	sample   atomic.Uint64 // math.Float64bits of the ratio in force
 	revision atomic.Uint64
@@ -152,7 +158,7 @@ func New(o Options) (*Telemetry, error) {
 	if o.SampleRatio < 0 {
 		o.SampleRatio = DefaultSampleRatio
 	}
-	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != ""}
+	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != "", countClient: o.CountClient}
 	t.SetSampleRatio(-1)
 	t.server = newInstrument(binnacle.MetricServerDuration, "Duration of HTTP server requests.", "server", t.log)
 	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the answer's body.", "client", t.log)

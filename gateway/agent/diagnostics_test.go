@@ -1,0 +1,58 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+func TestDiagnosticsAreSentOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(redactor)
+		r.remember(map[string]string{"hunter2": "${env:PASS}"})
+		d := newDiagnostics(r)
+		log := d.own.Tee(testkit.Log(t))
+		request := func() {
+			d.add(api.Diagnostics{Busiest: api.ClientRanking{Total: 1, Items: []api.ClientCount{{Address: netip.IPv6Loopback(), Count: 1}}}})
+		}
+		f := func(response error, want string) {
+			t.Helper()
+			got := ""
+			d.send(func(out api.Diagnostics) error {
+				got = fmt.Sprint(out.Busiest.Total, " requests")
+				for _, l := range out.Logs {
+					got += fmt.Sprintf(", %d %s", l.Count, l.Message)
+				}
+				return response
+			})
+			if got != want {
+				t.Errorf("sent %q; want %q", got, want)
+			}
+		}
+		f(nil, "")
+		log.Warn("a", "err", "http://b/hunter2?key=k")
+		request()
+		const a = "1 a err=http://b/${env:PASS}?key=REDACTED"
+		f(errors.New("timeout"), "1 requests, "+a)
+		f(nil, "0 requests, "+a)
+		f(nil, "")
+		log.Error("b")
+		f(nil, "0 requests, 1 b")
+		log.Error("b")
+		f(nil, "0 requests, 2 b")
+
+		d.resend()
+		f(&api.Refusal{Problem: &api.Problem{Status: http.StatusNotFound}}, "0 requests, "+a+", 2 b")
+		request()
+		f(nil, "")
+		time.Sleep(olderManagerPause)
+		f(nil, "0 requests, "+a+", 2 b")
+	})
+}

@@ -1,0 +1,185 @@
+package nodelog
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+var start = time.Date(2026, 1, 31, 10, 0, 0, 0, time.UTC)
+
+func lineAt(after time.Duration, message string) api.LogLine {
+	return api.LogLine{First: start.Add(after), Last: start.Add(after), Count: 1, Level: api.LogWarning, Source: Worker, Message: message}
+}
+
+func summary(lines []api.LogLine) (out []string) {
+	for _, l := range lines {
+		out = append(out, fmt.Sprintf("%d %s %s", l.Count, l.Level, l.Message))
+	}
+	return out
+}
+
+func TestMask(t *testing.T) {
+	f := func(in, want string) {
+		t.Helper()
+		if got := Mask(in); got != strings.ReplaceAll(want, "*", redacted) {
+			t.Errorf("Mask(%s): got %s; want %s", in, got, want)
+		}
+	}
+	f(`dial amqp://guest:s3@cret@broker:5672/ failed`, `dial amqp://*@broker:5672/ failed`)
+	f(`parse "https://user:a/b@host/x": invalid port`, `parse "https://*@host/x": invalid port`)
+	f(`Get "http://b/x?key=abc&page=2#access_token=z": EOF`, `Get "http://b/x?key=*&page=*#access_token=*": EOF`)
+	f(`map[Authorization:[Digest user=a] Accept:[a/b]]`, `map[Authorization:[*] Accept:[a/b]]`)
+	f(`{"X-Api-Key":"k1","Cookie": "a=1; b=2"}`, `{"X-Api-Key":"*","Cookie": "*"}`)
+	f(`sent Bearer abc.def-123 twice`, `sent Bearer * twice`)
+	f(`body {"client_secret": "a \"b\" c", "user": "ann"}`, `body {"client_secret": "*", "user": "ann"}`)
+	f(`host=db password=hunter2 api_key="a b"`, `host=db password=* api_key="*"`)
+	f(`bad token eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.c2ln here`, `bad token * here`)
+	f(`t-abcd2345.abcdefghijklmnopqrstuvwxyz234567 expired`, `t-abcd2345.* expired`)
+	f(`GET /hooks/T0a1B2c3D4e5F6g7H8i9J0k1L2m3 failed`, `GET /hooks/* failed`)
+	f("-----BEGIN EC PRIVATE KEY-----\nabc\n-----END", "-----BEGIN EC PRIVATE KEY-----*-----END")
+	for _, harmless := range []string{
+		`[ENDPOINT: /a][JWTValidator] The token is refused: token is expired (exp)`,
+		`read the join token: open /etc/join.token: no such file`,
+		`Get "http://orders-api-7d9f8b6c5d-abcde.shop:8080/users/ann@example.com": dial tcp 10.0.0.1:8080: connection refused`,
+		`trace_id=4bf92f3577b34da6a3ce929d0e0e4736 keys=3`,
+	} {
+		f(harmless, harmless)
+	}
+}
+
+func TestTee(t *testing.T) {
+	var out bytes.Buffer
+	c := NewCapture(Worker)
+	log := c.Tee(slog.New(slog.NewTextHandler(&out, nil))).With("component", "broker", "host", "b")
+	log.Info("started")
+	log.Warn("away", "err", errors.New(`dial "x": refused`), "try", 1)
+	log.Warn("away", "err", errors.New(`dial "x": refused`), "try", 1)
+	log.Error("gave up")
+	want := []string{`2 warning away err="dial "x": refused" try=1 host=b`, `1 error gave up host=b`}
+	if got := summary(c.Take()); !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+	if lines := strings.Count(out.String(), "\n"); lines != 4 || len(c.Take()) != 0 {
+		t.Errorf("the log has %d lines; want all 4, and none to be taken twice", lines)
+	}
+}
+
+func TestCaptureIsBounded(t *testing.T) {
+	c := NewCapture(Worker)
+	for i := range 1000 {
+		c.add(start, api.LogWarning, fmt.Sprint("request ", i))
+	}
+	c.add(start, api.LogError, "long "+strings.Repeat("secret", maxRaw))
+	want := []string{"950 warning " + overflow, "1 error long…"}
+	if got := summary(c.Take()); !slices.Equal(got[maxCaptured:], want) {
+		t.Errorf("after %d lines: got %.100q; want %q", maxCaptured, got[maxCaptured:], want)
+	}
+}
+
+func TestLevelOf(t *testing.T) {
+	for line, want := range map[string]string{
+		"2026/01/31 10:00:00 KRAKEND ERROR: [ENDPOINT: /a] invalid status code": api.LogError,
+		"\x1b[33m[KRAKEND] 2026/01/31 - 10:00:00.000 ▶ WARNING\x1b[0m no key":   api.LogWarning,
+		`{"time":"2026-01-31T10:00:00Z","level":"warn","msg":"slow"}`:           api.LogWarning,
+		`time=2026-01-31T10:00:00Z level=ERROR msg=down`:                        api.LogError,
+		"2026/01/31 10:00:00 [emerg] 7#7: bind() failed":                        api.LogError,
+		"panic: nil map\n": api.LogError,
+		"2026/01/31 10:00:00 KRAKEND INFO: no error so far":                            "",
+		`[GIN] 2026/01/31 - 10:00:00 | 404 | 1µs | 10.0.0.1 | GET "/a error b"`:        "",
+		`10.0.0.1 - - [31/Jan/2026:10:00:00 +0000] "GET /error?x=error HTTP/1.1" 200 `: "",
+	} {
+		if got := levelOf([]byte(line)); got != want {
+			t.Errorf("levelOf(%q): got %q; want %q", line, got, want)
+		}
+	}
+}
+
+func TestFold(t *testing.T) {
+	var b Buffer
+	for _, l := range []api.LogLine{
+		lineAt(0, "10:00:00.1 read tcp 10.0.0.1:40001->10.0.0.2:80: reset"),
+		lineAt(time.Second, "10:00:01.7 read tcp 10.0.0.1:40001->10.0.0.3:80: reset"),
+		lineAt(time.Minute, "10:01:00.2 read tcp 10.0.0.1:40002->10.0.0.2:80: reset"),
+		lineAt(time.Hour, "11:00:00.3 read tcp 10.0.0.1:40003->10.0.0.2:80: reset"),
+		lineAt(2*time.Hour, "a\x1b[2J\nb\u202e\xff"),
+	} {
+		b.Fold([]api.LogLine{l})
+	}
+	want := []string{
+		"1 warning 10:00:01.7 read tcp 10.0.0.1:40001->10.0.0.3:80: reset",
+		"2 warning 10:00:00.1 read tcp 10.0.0.1:40001->10.0.0.2:80: reset",
+		"1 warning 11:00:00.3 read tcp 10.0.0.1:40003->10.0.0.2:80: reset",
+		`1 warning a\u001b[2J\nb\u202e\xff`,
+	}
+	if got := summary(b.Lines()); !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
+func TestFloodSparesOtherLines(t *testing.T) {
+	var b Buffer
+	b.Fold([]api.LogLine{lineAt(0, "the disk is full")})
+	for i := range 1000 {
+		b.Fold([]api.LogLine{lineAt(time.Duration(i+1), fmt.Sprintf("[ENDPOINT: /users/{id}] Get http://users/%d: EOF", i))})
+	}
+	lines := b.Lines()
+	if lines[0].Message != "the disk is full" || !strings.Contains(lines[len(lines)-1].Message, "/999") || len(lines) > MaxBytes/lineOverhead {
+		t.Errorf("got %d lines, from %q to %q; want the first and the newest", len(lines), lines[0].Message, lines[len(lines)-1].Message)
+	}
+}
+
+func TestMergeKeepsTheNewerVersion(t *testing.T) {
+	older := lineAt(0, "away")
+	newer := older
+	newer.Last, newer.Count = start.Add(time.Minute), 5
+	var b Buffer
+	for _, l := range []api.LogLine{older, newer, older, newer} {
+		b.Merge([]api.LogLine{l}, MaxBytes)
+	}
+	if got := b.Lines(); !slices.Equal(got, []api.LogLine{newer}) {
+		t.Errorf("got %v; want %v", got, newer)
+	}
+}
+
+// FuzzMerge wants whatever a node sends to end up bounded, printable and encodable.
+func FuzzMerge(f *testing.F) {
+	f.Add(`[{"first":"2026-01-31T10:00:00+02:00","last":"2026-01-31T10:00:00Z","level":"\u001b","message":"a\n` + strings.Repeat("ä", maxMessage) + `"}]`)
+	f.Add(`[{"first":"9999-12-31T23:00:00-02:00","last":"2026-01-31T10:00:00Z"}]`)
+	f.Fuzz(func(t *testing.T, body string) {
+		var sent []api.LogLine
+		if json.Unmarshal([]byte(body), &sent) != nil {
+			return
+		}
+		var b Buffer
+		b.Merge(sent, MaxBytes)
+		lines := b.Lines()
+		for _, l := range lines {
+			if text := l.Level + l.Source + l.Message; len(l.Message) > maxMessage || text != binnacle.Line(text) || clean(l) != l {
+				t.Errorf("kept %+v", l)
+			}
+		}
+		if _, err := json.Marshal(lines); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// BenchmarkTee is what capturing adds to a warning that is logged for every request.
+func BenchmarkTee(b *testing.B) {
+	h := teeHandler{Handler: slog.DiscardHandler, capture: NewCapture(Worker)}
+	r := slog.NewRecord(start, slog.LevelWarn, `[ENDPOINT: /users/:id] Get "http://users:8080/7": dial tcp 10.0.0.2:8080: connect: connection refused`, 0)
+	b.ReportAllocs()
+	for b.Loop() {
+		h.Handle(b.Context(), r)
+	}
+}
