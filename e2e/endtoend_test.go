@@ -48,6 +48,7 @@ func TestEndToEnd(t *testing.T) {
 	t.Run("activity by backend", func(t *testing.T) { checkBackendActivity(t, c, b) })
 	t.Run("PromQL", func(t *testing.T) { checkPromQL(t, c) })
 	t.Run("trace", func(t *testing.T) { checkTrace(t, c, s.trace) })
+	t.Run("logs and clients", func(t *testing.T) { checkDiagnostics(t, c, b) })
 	t.Run("own telemetry", func(t *testing.T) { checkOwnTelemetry(t, c) })
 	t.Run("page", func(t *testing.T) { checkPage(t, c, b) })
 	t.Run("configuration", func(t *testing.T) { checkConfiguration(t, c, b) })

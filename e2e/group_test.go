@@ -82,6 +82,12 @@ func TestManagerGroup(t *testing.T) {
 	stopWatching := g.watchDiscovery(3)
 	push(b)
 	checkLoginAcrossManagers(t, b, c)
+	for _, m := range []*cluster{a, b, c} {
+		testkit.WaitFor(t, "each manager to know the client of gw-1", func() bool {
+			clients, err := m.client.Clients(t.Context(), api.ClientFilter{})
+			return err == nil && len(clients.Busiest.Items) == 1 && len(clients.Unreachable) == 0
+		})
+	}
 
 	t.Log("move the lead")
 	testkit.Eventually(t, testkit.Timeout, "b takes the lead", func() error { _, err := c.client.MoveLead(t.Context(), "b"); return err })

@@ -68,4 +68,5 @@ func (m *Manager) forgetLocally(id binnacle.NodeID) {
 	m.activity.Forget(id)
 	m.keeper.Forget(id)
 	m.nodeAPI.Forget(id)
+	m.diagnostics.Forget(id)
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
@@ -82,6 +83,7 @@ type Manager struct {
 	alerts      *evaluator.Evaluator
 	notifier    *notify.Notifier
 	self        *selfTelemetry
+	diagnostics *diagnostics.Service
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
 
@@ -244,7 +246,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	local := otlp.Fan(metricsSink{m.activity, m.metrics}, m.tracesSink())
 	m.receiver = otlp.New(otlp.Options{
-		Sink: m.replicating(m.forwarding(local), local), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
+		Sink: m.replicating(m.forwarding(local), local), Logs: m.remotes.logs(), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
 		MaxBytes: o.MaxRequestBytes, Gather: gatherTelemetry, Events: m.events, Log: o.Log, Metrics: m.set,
 	})
 	if m.self, err = startSelfTelemetry(ctx, m.receiver, m.name, m.set, m.log); err != nil {
@@ -270,9 +272,10 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		m.rollout.GossipChanged()
 	}
 
+	m.diagnostics = diagnostics.New(m.group)
 	m.nodeAPI = nodeapi.New(nodeapi.Options{
 		Authority: m.authority, Registry: m.registry, Keeper: m.keeper, Rollout: m.rollout, Receiver: m.receiver, Audit: m.audit, Refusals: m.refusals,
-		Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
+		Diagnostics: m.diagnostics.Add, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
 	})
 
 	if err := m.openAlerts(); err != nil {
@@ -290,7 +293,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, Group: m.group, Replication: m.replication,
+		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,

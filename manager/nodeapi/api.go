@@ -27,7 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// Options of New. All but Group and MemoryInUse are needed.
+// Options of New. All but Group, Diagnostics and MemoryInUse are needed.
 type Options struct {
 	Authority *pki.Authority
 	Registry  *membership.Registry
@@ -37,6 +37,8 @@ type Options struct {
 	Audit     *audit.Log
 	Refusals  *audit.Refusals
 	Group     *peering.Group
+	// Diagnostics takes the log lines and top clients of a node.
+	Diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics)
 
 	// MaxPolls is how many polls are held at once. Few file descriptors lower it.
 	MaxPolls int
@@ -50,16 +52,17 @@ type Options struct {
 
 // API is the node API of one manager. It is safe for concurrent use.
 type API struct {
-	authority *pki.Authority
-	registry  *membership.Registry
-	keeper    *licensing.Keeper
-	rollout   *rollout.Service
-	receiver  *otlp.Receiver
-	audit     *audit.Log
-	refusals  *audit.Refusals
-	group     *peering.Group // may be nil
-	log       *slog.Logger
-	set       *metrics.Set
+	authority   *pki.Authority
+	registry    *membership.Registry
+	keeper      *licensing.Keeper
+	rollout     *rollout.Service
+	receiver    *otlp.Receiver
+	audit       *audit.Log
+	refusals    *audit.Refusals
+	group       *peering.Group                                         // may be nil
+	diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) // may be nil
+	log         *slog.Logger
+	set         *metrics.Set
 
 	leases   *leases
 	polls    *polls
@@ -78,7 +81,7 @@ func New(o Options) *API {
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,
-		group: o.Group, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
+		group: o.Group, diagnostics: o.Diagnostics, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
 		leases: newLeases(), polls: newPolls(mostPolls, o.MemoryInUse, o.Metrics), maxConns: mostConns,
 	}
 }

@@ -36,6 +36,9 @@ func (a *API) handler() http.Handler {
 	handle("PUT /v1/nodes/{id}/status", a.node(a.handleStatus))
 	handle("GET /v1/configs/{sha256}", a.node(a.handleNodeConfig))
 	handle("GET /v1/bootstrap", a.node(a.handleBootstrap))
+	if a.diagnostics != nil {
+		handle("POST /v1/nodes/{id}/diagnostics", a.node(a.handleDiagnostics))
+	}
 	otlpHandler := a.receiver.HTTPHandler(a.identifyNode)
 	for _, signal := range []string{"metrics", "traces", "logs"} {
 		mux.Handle("POST /v1/"+signal, otlpHandler)
@@ -202,6 +205,20 @@ func (a *API) handleStatus(w http.ResponseWriter, r *http.Request, n membership.
 	if err != nil {
 		return err
 	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// maxDiagnostics bounds a node's diagnostics. Its whole log fits even if every byte is escaped.
+const maxDiagnostics = 256 << 10
+
+func (a *API) handleDiagnostics(w http.ResponseWriter, r *http.Request, n membership.Record) error {
+	r.Body = http.MaxBytesReader(w, r.Body, maxDiagnostics)
+	d, err := httpkit.ReadJSONLenient[api.Diagnostics](w, r)
+	if err != nil {
+		return err
+	}
+	a.diagnostics(n.ID, n.Group, d)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

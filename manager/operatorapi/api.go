@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -45,6 +46,8 @@ type Options struct {
 	Notifier *notify.Notifier
 	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
 	Telemetry rollout.Telemetry
+	// Diagnostics has the log lines and top clients of nodes.
+	Diagnostics *diagnostics.Service
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.

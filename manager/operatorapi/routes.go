@@ -92,6 +92,8 @@ func (a *API) Routes() []Route {
 		{"POST /v1/nodes/{id}/drain", access.Operator, "", ofNode, a.handleDrain(true)},
 		{"POST /v1/nodes/{id}/undrain", access.Operator, "", ofNode, a.handleDrain(false)},
 		{"POST /v1/nodes/{id}/restart", access.Operator, "", ofNode, a.handleRestart},
+		{"GET /v1/nodes/{id}/logs", access.Operator, "", ofNode, a.handleNodeLogs},
+		{"GET /v1/clients", access.Operator, access.RightTracesRead, anyGroup, a.handleClients},
 		{"POST /v1/login-codes", access.Operator, "", anyGroup, a.handleLoginCode},
 		{"GET /v1/requests", access.Operator, access.RightTracesRead, anyGroup, a.handleRequests},
 		{"GET /jaeger/api/", access.Operator, access.RightTracesRead, anyGroup, jaeger},
