@@ -60,7 +60,8 @@ func (r *reading) increases(ctx context.Context, selector string) (counters, err
 	}{
 		{"last_over_time(" + selector + "[" + promDuration(lookback) + "])", r.Since},
 		{"min_over_time(" + inRange + ")", r.Until},
-		// Remote engines have no minimum over the counts of a native histogram.
+		// Remote engines have no minimum over the counts of a native histogram. The subquery can
+		// step over a series' first sample if the range is long.
 		{fmt.Sprintf("min_over_time(%s[%s:%s])", selector, promDuration(r.length()), promDuration(r.resolution(maxSteps))), r.Until},
 	} {
 		if len(open) == 0 {

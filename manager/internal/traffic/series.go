@@ -193,13 +193,13 @@ func addressOf(id binnacle.BackendID) string {
 	return string(id)
 }
 
-func equal(label, value string) string { return fmt.Sprintf("%s=%q", label, value) }
+func equal(label, value string) string { return fmt.Sprintf("%s=%+q", label, value) }
 
 func oneOf(label string, values []string) string {
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = regexp.QuoteMeta(strings.ToValidUTF8(v, "\uFFFD"))
+		quoted[i] = regexp.QuoteMeta(v)
 	}
 	slices.Sort(quoted)
-	return fmt.Sprintf("%s=~%q", label, strings.Join(slices.Compact(quoted), "|"))
+	return fmt.Sprintf("%s=~%+q", label, strings.Join(slices.Compact(quoted), "|"))
 }

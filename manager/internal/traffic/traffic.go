@@ -12,7 +12,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/prometheus/promql"
 
@@ -105,6 +107,8 @@ func check(q api.TrafficQuery) error {
 		return fmt.Errorf(`%w: by=%q: want cluster, group, node, backend, "node,backend" or endpoint`, ErrQuery, q.By)
 	case q.By == api.ByEndpoint && q.Backend != "":
 		return fmt.Errorf("%w: endpoints cannot be selected by backend; ask by backend with a route instead", ErrQuery)
+	case strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError):
+		return fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
 	case q.Until.Sub(q.Since) < time.Millisecond:
 		return fmt.Errorf("%w: since is not before until", ErrQuery)
 	}
