@@ -3,7 +3,6 @@ package demo
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -23,6 +22,7 @@ const (
 	searchMedian     = 60 * time.Millisecond
 	searchTailAlpha  = 1.6 // Pareto shape: small means a long tail
 	searchMost       = 1500 * time.Millisecond
+	slowBy           = 800 * time.Millisecond // what the incident "slow" adds
 )
 
 // Backends serves the four backends on the port of addr and the three after it
@@ -34,7 +34,7 @@ func Backends(ctx context.Context, addr string, out io.Writer) error {
 		return fmt.Errorf("--addr %q: want HOST:PORT or :PORT, with three more ports after it", addr)
 	}
 	at := func(i int) string { return net.JoinHostPort(host, strconv.Itoa(port+i)) }
-	stop, err := startBackends(at)
+	stop, err := startBackends(at, new(scene))
 	if err != nil {
 		return err
 	}
@@ -47,24 +47,32 @@ func Backends(ctx context.Context, addr string, out io.Writer) error {
 }
 
 // startBackends starts the four backends and returns a function that stops them.
-func startBackends(at func(i int) string) (stop func(), err error) {
+func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
-	handlers := map[string]http.HandlerFunc{
-		"orders":  answerAfter(fast),
-		"search":  answerAfter(longTail),
-		"billing": failing(billingFailShare, answerAfter(fast)),
-		"stock":   answerAfter(fast),
+	began := time.Now()
+	billing := http.NewServeMux()
+	billing.HandleFunc(keysPath, serveKeys)
+	billing.Handle("/", s.during(garbage, maintenancePage, failing(billingFailShare, answerAfter(fast))))
+	backends := map[string]*backend{
+		"orders": {
+			handler: s.during(slow, answerAfter(func() time.Duration { return slowBy + fast() }), answerAfter(fast)),
+			down:    func() bool { return s.is(outage) },
+		},
+		"search":  {handler: s.during(hang, neverAnswer, answerAfter(longTail))},
+		"billing": {handler: billing},
+		"stock":   {handler: answerAfter(fast), down: func() bool { return time.Since(began)%stockPeriod >= stockPeriod-stockAway }},
 	}
 	for i, name := range backendNames {
-		b := &backend{addr: at(i), handler: handlers[name]}
+		b := backends[name]
+		b.addr = at(i)
 		if err := b.open(); err != nil {
 			stop()
 			return nil, fmt.Errorf("backend %s: %w", name, err)
 		}
 		wg.Go(func() {
-			if name == "stock" {
+			if b.down != nil {
 				b.runOutages(ctx)
 			}
 			<-ctx.Done()
@@ -78,6 +86,7 @@ func startBackends(at func(i int) string) (stop func(), err error) {
 type backend struct {
 	addr    string
 	handler http.Handler
+	down    func() bool // reports whether it should be down now; nil if it never is
 	srv     *http.Server
 }
 
@@ -86,36 +95,50 @@ func (b *backend) open() error {
 	if err != nil {
 		return err
 	}
-	b.srv = &http.Server{Handler: b.handler, ReadHeaderTimeout: 5 * time.Second}
-	go func() { _ = b.srv.Serve(ln) }() // ends with close
+	srv := &http.Server{Handler: b.handler, ReadHeaderTimeout: 5 * time.Second}
+	b.srv = srv
+	go func() { _ = srv.Serve(ln) }() // ends with close
 	return nil
 }
 
 // close drops all connections at once, as a crashed backend would.
 func (b *backend) close() { _ = b.srv.Close() }
 
-// runOutages takes the backend down for stockAway at the end of each stockPeriod.
+// runOutages closes and opens the backend as b.down says, until ctx ends.
 func (b *backend) runOutages(ctx context.Context) {
 	up := true
-	t := time.NewTimer(stockPeriod - stockAway)
-	defer t.Stop()
-	for {
+	for tick := time.Tick(incidentPoll); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-tick:
 		}
-		if up {
+		switch down := b.down(); {
+		case down && up:
 			b.close()
-			t.Reset(stockAway)
-		} else if err := b.open(); err != nil && !errors.Is(err, net.ErrClosed) {
-			t.Reset(time.Second) // somebody took the port: try again
-			continue
-		} else {
-			t.Reset(stockPeriod - stockAway)
+			up = false
+		case !down && !up:
+			up = b.open() == nil // if somebody took the port, the next tick tries again
 		}
-		up = !up
 	}
+}
+
+// during serves with broken while the incident lasts, and otherwise with usual.
+func (s *scene) during(incident string, broken, usual http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.is(incident) {
+			broken(w, r)
+		} else {
+			usual(w, r)
+		}
+	}
+}
+
+func neverAnswer(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+
+func maintenancePage(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "text/html")
+	_, _ = io.WriteString(w, "<html><body>Down for maintenance</body></html>")
 }
 
 func fast() time.Duration {

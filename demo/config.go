@@ -53,6 +53,11 @@ func Config(backends map[string]string) map[string]any {
 	ep := func(path string, backend ...map[string]any) map[string]any {
 		return map[string]any{"endpoint": path, "method": "GET", "timeout": "2s", "backend": backend}
 	}
+	account := ep("/account", be("orders", "/account"))
+	account["extra_config"] = map[string]any{
+		"auth/validator":       map[string]any{"alg": "EdDSA", "jwk_url": "http://" + backends["billing"] + keysPath, "disable_jwk_security": true, "cache": true},
+		"qos/ratelimit/router": map[string]any{"client_max_rate": clientLimit, "strategy": "ip"},
+	}
 	return map[string]any{
 		"version": 3,
 		"name":    "demo gateway",
@@ -63,9 +68,10 @@ func Config(backends map[string]string) map[string]any {
 			ep("/invoices/{id}", be("billing", "/invoices/{id}")),
 			ep("/stock/{sku}", be("stock", "/stock/{sku}")),
 			ep("/home", be("orders", "/latest", group("orders")), be("search", "/suggest", group("suggestions")), be("billing", "/balance", group("balance"))),
+			account,
 		},
 		"extra_config": map[string]any{
-			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway, "trace_sample_rate": 1},
+			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway},
 		},
 	}
 }

@@ -1,7 +1,7 @@
 // Package demo runs a cluster with traffic on one machine, for `binnacle demo` and
 // `make run`. It starts a manager and a few gateways as real processes, and four
 // backends that behave differently. A load generator finds the gateways through the
-// manager's discovery endpoint.
+// manager's discovery endpoint. Backends and traffic can play an incident on request.
 package demo
 
 import (
@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -36,6 +37,8 @@ type Options struct {
 	BinDir string
 	// RequestsPerSecond is the rate of the traffic source; 0 means none.
 	RequestsPerSecond float64
+	// Incident is played after 90 seconds of normal traffic; empty means none. See Incidents.
+	Incident string
 	// Out gets a line per step.
 	Out io.Writer
 }
@@ -58,6 +61,10 @@ func (o Options) Validate() error {
 		return fmt.Errorf("--port-offset %d: want 0 to 50000", o.PortOffset)
 	case o.RequestsPerSecond < 0 || o.RequestsPerSecond > 5000:
 		return fmt.Errorf("--rate %g: want 0 to 5000", o.RequestsPerSecond)
+	case o.Incident != "":
+		if _, err := describeIncident(o.Incident); err != nil {
+			return fmt.Errorf("--incident: %w", err)
+		}
 	}
 	return nil
 }
@@ -99,7 +106,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	say := func(format string, args ...any) { fmt.Fprintf(o.Out, format+"\n", args...) }
 	began := time.Now()
 
-	stopBackends, err := startBackends(func(i int) string { return l.addr(backendPort + i) })
+	if err := writeIncident(o.Dir, noIncident); err != nil { // that of the last run is over
+		return err
+	}
+	var s scene
+	stopBackends, err := startBackends(func(i int) string { return l.addr(backendPort + i) }, &s)
 	if err != nil {
 		return err
 	}
@@ -145,12 +156,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 
 	trafficCtx, stopTraffic := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		Traffic(trafficCtx, client, o.RequestsPerSecond)
-	}()
-	defer func() { stopTraffic(); <-done }()
+	var wg sync.WaitGroup
+	wg.Go(func() { newTraffic(client, o.RequestsPerSecond, &s).run(trafficCtx) })
+	defer func() { stopTraffic(); wg.Wait() }()
 	if o.RequestsPerSecond > 0 {
 		say("traffic     %g requests/s over the nodes that discovery names", o.RequestsPerSecond)
 	}
@@ -167,6 +175,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	say("Ctrl-C stops everything. Try, in another terminal:")
 	say("    %s --manager %s --token-file %s nodes", filepath.Join(o.BinDir, "binnacle"), base, filepath.Join(l.tokensDir(o), "admin.token"))
 	say("    curl http://%s/home", l.node(0))
+	say("    %s demo incident --dir %s %s", filepath.Join(o.BinDir, "binnacle"), o.Dir, keys)
+	if o.Incident != "" {
+		say("")
+		say("incident    %s starts after %.0f s of normal traffic", o.Incident, incidentDelay.Seconds())
+	}
+	wg.Go(func() { s.follow(trafficCtx, o.Dir, o.Incident, say) })
 
 	if l.managers > 1 {
 		<-ctx.Done() // the managers of a group are there to be killed

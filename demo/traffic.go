@@ -20,17 +20,28 @@ const discoverEvery = 2 * time.Second
 // maxInFlight limits concurrent requests. Further ones are skipped.
 const maxInFlight = 256
 
+// The clients of the demo. All requests come from this machine, and name their client in
+// X-Forwarded-For as a load balancer would. The addresses are those of RFC 5737.
+const (
+	clients      = 200
+	clientLimit  = 5 // requests per second that a node allows each client at /account
+	floodClient  = "198.51.100.66"
+	floodPerNode = 4 * clientLimit // requests per second
+	accountShare = 0.15            // of all requests
+)
+
 // traffic sends requests to the ready nodes in turn, as a load balancer fed by
 // the manager's discovery would.
 type traffic struct {
 	client  *api.Client
 	rate    float64
+	scene   *scene // nil where the nodes may not have the demo's /account
 	http    *http.Client
 	targets atomic.Pointer[[]string]
 }
 
-func newTraffic(c *api.Client, rate float64) *traffic {
-	return &traffic{client: c, rate: rate, http: &http.Client{
+func newTraffic(c *api.Client, rate float64, s *scene) *traffic {
+	return &traffic{client: c, rate: rate, scene: s, http: &http.Client{
 		Timeout:   5 * time.Second,
 		Transport: &http.Transport{MaxIdleConnsPerHost: 64},
 	}}
@@ -39,41 +50,69 @@ func newTraffic(c *api.Client, rate float64) *traffic {
 // Traffic sends rate requests per second to the ready nodes until ctx ends, and
 // waits for what is under way. A rate of 0 sends nothing.
 func Traffic(ctx context.Context, c *api.Client, rate float64) {
-	if rate <= 0 {
-		return
-	}
-	newTraffic(c, rate).run(ctx)
+	newTraffic(c, rate, nil).run(ctx)
 }
 
 func (t *traffic) run(ctx context.Context) {
+	if t.rate <= 0 {
+		return
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { t.discover(ctx) })
 	slots := make(chan struct{}, maxInFlight)
-	tick := time.NewTicker(time.Duration(float64(time.Second) / t.rate))
-	defer tick.Stop()
-	for n := 0; ; n++ {
+	start := func(r request) {
+		select {
+		case slots <- struct{}{}:
+			wg.Go(func() {
+				defer func() { <-slots }()
+				t.send(ctx, r)
+			})
+		default:
+		}
+	}
+	good, bad := token(publishedKey), token(unpublishedKey)
+	tick, floodTick := time.Tick(time.Duration(float64(time.Second)/t.rate)), time.Tick(time.Second/floodPerNode)
+	for n := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-floodTick:
+			if t.playing(flood) {
+				for _, node := range t.nodes() {
+					start(request{node: node, path: "/account", client: floodClient, token: good})
+				}
+			}
+		case <-tick:
+			nodes := t.nodes()
+			if len(nodes) == 0 || t.playing(silence) {
+				continue
+			}
+			n++
+			r := request{node: nodes[n%len(nodes)], path: randomPath(), client: fmt.Sprintf("203.0.113.%d", 1+rand.IntN(clients))}
+			if t.scene != nil && rand.Float64() < accountShare {
+				r.path, r.token = "/account", good
+				if t.playing(keys) {
+					r.token = bad
+				}
+			}
+			start(r)
 		}
-		targets := t.targets.Load()
-		if targets == nil || len(*targets) == 0 {
-			continue
-		}
-		target := (*targets)[n%len(*targets)]
-		select {
-		case slots <- struct{}{}:
-		default:
-			continue
-		}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			t.send(ctx, "http://"+target+randomPath())
-		})
 	}
 }
+
+func (t *traffic) playing(incident string) bool { return t.scene != nil && t.scene.is(incident) }
+
+// nodes returns the addresses of the ready nodes.
+func (t *traffic) nodes() []string {
+	if targets := t.targets.Load(); targets != nil {
+		return *targets
+	}
+	return nil
+}
+
+// request is one GET to a node. Its token may be empty.
+type request struct{ node, path, client, token string }
 
 // discover keeps targets fresh; while the manager is away the last answer holds.
 func (t *traffic) discover(ctx context.Context) {
@@ -98,12 +137,17 @@ func (t *traffic) discover(ctx context.Context) {
 
 // send makes one request and ignores the result, which the gateway's telemetry
 // records.
-func (t *traffic) send(ctx context.Context, url string) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+func (t *traffic) send(ctx context.Context, r request) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.node+r.path, nil)
 	if err != nil {
 		return
 	}
 	req.Header.Set("User-Agent", userAgent)
+	req.Header.Set("X-Forwarded-For", r.client)
+	req.Header.Set("X-Request-Id", fmt.Sprintf("req-%012x", rand.Uint64N(1<<48)))
+	if r.token != "" {
+		req.Header.Set("Authorization", "Bearer "+r.token)
+	}
 	resp, err := t.http.Do(req)
 	if err != nil {
 		return

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/demo"
@@ -27,7 +29,25 @@ func newDemo(conn *connection) *cobra.Command {
 	f.IntVar(&o.PortOffset, "port-offset", o.PortOffset, "`NUMBER` added to every port")
 	f.Float64Var(&o.RequestsPerSecond, "rate", o.RequestsPerSecond, "requests per second of the traffic source, 0 for none (`NUMBER`)")
 	f.StringVar(&o.BinDir, "bin-dir", o.BinDir, "`DIR` of binnacle-manager and binnacle-gateway (default beside this program)")
-	cmd.AddCommand(newDemoBackends(), newDemoTraffic(conn))
+	f.StringVar(&o.Incident, "incident", o.Incident, "`NAME` of an incident to play after 90 s of normal traffic; \"demo incident --help\" lists them")
+	cmd.AddCommand(newDemoBackends(), newDemoTraffic(conn), newDemoIncident())
+	return cmd
+}
+
+func newDemoIncident() *cobra.Command {
+	dir := demo.DefaultOptions().Dir
+	const short = "Start or end an incident in a running demo"
+	cmd := &cobra.Command{
+		Use:       "incident NAME",
+		Short:     short,
+		Long:      short + ". NAME is one of:\n\n- " + strings.ReplaceAll(strings.Join(demo.Incidents(), "\n- "), "\t", ": "),
+		Args:      exactArgs(1),
+		ValidArgs: demo.Incidents(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return demo.Play(dir, args[0], cmd.OutOrStdout())
+		},
+	}
+	cmd.Flags().StringVar(&dir, "dir", dir, "`DIR` of the running demo")
 	return cmd
 }
 
