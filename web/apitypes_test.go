@@ -124,7 +124,7 @@ var goNumber = regexp.MustCompile(`^(u?int|float)\d*$`)
 func (g goTypes) typeScript(e ast.Expr) string {
 	name := types.ExprString(e)
 	switch {
-	case name == "time.Time" || name == "[]byte":
+	case name == "time.Time" || name == "netip.Addr" || name == "[]byte":
 		return "string"
 	case name == "json.RawMessage" || name == "any":
 		return "unknown"

@@ -58,9 +58,6 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 		<-r.Context().Done()
 	})
 	mux.HandleFunc("GET /prometheus/api/v1/query_range", queryRange)
-	mux.HandleFunc("GET /prometheus/api/v1/query", func(w http.ResponseWriter, _ *http.Request) {
-		writeTestJSON(w, map[string]any{"status": "success", "data": map[string]any{"resultType": "vector", "result": []any{}}})
-	})
 	mux.HandleFunc("GET /prometheus/api/v1/query_exemplars", func(w http.ResponseWriter, _ *http.Request) {
 		at := float64(time.Now().Add(-time.Minute).UnixMilli()) / 1000
 		writeTestJSON(w, map[string]any{"status": "success", "data": []any{map[string]any{
@@ -71,15 +68,9 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 	mux.HandleFunc("GET /v1/activity", func(w http.ResponseWriter, r *http.Request) {
 		writeTestJSON(w, api.ActivityList{By: api.ActivityBy(r.URL.Query().Get("by")), Window: 60, Time: time.Now(), Rows: []api.ActivityRow{}})
 	})
-	mux.HandleFunc("GET /v1/backends/{id}", func(w http.ResponseWriter, r *http.Request) {
-		for _, b := range overview().Backends {
-			if string(b.ID) == r.PathValue("id") {
-				writeTestJSON(w, b)
-				return
-			}
-		}
-		http.NotFound(w, r)
-	})
+	for _, path := range []string{"/v1/traffic", "/v1/incidents", "/v1/nodes/{id}/logs"} {
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeTestJSON(w, struct{}{}) })
+	}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
 		away := f.away
@@ -413,6 +404,25 @@ func TestKeyboard(t *testing.T) {
 	press(kb.Enter)
 	p.wait("a row opens, and the focus is in the new view", `location.pathname === '/nodes/n-2' && document.activeElement.id === 'main'`)
 	p.calm()
+}
+
+// TestMenu opens and closes the administration's menu by keyboard, on a phone.
+func TestMenu(t *testing.T) {
+	testkit.EndToEnd(t)
+	p := open(t, openBrowser(t), startAPI(t, fleet).URL+"/nodes", 390, 844)
+	p.wait("the role is known", `document.querySelector('.more a[href="/audit"]') !== null`)
+	eval[chromedp.Void](p, `document.querySelector('.more summary').focus()`)
+	for _, step := range []struct{ keys, what, then string }{
+		{kb.Enter + kb.Tab, "the first entry has the focus", `document.activeElement.textContent === 'Managers'`},
+		{"", "the menu fits", `(r => r.left >= 0 && r.right <= innerWidth)(document.querySelector('.more div').getBoundingClientRect())`},
+		{kb.Escape, "Escape closes it", `!document.querySelector('.more').open && document.activeElement.matches('summary')`},
+		{kb.Enter + strings.Repeat(kb.Tab, 5), "leaving closes it", `!document.querySelector('.more').open && !document.activeElement.closest('.more')`},
+	} {
+		if err := chromedp.Do(p.ctx, chromedp.KeyEvent(step.keys)); err != nil {
+			t.Fatal(err)
+		}
+		p.wait(step.what, step.then)
+	}
 }
 
 // TestLeavingLetsGo holds the page to closing its stream when it is left. The

@@ -51,6 +51,10 @@ func Assets() (files fs.FS, built bool) {
 func Pages() []string {
 	return []string{
 		"/{$}",
+		"/endpoints",
+		"/endpoint",
+		"/requests",
+		"/clients",
 		"/nodes",
 		"/nodes/{id}",
 		"/backends",

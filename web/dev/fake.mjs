@@ -170,6 +170,22 @@ function makeOverview(sceneName, scene, started) {
   };
 }
 
+/** Rows of /v1/traffic from the last minute, whatever the range. Each backend has one endpoint. */
+function makeTraffic({ cluster, nodes, backends }, params) {
+  const row = (keys, a) => {
+    const reasons = a?.errors ? [{ reason: "connection_refused", kind: "failed", text: "connection refused", count: a.errors, node_count: 3 }] : [];
+    return a ? [{ ...keys, ...a, failures: a.errors, reasons, statuses: { 200: a.requests - a.errors, 500: a.errors } }] : [];
+  };
+  const rows = {
+    cluster: () => row({}, cluster.activity),
+    node: () => nodes.flatMap((n) => row({ node: n.id }, n.activity)),
+    backend: () => backends.flatMap((b) => row({ backend: b.id }, b.activity)),
+    endpoint: () => backends.flatMap((b) => row({ method: "GET", route: b.endpoints[0] }, b.activity)),
+    "node,backend": () => backends.flatMap((b) => b.nodes.flatMap((c) => row({ node: c.node, backend: b.id }, c.activity))),
+  }[params.get("by")]?.() ?? [];
+  return rows.filter((r) => ["node", "backend", "route"].every((key) => !params.get(key) || !r[key] || r[key] === params.get(key)));
+}
+
 function makeEvents(scene, started) {
   if (scene.nodes === 0) return [{ id: 1, time: new Date(started - 60_000).toISOString(), kind: "manager.started", actor: "manager", message: "the manager started" }];
   const at = (s) => new Date(started - s * 1000).toISOString();
@@ -240,6 +256,10 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
         return stream(req, res, STEP_MS, () => `event: overview\ndata: ${JSON.stringify(makeOverview(sceneName, scene, started))}\n\n`);
       case "/v1/events":
         return json(res, { items: events.filter((e) => e.id > Number(url.searchParams.get("after") ?? 0)) });
+      case "/v1/traffic":
+        return json(res, { rows: makeTraffic(makeOverview(sceneName, scene, started), url.searchParams) });
+      case "/v1/incidents":
+        return json(res, { items: [] });
       case "/v1/events/stream":
         return stream(req, res, 15_000, () => ":\n\n");
       case "/prometheus/api/v1/query_exemplars": {

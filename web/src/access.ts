@@ -43,10 +43,12 @@ const NEEDS: Partial<Record<Page, { role: Role; right?: string }>> = {
   group: { role: "operator" },
   upload: { role: "operator" },
   edit: { role: "operator" },
-  endpoints: { role: "operator" },
-  endpoint: { role: "operator" },
+  groupEndpoints: { role: "operator" },
+  editEndpoint: { role: "operator" },
   diff: { role: "operator" },
   rollout: { role: "operator" },
+  requests: { role: "operator", right: "traces:read" },
+  clients: { role: "operator", right: "traces:read" },
   traces: { role: "operator", right: "traces:read" },
   trace: { role: "operator", right: "traces:read" },
   tokens: { role: "admin" },
@@ -58,6 +60,9 @@ export function lacks(me: Me | undefined, page: Page): Role | undefined {
   const need = NEEDS[page];
   return !need || may(me, need.role, need.right) ? undefined : need.role;
 }
+
+/** Whether the visitor may read traces, single requests and client addresses. */
+export const mayReadRequests = (me: Me | undefined): boolean => may(me, "operator", "traces:read");
 
 /** Whether nobody is logged in. */
 export const anonymous = (me: Me | undefined): boolean => !me || me.name === "" || me.name === "anonymous";

@@ -495,6 +495,139 @@ export interface ActivityList {
   rows: ActivityRow[] | null;
 }
 
+/** Response of GET /v1/traffic. */
+export interface TrafficList {
+  by: string;
+  since: string;
+  until: string;
+  rows: TrafficRow[] | null;
+}
+
+/** Only the keys that the list is by are set. In a row of a backend, requests are the calls to it. */
+export interface TrafficRow {
+  group?: string;
+  node?: string;
+  backend?: string;
+  method?: string;
+  route?: string;
+  requests: number;
+  requests_per_second: number;
+  errors: number;
+  client_errors: number;
+  limited: number;
+  latency: Latency | null;
+  /** Requests that were not served in full, whatever their status. */
+  failures: number;
+  reasons: ReasonCount[] | null;
+  /** By status code; 0 is a call without a response. */
+  statuses: Record<string, number> | null;
+  split?: LatencySplit;
+}
+
+/** The mean duration of an endpoint's requests, in seconds. */
+export interface LatencySplit {
+  backends: number;
+  gateway: number;
+}
+
+/** Why a request was not served in full. */
+export interface Reason {
+  reason: string;
+  /** failed, rejected or abandoned. */
+  kind: string;
+  text: string;
+}
+
+export interface ReasonCount extends Reason {
+  count: number;
+  /** The manager inferred it, because the gateway reports no reasons. */
+  derived?: boolean;
+  status?: number;
+  node_count: number;
+  nodes: string[] | null;
+  backends?: string[];
+}
+
+export interface EndpointChange {
+  revision: number;
+  created: string;
+  author?: string;
+  message?: string;
+  change: string;
+  fields?: FieldDiff[];
+}
+
+export interface EndpointChanges {
+  items: EndpointChange[] | null;
+  /** Where the search stopped, if it stopped early. */
+  oldest?: number;
+}
+
+/** Response of GET /v1/requests. */
+export interface RequestList {
+  items: KeptRequest[] | null;
+  warnings?: string[];
+}
+
+export interface KeptRequest {
+  time: string;
+  trace_id: string;
+  span_id: string;
+  duration: number;
+  method: string;
+  path: string;
+  route?: string;
+  status: number;
+  client?: string;
+  request_id?: string;
+  group?: string;
+  node?: string;
+  slow?: boolean;
+  /** Absent if it was served in full. */
+  reason?: string;
+  reason_text?: string;
+  derived?: boolean;
+  error?: string;
+  /** The backend that is to blame. */
+  backend?: string;
+}
+
+/** A warning or an error of a node, with its repetitions. */
+export interface LogLine {
+  first: string;
+  last: string;
+  count: number;
+  level: string;
+  source: string;
+  message: string;
+}
+
+export interface NodeLogs {
+  items: LogLine[] | null;
+  /** Managers that did not respond. */
+  unreachable?: string[];
+}
+
+/** The true number is between count and count + error. */
+export interface ClientCount {
+  address: string;
+  count: number;
+  error?: number;
+}
+
+export interface ClientRanking {
+  total: number;
+  items: ClientCount[] | null;
+  max_unlisted: number;
+}
+
+export interface Clients {
+  since: string;
+  busiest: ClientRanking;
+  rejected: ClientRanking;
+  unreachable?: string[];
+}
+
 /** Answers of Jaeger's query API. Times and durations are microseconds. */
 export interface JaegerList<T> {
   data: T[] | null;
@@ -625,6 +758,41 @@ export interface Trouble {
   since?: string;
   /** It may have begun before since. */
   longer?: boolean;
+  /** Set if it was found in the traffic. */
+  incident?: Incident;
+}
+
+/** One problem with one cause, now or in the past. */
+export interface Incident {
+  key: string;
+  kind: string;
+  severity: Severity;
+  summary: Phrase[] | null;
+  /** The change just before it. */
+  change?: Phrase[];
+  since: string;
+  /** Absent while it lasts. */
+  until?: string;
+  cause?: string;
+  reason?: string;
+  requests?: number;
+  groups?: string[];
+  backends?: string[];
+  /** Set if only some nodes of the group are affected. */
+  nodes?: string[];
+  endpoints?: IncidentEndpoint[];
+  endpoint_count?: number;
+  rollout?: string;
+  alert?: string;
+  link?: string;
+  /** The path of the search for affected requests. */
+  examples?: string;
+}
+
+export interface IncidentEndpoint {
+  group: string;
+  method: string;
+  route: string;
 }
 
 /** How the cluster is, in the manager's words. */

@@ -4,67 +4,53 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Node } from "./api";
+import { Menu, tabOf } from "./components/menu";
+import { NoRequests } from "./components/requests";
 import { buildOf, span } from "./format";
 import { AlertsPage } from "./pages/alerts";
 import { AuditPage } from "./pages/audit";
+import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
 import { BackendPage, NodePage } from "./pages/details";
 import { DiffPage } from "./pages/diff";
 import { EditPage } from "./pages/edit";
+import { EndpointPage } from "./pages/endpoint";
 import { EndpointsPage } from "./pages/endpoints";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
+import { GroupEndpointsPage } from "./pages/groupendpoints";
 import { LicensePage } from "./pages/license";
 import { BackendsPage, NodesPage } from "./pages/lists";
 import { ManagersPage } from "./pages/managers";
 import { MatrixPage } from "./pages/matrix";
 import { OverviewPage } from "./pages/overview";
+import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
 import { TokensPage } from "./pages/tokens";
 import { TracePage, TracesPage } from "./pages/traces";
 import { UploadPage } from "./pages/upload";
-import type { Page, Route } from "./routes";
+import { loginHref, type Route } from "./routes";
 import { staleFor, type Store, useNow, useStore } from "./store";
 
-const NAV: readonly { href: string; label: string; pages: readonly [Page, ...Page[]] }[] = [
-  { href: "/", label: "Overview", pages: ["overview"] },
-  { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
-  { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },
-  { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "endpoints", "endpoint", "diff", "rollout"] },
-  { href: "/traces?service=binnacle-gateway", label: "Traces", pages: ["traces", "trace"] },
-  { href: "/alerts", label: "Alerts", pages: ["alerts"] },
-  { href: "/events", label: "Events", pages: ["events"] },
-  { href: "/managers", label: "Managers", pages: ["managers"] },
-  { href: "/license", label: "License", pages: ["license"] },
-  { href: "/tokens", label: "Tokens", pages: ["tokens"] },
-  { href: "/audit", label: "Audit", pages: ["audit"] },
-];
-
 /** What a tab, a bookmark and a screen reader call the view. */
-function titleOf({ page, id }: Route, nodes: readonly Node[]): string {
-  const name = NAV.find((n) => page && n.pages.includes(page))?.label;
+function titleOf({ page, id: pathID, query }: Route, nodes: readonly Node[]): string {
+  const id = page === "endpoint" ? query.get("route") : pathID;
+  const name = tabOf(page)?.label;
   return page === "overview" || !name ? "Binnacle" : `${id ? `${(page === "node" && nodes.find((n) => n.id === id)?.name) || id} · ` : ""}${name} · Binnacle`;
 }
 
 export function App({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
-  const me = useStore(store, (s) => s.me);
-  const { page } = route;
+  useStore(store, (s) => s.me); // the role decides which view is drawn
   useEffect(() => {
     document.title = titleOf(route, store.state.overview?.nodes ?? []);
-    // On a phone the views are a strip: the current one should be seen.
-    document.querySelector(".top nav a[aria-current]")?.scrollIntoView({ inline: "center", block: "nearest" });
-  }, [page, route.id]);
+  }, [route]);
   return (
     <>
       <a class="skip" href="#main">Skip to content</a>
       <header class="top">
         <a class="brand" href="/"><img src="/favicon.svg" alt="" width="22" height="22" /> Binnacle</a>
-        <nav aria-label="Views">
-          {NAV.filter((n) => lacks(me, n.pages[0]) === undefined).map((n) => (
-            <a key={n.href} href={n.href} aria-current={route.page && n.pages.includes(route.page) ? "page" : undefined}>{n.label}</a>
-          ))}
-        </nav>
+        <Menu store={store} />
         <Status store={store} />
         <Visitor store={store} />
       </header>
@@ -77,17 +63,33 @@ export function App({ store }: { store: Store }) {
 function view(store: Store, route: Route) {
   const { me } = store.state;
   const need = route.page && lacks(me, route.page);
+  if (need && me && tabOf(route.page)?.href === "/requests") {
+    return (
+      <section class="gone" data-testid="refused">
+        <h1>You may not read single requests</h1>
+        <NoRequests me={me} />
+      </section>
+    );
+  }
   if (need) {
     return (
       <section class="gone" data-testid="refused">
         <h1>{me ? `This view needs the role ${need}` : "One moment…"}</h1>
-        {me && <p>{anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`} <a href={`/login?next=${encodeURIComponent(location.pathname + location.search)}`}>Log in</a> with a token that has it.</p>}
+        {me && <p>{anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`} <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has it.</p>}
       </section>
     );
   }
   switch (route.page) {
     case "overview":
       return <OverviewPage store={store} />;
+    case "endpoints":
+      return <EndpointsPage store={store} />;
+    case "endpoint":
+      return <EndpointPage store={store} />;
+    case "requests":
+      return <RequestsPage store={store} />;
+    case "clients":
+      return <ClientsPage store={store} />;
     case "nodes":
       return <NodesPage store={store} />;
     case "node":
@@ -104,10 +106,10 @@ function view(store: Store, route: Route) {
       return <GroupPage store={store} id={route.id} key={route.id} />;
     case "upload":
       return <UploadPage store={store} id={route.id} key={route.id} />;
-    case "endpoints":
-      return <EndpointsPage store={store} id={route.id} key={route.id} />;
+    case "groupEndpoints":
+      return <GroupEndpointsPage store={store} id={route.id} key={route.id} />;
     case "edit":
-    case "endpoint":
+    case "editEndpoint":
       return <EditPage store={store} id={route.id} key={route.id} />;
     case "diff":
       return <DiffPage store={store} id={route.id} />;
@@ -164,7 +166,7 @@ function Footer({ store }: { store: Store }) {
 function Visitor({ store }: { store: Store }) {
   const me = useStore(store, (s) => s.me);
   if (!me) return null;
-  if (anonymous(me)) return <a class="visitor" href={`/login?next=${encodeURIComponent(location.pathname + location.search)}`} title={`role ${me.role}`} data-testid="log-in">Log in</a>;
+  if (anonymous(me)) return <a class="visitor" href={loginHref(location.pathname + location.search)} title={`role ${me.role}`} data-testid="log-in">Log in</a>;
   return (
     <form class="visitor" method="post" action="/logout">
       <span title={`role ${me.role}`}>{me.name}</span>

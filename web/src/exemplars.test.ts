@@ -41,10 +41,11 @@ describe("what is asked", () => {
   const few = [node("n-1")];
   test("by view", () => {
     const of = (path: string) => exemplarQuery(parseRoute(path), few);
-    expect(of("/")).toBe("http_server_request_duration_seconds{}");
+    expect(of("/")).toBe('http_server_request_duration_seconds{instance=~"n-1",}'); // not the manager's own calls
     expect(of("/nodes/n-1")).toBe('http_server_request_duration_seconds{instance="n-1"}');
-    expect(of("/config/eu")).toBe('http_server_request_duration_seconds{group="eu",}');
-    expect(of("/backends/b%3A1")).toBe('http_client_request_duration_seconds{server_address="b",server_port="1",}');
+    expect(of("/config/default")).toBe('http_server_request_duration_seconds{group="default",instance=~"n-1",}');
+    expect(of("/backends/b%3A1")).toBe('http_client_request_duration_seconds{server_address="b",server_port="1",instance=~"n-1",}');
+    expect(of("/endpoint?method=GET&route=/a")).toBe('http_server_request_duration_seconds{http_route="/a",http_request_method="GET",instance=~"n-1",}');
     expect(of("/events")).toBeUndefined();
   });
   test("of a large fleet only the slowest nodes", () => {

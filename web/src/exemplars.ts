@@ -3,7 +3,7 @@
 
 import type { Node } from "./api";
 import type { Route } from "./routes";
-import { promString, splitBackend } from "./series";
+import { endpointMatchers, promAnyOf, promString, splitBackend } from "./series";
 
 /** Answer of query_exemplars. */
 export interface ExemplarSeries {
@@ -28,18 +28,21 @@ const MOST_NODES = 20;
 const SLOTS = 36;
 
 /** The series whose exemplars belong on a view's latency chart; undefined where there are none. */
-export function exemplarQuery({ page, id }: Route, nodes: readonly Node[]): string | undefined {
+export function exemplarQuery({ page, id, query }: Route, nodes: readonly Node[]): string | undefined {
   const server = "http_server_request_duration_seconds";
+  // Only the fleet's own series count: the manager and instrumented backends use the same names.
   const of = (list: readonly Node[]): string => {
-    if (list.length <= MOST_NODES) return "";
-    const slow = [...list].sort((a, b) => (b.activity?.latency?.p99 ?? 0) - (a.activity?.latency?.p99 ?? 0)).slice(0, MOST_NODES);
-    return `instance=~${promString(slow.map((n) => n.id.replaceAll(/[\\^$.|?*+()[\]{}]/g, "\\$&")).join("|"))},`;
+    const p99 = (n: Node): number => n.activity?.latency?.p99 ?? 0;
+    return `instance=~${promAnyOf([...list].sort((a, b) => p99(b) - p99(a)).slice(0, MOST_NODES).map((n) => n.id))},`;
   };
+  if (nodes.length === 0) return undefined;
   switch (page) {
     case "overview":
       return `${server}{${of(nodes)}}`;
     case "group":
       return `${server}{group=${promString(id)},${of(nodes.filter((n) => n.group === id))}}`;
+    case "endpoint":
+      return `${server}{${endpointMatchers(query)}${of(nodes)}}`;
     case "node":
       return `${server}{instance=${promString(id)}}`;
     case "backend": {

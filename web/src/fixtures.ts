@@ -1,6 +1,6 @@
 // Values for tests, each a full and calm thing that a test changes.
 
-import type { Activity, Backend, Node, Overview } from "./api";
+import type { Activity, Backend, Node, Overview, ReasonCount, TrafficList, TrafficRow } from "./api";
 
 export const NOW = Date.UTC(2026, 10, 23, 2, 50, 0);
 
@@ -34,4 +34,14 @@ export function overview(nodes: Node[], backends: Backend[] = [], over: Partial<
     },
     nodes, backends, recent: activity({ window: 2, requests: 200 }),
   };
+}
+
+export function trafficRow(over: Partial<TrafficRow> = {}): TrafficRow {
+  return { requests: 600, requests_per_second: 10, errors: 0, client_errors: 0, limited: 0, latency: null, failures: 0, reasons: [], statuses: {}, ...over };
+}
+
+export const traffic = (...rows: TrafficRow[]): TrafficList => ({ by: "", since: iso(NOW - 60_000), until: iso(NOW), rows });
+
+export function reason(name: string, count: number, over: Partial<ReasonCount> = {}): ReasonCount {
+  return { reason: name, kind: "failed", text: name, count, node_count: 1, nodes: ["n-1"], ...over };
 }

@@ -149,6 +149,13 @@ export function windowName(s: number): string {
   return `last ${s < 60 ? `${sig3(s)}${NBSP}s` : s === 86400 ? `24${NBSP}h` : span(s * 1000)}`;
 }
 
+/** Names a fixed window: "02:41 – 03:10", with seconds if it is shorter than ten minutes. */
+export function between(from: number, to: number, now: number): string {
+  const withSeconds = to - from < 10 * MINUTE;
+  const oneDay = new Date(from).toDateString() === new Date(to).toDateString();
+  return `${when(from, now, withSeconds)} – ${oneDay ? clock(to, withSeconds) : when(to, now, withSeconds)}`;
+}
+
 /** Parses RFC 3339; undefined for absent, unreadable and Go's zero time. */
 export function parseTime(s: string | null | undefined): number | undefined {
   if (!s) return undefined;

@@ -1,7 +1,7 @@
 // How well a thing is, as tables and views color it. What needs attention, and the
 // sentence on top, are the manager's words. Pure functions.
 
-import type { Activity, ActivityRow, Backend, Node, Severity, Trouble } from "./api";
+import type { Activity, ActivityRow, Backend, Incident, Node, Severity, Trouble } from "./api";
 import { and, parseTime, span, when } from "./format";
 
 /** bad needs a person now, warn soon; info is going on. */
@@ -54,6 +54,10 @@ export function failsFrom(b: Pick<Backend, "nodes" | "callers">, nameOf: (id: st
 
 /** The nodes that saw errors of a backend; an overview brings no others. */
 export const failingCells = (b: Pick<Backend, "nodes">): ActivityRow[] => (b.nodes ?? []).filter((r) => (r.activity?.errors ?? 0) > 0);
+
+/** Whether an incident lists an endpoint. An empty method or group stands for any. */
+export const affects = (i: Incident, e: { method?: string; route?: string; group?: string }): boolean =>
+  (i.endpoints ?? []).some((x) => x.route === e.route && (!e.method || x.method === e.method) && (!e.group || x.group === e.group));
 
 /** "since 02:41", or "for over 23 h" where the beginning is older than what is known. */
 export function sinceWords(t: Pick<Trouble, "since" | "longer">, now: number): string {

@@ -2,7 +2,7 @@
 // the event log, and what else the view needs. Everything stops while nobody looks at the page, and comes
 // back at once when somebody does.
 
-import { may } from "./access";
+import { mayReadRequests } from "./access";
 import type { Event, Overview } from "./api";
 import { CallError, listEvents, queryExemplars, queryRange, send, whoAmI } from "./client";
 import { exemplarQuery, pickExemplars, spansToRead } from "./exemplars";
@@ -84,9 +84,10 @@ export class Live {
       void this.#readCharts(true);
     }
     void this.#readExemplars();
-    // How large the fleet is decides about a few needs; what it does, about none.
+    // The size of the fleet and its incidents decide about a few needs; its traffic, about none.
     const { overview } = this.#store.state;
-    const fleet = `${overview?.nodes?.length ?? 0}/${(overview?.backends ?? []).reduce((n, b) => n + b.callers, 0)}`;
+    const examples = overview?.cluster.health?.attention?.map((t) => t.incident?.examples).join(" ");
+    const fleet = `${overview?.nodes?.length ?? 0}/${(overview?.backends ?? []).reduce((n, b) => n + b.callers, 0)}/${examples}`;
     const seen = this.#seen;
     if (seen && seen.route === route && seen.me === me && seen.data === data && seen.turn === turn && this.#fleet === fleet) return;
     this.#seen = { route, me, data, turn };
@@ -97,7 +98,8 @@ export class Live {
   /** Brings the readers in line with what the view needs; with again set all of them read at once. */
   #read(again: boolean): void {
     const s = this.#store.state;
-    const wanted = new Map(needs({ ...s, nodes: s.overview?.nodes ?? [], backends: s.overview?.backends ?? [] }).map((n) => [n.path, n]));
+    const fleet = { nodes: s.overview?.nodes ?? [], backends: s.overview?.backends ?? [], troubles: s.overview?.cluster.health?.attention ?? [] };
+    const wanted = new Map(needs({ ...s, ...fleet }).map((n) => [n.path, n]));
     for (const [path, reader] of this.#readers) {
       if (wanted.has(path)) continue;
       reader.stop();
@@ -241,7 +243,7 @@ export class Live {
     const { route, me, overview, charts: { data, state } } = this.#store.state;
     const w = this.#window;
     // While another window is loading the data there are those of the last one.
-    if (!data || state !== "ready" || !overview || w === undefined || !may(me, "operator", "traces:read")) return;
+    if (!data || state !== "ready" || !overview || w === undefined || !mayReadRequests(me)) return;
     const query = exemplarQuery(route, overview.nodes ?? []);
     const read = this.#exemplarsAt > 0 && (w.kind === "fixed" || Date.now() - this.#exemplarsAt < EXEMPLARS_MS);
     if (query === undefined || read) return;

@@ -4,13 +4,16 @@ import { render } from "preact";
 import { App } from "./app";
 import { Live } from "./live";
 import { followLinks } from "./navigate";
+import { withOwnWindow } from "./routes";
 import { Store } from "./store";
 import "./styles/tokens.css";
 import "./styles/page.css";
 
 const root = document.getElementById("app");
 if (!root) throw new Error("index.html has no element #app");
-const store = new Store(location.pathname + location.search, Date.now());
+const path = withOwnWindow(location.pathname + location.search, Date.now() / 1000);
+history.replaceState(null, "", path + location.hash);
+const store = new Store(path, Date.now());
 followLinks(store);
 new Live(store).start();
 render(<App store={store} />, root);

@@ -65,7 +65,7 @@ export function shade(a: Activity | undefined): 0 | 1 | 2 | 3 | 4 {
  * Orders the matrix by badness and says what it shows. cells are all that are
  * known: the whole matrix, or only its failing cells.
  */
-export function matrixView(nodes: readonly Node[], backends: readonly Backend[], known: readonly ActivityRow[]): MatrixView {
+export function matrixView(nodes: readonly Pick<Node, "id" | "name">[], backends: readonly Backend[], known: readonly ActivityRow[]): MatrixView {
   const cells = new Map<string, Activity>();
   const rows = new Map(nodes.map((n): [string, MatrixRow] => [n.id, { id: n.id, name: n.name || n.id, failing: 0, calls: 0, score: 0 }]));
   const columns = new Map(backends.map((b): [string, MatrixColumn] => [b.id, { id: b.id, failing: 0, callers: b.callers, score: 0, ratio: b.activity?.error_ratio ?? null }]));

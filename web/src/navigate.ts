@@ -1,12 +1,12 @@
 // Moves between views without loading the page again: links stay plain links,
 // and one listener turns clicks on them into changes of the route.
 
-import { parseRoute, withSameWindow } from "./routes";
-import type { Store } from "./store";
+import { parseRoute, withOwnWindow, withSameWindow } from "./routes";
+import { managerNow, type Store } from "./store";
 
 /** Goes to a path of the page; a mere query ("?w=1h", or "" for none) changes that of the current view. */
 export function navigate(store: Store, to: string, replace = false): void {
-  const path = to === "" || to.startsWith("?") ? location.pathname + to : to;
+  const path = withOwnWindow(to === "" || to.startsWith("?") ? location.pathname + to : to, managerNow(store.state, Date.now()) / 1000);
   const before = store.state.route.page;
   if (replace) history.replaceState(null, "", path);
   else history.pushState(null, "", path);
@@ -21,13 +21,20 @@ export function navigate(store: Store, to: string, replace = false): void {
 /** Follows links, back and forward. Called once. */
 export function followLinks(store: Store): void {
   addEventListener("popstate", () => store.set({ route: parseRoute(location.pathname + location.search) }));
-  document.addEventListener("click", (e) => {
-    if (e.defaultPrevented || e.button !== 0 || e.metaKey || e.ctrlKey || e.shiftKey || e.altKey) return;
+  const follow = (e: MouseEvent): void => {
     const link = e.target instanceof Element ? e.target.closest("a") : null;
-    if (!link || link.target !== "" || link.hasAttribute("download") || link.origin !== location.origin) return;
-    const path = link.pathname + link.search;
-    if (parseRoute(path).page === undefined || link.hash !== "") return;
-    e.preventDefault();
-    navigate(store, withSameWindow(path, store.state.route, location.pathname));
-  });
+    if (e.defaultPrevented || !link || link.target !== "" || link.hasAttribute("download") || link.origin !== location.origin) return;
+    const plain = link.pathname + link.search;
+    if (parseRoute(plain).page === undefined || link.hash !== "") return;
+    const path = link.closest("[data-sets-window]") ? plain : withSameWindow(plain, store.state.route);
+    if (e.type === "click" && e.button === 0 && !(e.metaKey || e.ctrlKey || e.shiftKey || e.altKey)) {
+      e.preventDefault();
+      navigate(store, path);
+    } else if (path !== plain) {
+      // The browser opens a tab or its menu, and reads the address right after this event.
+      link.href = path;
+      setTimeout(() => (link.href = plain));
+    }
+  };
+  for (const type of ["click", "auxclick", "contextmenu"] as const) document.addEventListener(type, follow);
 }

@@ -6,22 +6,11 @@ import { describe, expect, test } from "vitest";
 import { arrange, compare } from "./components/table";
 import { App } from "./app";
 import { activity, backend, iso, node, NOW, overview } from "./fixtures";
+import { page, tag } from "./fixtures.render";
 import { retryDelay } from "./live";
 import { joinBlock, managerAddress } from "./pages/empty";
 import { Store } from "./store";
-import type { Me, Overview } from "./api";
-
-function page(path: string, o?: Overview, now = NOW, me?: Me, data: Record<string, unknown> = {}): string {
-  const store = new Store(path, now);
-  if (o) store.takeOverview(o, now);
-  if (me) store.set({ me });
-  for (const [p, body] of Object.entries(data)) store.takeData(p, { state: "ready", body, problem: "", status: 200 });
-  Object.assign(globalThis, { location: { pathname: path, search: "", hostname: "manager.example" }, matchMedia: () => ({ matches: false }) });
-  return renderToString(<App store={store} />);
-}
-
-/** The tag that has a test id, with its attributes. */
-const tag = (html: string, testid: string): string => html.match(new RegExp(`<[^<>]*data-testid="${testid}"[^<>]*>[^<]*`))?.[0] ?? "";
+import type { Me } from "./api";
 
 describe("overview", () => {
   const o = overview(
@@ -167,8 +156,10 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Nodes", "Backends", "Alerts", "Events", "Managers", "License"]);
-    expect(links(page("/", o, NOW, me("operator")))).toEqual(["Overview", "Nodes", "Backends", "Configuration", "Traces", "Alerts", "Events", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Endpoints", "Backends", "Nodes", "Alerts", "Events", "Admin", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("operator")))).toEqual(
+      ["Overview", "Endpoints", "Backends", "Nodes", "Requests", "Alerts", "Configuration", "Events", "Admin", "Managers", "License"],
+    );
     expect(links(page("/", o, NOW, me("admin")))).toContain("Tokens");
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).toContain("Drain gw-1");

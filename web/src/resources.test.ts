@@ -8,7 +8,7 @@ import { parseRoute } from "./routes";
 const me = (role: Me["role"], rights: string[] = []): Me => ({ name: "x", role, rights });
 const ready = (body: unknown): Loaded<unknown> => ({ state: "ready", body, problem: "", status: 200 });
 const of = (path: string, who: Me | undefined = me("admin"), data = new Map<string, Loaded<unknown>>()): string[] =>
-  needs({ route: parseRoute(path), me: who, data, nodes: [node("a")], backends: [backend("b:1", { callers: 3 })], opened: 1000 }).map((n) => n.path);
+  needs({ route: parseRoute(path), me: who, data, nodes: [node("a")], backends: [backend("b:1", { callers: 3 })], troubles: [], opened: 1000 }).map((n) => n.path);
 
 describe("roles", () => {
   test("include each other; a single right opens one thing", () => {
@@ -33,10 +33,17 @@ describe("what views read", () => {
     const data = new Map([["/v1/groups/eu/revisions", ready({ items: [{ number: 1, sha256: "aa" }, { number: 2, sha256: "bb" }] })]]);
     expect(of(path, me("operator"), data).slice(2)).toEqual(["/v1/configs/aa", "/v1/configs/bb"]);
   });
+  test("an id is looked for at any time, and as an X-Request-Id if no trace has it", () => {
+    const id = "ab".repeat(16);
+    const first = `/v1/requests?trace_id=${id}&limit=50`;
+    expect(of(`/requests?trace_id=${id}&w=1h`)).toEqual(["/v1/reasons", first]);
+    expect(of(`/requests?trace_id=${id}`, me("admin"), new Map([[first, ready({ items: [] })]])).at(-1)).toBe(`/v1/requests?request_id=${id}&limit=50`);
+    expect(of("/requests?status=5xx&w=15m&limit=9999&sort=x").at(-1)).toBe("/v1/requests?status=5xx&limit=500&since=900s");
+  });
   test("names are escaped", () => expect(of("/config/a%2Fb%3F")).toContain("/v1/groups/a%2Fb%3F/revisions"));
   test("the whole matrix only while it is small", () => {
     expect(of("/matrix")).toHaveLength(1);
-    expect(needs({ route: parseRoute("/matrix"), me: me("viewer"), data: new Map(), nodes: [], backends: [backend("b:1", { callers: MOST_CELLS + 1 })], opened: 0 })).toEqual([]);
+    expect(needs({ route: parseRoute("/matrix"), me: me("viewer"), data: new Map(), nodes: [], backends: [backend("b:1", { callers: MOST_CELLS + 1 })], troubles: [], opened: 0 })).toEqual([]);
   });
   test("a rollout's evidence, once there is some", () => {
     const verdict = { result: "pass", reason: "", at: iso(NOW), from: iso(NOW - 60_000), canaries: ["n-1"], controls: ["n-2"], control: "nodes", looks: 3 };

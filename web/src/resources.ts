@@ -3,23 +3,21 @@
 // live.ts does the reading.
 
 import type { Session } from "./access";
-import { lacks } from "./access";
-import type { ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Diff, EndpointList, Event, Group, JaegerList, JaegerTrace, License, List, ManagerGroup, Me, Node, Revision, Rollout, Token, Verdict } from "./api";
+import { lacks, may, mayReadRequests } from "./access";
+import type {
+  ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, Incident, JaegerList, JaegerTrace,
+  License, List, ManagerGroup, Me, Node, NodeLogs, Reason, RequestList, Revision, Rollout, Token, TrafficList, Trouble, Verdict,
+} from "./api";
 import { parseTime } from "./format";
-import { parseWindow, type Route } from "./routes";
-import { type Matrix, promString, type Range, SPARK_QUERY, stepFor } from "./series";
+import { FIGURES_S, isNow, NOW, parseRoute, parseWindow, type Route, type Window, withKeys } from "./routes";
+import { byID, HEX_ID, type Search, searchOf } from "./search";
+import { type Matrix, promAnyOf, type Range, refreshEvery, SPARK_QUERY, stepFor } from "./series";
 
 /** An address whose answer has the type T. */
 export type Path<T> = string & { readonly answer?: T };
 
 export interface PromAnswer<T> {
   data?: { result?: T[] };
-}
-
-/** One sample of an instant query. */
-export interface Vector {
-  metric: Record<string, string>;
-  value: [number, string];
 }
 
 /** What is known of an address. */
@@ -58,8 +56,6 @@ export const rolloutPath = (id: string): Path<Rollout> => `/v1/rollouts/${esc(id
 export const structuralDiffPath = (group: string, from: number, to: number): Path<Diff> => `/v1/groups/${esc(group)}/diff?from=${from}&to=${to}`;
 /** The bytes of a configuration, as text. */
 export const bytesPath = (sha256: string): Path<string> => `/v1/configs/${esc(sha256)}`;
-export const backendPath = (id: string): Path<Backend> => `/v1/backends/${esc(id)}`;
-export const nodeCellsPath = (id: string): Path<ActivityList> => `/v1/activity?by=node%2Cbackend&node=${esc(id)}`;
 /** The newest events of one node. */
 export const nodeEventsPath = (id: string): Path<List<Event>> => `/v1/events?node=${esc(id)}&limit=500`;
 export const cellsPath: Path<ActivityList> = "/v1/activity?by=node%2Cbackend";
@@ -67,17 +63,86 @@ export const servicesPath: Path<JaegerList<string>> = "/jaeger/api/services";
 export const operationsPath = (service: string): Path<JaegerList<string>> => `/jaeger/api/services/${esc(service)}/operations`;
 export const tracePath = (id: string): Path<JaegerList<JaegerTrace>> => `/jaeger/api/traces/${esc(id)}`;
 
-export const instantPath = (query: string): Path<PromAnswer<Vector>> => `/prometheus/api/v1/query?${new URLSearchParams({ query })}`;
 export const rangePath = (query: string, r: Range): Path<PromAnswer<Matrix>> =>
   `/prometheus/api/v1/query_range?${new URLSearchParams({ query, start: String(r.start), end: String(r.end), step: String(r.step) })}`;
 
-/** The endpoints of one node over the last five minutes: requests by status, and p99. */
-export function nodeEndpointQueries(id: string): { counts: string; p99: string } {
-  const series = `http_server_request_duration_seconds{instance=${promString(id)}}`;
-  return {
-    counts: `histogram_count(sum by (http_request_method, http_route, http_response_status_code) (increase(${series}[5m]))) > 0`,
-    p99: `histogram_quantile(0.99, sum by (http_request_method, http_route) (rate(${series}[5m])))`,
-  };
+/** A path with those of the parameters that are not empty. */
+const withParams = (path: string, params: Record<string, string>): string => path + withKeys(new URLSearchParams(), params);
+
+/**
+ * A window as the API's since and until. NOW covers atNow seconds, or all there is for 0. A live
+ * window is a duration, so that the address stays the same.
+ */
+function bounds(w: Window, atNow: number): Record<string, string> {
+  if (w.kind === "fixed") return { since: new Date(w.from * 1000).toISOString(), until: new Date(w.to * 1000).toISOString() };
+  const seconds = w.now ? atNow : w.seconds;
+  return seconds > 0 ? { since: `${seconds}s` } : {};
+}
+
+/** What lists of requests and the history of incidents cover in the window NOW, in seconds. */
+export const REQUESTS_S = 3600;
+export const HISTORY_S = 86_400;
+
+export const reasonsPath: Path<List<Reason>> = "/v1/reasons";
+export const trafficPath = (w: Window, params: { by: string } & Search): Path<TrafficList> => withParams("/v1/traffic", { ...params, ...bounds(w, FIGURES_S) });
+export const incidentsPath = (w: Window): Path<List<Incident>> => withParams("/v1/incidents", bounds(w, HISTORY_S));
+export const eventsPath = (w: Window): Path<List<Event>> => withParams("/v1/events", { limit: "1000", ...bounds(w, 0) });
+export const nodeLogsPath = (id: string, w: Window): Path<NodeLogs> => withParams(`/v1/nodes/${esc(id)}/logs`, bounds(w, 0));
+export const clientsPath = (node: string): Path<Clients> => withParams("/v1/clients", { node });
+
+export const requestsPath = (search: Search, w: Window, limit: number): Path<RequestList> =>
+  withParams("/v1/requests", { ...search, limit: String(limit), ...(byID(search) ? {} : bounds(w, REQUESTS_S)) });
+
+export const MOST_REQUESTS = 500;
+const USUAL_REQUESTS = 50;
+export const requestsLimit = (q: URLSearchParams): number => Math.min(MOST_REQUESTS, Math.max(0, Math.floor(Number(q.get("limit")))) || USUAL_REQUESTS);
+
+/** The requests of one trace. */
+export const traceRequestsPath = (id: string): Path<RequestList> => requestsPath({ trace_id: id }, NOW, USUAL_REQUESTS);
+
+/** The searches behind a view of /requests; the last one is shown. An id that is no trace's is tried as an X-Request-Id. */
+export function searchPaths(q: URLSearchParams, data: NeedsOf["data"]): Path<RequestList>[] {
+  const path = (s: Search): Path<RequestList> => requestsPath(s, parseWindow(q), requestsLimit(q));
+  const { trace_id = "", ...others } = searchOf(q);
+  const first = path(searchOf(q));
+  const body = loaded(data, first).body;
+  return HEX_ID.test(trace_id) && body && !body.items?.length ? [first, path({ ...others, request_id: trace_id })] : [first];
+}
+
+/** The search for the newest request of an incident. The page's /requests takes the parameters of the API's. */
+export function examplePath({ examples }: Incident): Path<RequestList> | undefined {
+  return examples ? `/v1/requests${withKeys(parseRoute(examples).query, { limit: "1" })}` : undefined;
+}
+
+/** Names an endpoint. An empty group stands for all. */
+export type EndpointKey = Record<"method" | "route" | "group", string>;
+
+export const endpointOf = (q: URLSearchParams): EndpointKey => ({ method: q.get("method") ?? "", route: q.get("route") ?? "", group: q.get("group") ?? "" });
+export const changesPath = (group: string, { method, route }: EndpointKey): Path<EndpointChanges> => withParams(`${groupPath(group)}/changes`, { method, route });
+
+/** What the page of an endpoint reads. */
+export const endpointPaths = (e: EndpointKey, w: Window) => ({
+  traffic: trafficPath(w, { by: "endpoint", ...e }),
+  groups: trafficPath(w, { by: "group", ...e }),
+  calls: trafficPath(w, { by: "backend", route: e.route, group: e.group }),
+  failed: requestsPath({ ...e, failed: "true" }, w, 10),
+});
+
+/** An endpoint's page shows the revisions of so many groups. */
+const MOST_GROUPS = 3;
+
+/** The groups with revisions that serve an endpoint, as far as the visitor operates them. */
+export function groupsOfEndpoint(e: EndpointKey, w: Window, me: Me | undefined, data: NeedsOf["data"]): Group[] {
+  const all = loaded(data, groupsPath).body?.items ?? [];
+  const serving = e.group ? [e.group] : (loaded(data, endpointPaths(e, w).groups).body?.rows ?? []).map((r) => r.group);
+  const has = (g: Group): boolean => serving.includes(g.name) || (serving.length === 0 && all.length === 1);
+  return all.filter((g) => has(g) && e.method !== "" && g.current && g.format !== "opaque" && may(me, "operator", "", g.name)).slice(0, MOST_GROUPS);
+}
+
+/** Whether a revision's endpoints can be edited by form. YAML and TOML can be edited only as text. */
+export function takesForms(revisions: List<Revision> | undefined, number: number | undefined): boolean {
+  const source = revisions?.items?.find((r) => r.number === number)?.source;
+  return source !== "yaml" && source !== "toml";
 }
 
 /** Seeds the sparklines of nodes from the store when there are at most this many; above it they grow as the page watches. */
@@ -143,7 +208,7 @@ export function tracesPath(q: URLSearchParams): Path<JaegerList<JaegerTrace>> {
 
 /** Node ids as a PromQL matcher; at most so many, to keep the query short. */
 const MOST_INSTANCES = 100;
-const instances = (ids: readonly string[]): string => promString(ids.slice(0, MOST_INSTANCES).map((id) => id.replaceAll(/[\\^$.|?*+()[\]{}]/g, "\\$&")).join("|"));
+const instances = (ids: readonly string[]): string => promAnyOf(ids.slice(0, MOST_INSTANCES));
 
 /** The paths behind the two charts of a verdict: error ratio and p99 of one side. */
 export interface EvidencePaths {
@@ -194,12 +259,15 @@ export interface NeedsOf {
   data: ReadonlyMap<string, Loaded<unknown>>;
   nodes: readonly Node[];
   backends: readonly Backend[];
+  troubles: readonly Trouble[];
   /** Seconds since 1970 when the page began to watch: where seeding ends. */
   opened: number;
 }
 
 const FAST = 2000;
 const SLOW = 10_000;
+/** So many incidents, the worst, get an example request. */
+const MOST_EXAMPLES = 4;
 
 /** Lists what a view needs read now. What it depends on itself is read first. */
 export function needs(s: NeedsOf): Need[] {
@@ -207,25 +275,63 @@ export function needs(s: NeedsOf): Need[] {
   if (page === undefined || lacks(me, page)) return [];
   const once = (path: string): Need => ({ path, every: 0 });
   const each = (path: string, every = SLOW): Need => ({ path, every });
+  const w = parseWindow(query);
+  const traffic = (params: { by: string } & Search): Need => each(trafficPath(w, params), refreshEvery(w));
+  /** In NOW the event stream brings the same. */
+  const past = (...list: Need[]): Need[] => (isNow(w) ? [] : list);
+  const events = past(once(eventsPath(w)));
+  const history = each(incidentsPath(w), w.kind === "fixed" ? 60_000 : SLOW);
+  const incidents = w.kind === "live" && mayReadRequests(me) ? s.troubles.flatMap((t) => t.incident ?? []) : [];
+  const examples = incidents.flatMap((i) => examplePath(i) ?? []).slice(0, MOST_EXAMPLES).map((path) => each(path));
   switch (page) {
+    case "overview":
+      return [...["cluster", "endpoint", "backend"].map((by) => traffic({ by })), ...past(traffic({ by: "node" }), history), ...events, ...examples];
+    case "endpoints":
+      return [traffic({ by: "endpoint" })];
+    case "endpoint": {
+      const e = endpointOf(query);
+      if (e.route === "") return [];
+      const paths = endpointPaths(e, w);
+      return [
+        ...[paths.traffic, paths.calls, ...(mayReadRequests(me) ? [paths.failed] : [])].map((path) => each(path, refreshEvery(w))),
+        ...(may(me, "operator") ? [once(groupsPath), ...(e.group ? [] : [once(paths.groups)])] : []),
+        ...groupsOfEndpoint(e, w, me, data).flatMap((g) => [each(changesPath(g.name, e), 60_000), each(revisionsPath(g.name), 60_000)]),
+        ...events, ...examples,
+      ];
+    }
+    case "requests":
+      return [once(reasonsPath), ...searchPaths(query, data).map(once)]; // rows that move cannot be read or clicked
+    case "clients":
+      return [each(clientsPath(query.get("node") ?? ""), 5000)];
     case "nodes":
+      if (!isNow(w)) return [traffic({ by: "node" })];
       return s.nodes.length > 0 && s.nodes.length <= MOST_SEEDED ? [once(sparkSeedPath(s.opened))] : [];
     case "node": {
-      const q = nodeEndpointQueries(id);
-      return [each(nodeCellsPath(id)), each(instantPath(q.counts)), each(instantPath(q.p99)), each(nodeEventsPath(id), 60_000)];
+      const n = s.nodes.find((x) => x.id === id);
+      if (!n) return [];
+      const log = n.managed && may(me, "operator", "", n.group) ? [each(nodeLogsPath(id, w))] : [];
+      return [...["node", "backend", "endpoint"].map((by) => traffic({ by, node: id })), each(nodeEventsPath(id), 60_000), ...log, ...events, ...examples];
     }
+    case "backends":
+      return [traffic({ by: "backend" })];
     case "backend":
-      return [each(backendPath(id), 5000)];
+      return [traffic({ by: "backend", backend: id }), traffic({ by: "node,backend", backend: id }), ...events, ...examples];
     case "matrix":
+      if (!isNow(w)) return [traffic({ by: "backend" }), traffic({ by: "node,backend" })];
       return s.backends.reduce((n, b) => n + b.callers, 0) <= MOST_CELLS ? [each(cellsPath, 5000)] : [];
+    case "events":
+      return events;
     case "config":
       return [each(groupsPath, 5000), each(rolloutsPath, 5000)];
     case "group":
-      return [each(groupsPath, 5000), each(revisionsPath(id), 5000), each(rolloutsPath, FAST), ...rolloutFormNeeds(id, query, data)];
-    case "endpoints":
-      return [each(groupsPath, 5000), each(endpointsPath(id), 5000)];
+      return [
+        each(groupsPath, 5000), each(revisionsPath(id), 5000), each(rolloutsPath, FAST), ...rolloutFormNeeds(id, query, data),
+        ...past(traffic({ by: "group", group: id })), ...events,
+      ];
+    case "groupEndpoints":
+      return [each(groupsPath, 5000), each(endpointsPath(id), 5000), each(revisionsPath(id))];
     case "edit":
-    case "endpoint":
+    case "editEndpoint":
       return [each(groupsPath, FAST)]; // the editor reads the revision that is named here
     case "upload":
       return [each(revisionsPath(id)), each(groupsPath)];
@@ -247,13 +353,13 @@ export function needs(s: NeedsOf): Need[] {
       return [once(servicesPath), ...(service ? [once(operationsPath(service))] : []), once(tracesPath(query))];
     }
     case "trace":
-      return [once(tracePath(id))];
+      return [once(tracePath(id)), once(traceRequestsPath(id))];
     case "managers":
       return [each(managersPath, FAST)];
     case "license":
       return [each(licensePath)];
     case "alerts":
-      return [each(alertsPath, 5000)];
+      return [each(alertsPath, 5000), history];
     case "audit":
       return [each(auditPath), once(auditVerdictPath)];
     case "tokens":

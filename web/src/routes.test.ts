@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { backendHref, parseRoute, parseWindow, routeByName, sameWindow, withKey, withoutZoom, withSameWindow, withWindow } from "./routes";
+import { aroundHref, backendHref, NOW, parseRoute, parseWindow, routeByName, sameWindow, withKey, withoutZoom, withOwnWindow, withSameWindow, withWindow } from "./routes";
 
 describe("paths", () => {
   test.each([
@@ -41,23 +41,43 @@ describe("the window", () => {
     ["/nodes/a", "/?w=1h", "/nodes/a?w=1h"],
     ["/nodes/a", "/?from=100&to=200", "/nodes/a?from=100&to=200"],
     ["/nodes/a?w=24h", "/?w=1h", "/nodes/a?w=24h"],
-    ["/events", "/?w=1h", "/events"],
-    ["/", "/?w=1h", "/"], // the usual window was chosen
+    ["/traces?service=a", "/?w=1h&from=100&to=200", "/traces?service=a&w=1h&from=100&to=200"],
+    ["/requests?since=5m", "/?w=1h", "/requests?since=5m"],
+    ["/tokens", "/?w=1h", "/tokens"],
+    ["/nodes", "/config/eu/diff?from=1&to=20", "/nodes"], // these are revisions
     ["/", "/nodes/a?w=1h", "/?w=1h"],
-  ])("goes along to %s from %s", (to, from, want) => expect(withSameWindow(to, parseRoute(from), from.split("?")[0] ?? "")).toBe(want));
+  ])("goes along to %s from %s", (to, from, want) => expect(withSameWindow(to, parseRoute(from))).toBe(want));
+
+  const now = Date.UTC(2026, 0, 1, 12) / 1000;
+  test.each([
+    ["/requests?reason=dns&since=1h30m", "/requests?reason=dns&w=90m"],
+    ["/requests?since=10s", "/requests?w=1m"],
+    ["/requests?since=2026-01-01T11:50:00Z", "/requests?w=15m"],
+    ["/?since=2026-01-01T12:50:00%2B01:00&until=5m", `/?from=${now - 600}&to=${now - 300}`],
+    ["/?since=yesterday", "/?since=yesterday"],
+    ["/?since=2027-01-01T00:00:00Z", "/?since=2027-01-01T00:00:00Z"],
+  ])("takes the API's since and until: %s", (path, want) => expect(withOwnWindow(path, now)).toBe(want));
+
+  test("around an incident", () => {
+    expect(aroundHref("/requests?reason=dns&since=1h", 1000, 1100, 9000)).toBe("/requests?reason=dns&from=940&to=1160");
+    expect(aroundHref("/nodes/a", 1000, undefined, 1100)).toBe("/nodes/a?w=7m");
+    expect(aroundHref("/license", 1000, 1100, 9000)).toBe("/license");
+  });
 
   const q = (s: string): URLSearchParams => new URLSearchParams(s);
   test.each([
-    ["", { kind: "live", seconds: 300 }],
+    ["", NOW],
+    ["w=5m", { kind: "live", seconds: 300 }],
+    ["from=1&to=1e99", NOW],
     ["w=24h", { kind: "live", seconds: 86400 }],
-    ["w=7y", { kind: "live", seconds: 300 }],
+    ["w=7y", NOW],
     ["w=90m", { kind: "live", seconds: 5400 }],
     ["w=7d", { kind: "live", seconds: 604800 }],
-    ["w=5s", { kind: "live", seconds: 300 }],
-    ["w=99999d", { kind: "live", seconds: 300 }],
+    ["w=5s", NOW],
+    ["w=99999d", NOW],
     ["from=100&to=200", { kind: "fixed", from: 100, to: 200 }],
-    ["from=200&to=100", { kind: "live", seconds: 300 }],
-    ["from=100&to=105", { kind: "live", seconds: 300 }],
+    ["from=200&to=100", NOW],
+    ["from=100&to=105", NOW],
     ["from=x&to=y&w=1h", { kind: "live", seconds: 3600 }],
   ])("%s", (s, want) => expect(parseWindow(q(s))).toEqual(want));
 
@@ -65,7 +85,7 @@ describe("the window", () => {
     const zoomed = withWindow(q("w=1h&q=state%3Adown"), { kind: "fixed", from: 99.6, to: 200 });
     expect(zoomed).toBe("?w=1h&q=state%3Adown&from=100&to=200");
     expect(withoutZoom(q(zoomed))).toBe("?q=state%3Adown&w=1h");
-    expect(withWindow(q("w=1h"), { kind: "live", seconds: 300 })).toBe("");
+    expect(withWindow(q("w=1h"), NOW)).toBe("");
   });
   test("a length of one's own comes back as it was", () => {
     for (const w of ["15m", "90m", "6h", "24h", "2d", "30d", "61s"]) expect(withWindow(q(""), parseWindow(q(`w=${w}`)))).toBe(`?w=${w}`);

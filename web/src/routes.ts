@@ -1,9 +1,11 @@
 // The addresses of the page's views, and what stands in their query: the
 // window of time, filters and sorting. Every view can be shared by its URL.
 
+import { between, windowName } from "./format";
+
 export type Page =
-  | "overview" | "nodes" | "node" | "backends" | "backend" | "matrix"
-  | "config" | "group" | "upload" | "edit" | "endpoints" | "endpoint" | "diff" | "rollout"
+  | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "nodes" | "node" | "backends" | "backend" | "matrix"
+  | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "diff" | "rollout"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
 /**
@@ -12,6 +14,10 @@ export type Page =
  */
 export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/{$}", page: "overview" },
+  { pattern: "/endpoints", page: "endpoints" },
+  { pattern: "/endpoint", page: "endpoint" },
+  { pattern: "/requests", page: "requests" },
+  { pattern: "/clients", page: "clients" },
   { pattern: "/nodes", page: "nodes" },
   { pattern: "/nodes/{id}", page: "node" },
   { pattern: "/backends", page: "backends" },
@@ -21,8 +27,8 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/config/{id}", page: "group" },
   { pattern: "/config/{id}/upload", page: "upload" },
   { pattern: "/config/{id}/edit", page: "edit" },
-  { pattern: "/config/{id}/endpoints", page: "endpoints" },
-  { pattern: "/config/{id}/endpoint", page: "endpoint" },
+  { pattern: "/config/{id}/endpoints", page: "groupEndpoints" },
+  { pattern: "/config/{id}/endpoint", page: "editEndpoint" },
   { pattern: "/config/{id}/diff", page: "diff" },
   { pattern: "/rollouts/{id}", page: "rollout" },
   { pattern: "/traces", page: "traces" },
@@ -45,7 +51,7 @@ export interface Route {
 
 /** Finds the view of a path (with query). Never throws: a broken escape is no page. */
 export function parseRoute(path: string): Route {
-  const [pathname = "/", search = ""] = path.split("?", 2);
+  const [pathname = "/", search = ""] = path.split(/\?(.*)/s);
   const query = new URLSearchParams(search);
   const have = pathname === "/" ? [] : pathname.slice(1).split("/");
   for (const { pattern, page } of PATTERNS) {
@@ -67,6 +73,12 @@ export function parseRoute(path: string): Route {
   return { page: undefined, id: "", query };
 }
 
+/** The page of an endpoint: /endpoint?method=GET&route=/orders/{id}. A group narrows it. */
+export function endpointHref(e: { method?: string; route?: string; group?: string }): string {
+  return `/endpoint${withKeys(new URLSearchParams(), { method: e.method ?? "", route: e.route ?? "", group: e.group ?? "" })}`;
+}
+/** The requests that match the parameters of GET /v1/requests, such as /requests?reason=dns&since=10m. */
+export const requestsHref = (filter: Record<string, string>): string => `/requests${withKeys(new URLSearchParams(), filter)}`;
 export const nodeHref = (id: string): string => `/nodes/${encodeURIComponent(id)}`;
 export const backendHref = (id: string): string => `/backends/${encodeURIComponent(id)}`;
 export const groupHref = (name: string): string => `/config/${encodeURIComponent(name)}`;
@@ -74,33 +86,59 @@ export const uploadHref = (name: string): string => `${groupHref(name)}/upload`;
 export const editHref = (name: string): string => `${groupHref(name)}/edit`;
 export const endpointsHref = (name: string): string => `${groupHref(name)}/endpoints`;
 /** The form of an endpoint, or of a new one. */
-export const endpointHref = (name: string, e?: { method: string; path: string }): string => `${groupHref(name)}/endpoint${e ? `?${new URLSearchParams({ method: e.method, path: e.path })}` : ""}`;
+export const editEndpointHref = (name: string, e?: { method: string; path: string }): string => `${groupHref(name)}/endpoint${e ? `?${new URLSearchParams({ method: e.method, path: e.path })}` : ""}`;
 export const diffHref = (name: string, from: number, to: number): string => `${groupHref(name)}/diff?from=${from}&to=${to}`;
 export const rolloutHref = (id: string): string => `/rollouts/${encodeURIComponent(id)}`;
 export const traceHref = (id: string): string => `/traces/${encodeURIComponent(id)}`;
+export const requestHref = (r: { trace_id: string; span_id: string }): string => `${traceHref(r.trace_id)}?span=${encodeURIComponent(r.span_id)}`;
+/** The login, which leads back to a path. */
+export const loginHref = (next: string): string => `/login?next=${encodeURIComponent(next)}`;
 
-/** The time that charts show: live, its length in seconds ending now, or fixed, in Unix seconds. */
-export type Window = { kind: "live"; seconds: number } | { kind: "fixed"; from: number; to: number };
+/**
+ * The time that a view covers: live, its length in seconds ending now, or fixed, in Unix seconds.
+ * The window NOW is that of an address without one.
+ */
+export type Window = { kind: "live"; seconds: number; now?: true } | { kind: "fixed"; from: number; to: number };
 
-export const WINDOWS: readonly { seconds: number; key: string; label: string }[] = [
-  { seconds: 300, key: "5m", label: "5 min" },
-  { seconds: 3600, key: "1h", label: "1 h" },
-  { seconds: 86400, key: "24h", label: "24 h" },
+/** Charts cover five minutes. Tiles and tables cover the last minute, as the event stream does. */
+export const NOW: Window = { kind: "live", seconds: 300, now: true };
+
+export const isNow = (w: Window): boolean => w.kind === "live" && w.now === true;
+
+/** What tiles and tables cover in the window NOW, in seconds. */
+export const FIGURES_S = 60;
+
+/** Names the time that something covers in a window; in NOW that is atNow seconds. now is in milliseconds. */
+export function windowLabel(w: Window, now: number, atNow = FIGURES_S): string {
+  return w.kind === "fixed" ? between(w.from * 1000, w.to * 1000, now) : windowName(w.now ? atNow : w.seconds);
+}
+
+export const WINDOWS: readonly { window: Window; label: string }[] = [
+  { window: NOW, label: "Now" },
+  { window: { kind: "live", seconds: 300 }, label: "5 min" },
+  { window: { kind: "live", seconds: 3600 }, label: "1 h" },
+  { window: { kind: "live", seconds: 86400 }, label: "24 h" },
 ];
-
-const DEFAULT_WINDOW: Window = { kind: "live", seconds: 300 };
 
 /** A zoom is at least this long, in seconds: below it there is less than one sample. */
 export const MIN_ZOOM = 10;
+
+/** The year 9999 in Unix seconds. A later time cannot be written in RFC 3339. */
+const LATEST = 253_370_764_800;
 
 const UNITS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86400 };
 /** Live windows are between a minute and this long, in seconds. */
 const LONGEST = 30 * 86400;
 
-/** Reads a length of time such as 15m, 6h or 7d, in seconds; undefined for anything else. */
+/** Reads a duration such as 90s or 1h30m, in seconds; undefined for anything else. */
+function parseDuration(text: string): number | undefined {
+  if (!/^(\d{1,7}[smhd])+$/.test(text)) return undefined;
+  return [...text.matchAll(/(\d+)(\w)/g)].reduce((sum, m) => sum + Number(m[1]) * (UNITS[m[2] ?? ""] ?? 0), 0);
+}
+
+/** Reads the length of a live window, such as 15m, 6h or 7d, in seconds; undefined for anything else. */
 export function parseLength(text: string): number | undefined {
-  const m = /^(\d{1,5})([smhd])$/.exec(text.trim());
-  const seconds = m ? Number(m[1]) * (UNITS[m[2] ?? ""] ?? 0) : 0;
+  const seconds = parseDuration(text.trim()) ?? 0;
   return seconds >= 60 && seconds <= LONGEST ? seconds : undefined;
 }
 
@@ -114,16 +152,56 @@ export function formatLength(seconds: number): string {
   return `${seconds}s`;
 }
 
-/** Views whose charts share the window. */
-const CHARTED: readonly (Page | undefined)[] = ["overview", "group", "node", "backend"];
+/** Views that show the window, or hand it on to the next view. In a diff, from and to are revisions. */
+const WINDOWED: readonly (Page | undefined)[] = [
+  "overview", "endpoints", "endpoint", "backends", "backend", "matrix", "nodes", "node",
+  "requests", "clients", "traces", "trace", "alerts", "events", "config", "group", "rollout",
+];
 
-/** Where a link of a view leads to: the window goes along from charts to charts. */
-export function withSameWindow(path: string, from: Route, here: string): string {
-  const [pathname = "", search = ""] = path.split("?");
+const WINDOW_KEYS = ["w", "from", "to"];
+
+/** Where a link leads from a view: it keeps that view's window, unless it names its own. */
+export function withSameWindow(path: string, from: Route): string {
   const to = parseRoute(path);
-  if (pathname === here || !CHARTED.includes(from.page) || !CHARTED.includes(to.page) || ["w", "from", "to"].some((k) => to.query.has(k))) return path;
-  const query = withWindow(new URLSearchParams(search), parseWindow(from.query));
-  return pathname + query;
+  const own = [...WINDOW_KEYS, "since", "until"].some((k) => to.query.has(k));
+  if (own || !WINDOWED.includes(from.page) || !WINDOWED.includes(to.page)) return path;
+  return path.split("?")[0] + withKeys(to.query, Object.fromEntries(WINDOW_KEYS.map((k) => [k, from.query.get(k) ?? ""])));
+}
+
+/** A link with only a start covers this much more, in seconds, so that the start stays in view for a while. */
+const SINCE_MARGIN = 300;
+
+/**
+ * Rewrites the API's since and until in a path as the page's window, so that both can stand in a link.
+ * Each is a length of time before now, such as 10m, or a time in RFC 3339. now is in Unix seconds.
+ */
+export function withOwnWindow(path: string, now: number): string {
+  const { query } = parseRoute(path);
+  const read = (text: string | null): number => (/^\d{4}-/.test(text ?? "") ? Date.parse(text ?? "") / 1000 : now - (parseDuration(text ?? "") ?? Number.NaN));
+  const [since, until] = [read(query.get("since")), read(query.get("until"))];
+  if (!(since < now)) return path;
+  const length = parseDuration(query.get("since") ?? "") ?? Math.ceil((now - since + SINCE_MARGIN) / 60) * 60;
+  const w: Window = until > since
+    ? { kind: "fixed", from: Math.floor(since), to: Math.max(Math.ceil(until), Math.floor(since) + MIN_ZOOM) }
+    : { kind: "live", seconds: Math.min(LONGEST, Math.max(60, length)) };
+  query.delete("since");
+  query.delete("until");
+  return path.split("?")[0] + withWindow(query, w);
+}
+
+/** The least time that is shown before and after an incident, in seconds. */
+const AROUND = 60;
+
+/** A path with the window around an incident, unless its view has none. Times are Unix seconds; until is undefined while it lasts. */
+export function aroundHref(path: string, since: number, until: number | undefined, now: number): string {
+  const { page, query } = parseRoute(path);
+  if (!WINDOWED.includes(page)) return path;
+  for (const key of [...WINDOW_KEYS, "since", "until"]) query.delete(key);
+  const margin = Math.max(AROUND, ((until ?? now) - since) / 10);
+  const w: Window = until === undefined
+    ? { kind: "live", seconds: Math.min(LONGEST, Math.ceil((now - since + SINCE_MARGIN) / 60) * 60) }
+    : { kind: "fixed", from: since - margin, to: until + margin };
+  return path.split("?")[0] + withWindow(query, w);
 }
 
 /** A node's name stands for its id, unless several have it. */
@@ -133,13 +211,13 @@ export function routeByName(route: Route, nodes: readonly { id: string; name: st
   return named && !another ? { ...route, id: named.id } : route;
 }
 
-/** Reads the window: ?w=1h, or ?from=&to= in Unix seconds; anything else is the last five minutes. */
+/** Reads the window: ?w=1h, or ?from=&to= in Unix seconds; anything else is NOW. */
 export function parseWindow(query: URLSearchParams): Window {
   const from = Number(query.get("from"));
   const to = Number(query.get("to"));
-  if (from > 0 && to - from >= MIN_ZOOM && Number.isFinite(to)) return { kind: "fixed", from, to };
+  if (from > 0 && to - from >= MIN_ZOOM && to < LATEST) return { kind: "fixed", from, to };
   const seconds = parseLength(query.get("w") ?? "");
-  return seconds === undefined ? DEFAULT_WINDOW : { kind: "live", seconds };
+  return seconds === undefined ? NOW : { kind: "live", seconds };
 }
 
 /** The query with another window; what else it says is kept. w stays beside from and to, as where a zoom returns to. */
@@ -152,7 +230,7 @@ export function withWindow(query: URLSearchParams, w: Window): string {
     q.set("to", String(Math.round(w.to)));
   } else {
     q.delete("w");
-    if (w.seconds !== 300) q.set("w", formatLength(w.seconds));
+    if (!w.now) q.set("w", formatLength(w.seconds));
   }
   const s = q.toString();
   return s === "" ? "" : `?${s}`;
@@ -184,6 +262,6 @@ export function withKeys(query: URLSearchParams, values: Record<string, string>)
 
 /** Compares two windows by value. */
 export function sameWindow(a: Window, b: Window): boolean {
-  if (a.kind === "live") return b.kind === "live" && a.seconds === b.seconds;
+  if (a.kind === "live") return b.kind === "live" && a.seconds === b.seconds && a.now === b.now;
   return b.kind === "fixed" && a.from === b.from && a.to === b.to;
 }

@@ -19,16 +19,28 @@ export interface Scope {
 /** A string as PromQL writes it. */
 export const promString = (s: string): string => JSON.stringify(s);
 
+/** A regular expression, as a PromQL string, that matches exactly these texts. */
+export const promAnyOf = (texts: readonly string[]): string => promString(texts.map((t) => t.replaceAll(/[\\^$.|?*+()[\]{}]/g, "\\$&")).join("|"));
+
+/** The matchers of the endpoint that a query names, each followed by a comma. */
+export function endpointMatchers(query: URLSearchParams): string {
+  const optional = (label: string, value: string | null): string => (value ? `${label}=${promString(value)},` : "");
+  return `http_route=${promString(query.get("route") ?? "")},${optional("http_request_method", query.get("method"))}${optional("group", query.get("group"))}`;
+}
+
 /** The roll-up of nodes that is written evenly, for charts, and the one for gates, which is older. */
 const NODES = { rollup: "node_even:http_server_request_duration_seconds", before: "node:http_server_request_duration_seconds" };
+const ENDPOINTS = { rollup: "endpoint_even:http_server_request_duration_seconds", before: "endpoint:http_server_request_duration_seconds" };
 
 /** What the charts of a view are about; undefined for views without. */
-export function scopeOf({ page, id }: Route): Scope | undefined {
+export function scopeOf({ page, id, query }: Route): Scope | undefined {
   switch (page) {
     case "overview":
       return { rollup: "group:http_server_request_duration_seconds", matchers: "", live: true, calls: false };
     case "group":
       return { rollup: "group:http_server_request_duration_seconds", matchers: `group=${promString(id)},`, live: false, calls: false };
+    case "endpoint":
+      return { ...ENDPOINTS, matchers: endpointMatchers(query), live: false, calls: false };
     case "node":
       return { ...NODES, matchers: `instance=${promString(id)},`, live: false, calls: false };
     case "backend": {

@@ -1,12 +1,12 @@
 // The one store of the page. live.ts writes into it what the event stream and
 // the queries bring; components read it by useStore and never fetch.
 
-import { useEffect, useReducer, useRef } from "preact/hooks";
+import { useEffect, useMemo, useReducer, useRef } from "preact/hooks";
 import type { Event, Fault, Me, Overview } from "./api";
 import type { Exemplar } from "./exemplars";
 import { parseTime } from "./format";
-import { type Loaded, loaded, type Path, SPARK } from "./resources";
-import { parseRoute, type Route, routeByName } from "./routes";
+import { eventsPath, type Loaded, loaded, type Path, SPARK } from "./resources";
+import { isNow, parseRoute, parseWindow, type Route, routeByName, type Window } from "./routes";
 import type { ChartData, RecentPoint } from "./series";
 
 /** How the event stream stands. */
@@ -216,6 +216,34 @@ export function useStore<T>(store: Store, select: (s: State) => T): T {
 /** Reads what is known of an address. A path of undefined is still loading. */
 export function useData<T>(store: Store, path: Path<T> | undefined): Loaded<T> {
   return useStore(store, (s) => loaded(s.data, path));
+}
+
+/** The window of time that the URL names. */
+export function useWindow(store: Store): Window {
+  const query = useStore(store, (s) => s.route.query);
+  return useMemo(() => parseWindow(query), [query]);
+}
+
+/** Gives the name of a node, or its id where it has none or is not known. */
+export function useNodeNames(store: Store): (id: string) => string {
+  const nodes = useStore(store, (s) => s.overview?.nodes);
+  return useMemo(() => {
+    const names = new Map((nodes ?? []).map((n) => [n.id, n.name]));
+    return (id) => names.get(id) || id;
+  }, [nodes]);
+}
+
+/** The events of the window, newest first. In NOW they are the latest, however old. */
+export function useEvents(store: Store): readonly Event[] {
+  const w = useWindow(store);
+  const live = useStore(store, (s) => s.events);
+  const past = useData(store, eventsPath(w)).body?.items;
+  return useMemo(() => {
+    if (isNow(w)) return live;
+    const [from, to] = w.kind === "fixed" ? [w.from * 1000, w.to * 1000] : [managerNow(store.state, Date.now()) - w.seconds * 1000, Infinity];
+    const all = new Map([...(past ?? []), ...live].map((e) => [e.id, e]));
+    return [...all.values()].filter((e) => Date.parse(e.time) >= from && Date.parse(e.time) <= to).sort((a, b) => b.id - a.id);
+  }, [w, live, past]);
 }
 
 /** The time now, by this machine's clock; renders again each second. */

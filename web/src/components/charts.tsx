@@ -6,12 +6,12 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Event } from "../api";
 import type { Exemplar } from "../exemplars";
-import { clock, rate, ratio, seconds, when, windowName } from "../format";
-import { may } from "../access";
+import { clock, rate, ratio, seconds, when } from "../format";
+import { mayReadRequests } from "../access";
 import { remoteNotice } from "../remote";
-import { parseLength, parseWindow, sameWindow, traceHref, type Window, WINDOWS, withoutZoom, withWindow } from "../routes";
+import { parseWindow, traceHref, withoutZoom, withWindow } from "../routes";
 import { type ChartData, extent, needsLog, scopeOf, stack } from "../series";
-import { managerNow, type Store, useStore } from "../store";
+import { managerNow, type Store, useEvents, useStore } from "../store";
 import { navigate } from "../navigate";
 import { plain } from "../words";
 import { useMedia, WALL } from "./media";
@@ -40,7 +40,7 @@ const LEAST = { rate: 1, ratio: 0.01, latency: 0.001 };
 export function Charts({ store }: { store: Store }) {
   const charts = useStore(store, (s) => s.charts);
   const route = useStore(store, (s) => s.route);
-  const events = useStore(store, (s) => s.events);
+  const events = useEvents(store);
   const me = useStore(store, (s) => s.me);
   const nodes = useStore(store, (s) => s.overview?.nodes);
   const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
@@ -63,14 +63,13 @@ export function Charts({ store }: { store: Store }) {
     <section class="charts" aria-labelledby="charts-title">
       <header class="bar">
         <h2 id="charts-title">{scopeOf(route)?.calls ? "Calls" : "Traffic"}</h2>
-        <WindowPicker store={store} />
         <span class="cursor-time" aria-live="off">
           {at !== undefined && data ? timeAt(at, data) : w.kind === "fixed" && data ? `${timeAt(data.from, data)} – ${timeAt(data.to, data)}` : newest !== undefined && data ? `values of ${timeAt(newest, data)}` : ""}
         </span>
       </header>
       {(notice || state) && <p class="problem" role="status">{notice || state}</p>}
       {data ? (
-        <Three slow={may(me, "operator", "traces:read")} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
+        <Three slow={mayReadRequests(me)} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
       ) : (
         <p class="waiting">{charts.state === "failed" ? "Nothing to draw yet." : "Reading the history…"}</p>
       )}
@@ -90,73 +89,6 @@ export function marksOf(events: readonly Event[], data: Pick<ChartData, "from" |
     .map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000 }))
     .filter((m) => m.time >= data.from && m.time <= data.to)
     .slice(0, MOST_MARKS);
-}
-
-/** Links to the windows; the current one is marked. */
-export function WindowPicker({ store }: { store: Store }) {
-  const route = useStore(store, (s) => s.route);
-  const w = parseWindow(route.query);
-  const named = WINDOWS.some((n) => w.kind === "live" && n.seconds === w.seconds);
-  return (
-    <>
-    <nav class="windows" aria-label="Window of time">
-      {WINDOWS.map((n) => (
-        <a key={n.key} href={location.pathname + withWindow(route.query, { kind: "live", seconds: n.seconds })} aria-current={w.kind === "live" && w.seconds === n.seconds ? "true" : undefined}>
-          {n.label}
-        </a>
-      ))}
-      {w.kind === "live" && !named && <a href={location.pathname + location.search} aria-current="true">{windowName(w.seconds)}</a>}
-      <CustomWindow store={store} w={w} key={JSON.stringify(w)} />
-    </nav>
-    <LiveToggle store={store} w={w} />
-    </>
-  );
-}
-
-/** Holds the window still, at an address that can be shared, or lets it follow the time again. */
-function LiveToggle({ store, w }: { store: Store; w: Window }) {
-  const live = w.kind === "live";
-  const turn = (): void => {
-    const { charts: { data }, route } = store.state;
-    const to = Math.floor(data?.to ?? managerNow(store.state, Date.now()) / 1000);
-    navigate(store, live ? withWindow(route.query, { kind: "fixed", from: Math.floor(data?.from ?? to - w.seconds), to }) : withoutZoom(route.query));
-  };
-  return (
-    <button type="button" class="livetoggle" aria-pressed={live} onClick={turn} title={live ? "Hold this window still" : "Follow the time again; a double click on a chart does the same"} data-testid="live-toggle">
-      <span class="dot" aria-hidden="true" />Live
-    </button>
-  );
-}
-
-/** Local time as a datetime-local input has it. */
-const local = (t: number): string => new Date(t * 1000 - new Date(t * 1000).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
-
-/** A window of the reader's own: a length, or from and to. */
-function CustomWindow({ store, w }: { store: Store; w: Window }) {
-  const now = managerNow(store.state, Date.now()) / 1000;
-  const [last, setLast] = useState("");
-  const [from, setFrom] = useState(local(w.kind === "fixed" ? w.from : now - w.seconds));
-  const [to, setTo] = useState(local(w.kind === "fixed" ? w.to : now));
-  const seconds = parseLength(last);
-  const fixed: Window = { kind: "fixed", from: Date.parse(from) / 1000, to: Date.parse(to) / 1000 };
-  const next: Window | undefined = last !== "" ? (seconds === undefined ? undefined : { kind: "live", seconds }) : fixed.to - fixed.from >= 10 ? fixed : undefined;
-  const apply = (e: SubmitEvent): void => {
-    e.preventDefault();
-    (e.currentTarget as Element).closest("details")?.removeAttribute("open");
-    if (next && !sameWindow(next, w)) navigate(store, withWindow(store.state.route.query, next));
-  };
-  return (
-    <details class="custom">
-      <summary>Custom</summary>
-      <form onSubmit={apply}>
-        <label>Last <input value={last} placeholder="15m, 6h, 7d" size={10} onInput={(e) => setLast(e.currentTarget.value)} /></label>
-        <span class="aside">or</span>
-        <label>From <input type="datetime-local" step="1" value={from} disabled={last !== ""} onInput={(e) => setFrom(e.currentTarget.value)} /></label>
-        <label>To <input type="datetime-local" step="1" value={to} disabled={last !== ""} onInput={(e) => setTo(e.currentTarget.value)} /></label>
-        <button type="submit" class="button button-primary" disabled={!next}>Show</button>
-      </form>
-    </details>
-  );
 }
 
 interface ThreeProps {

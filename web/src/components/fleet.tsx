@@ -1,14 +1,18 @@
 // The tables of nodes and of backends.
 
 import { useMemo, useState } from "preact/hooks";
-import type { Activity, Backend, Node, NodeState } from "../api";
+import type { Activity, Backend, Node, NodeState, TrafficList, TrafficRow } from "../api";
 import { exact, NONE, parseTime, rate, ratio, seconds, when } from "../format";
 import { failingCells, level } from "../health";
 import { navigate } from "../navigate";
-import { backendHref, nodeHref, withKey } from "../routes";
-import { managerNow, type Store, useData, useStore } from "../store";
-import { SPARK, sparkSeedPath } from "../resources";
+import { backendHref, isNow, nodeHref, withKey } from "../routes";
+import type { Search } from "../search";
+import { managerNow, type Store, useData, useNodeNames, useStore, useWindow } from "../store";
+import { type Loaded, SPARK, sparkSeedPath, trafficPath } from "../resources";
+import { activityOf, backendsIn, failureShare, nodesIn, reasonsOf } from "../traffic";
+import { Pending } from "./act";
 import { StateMark } from "./marks";
+import { TopReason } from "./reasons";
 import { Sparkline } from "./sparkline";
 import { type Column, Table } from "./table";
 
@@ -21,7 +25,7 @@ export function activityColumns<T>(activity: (row: T) => Activity | null, calls:
     { key: "errors", label: "Errors", title: "in the window", num: true, sort: (r) => activity(r)?.errors, raw: (r) => activity(r)?.errors, cell: (r) => count(activity(r)?.errors) },
     { key: "client_errors", label: "4xx", title: "client errors in the window", num: true, minor: true, least: crowded, sort: (r) => activity(r)?.client_errors, raw: (r) => activity(r)?.client_errors, cell: (r) => count(activity(r)?.client_errors) },
     ...(["p50", "p95", "p99"] as const).map((q): Column<T> => ({ key: q, label: q, num: true, minor: q === "p50", least: crowded && q === "p50", sort: (r) => activity(r)?.latency?.[q], raw: (r) => activity(r)?.latency?.[q], cell: (r) => seconds(activity(r)?.latency?.[q]) })),
-    { key: "requests_total", label: "Total", title: `${word} since enrollment`, num: true, sort: (r) => activity(r)?.requests_total, raw: (r) => activity(r)?.requests_total, cell: (r) => count(activity(r)?.requests_total) },
+    { key: "requests_total", label: "Total", title: `${word} in the window; under Now, since enrollment`, num: true, sort: (r) => activity(r)?.requests_total, raw: (r) => activity(r)?.requests_total, cell: (r) => count(activity(r)?.requests_total) },
   ];
 }
 
@@ -108,8 +112,17 @@ function backendColumns(): Column<Backend>[] {
   ];
 }
 
+/** The most frequent reason of each node or backend, from a list by the same. */
+function reasonColumn<T extends { id: string }>(list: TrafficList | undefined, by: "node" | "backend"): Column<T> {
+  const rows = new Map((list?.rows ?? []).map((r) => [r[by], r]));
+  return {
+    key: "reason", label: "Main reason", sort: ({ id }) => reasonsOf(rows.get(id))[0]?.text,
+    cell: ({ id }) => <TopReason row={rows.get(id)} search={{ [by]: id }} />,
+  };
+}
+
 /** Filter and sorting, kept in the URL where the table is the view, else in the component. */
-function useChoices(store: Store, inURL: boolean) {
+export function useChoices(store: Store, inURL: boolean) {
   const query = useStore(store, (s) => s.route.query);
   const [own, setOwn] = useState({ filter: "", sort: "" });
   if (!inURL) {
@@ -127,12 +140,19 @@ const NO_NODES: Node[] = [];
 const NO_BACKENDS: Backend[] = [];
 
 export function NodesTable({ store, whole }: { store: Store; whole: boolean }) {
-  const nodes = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
+  const w = useWindow(store);
+  const live = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
+  const got = useData(store, trafficPath(w, { by: "node" }));
+  const nodes = useMemo(() => (isNow(w) ? live : nodesIn(live, got.body)), [w, live, got]);
   const choices = useChoices(store, whole);
   const now = managerNow(store.state, Date.now());
   const sparks = useSparks(store);
-  const columns = useMemo(() => nodeColumns(now, whole ? sparks : undefined), [nodes, sparks, whole]);
-  return (
+  const columns = useMemo(() => {
+    if (isNow(w)) return nodeColumns(now, whole ? sparks : undefined);
+    const kept = nodeColumns(now).filter((c) => !["revision", "address", "last_seen"].includes(c.key)); // they are of the present
+    return [...kept.map((c) => (c.key === "state" ? { ...c, label: "State now" } : c)), reasonColumn<Node>(got.body, "node")];
+  }, [nodes, sparks, whole]);
+  const table = (
     <Table
       caption="Nodes" columns={columns} rows={nodes} brief={!whole} {...choices}
       id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => nodeHref(n.id)}
@@ -141,6 +161,7 @@ export function NodesTable({ store, whole }: { store: Store; whole: boolean }) {
       empty="No node has enrolled and none sends telemetry."
     />
   );
+  return isNow(w) ? table : <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>{table}</Pending>;
 }
 
 const NODE_FIELDS = ["state", "group", "name", "id", "address", "version", "revision", "is", "label"] as const;
@@ -160,21 +181,48 @@ function nodeFields(n: Node) {
 }
 
 export function BackendsTable({ store, whole }: { store: Store; whole: boolean }) {
-  const backends = useStore(store, (s) => s.overview?.backends) ?? NO_BACKENDS;
+  const w = useWindow(store);
+  const live = useStore(store, (s) => s.overview?.backends) ?? NO_BACKENDS;
+  const got = useData(store, trafficPath(w, { by: "backend" }));
+  const backends = useMemo(() => (isNow(w) ? live : backendsIn(got.body)), [w, live, got]);
   const choices = useChoices(store, whole);
-  const columns = useMemo(backendColumns, []);
-  return (
+  const columns = useMemo(() => [...backendColumns().filter((c) => isNow(w) || c.key !== "nodes"), reasonColumn<Backend>(got.body, "backend")], [w, got]);
+  const table = (
     <Table
       caption="Backends" columns={columns} rows={backends} brief={!whole} {...choices}
       id={(b) => b.id} testid={(b) => `backend-row-${b.id}`} href={(b) => backendHref(b.id)}
       order={(a, b) => badness(a) - badness(b) || a.id.localeCompare(b.id, "en", { numeric: true })}
       {...(whole || backends.length > 20 ? { fields: (b: Backend) => ({ id: b.id, endpoint: b.endpoints ?? [] }), fieldNames: ["id", "endpoint"], hint: "billing endpoint:/v1" } : {})}
-      empty="No node has called a backend yet."
+      empty={isNow(w) ? "No node has called a backend yet." : "No node called a backend in this window."}
     />
   );
+  return isNow(w) ? table : <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>{table}</Pending>;
 }
 
 function badness(b: Backend): number {
   const l = level(b.activity);
   return l === "bad" ? 0 : l === "warn" ? 1 : 2;
+}
+
+/** Calls to backends, one row for each backend or for each calling node. search selects the requests behind them. */
+export function CallsTable({ store, calls, by, search }: { store: Store; calls: Loaded<TrafficList>; by: "node" | "backend"; search: Search }) {
+  const [sort, setSort] = useState("");
+  const nodeName = useNodeNames(store);
+  const id = (r: TrafficRow): string => r[by] ?? "";
+  const name = (r: TrafficRow): string => (by === "node" ? nodeName(id(r)) : id(r));
+  const columns: Column<TrafficRow>[] = [
+    { key: "name", label: by === "node" ? "Node" : "Backend", sort: name, cell: name },
+    ...activityColumns(activityOf, true),
+    { key: "reason", label: "Main reason", sort: (r) => reasonsOf(r)[0]?.text, cell: (r) => <TopReason row={r} search={{ ...search, [by]: id(r) }} /> },
+  ];
+  const tenths = (r: TrafficRow): number => Math.ceil(10 * failureShare(r.failures, r)); // coarse, so that rows keep their places
+  return (
+    <Pending what="The calls" state={calls.state} problem={calls.problem} has={calls.body !== undefined}>
+      <Table
+        caption={by === "node" ? "Nodes" : "Backends"} columns={columns} rows={calls.body?.rows ?? []} id={id} testid={(r) => `cell-row-${id(r)}`}
+        href={(r) => (by === "node" ? nodeHref(id(r)) : backendHref(id(r)))} sort={sort} onSort={setSort}
+        order={(a, b) => tenths(b) - tenths(a) || name(a).localeCompare(name(b), "en", { numeric: true })} empty="No calls in this window."
+      />
+    </Pending>
+  );
 }

@@ -28,7 +28,7 @@ export function Scatter({ traces }: { traces: readonly TraceView[] }) {
           />
         ))}
       </div>
-      <figcaption><span>{clock(from / 1000, true)}</span><span class="aside">{traces.some((t) => t.errors > 0) ? "squares failed" : "none failed"}</span><span>{clock(to / 1000, true)}</span></figcaption>
+      <figcaption><span>{clock(from / 1000, true)}</span><span class="aside">{traces.some((t) => t.errors > 0) ? "Squares mark failed traces." : "None failed."}</span><span>{clock(to / 1000, true)}</span></figcaption>
     </figure>
   );
 }

@@ -14,6 +14,8 @@ export interface Column<T> {
   title?: string;
   /** Numbers stand right. */
   num?: boolean;
+  /** Long text that may take several lines. */
+  wrap?: boolean;
   /** Left out when the screen is too narrow for all columns. */
   minor?: boolean;
   /** Left out a little before that. */
@@ -38,9 +40,9 @@ export interface TableProps<T> {
   /** An example of a filter. */
   hint?: string;
   /** Filter and sorting ("-errors" is descending), and how they change. */
-  filter: string;
+  filter?: string;
   sort: string;
-  onFilter: (text: string) => void;
+  onFilter?: (text: string) => void;
   onSort: (sort: string) => void;
   /** The order where no column is chosen. */
   order?: (a: T, b: T) => number;
@@ -80,7 +82,7 @@ export function compare(a: number | string | null | undefined, b: number | strin
 /** Filters and sorts; equal rows stay in their order. */
 export function arrange<T>(p: Pick<TableProps<T>, "rows" | "columns" | "fields" | "fieldNames" | "filter" | "sort" | "order">): T[] {
   const { fields } = p;
-  const terms = fields ? parseFilter(p.filter, p.fieldNames ?? []) : [];
+  const terms = fields ? parseFilter(p.filter ?? "", p.fieldNames ?? []) : [];
   const kept = fields && terms.length > 0 ? p.rows.filter((r) => matches(terms, fields(r))) : [...p.rows];
   const { key, down } = parseSort(p.sort);
   const column = p.columns.find((c) => c.key === key);
@@ -113,7 +115,7 @@ export function Table<T>(p: TableProps<T>) {
     <div class={p.brief ? "tablebox brief" : "tablebox"}>
       {p.fields && (
         <div class="filter">
-          <input type="search" aria-label={`Filter ${p.caption.toLowerCase()}`} placeholder={p.hint ? `Filter, e.g. ${p.hint}` : "Filter"} value={p.filter} onInput={(e) => p.onFilter(e.currentTarget.value)} />
+          <input type="search" aria-label={`Filter ${p.caption.toLowerCase()}`} placeholder={p.hint ? `Filter, e.g. ${p.hint}` : "Filter"} value={p.filter} onInput={(e) => p.onFilter?.(e.currentTarget.value)} />
           <span class="count" role="status">
             {rows.length === p.rows.length ? "" : `${exact(rows.length)} of ${exact(p.rows.length)}`}
           </span>
@@ -155,7 +157,7 @@ export function Table<T>(p: TableProps<T>) {
 }
 
 function classes<T>(c: Column<T>): string {
-  return [c.num ? "num" : "", c.minor ? "minor" : "", c.least ? "least" : ""].filter(Boolean).join(" ");
+  return [c.num ? "num" : "", c.wrap ? "wrap" : "", c.minor ? "minor" : "", c.least ? "least" : ""].filter(Boolean).join(" ");
 }
 
 function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {

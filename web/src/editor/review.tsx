@@ -33,7 +33,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
   }, []);
   const save = async (rollOut: boolean): Promise<void> => {
     const made = await session.save();
-    if (made) navigate(store, rollOut ? `${groupHref(group)}?rollout=${made.number}` : store.state.route.page === "endpoint" ? endpointsHref(group) : groupHref(group));
+    if (made) navigate(store, rollOut ? `${groupHref(group)}?rollout=${made.number}` : store.state.route.page === "editEndpoint" ? endpointsHref(group) : groupHref(group));
     store.readAgain();
   };
   return (

@@ -1,11 +1,13 @@
-// The alerts that fire, and the receivers that are told of them.
+// The alerts that fire, the history of alerts and incidents, and the receivers of alerts.
 
 import { useState } from "preact/hooks";
 import { sendTestAlert } from "../actions";
 import type { Alert, AlertReceiver, List } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import { IncidentHistory } from "../components/incidents";
 import { Shape, Time, toneWord } from "../components/marks";
 import { type Column, Table } from "../components/table";
+import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
 import { alertsPath } from "../resources";
 import { type Doing, managerNow, type Store, useData } from "../store";
@@ -17,11 +19,12 @@ export function AlertsPage({ store }: { store: Store }) {
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title">Alerts</h1></header>
+        <header class="bar"><h1 id="title">Alerts</h1><span class="aside">firing now</span><WindowPicker store={store} /></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {firing.length === 0 ? <p class="calm">No alert fires.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
         </Pending>
       </section>
+      <IncidentHistory store={store} />
       {got.body && <Receivers store={store} receivers={receivers} now={now} />}
     </>
   );
@@ -61,7 +64,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
         caption="Receivers of alerts" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
-        filter="" onFilter={() => undefined} empty="Nobody is told. Start the manager with --alertmanager-url or --alert-webhook-file."
+        empty="Nobody is told. Start the manager with --alertmanager-url or --alert-webhook-file."
       />
     </section>
   );

@@ -44,7 +44,7 @@ export function ConfigPage({ store }: { store: Store }) {
           {(groups.body?.items ?? []).filter((g) => !g.git).slice(0, MOST_BUTTONS).map((g) => <a key={g.name} class="button button-plain" href={uploadHref(g.name)} data-testid={`upload-${g.name}`}>Upload for {g.name}</a>)}
         </header>
         <Pending what="The groups" state={groups.state} problem={groups.problem} has={groups.body !== undefined}>
-          <Table caption="Groups" columns={columns} rows={groups.body?.items ?? []} id={(g) => g.name} testid={(g) => `group-row-${g.name}`} href={(g) => groupHref(g.name)} filter="" onFilter={() => undefined} sort={sort} onSort={setSort} empty="No node has joined and nothing was uploaded yet." />
+          <Table caption="Groups" columns={columns} rows={groups.body?.items ?? []} id={(g) => g.name} testid={(g) => `group-row-${g.name}`} href={(g) => groupHref(g.name)} sort={sort} onSort={setSort} empty="No node has joined and nothing was uploaded yet." />
         </Pending>
       </section>
       <section aria-labelledby="rollouts-title">
@@ -80,7 +80,7 @@ export function RolloutList({ store, rollouts, withGroup }: { store: Store; roll
     { key: "took", label: "Took", num: true, sort: (r) => took(r, now), cell: (r) => span(took(r, now)) },
   ];
   const newest = [...rollouts].sort((a, b) => (parseTime(b.started) ?? 0) - (parseTime(a.started) ?? 0)).slice(0, MOST);
-  return <Table caption="Rollouts" columns={columns} rows={newest} id={(r) => r.id} testid={(r) => `rollout-row-${r.id}`} href={(r) => rolloutHref(r.id)} filter="" onFilter={() => undefined} sort={sort} onSort={setSort} brief empty="No rollout yet: each node runs its own file." />;
+  return <Table caption="Rollouts" columns={columns} rows={newest} id={(r) => r.id} testid={(r) => `rollout-row-${r.id}`} href={(r) => rolloutHref(r.id)} sort={sort} onSort={setSort} brief empty="No rollout yet: each node runs its own file." />;
 }
 
 const took = (r: Rollout, now: number): number => (parseTime(r.ended) ?? now) - (parseTime(r.started) ?? now);

@@ -1,30 +1,36 @@
-// One node, one backend: what the event stream says of it.
+// One node, one backend: its state, its traffic in the window, and why requests failed.
 
-import { useMemo, useState } from "preact/hooks";
-import { may } from "../access";
+import { useMemo } from "preact/hooks";
+import { may, mayReadRequests } from "../access";
 import { drainNode, forgetNode, restartNode, revokeNode, undrainNode } from "../actions";
-import type { ActivityRow, Event, LedgerEntry, Node } from "../api";
-import { Act, Pending, Progress } from "../components/act";
+import type { Event, LedgerEntry, Node } from "../api";
+import { Act, Progress } from "../components/act";
 import { Charts } from "../components/charts";
+import { EndpointsTable } from "../components/endpoints";
 import { ActivityFacts, Fact, Facts, Gone } from "../components/facts";
-import { activityColumns } from "../components/fleet";
+import { CallsTable } from "../components/fleet";
+import { Concerns } from "../components/incidents";
+import { NodeLog } from "../components/logs";
 import { StateMark, Time } from "../components/marks";
+import { Reasons } from "../components/reasons";
 import { Ribbon } from "../components/ribbon";
-import { type Column, Table } from "../components/table";
-import { ago, buildOf, countdown, exact, hoverTime, NONE, parseTime, plural, rate, ratio, seconds, span, windowName } from "../format";
+import { WindowName, WindowPicker } from "../components/window";
+import { ago, buildOf, countdown, hoverTime, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
 import { failsFrom, leaseEnded } from "../health";
-import { shade } from "../matrix";
 import { stretches } from "../membership";
-import { backendPath, instantPath, type Loaded, nodeCellsPath, nodeEndpointQueries, nodeEventsPath, type PromAnswer, type Vector } from "../resources";
-import { backendHref, groupHref, nodeHref } from "../routes";
-import { managerNow, type Store, useData, useNow, useStore } from "../store";
+import { nodeEventsPath, trafficPath } from "../resources";
+import { groupHref, isNow, requestsHref, windowLabel } from "../routes";
+import { managerNow, type Store, useData, useNodeNames, useNow, useStore, useWindow } from "../store";
+import { activityOf } from "../traffic";
 import { CopyBlock, joinBlock, managerAddress } from "./empty";
 import { EventList } from "./events";
 
 export function NodePage({ store, id }: { store: Store; id: string }) {
   const overview = useStore(store, (s) => s.overview);
-  const cells = useData(store, nodeCellsPath(id));
+  const w = useWindow(store);
+  const traffic = useData(store, trafficPath(w, { by: "node", node: id }));
+  const calls = useData(store, trafficPath(w, { by: "backend", node: id }));
   const me = useStore(store, (s) => s.me);
   const now = managerNow(store.state, Date.now());
   const n = overview?.nodes?.find((x) => x.id === id);
@@ -36,7 +42,9 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <h1 id="title">{n.name || n.id}</h1>
           <StateMark state={n.state} why={leaseEnded(n) ? "lease ended" : undefined} />
           <span class="aside">{n.state_cause}{parseTime(n.state_since) !== undefined && <> since <Time at={parseTime(n.state_since)} now={now} /></>}</span>
+          <WindowPicker store={store} />
         </header>
+        <Concerns store={store} keep={(i) => i.nodes?.includes(id) ?? false} />
         {!n.managed && (
           <div class="note" data-testid="unmanaged">
             <p>This gateway sends telemetry but is not enrolled: it takes no seat, gets no configuration and counts at no gate. To manage it, add this block to its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before.</p>
@@ -47,9 +55,11 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <p key={c.kind} class="note"><strong>{c.kind.replaceAll("_", " ")}</strong>: {c.cause}, since <Time at={parseTime(c.since)} now={now} /></p>
         ))}
         {n.managed && <NodeActions store={store} n={n} />}
-        <ActivityFacts a={n.activity} />
+        <ActivityFacts a={isNow(w) ? n.activity : activityOf(traffic.body?.rows?.[0])} window={windowLabel(w, now)} />
       </section>
+      <Reasons traffic={traffic} search={{ node: id }} window={windowLabel(w, now)} />
       <Charts store={store} />
+      {n.managed && <NodeLog store={store} node={n} />}
       <section aria-labelledby="about-title">
         <header class="bar"><h2 id="about-title">About it</h2></header>
         <Facts>
@@ -64,13 +74,19 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
         </Facts>
       </section>
       <div class="pairs">
-        <section aria-labelledby="calls-title">
-          <header class="bar"><h2 id="calls-title">Backends it calls</h2><span class="aside">{n.activity ? windowName(n.activity.window) : ""}</span></header>
-          <Pending what="Its calls" state={cells.state} problem={cells.problem} has={cells.body !== undefined}>
-            <RowsTable rows={cells.body?.rows ?? []} by="backend" nameOf={(i) => i} />
-          </Pending>
+        <section aria-labelledby="endpoints-title">
+          <header class="bar">
+            <h2 id="endpoints-title">Its endpoints</h2>
+            <WindowName store={store} />
+            {mayReadRequests(me) && <a href={requestsHref({ node: id })}>Its requests</a>}
+            {mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>Its clients</a>}
+          </header>
+          <EndpointsTable store={store} whole={false} node={id} />
         </section>
-        <NodeEndpoints store={store} id={id} />
+        <section aria-labelledby="calls-title">
+          <header class="bar"><h2 id="calls-title">Backends it calls</h2><WindowName store={store} /></header>
+          <CallsTable store={store} calls={calls} by="backend" search={{ node: id }} />
+        </section>
       </div>
       <div class="pairs">
         {n.ledger && <LedgerTable n={n} now={now} />}
@@ -140,64 +156,6 @@ function restartWords(events: readonly Event[], id: string, name: string, at: nu
   return reported ? `${name} reports the restart done, after ${span(Math.max(0, Date.parse(reported.time) - at))}.` : `Ordered; waiting for ${name} to report it done.`;
 }
 
-interface Endpoint {
-  method: string;
-  route: string;
-  requests: number;
-  errors: number;
-  clientErrors: number;
-  p99: number | undefined;
-}
-
-/** Adds the answers of nodeEndpointQueries up by endpoint. */
-export function endpointsOf(counts: Loaded<PromAnswer<Vector>>, p99: Loaded<PromAnswer<Vector>>): Endpoint[] {
-  const by = new Map<string, Endpoint>();
-  const at = (m: Record<string, string>): Endpoint => {
-    const [method, route] = [m.http_request_method ?? "", m.http_route ?? ""];
-    const key = `${method} ${route}`;
-    const have = by.get(key) ?? { method, route, requests: 0, errors: 0, clientErrors: 0, p99: undefined };
-    by.set(key, have);
-    return have;
-  };
-  for (const { metric, value } of counts.body?.data?.result ?? []) {
-    const e = at(metric);
-    const n = Number(value[1]) || 0;
-    const status = Number(metric.http_response_status_code ?? 0);
-    e.requests += n;
-    if (status >= 500 || status === 0) e.errors += n;
-    else if (status >= 400) e.clientErrors += n;
-  }
-  for (const { metric, value } of p99.body?.data?.result ?? []) {
-    const v = Number(value[1]);
-    if (Number.isFinite(v) && by.has(`${metric.http_request_method ?? ""} ${metric.http_route ?? ""}`)) at(metric).p99 = v;
-  }
-  return [...by.values()].sort((a, b) => b.requests - a.requests);
-}
-
-const ENDPOINT_COLUMNS: readonly Column<Endpoint>[] = [
-  { key: "endpoint", label: "Endpoint", sort: (e) => e.route, cell: (e) => <code>{e.method} {e.route || "(no route)"}</code> },
-  { key: "rate", label: "Requests", num: true, sort: (e) => e.requests, cell: (e) => rate(e.requests / 300) },
-  { key: "ratio", label: "Error ratio", num: true, sort: (e) => e.errors / e.requests, cell: (e) => ratio(e.requests > 0 ? e.errors / e.requests : null) },
-  { key: "client", label: "4xx", num: true, sort: (e) => e.clientErrors, cell: (e) => exact(e.clientErrors) },
-  { key: "p99", label: "p99", num: true, sort: (e) => e.p99, cell: (e) => seconds(e.p99) },
-];
-
-function NodeEndpoints({ store, id }: { store: Store; id: string }) {
-  const q = useMemo(() => nodeEndpointQueries(id), [id]);
-  const counts = useData(store, instantPath(q.counts));
-  const p99 = useData(store, instantPath(q.p99));
-  const rows = useMemo(() => endpointsOf(counts, p99), [counts, p99]);
-  const [sort, setSort] = useState("");
-  return (
-    <section aria-labelledby="endpoints-title">
-      <header class="bar"><h2 id="endpoints-title">Its endpoints</h2><span class="aside">last 5 min</span></header>
-      <Pending what="Its endpoints" state={counts.state} problem={counts.problem} has={counts.body !== undefined}>
-        <Table caption="Endpoints" columns={ENDPOINT_COLUMNS} rows={rows} id={(e) => `${e.method} ${e.route}`} testid={(e) => `endpoint-row-${e.method} ${e.route}`} filter="" onFilter={() => undefined} sort={sort} onSort={setSort} brief empty="No requests in the last 5 min." />
-      </Pending>
-    </section>
-  );
-}
-
 /** What is left of the lease, counted down. */
 function Lease({ n, now }: { n: Node; now: number }) {
   useNow();
@@ -263,42 +221,29 @@ function LedgerTable({ n, now }: { n: Node; now: number }) {
 
 export function BackendPage({ store, id }: { store: Store; id: string }) {
   const overview = useStore(store, (s) => s.overview);
-  const row = useData(store, backendPath(id));
+  const w = useWindow(store);
+  const traffic = useData(store, trafficPath(w, { by: "backend", backend: id }));
+  const calls = useData(store, trafficPath(w, { by: "node,backend", backend: id }));
+  const nameOf = useNodeNames(store);
   const b = overview?.backends?.find((x) => x.id === id);
-  if (!b) return <Gone what="backend" id={id} loading={!overview} href="/backends" all="All backends" />;
-  const names = new Map((overview?.nodes ?? []).map((n) => [n.id, n.name || n.id]));
+  const row = traffic.body?.rows?.[0];
+  if (!b && !row) return <Gone what="backend" id={id} loading={!overview || traffic.state === "loading"} href="/backends" all="All backends" />;
+  const window = windowLabel(w, managerNow(store.state, Date.now()));
+  const from = b && isNow(w) ? failsFrom(b, nameOf) : "";
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title">{b.id}</h1></header>
-        <ActivityFacts a={b.activity} calls />
-        {b.endpoints && b.endpoints.length > 0 && <p class="calledby">Called by {b.endpoints.map((e, i) => <span key={e}>{i > 0 && ", "}<code>{e}</code></span>)}</p>}
+        <header class="bar"><h1 id="title">{id}</h1><WindowPicker store={store} /></header>
+        <Concerns store={store} keep={(i) => i.backends?.includes(id) ?? false} />
+        <ActivityFacts a={b && isNow(w) ? b.activity : activityOf(row)} window={window} calls />
+        {b?.endpoints && b.endpoints.length > 0 && <p class="calledby">Called by {b.endpoints.map((e, i) => <span key={e}>{i > 0 && ", "}<code>{e}</code></span>)}</p>}
       </section>
+      <Reasons traffic={traffic} search={{ backend: id }} window={window} />
       <Charts store={store} />
       <section aria-labelledby="nodes-title">
-        <header class="bar"><h2 id="nodes-title">Seen from each node</h2><span class="aside">{failsFrom(b, (i) => names.get(i) ?? i) ? `fails${failsFrom(b, (i) => names.get(i) ?? i)}` : ""}</span></header>
-        <Pending what="Its callers" state={row.state} problem={row.problem} has={row.body !== undefined || b.nodes !== undefined}>
-          <RowsTable rows={row.body?.nodes ?? b.nodes ?? []} by="node" nameOf={(i) => names.get(i) ?? i} />
-        </Pending>
+        <header class="bar"><h2 id="nodes-title">Seen from each node</h2><span class="aside">{from ? `fails${from}` : window}</span></header>
+        <CallsTable store={store} calls={calls} by="node" search={{ backend: id }} />
       </section>
     </>
-  );
-}
-
-/** A row or a column of the node x backend matrix, as a table. */
-function RowsTable({ rows, by, nameOf }: { rows: readonly ActivityRow[]; by: "node" | "backend"; nameOf: (id: string) => string }) {
-  const [sort, setSort] = useState("");
-  const key = (r: ActivityRow): string => r[by] ?? "";
-  const columns: Column<ActivityRow>[] = [
-    { key: "name", label: by === "node" ? "Node" : "Backend", sort: (r) => nameOf(key(r)), cell: (r) => nameOf(key(r)) },
-    ...activityColumns<ActivityRow>((r) => r.activity, true),
-  ];
-  return (
-    <Table
-      caption={by === "node" ? "Nodes" : "Backends"} columns={columns} rows={rows} id={key} testid={(r) => `cell-row-${key(r)}`}
-      href={(r) => (by === "node" ? nodeHref(key(r)) : backendHref(key(r)))}
-      filter="" onFilter={() => undefined} sort={sort} onSort={setSort} order={(a, b) => shade(b.activity ?? undefined) - shade(a.activity ?? undefined) || nameOf(key(a)).localeCompare(nameOf(key(b)), "en", { numeric: true })}
-      empty="No calls seen."
-    />
   );
 }

@@ -16,7 +16,7 @@ export function EditPage({ store, id }: { store: Store; id: string }) {
   useEffect(() => void import("../editor/editor").then(setCode, () => setCode("failed")), []);
   const group = groups.body?.items?.find((g) => g.name === id);
   if (!group) return <Pending what="The groups" state={groups.state} problem={groups.problem} has={groups.body !== undefined}><Gone what="group" id={id} loading={false} href="/config" all="All groups" /></Pending>;
-  const endpoint = page === "endpoint" ? { method: query.get("method") ?? "GET", path: query.get("path") ?? "" } : undefined;
+  const endpoint = page === "editEndpoint" ? { method: query.get("method") ?? "GET", path: query.get("path") ?? "" } : undefined;
   const pinned = Number(query.get("revision")) || undefined;
   const readOnly = Boolean(group.git) || pinned !== undefined;
   const title = endpoint ? (endpoint.path ? `${endpoint.method} ${endpoint.path}` : "New endpoint") : pinned ? `Revision ${pinned}` : readOnly ? "Text" : "Edit";

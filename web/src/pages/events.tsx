@@ -3,11 +3,12 @@
 import { useEffect } from "preact/hooks";
 import type { Event } from "../api";
 import { Time } from "../components/marks";
+import { WindowPicker } from "../components/window";
 import { type Fields, matches, parseFilter } from "../filter";
 import { exact, parseTime } from "../format";
 import { navigate } from "../navigate";
 import { nodeHref, withKey } from "../routes";
-import { managerNow, type Store, useStore } from "../store";
+import { managerNow, type Store, useEvents, useStore } from "../store";
 import { pieces } from "../words";
 
 const FIELDS = ["kind", "group", "node", "actor"] as const;
@@ -23,7 +24,7 @@ export function EventsPage({ store }: { store: Store }) {
   const terms = parseFilter(text, FIELDS);
   return (
     <section aria-labelledby="title">
-      <header class="bar"><h1 id="title">Events</h1></header>
+      <header class="bar"><h1 id="title">Events</h1><WindowPicker store={store} /></header>
       <div class="filter">
         <input type="search" aria-label="Filter events" placeholder="Filter, e.g. kind:node group:eu" value={text} onInput={(e) => navigate(store, withKey(query, "q", e.currentTarget.value), true)} />
       </div>
@@ -37,9 +38,9 @@ export function EventsPage({ store }: { store: Store }) {
 const MOST = 300;
 
 export function EventList({ store, keep, list, marked = 0, most = MOST }: { store: Store; keep: (e: Event) => boolean; list?: readonly Event[]; marked?: number; most?: number }) {
-  const live = useStore(store, (s) => s.events);
+  const inWindow = useEvents(store);
   const read = useStore(store, (s) => s.eventsRead);
-  const events = list ?? live;
+  const events = list ?? inWindow;
   const nodes = useStore(store, (s) => s.overview?.nodes);
   const now = managerNow(store.state, Date.now());
   const names = new Map((nodes ?? []).map((n) => [n.id, n.name || n.id]));

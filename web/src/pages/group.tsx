@@ -10,12 +10,13 @@ import { Time } from "../components/marks";
 import { Commit, GitNote } from "../components/revision";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
+import { WindowPicker } from "../components/window";
 import { bytes, exact, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
-import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
-import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
+import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath, trafficPath } from "../resources";
+import { diffHref, editHref, endpointsHref, groupHref, isNow, rolloutHref, uploadHref, windowLabel, withKey } from "../routes";
 import { DEFAULT_STEPS, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
-import { managerNow, type Store, useData, useStore } from "../store";
+import { managerNow, type Store, useData, useStore, useWindow } from "../store";
 import { RolloutList } from "./config";
 
 const NO_NODES: Node[] = [];
@@ -26,6 +27,8 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
   const rollouts = useData(store, rolloutsPath);
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
   const query = useStore(store, (s) => s.route.query);
+  const w = useWindow(store);
+  const past = useData(store, trafficPath(w, { by: "group", group: id })).body?.rows?.[0];
   const g = groups.body?.items?.find((x) => x.name === id);
   if (!g) return groups.state === "failed" ? <Pending what="The groups" state="failed" problem={groups.problem} has={false}>{null}</Pending> : <Gone what="group" id={id} loading={groups.body === undefined} href="/config" all="All groups" />;
   const own = (rollouts.body?.items ?? []).filter((r) => r.group === id);
@@ -40,12 +43,13 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="title">
         <header class="bar">
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / </span>{id}</h1>
+          <WindowPicker store={store} />
         </header>
         <GitNote group={g} />
         <Facts>
           <Fact name="Should run" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
           <Fact name="Runs">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : x.revision}{" "}</span>)}</Fact>
-          <Fact name="Requests">{rate(g.activity?.requests_per_second)}</Fact>
+          <Fact name={`Requests, ${windowLabel(w, managerNow(store.state, Date.now()))}`}>{rate((isNow(w) ? g.activity : past)?.requests_per_second)}</Fact>
           <Fact name="Format">{g.format}</Fact>
         </Facts>
         <div class="actions">
@@ -120,7 +124,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     },
   ];
   const newest = [...revisions].sort((a, b) => b.number - a.number);
-  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} filter="" onFilter={() => undefined} sort={sort} onSort={setSort} brief empty="Nothing was uploaded yet: the nodes run their own files." />;
+  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="Nothing was uploaded yet: the nodes run their own files." />;
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */

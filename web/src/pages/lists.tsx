@@ -1,9 +1,10 @@
 // The views that are one table each.
 
 import { BackendsTable, NodesTable } from "../components/fleet";
-import { exact, plural, windowName } from "../format";
+import { BackendForms } from "../components/menu";
+import { WindowName, WindowPicker } from "../components/window";
+import { exact } from "../format";
 import { type Store, useStore } from "../store";
-import { BackendTabs } from "./matrix";
 
 export function NodesPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
@@ -13,12 +14,9 @@ export function NodesPage({ store }: { store: Store }) {
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Nodes</h1>
-        <span class="aside">
-          {[
-            [...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])].join(", "),
-            overview?.cluster.activity ? windowName(overview.cluster.activity.window) : "",
-          ].filter(Boolean).join(" · ")}
-        </span>
+        <span class="aside">{[...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])].join(", ")}</span>
+        <WindowName store={store} />
+        <WindowPicker store={store} />
       </header>
       <NodesTable store={store} whole />
     </section>
@@ -26,16 +24,13 @@ export function NodesPage({ store }: { store: Store }) {
 }
 
 export function BackendsPage({ store }: { store: Store }) {
-  const overview = useStore(store, (s) => s.overview);
   return (
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Backends</h1>
-        <BackendTabs here="table" />
-        <span class="aside">
-          {plural(overview?.backends?.length ?? 0, "backend")}
-          {overview?.cluster.activity ? ` · ${windowName(overview.cluster.activity.window)}` : ""}
-        </span>
+        <BackendForms here="Table" />
+        <WindowName store={store} />
+        <WindowPicker store={store} />
       </header>
       <BackendsTable store={store} whole />
     </section>

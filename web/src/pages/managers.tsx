@@ -26,7 +26,7 @@ export function ManagersPage({ store }: { store: Store }) {
           {group?.attention.filter((t) => t.severity !== "critical").map((t) => <p key={t.key} class="note">{t.subject} {t.text}.</p>)}
           <Table
             caption="Managers" columns={columns(now)} rows={group?.managers ?? []} id={(m) => m.name} testid={(m) => `manager-row-${m.name}`}
-            sort={sort} onSort={setSort} filter="" onFilter={() => undefined} empty="" brief
+            sort={sort} onSort={setSort} empty="" brief
           />
         </Pending>
       </section>

@@ -4,11 +4,14 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Activity, ActivityRow } from "../api";
 import { Pending } from "../components/act";
-import { exact, plural, rate, ratio, seconds, windowName } from "../format";
+import { BackendForms } from "../components/menu";
+import { WindowName, WindowPicker } from "../components/window";
+import { exact, plural, rate, ratio, seconds } from "../format";
 import { cellKey, matrixView, shade } from "../matrix";
-import { cellsPath, MOST_CELLS } from "../resources";
-import { backendHref, nodeHref } from "../routes";
-import { type Store, useData, useStore } from "../store";
+import { cellsPath, MOST_CELLS, trafficPath } from "../resources";
+import { backendHref, isNow, nodeHref } from "../routes";
+import { type Store, useData, useStore, useWindow } from "../store";
+import { backendsIn, cellsIn } from "../traffic";
 
 /** More rows and columns than this are left out, the best ones. */
 const MOST = { rows: 100, columns: 40 };
@@ -16,46 +19,50 @@ const MOST = { rows: 100, columns: 40 };
 /** So many columns have room for names that lie. */
 const FEW = 8;
 
-export function BackendTabs({ here }: { here: "table" | "matrix" }) {
-  return (
-    <nav class="windows" aria-label="Forms of this view">
-      <a href="/backends" aria-current={here === "table" ? "page" : undefined}>Table</a>
-      <a href="/matrix" aria-current={here === "matrix" ? "page" : undefined}>Matrix</a>
-    </nav>
-  );
-}
-
 const SHADES = ["no errors", "under 1 %", "1 to 10 %", "10 to 50 %", "over 50 %"] as const;
 
 export function MatrixPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
+  const w = useWindow(store);
   const whole = useData(store, cellsPath);
+  const pastCells = useData(store, trafficPath(w, { by: "node,backend" }));
+  const pastBackends = useData(store, trafficPath(w, { by: "backend" }));
   const [at, setAt] = useState<{ node: string; backend: string }>();
   const nodes = overview?.nodes ?? [];
   const backends = overview?.backends ?? [];
   const all = backends.reduce((n, b) => n + b.callers, 0);
-  const full = all <= MOST_CELLS;
+  const full = !isNow(w) || all <= MOST_CELLS;
   const view = useMemo(() => {
+    if (!isNow(w)) {
+      const past = cellsIn(pastCells.body);
+      const known = new Map(nodes.map((n) => [n.id, n]));
+      const callers = [...new Set(past.map((c) => c.node ?? ""))].map((id) => known.get(id) ?? { id, name: id });
+      return matrixView(callers, backendsIn(pastBackends.body, past), past);
+    }
     // The stream's failing cells are newer than the whole matrix.
     const cells = new Map((full ? (whole.body?.rows ?? []) : []).map((r): [string, ActivityRow] => [cellKey(r.node ?? "", r.backend ?? ""), r]));
     for (const b of backends) for (const r of b.nodes ?? []) cells.set(cellKey(r.node ?? "", b.id), { ...r, backend: b.id });
     return matrixView(nodes.filter((n) => n.activity !== null), backends, [...cells.values()]);
-  }, [overview, whole.body, full]);
+  }, [overview, whole.body, full, w, pastCells, pastBackends]);
   const rows = view.rows.slice(0, MOST.rows);
   const columns = view.columns.slice(0, MOST.columns);
   const names = new Map(view.rows.map((r) => [r.id, r.name]));
   const cell = at ? view.cells.get(cellKey(at.node, at.backend)) : undefined;
-  const window = overview?.cluster.activity?.window;
+  const unread = isNow(w) ? undefined : [pastCells, pastBackends].find((got) => got.body === undefined);
 
   return (
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Backends</h1>
-        <BackendTabs here="matrix" />
-        <span class="aside">{plural(view.rows.length, "node")} × {plural(view.columns.length, "backend")}{window ? ` · ${windowName(window)}` : ""}</span>
+        <BackendForms here="Matrix" />
+        <span class="aside">{plural(view.rows.length, "node")} × {plural(view.columns.length, "backend")}</span>
+        <WindowName store={store} />
+        <WindowPicker store={store} />
       </header>
       {!overview ? (
         <p class="waiting">Waiting for the manager's first answer…</p>
+      ) : unread ? (
+        <Pending what="The matrix" state={unread.state} problem={unread.problem} has={false}>{null}</Pending>
       ) : columns.length === 0 || rows.length === 0 ? (
         <p class="none">No node has called a backend in this window.</p>
       ) : (
@@ -71,7 +78,7 @@ export function MatrixPage({ store }: { store: Store }) {
               ))
             )}
           </div>
-          {full && <Pending what="The matrix" state={whole.state} problem={whole.problem} has>{null}</Pending>}
+          {full && isNow(w) && <Pending what="The matrix" state={whole.state} problem={whole.problem} has>{null}</Pending>}
           <p class="reading" role="status" aria-live="off">
             {at ? <><strong>{names.get(at.node)}</strong> → <strong>{at.backend}</strong>: {describe(cell, full)}</> : <Legend full={full} />}
           </p>

@@ -1,46 +1,56 @@
 // Is the fleet well? The sentence, the three charts, what needs attention, the
 // tables; and, before the first node, how to join one.
 
+import type { ComponentChildren } from "preact";
 import type { Overview, Trouble } from "../api";
 import { Charts } from "../components/charts";
+import { EndpointsTable } from "../components/endpoints";
 import { BackendsTable, NodesTable } from "../components/fleet";
+import { Example, IncidentHistory, Phrases } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
-import { exact, hoverTime, parseTime, plural, rate, ratio, seconds, when, windowName } from "../format";
+import { WindowName, WindowPicker } from "../components/window";
+import { exact, hoverTime, NONE, parseTime, plural, rate, ratio, seconds } from "../format";
 import { sinceWords, TONES } from "../health";
-import { managerNow, type Store, useNow, useStore } from "../store";
+import { trafficPath } from "../resources";
+import { isNow, windowLabel } from "../routes";
+import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
+import { activityOf, failureShare } from "../traffic";
 import { Empty } from "./empty";
 import { EventList } from "./events";
 
 export function OverviewPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
+  const w = useWindow(store);
   if (!overview) return <Frame store={store} />;
-  if ((overview.nodes ?? []).length === 0) return <Empty overview={overview} />;
+  if ((overview.nodes ?? []).length === 0 && isNow(w)) return <Empty overview={overview} />;
+  const troubles = overview.cluster.health?.attention ?? [];
+  const table = (name: string, href: string, content: ComponentChildren) => (
+    <section aria-label={name}>
+      <header class="bar"><h2><a href={href}>{name}</a></h2><WindowName store={store} /></header>
+      {content}
+    </section>
+  );
   return (
     <>
-      <Headline store={store} overview={overview} />
+      <section class="headline" aria-label="Summary">
+        <header class="bar"><h1>Overview</h1><WindowPicker store={store} /></header>
+        {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <Meanwhile troubles={troubles} />}
+        <Tiles store={store} overview={overview} />
+      </section>
+      {w.kind === "fixed" && <IncidentHistory store={store} />}
       <div class="upper">
         <Charts store={store} />
-        <div class="side">
-          <Attention store={store} troubles={overview.cluster.health?.attention ?? []} />
+        <div class={w.kind === "live" ? "side" : "side alone"}>
+          {w.kind === "live" && <Attention store={store} troubles={troubles} />}
           <Latest store={store} />
         </div>
       </div>
+      {w.kind === "live" && !isNow(w) && <IncidentHistory store={store} />}
+      {table("Endpoints", "/endpoints", <EndpointsTable store={store} whole={false} />)}
       <div class="pairs wall">
-      <section aria-labelledby="nodes-title">
-        <header class="bar">
-          <h2 id="nodes-title"><a href="/nodes">Nodes</a></h2>
-          <span class="aside">{overview.cluster.activity ? windowName(overview.cluster.activity.window) : ""}</span>
-        </header>
-        <NodesTable store={store} whole={false} />
-      </section>
-      <section aria-labelledby="backends-title">
-        <header class="bar">
-          <h2 id="backends-title"><a href="/backends">Backends</a></h2>
-          <span class="aside">{overview.cluster.activity ? windowName(overview.cluster.activity.window) : ""}</span>
-        </header>
-        <BackendsTable store={store} whole={false} />
-      </section>
+        {table("Backends", "/backends", <BackendsTable store={store} whole={false} />)}
+        {table("Nodes", "/nodes", <NodesTable store={store} whole={false} />)}
       </div>
     </>
   );
@@ -60,33 +70,46 @@ function Frame({ store }: { store: Store }) {
   );
 }
 
-function Headline({ store, overview }: { store: Store; overview: Overview }) {
-  const now = managerNow(store.state, Date.now());
-  const { cluster } = overview;
-  const a = cluster.activity;
-  const { summary = [], attention = [] } = cluster.health ?? {};
-  const count = attention.filter((t) => t.severity !== "info").length;
+const attentionWords = (troubles: readonly Trouble[]): string => {
+  const count = troubles.filter((t) => t.severity !== "info").length;
+  return count === 0 ? "" : `${plural(count, "thing needs", "things need")} attention`;
+};
+
+/** The manager's summary, with an example request of the worst incident. */
+function Sentence({ store, overview }: { store: Store; overview: Overview }) {
+  const { summary = [], attention = [] } = overview.cluster.health ?? {};
+  const worst = attention.find((t) => t.incident?.examples)?.incident;
   return (
-    <section class="headline" aria-label="Summary">
-      <h1 class="sr">Overview</h1>
-      <p class="sentence" data-testid="sentence">
-        {summary.map((p, i) => {
-          const at = parseTime(p.time);
-          const text = at === undefined ? p.text : when(at, now);
-          const tone = p.severity && `tone-${TONES[p.severity]}`;
-          return p.link ? <a key={i} href={p.link} class={tone}>{text}</a> : <span key={i} class={tone}>{text}</span>;
-        })}
-      </p>
-      <p class="sr" role="status">{count === 0 ? "Nothing needs attention" : `${plural(count, "thing needs", "things need")} attention`}</p>
-      <dl class="facts">
-        <Fact name={a ? `Requests, ${windowName(a.window)}` : "Requests"} value={rate(a?.requests_per_second)} raw={a?.requests_per_second} testid="cluster-requests-per-second" />
-        <Fact name="Error ratio" value={ratio(a?.error_ratio)} raw={a?.error_ratio} testid="cluster-error-ratio" />
-        <Fact name="Median" value={seconds(a?.latency?.p50)} raw={a?.latency?.p50} testid="cluster-p50" />
-        <Fact name="p99" value={seconds(a?.latency?.p99)} raw={a?.latency?.p99} testid="cluster-p99" />
-        <Fact name="Since enrollment" value={a ? exact(a.requests_total) : "no data yet"} raw={a?.requests_total} testid="cluster-requests-total" />
-        <Fact name="License" value={license(overview)} raw={undefined} testid="cluster-license" />
-      </dl>
-    </section>
+    <>
+      <p class="sentence" data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
+      {worst && <Example store={store} incident={worst} />}
+      <p class="sr" role="status">{attentionWords(attention) || "Nothing needs attention"}</p>
+    </>
+  );
+}
+
+/** A view of the past must not hide what is wrong now. */
+function Meanwhile({ troubles }: { troubles: readonly Trouble[] }) {
+  const words = attentionWords(troubles);
+  return words ? <p class="note" data-sets-window>This view shows a fixed window. <a href="/">{words} now</a>.</p> : null;
+}
+
+function Tiles({ store, overview }: { store: Store; overview: Overview }) {
+  const w = useWindow(store);
+  const row = useData(store, trafficPath(w, { by: "cluster" })).body?.rows?.[0];
+  const a = isNow(w) ? overview.cluster.activity : activityOf(row);
+  const failed = row && failureShare(row.failures, row);
+  const window = windowLabel(w, managerNow(store.state, Date.now()));
+  return (
+    <dl class="facts">
+      <Fact name={`Requests, ${window}`} value={rate(a?.requests_per_second)} raw={a?.requests_per_second} testid="cluster-requests-per-second" />
+      <Fact name="Not served in full" value={ratio(failed)} raw={failed} testid="cluster-failed" />
+      <Fact name="Error ratio" value={ratio(a?.error_ratio)} raw={a?.error_ratio} testid="cluster-error-ratio" />
+      <Fact name="Median" value={seconds(a?.latency?.p50)} raw={a?.latency?.p50} testid="cluster-p50" />
+      <Fact name="p99" value={seconds(a?.latency?.p99)} raw={a?.latency?.p99} testid="cluster-p99" />
+      <Fact name={isNow(w) ? "Since enrollment" : "Total"} value={a ? exact(a.requests_total) : NONE} raw={a?.requests_total} testid="cluster-requests-total" />
+      {w.kind === "live" && <Fact name="License" value={license(overview)} raw={undefined} testid="cluster-license" />}
+    </dl>
   );
 }
 
@@ -118,13 +141,13 @@ function Attention({ store, troubles }: { store: Store; troubles: readonly Troub
         <p class="calm">Nothing. All is as it should be.</p>
       ) : (
         <ul>
-          {troubles.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} trouble={t} now={now} />)}
+          {troubles.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}
         </ul>
       )}
       {troubles.length > MOST_TROUBLES && (
         <details>
           <summary>{exact(troubles.length - MOST_TROUBLES)} more</summary>
-          <ul>{troubles.slice(MOST_TROUBLES).map((t) => <Line key={t.key} trouble={t} now={now} />)}</ul>
+          <ul>{troubles.slice(MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
         </details>
       )}
     </section>
@@ -139,7 +162,7 @@ function Latest({ store }: { store: Store }) {
   return (
     <section class="latest" aria-labelledby="latest-title">
       <header class="bar">
-        <h2 id="latest-title"><a href="/events">Latest events</a></h2>
+        <h2 id="latest-title"><a href="/events">{isNow(useWindow(store)) ? "Latest events" : "Events"}</a></h2>
       </header>
       <EventList store={store} keep={everything} most={most} />
     </section>
@@ -148,7 +171,7 @@ function Latest({ store }: { store: Store }) {
 
 const everything = (): boolean => true;
 
-function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
+function Line({ store, trouble: t, now }: { store: Store; trouble: Trouble; now: number }) {
   const tone = TONES[t.severity];
   const since = parseTime(t.since);
   return (
@@ -161,6 +184,7 @@ function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
         </span>
         {since !== undefined && <span class="since"><time dateTime={t.since} title={hoverTime(since, now)}>{sinceWords(t, now)}</time></span>}
       </a>
+      {t.incident && <Example store={store} incident={t.incident} />}
     </li>
   );
 }

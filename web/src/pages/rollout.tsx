@@ -323,13 +323,13 @@ function Report({ report, now }: { report: RolloutReport; now: number }) {
                 <td>{l.endpoint ? <code>{l.endpoint}</code> : "all traffic"}</td>
                 <td class="num" data-label="Requests">{exact(l.after.requests)}</td>
                 <td class="num" data-label="Errors before">{ratio(l.before.error_ratio)}</td>
-                <td class="num" data-label="after">{ratio(l.after.error_ratio)}</td>
+                <td class="num" data-label="Errors after">{ratio(l.after.error_ratio)}</td>
                 <td class="num" data-label="4xx before">{exact(l.before.client_errors)}</td>
-                <td class="num" data-label="after">{exact(l.after.client_errors)}</td>
+                <td class="num" data-label="4xx after">{exact(l.after.client_errors)}</td>
                 <td class="num" data-label="p50 before">{seconds(l.before.p50)}</td>
-                <td class="num" data-label="after">{seconds(l.after.p50)}</td>
+                <td class="num" data-label="p50 after">{seconds(l.after.p50)}</td>
                 <td class="num" data-label="p99 before">{seconds(l.before.p99)}</td>
-                <td class="num" data-label="after">{seconds(l.after.p99)}</td>
+                <td class="num" data-label="p99 after">{seconds(l.after.p99)}</td>
               </tr>
             ))}
           </tbody>

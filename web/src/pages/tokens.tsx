@@ -104,7 +104,7 @@ function Sessions({ store, now }: { store: Store; now: number }) {
     <section aria-labelledby="sessions-title">
       <header class="bar"><h2 id="sessions-title">Browsers that are logged in</h2></header>
       <Pending what="The logins" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        <Table caption="Browsers that are logged in" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} sort={sort} onSort={setSort} filter="" onFilter={() => undefined} brief empty="No browser is logged in." />
+        <Table caption="Browsers that are logged in" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} sort={sort} onSort={setSort} brief empty="No browser is logged in." />
       </Pending>
     </section>
   );

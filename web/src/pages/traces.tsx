@@ -3,17 +3,18 @@
 
 import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { JaegerTag, Node } from "../api";
+import type { JaegerTag, KeptRequest, Node } from "../api";
 import { Pending } from "../components/act";
-import { WindowPicker } from "../components/charts";
-import { Fact, Facts, Gone } from "../components/facts";
+import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
+import { RequestForms } from "../components/menu";
 import { Scatter } from "../components/scatter";
 import { type Column, Table } from "../components/table";
+import { WindowPicker } from "../components/window";
 import { exact, plural, seconds } from "../format";
 import { navigate } from "../navigate";
-import { hidesManager, MANAGER_SERVICE, operationsPath, parseTraceSearch, servicesPath, tracePath, tracesPath } from "../resources";
-import { backendHref, nodeHref, traceHref, withKeys } from "../routes";
+import { hidesManager, MANAGER_SERVICE, operationsPath, parseTraceSearch, servicesPath, tracePath, traceRequestsPath, tracesPath } from "../resources";
+import { backendHref, endpointHref, nodeHref, requestsHref, traceHref, withKeys } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
 
@@ -39,6 +40,7 @@ export function TracesPage({ store }: { store: Store }) {
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Traces</h1>
+        <RequestForms here="Traces" />
         <WindowPicker store={store} />
       </header>
       <form class="panel search" onSubmit={submit} key={query.toString()} data-testid="trace-search">
@@ -69,8 +71,8 @@ export function TracesPage({ store }: { store: Store }) {
         {traces.length > 0 && <Scatter traces={traces} />}
         <Table
           caption="Traces" columns={columns(now)} rows={traces} id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)}
-          filter="" onFilter={() => undefined} sort={sort} onSort={(s) => navigate(store, withKeys(query, { sort: s }), true)} order={(a, b) => b.start - a.start}
-          empty="Nothing found. Widen the window, or ask for less; gateways keep one trace in a hundred unless told otherwise."
+          sort={sort} onSort={(s) => navigate(store, withKeys(query, { sort: s }), true)} order={(a, b) => b.start - a.start}
+          empty="Nothing found. Choose a longer window, or remove a filter. Gateways keep only a sample of the requests that succeed."
         />
       </Pending>
     </section>
@@ -99,26 +101,31 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   const got = useData(store, tracePath(id));
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
   const query = useStore(store, (s) => s.route.query);
+  const requests = useData(store, traceRequestsPath(id)).body?.items ?? [];
   const trace = got.body?.data?.[0];
   const view = useMemo(() => (trace ? viewTrace(trace) : undefined), [trace]);
   const now = managerNow(store.state, Date.now());
-  if (!trace || !view) return got.state === "failed" && got.status !== 404 ? <Pending what="The trace" state="failed" problem={got.problem} has={false}>{null}</Pending> : <Gone what="trace" id={id} loading={got.state === "loading"} href="/traces" all="Find traces" />;
+  if (!trace || !view) return got.state === "failed" && got.status !== 404 ? <Pending what="The trace" state="failed" problem={got.problem} has={false}>{null}</Pending> : <NotKept id={id} loading={got.state === "loading"} />;
   const chosen = query.get("span") ?? view.rows[0]?.span.spanID ?? "";
   const row = view.rows.find((r) => r.span.spanID === chosen);
   const process = row ? trace.processes[row.span.processID] : undefined;
   const instance = tagOf(process?.tags, "service.instance.id");
   const node = nodes.find((n) => n.id === instance);
+  const request = requests.find((r) => r.span_id === chosen) ?? requests.find((r) => r.reason) ?? requests[0];
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href="/traces">Traces</a> / </span>{view.name}</h1></header>
+        <header class="bar"><h1 id="title"><span class="crumb"><a href="/requests">Requests</a> / </span>{view.name}</h1></header>
+        {request && <Outcome r={request} />}
         <Facts>
           <Fact name="Begun"><Time at={view.start / 1000} now={now} exact /></Fact>
           <Fact name="Duration">{seconds(view.duration / 1e6)}</Fact>
           <Fact name="Spans" testid="trace-spans">{exact(view.rows.length)}</Fact>
-          <Fact name="Failed">{exact(view.errors)}</Fact>
+          <Fact name="Failed spans">{exact(view.errors)}</Fact>
           <Fact name="Services">{view.services.join(", ")}</Fact>
           <Fact name="Id"><code>{view.id}</code></Fact>
+          {request?.client && <Fact name="Client"><a href={requestsHref({ client: request.client })}>{request.client}</a></Fact>}
+          {request?.request_id && <Fact name="X-Request-Id"><code>{request.request_id}</code></Fact>}
         </Facts>
         {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "names a parent" : "name parents"} that {view.orphans === 1 ? "is" : "are"} not here: the caller's own spans, ones that have not arrived, or ones outside your groups.</p>}
       </section>
@@ -137,6 +144,39 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
         )}
       </div>
     </>
+  );
+}
+
+/** What became of the request: its reason and its error text. */
+function Outcome({ r }: { r: KeptRequest }) {
+  const endpoint = { method: r.method, route: r.route ?? "" };
+  return (
+    <div class={r.reason ? "note concern concern-bad" : r.slow ? "note concern" : "note concern good"} data-testid="outcome">
+      <p class="sentence">
+        {r.method} {r.path} got {r.status || "no response"}
+        {r.reason ? <>: <strong>{r.reason_text}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
+        {r.backend && <> at <a href={backendHref(r.backend)}>{r.backend}</a></>}.
+      </p>
+      {r.error && <p><code>{r.error}</code></p>}
+      {r.derived && <p class="aside">The reason is derived from the status code, because this gateway reports none.</p>}
+      <p class="example">
+        {r.route && <a href={endpointHref(endpoint)}>Endpoint {r.method} {r.route}</a>}
+        {r.reason && <a href={requestsHref({ ...endpoint, reason: r.reason })}>Requests with the same reason</a>}
+      </p>
+    </div>
+  );
+}
+
+function NotKept({ id, loading }: { id: string; loading: boolean }) {
+  if (loading) return <p class="waiting">Reading the trace…</p>;
+  return (
+    <section class="gone">
+      <h1>There is no trace {id}</h1>
+      <p>
+        Gateways keep failed and unusually slow requests, and only a sample of the others. A trace takes some seconds to arrive, and old ones expire.{" "}
+        <a href="/requests">Find requests</a>
+      </p>
+    </section>
   );
 }
 

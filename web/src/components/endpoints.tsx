@@ -1,0 +1,61 @@
+// The table of endpoints with their traffic in the window.
+
+import type { TrafficRow, Trouble } from "../api";
+import { exact, ratio } from "../format";
+import { affects, TONES } from "../health";
+import { trafficPath } from "../resources";
+import { endpointHref, requestsHref } from "../routes";
+import { type Store, useData, useStore, useWindow } from "../store";
+import { activityOf, failureShare, reasonsOf } from "../traffic";
+import { Pending } from "./act";
+import { activityColumns, useChoices } from "./fleet";
+import { Shape, toneWord } from "./marks";
+import { TopReason } from "./reasons";
+import { type Column, Table } from "./table";
+
+const FIELD_NAMES = ["path", "method", "group", "reason"];
+const fields = (r: TrafficRow) => ({
+  path: r.route ?? "", method: r.method ?? "", group: r.group ?? "", reason: reasonsOf(r).flatMap((c) => [c.reason, c.text]),
+});
+const nameOf = (r: TrafficRow): string => `${r.method ?? ""} ${r.route || "(no route)"}`;
+const share = (r: TrafficRow): number => failureShare(r.failures, r);
+
+/** The endpoints of the cluster, or of one node. whole says that the table is the view. */
+export function EndpointsTable({ store, whole, node = "" }: { store: Store; whole: boolean; node?: string }) {
+  const w = useWindow(store);
+  const got = useData(store, trafficPath(w, { by: "endpoint", node }));
+  const troubles = useStore(store, (s) => s.overview?.cluster.health?.attention) ?? [];
+  const choices = useChoices(store, whole);
+  const rows = got.body?.rows ?? [];
+  const grouped = new Set(rows.map((r) => r.group)).size > 1;
+  const searchOf = (r: TrafficRow) => ({ method: r.method ?? "", route: r.route ?? "", group: grouped ? (r.group ?? "") : "", node });
+  const troubleOf = (r: TrafficRow): Trouble | undefined => (w.kind === "live" ? troubles.find((t) => t.incident && affects(t.incident, r)) : undefined);
+  const name = (r: TrafficRow) => {
+    const t = troubleOf(r);
+    return <span title={nameOf(r)}>{t && <><Shape tone={TONES[t.severity]} /> <span class="sr">{toneWord(TONES[t.severity])}: </span></>}{nameOf(r)}</span>;
+  };
+  const figures = (...keys: string[]): Column<TrafficRow>[] => activityColumns(activityOf, false).filter((c) => keys.includes(c.key));
+  const columns: Column<TrafficRow>[] = [
+    { key: "endpoint", label: "Endpoint", sort: (r) => r.route, cell: name },
+    ...(grouped ? [{ key: "group", label: "Group", sort: (r: TrafficRow) => r.group, cell: (r: TrafficRow) => r.group }] : []),
+    ...figures("requests_per_second"),
+    { key: "share", label: "Failed", title: "not served in full, whatever the status", num: true, sort: share, raw: share, cell: (r) => ratio(share(r)) },
+    { key: "reason", label: "Main reason", sort: (r) => reasonsOf(r)[0]?.text, cell: (r) => <TopReason row={r} search={searchOf(r)} /> },
+    ...figures("errors", "client_errors", "p50", "p99"),
+    { key: "requests", label: "Total", title: "in the window", num: true, minor: true, sort: (r) => r.requests, cell: (r) => exact(r.requests) },
+  ];
+  // Requests without a route always fail, so they come last.
+  const rank = (r: TrafficRow): number => (troubleOf(r) ? 0 : r.route ? 1 : 2);
+  return (
+    <Pending what="The endpoints" state={got.state} problem={got.problem} has={got.body !== undefined}>
+      <Table
+        caption="Endpoints" columns={columns} rows={rows} brief={!whole} {...choices}
+        id={(r) => `${r.group} ${nameOf(r)}`} testid={(r) => `endpoint-row-${nameOf(r)}`}
+        href={(r) => (r.route ? endpointHref(searchOf(r)) : requestsHref({ ...searchOf(r), reason: "no_route" }))}
+        order={(a, b) => rank(a) - rank(b) || b.failures - a.failures || nameOf(a).localeCompare(nameOf(b))}
+        {...(whole || rows.length > 20 ? { fields, fieldNames: FIELD_NAMES, hint: "/orders method:post reason:token" } : {})}
+        empty="No requests in this window."
+      />
+    </Pending>
+  );
+}

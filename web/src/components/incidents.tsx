@@ -1,0 +1,103 @@
+// Incidents: the manager's sentences about them, an example request, and their history.
+
+import { useState } from "preact/hooks";
+import type { Incident, Phrase } from "../api";
+import { exact, NONE, parseTime, span, when } from "../format";
+import { TONES } from "../health";
+import { examplePath, HISTORY_S, incidentsPath } from "../resources";
+import { aroundHref, requestHref, windowLabel } from "../routes";
+import { managerNow, type Store, useData, useStore, useWindow } from "../store";
+import { Pending } from "./act";
+import { Shape, Time, toneWord } from "./marks";
+import { type Column, Table } from "./table";
+
+export function Phrases({ phrases, now, link = (href) => href }: { phrases: readonly Phrase[]; now: number; link?: (href: string) => string }) {
+  return (
+    <>
+      {phrases.map((p, i) => {
+        const at = parseTime(p.time);
+        const text = at === undefined ? p.text : when(at, now);
+        const tone = p.severity && `tone-${TONES[p.severity]}`;
+        return p.link ? <a key={i} href={link(p.link)} class={tone}>{text}</a> : <span key={i} class={tone}>{text}</span>;
+      })}
+    </>
+  );
+}
+
+const sentenceOf = (i: Incident): Phrase[] => [...(i.summary ?? []), ...(i.change ?? [])];
+
+/** Links to the newest request of a current incident, with its error text, and to all of them. */
+export function Example({ store, incident }: { store: Store; incident: Incident }) {
+  const r = useData(store, examplePath(incident)).body?.items?.[0];
+  if (!incident.examples) return null;
+  return (
+    <p class="example">
+      {r && <a href={requestHref(r)} data-testid="example">Example: {r.method} {r.path}</a>}
+      {r?.error && <code class="errortext">{r.error}</code>}
+      <a href={incident.examples} data-testid="examples">All affected requests</a>
+    </p>
+  );
+}
+
+/** The current incidents that concern a view. A fixed window has none, because they may have begun after it. */
+export function Concerns({ store, keep }: { store: Store; keep: (i: Incident) => boolean }) {
+  const troubles = useStore(store, (s) => s.overview?.cluster.health?.attention) ?? [];
+  const now = managerNow(store.state, Date.now());
+  if (useWindow(store).kind === "fixed") return null;
+  return (
+    <>
+      {troubles.flatMap((t) => t.incident ?? []).filter(keep).map((i) => (
+        <div key={i.key} class={i.severity === "critical" ? "note concern concern-bad" : "note concern"} data-testid="concern">
+          <p><Phrases phrases={sentenceOf(i)} now={now} /></p>
+          <Example store={store} incident={i} />
+        </div>
+      ))}
+    </>
+  );
+}
+
+/** The alerts and summary lines of the window. Their links lead to the time of each. */
+export function IncidentHistory({ store }: { store: Store }) {
+  const w = useWindow(store);
+  const got = useData(store, incidentsPath(w));
+  const [sort, setSort] = useState("");
+  const now = managerNow(store.state, Date.now());
+  const start = (i: Incident): number => parseTime(i.since) ?? now;
+  const end = (i: Incident): number => parseTime(i.until) ?? now;
+  const then = (i: Incident) => (href: string) => aroundHref(href, start(i) / 1000, i.until ? end(i) / 1000 : undefined, now / 1000);
+  const requests = (i: Incident) => {
+    const count = i.requests ? `${i.kind === "no_traffic" ? "about " : ""}${exact(i.requests)}` : NONE;
+    return i.examples ? <a href={then(i)(i.examples)} title="Find these requests">{i.requests ? count : "find"}</a> : count;
+  };
+  const columns: Column<Incident>[] = [
+    {
+      key: "what", label: "What happened", wrap: true, sort: (i) => i.severity,
+      cell: (i) => (
+        <span class="happened">
+          <Shape tone={TONES[i.severity]} /> <span class="sr">{toneWord(TONES[i.severity])}: </span>
+          <Phrases phrases={sentenceOf(i)} now={now} link={then(i)} />
+          {i.alert && <span class="tag" title="an alert">{i.alert}</span>}
+        </span>
+      ),
+    },
+    {
+      key: "since", label: "Start", sort: start,
+      cell: (i) => <a href={then(i)(i.link ?? "/")} title="Show that time"><Time at={start(i)} now={now} exact /></a>,
+    },
+    { key: "until", label: "End", sort: end, cell: (i) => (i.until ? <Time at={end(i)} now={now} exact /> : <strong>ongoing</strong>) },
+    { key: "lasted", label: "Duration", num: true, sort: (i) => end(i) - start(i), cell: (i) => span(end(i) - start(i)) },
+    { key: "cause", label: "Cause", sort: (i) => i.cause, cell: (i) => <span class="message" title={i.cause}>{i.cause || NONE}</span> },
+    { key: "requests", label: "Requests", title: "requests affected", num: true, sort: (i) => i.requests, raw: (i) => i.requests, cell: requests },
+  ];
+  return (
+    <section aria-labelledby="incidents-title" data-testid="incidents">
+      <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, now, HISTORY_S)}</span></header>
+      <Pending what="The incidents" state={got.state} problem={got.problem} has={got.body !== undefined}>
+        <Table
+          caption="Incidents and alerts" columns={columns} rows={got.body?.items ?? []} id={(i) => i.key + i.since} testid={(i) => `incident-row-${i.key}`}
+          sort={sort} onSort={setSort} empty="No incident or alert was recorded in this window."
+        />
+      </Pending>
+    </section>
+  );
+}

@@ -1,0 +1,97 @@
+// The way from an incident to its cause, and the window of time, as the views draw them.
+
+import { describe, expect, test } from "vitest";
+import type { Incident, KeptRequest, Me } from "./api";
+import { backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
+import { page, tag } from "./fixtures.render";
+import { needs } from "./resources";
+import { parseRoute } from "./routes";
+
+const evil = `<img src=x onerror=alert(1)>"'&`;
+const admin: Me = { name: "ann", role: "admin", rights: [] };
+const viewer: Me = { name: "vic", role: "viewer", rights: [] };
+const ENDPOINT = "/endpoint?method=GET&route=%2Faccount";
+const PAST = "from=1795300000&to=1795303600";
+
+const incident: Incident = {
+  key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
+  endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"], link: ENDPOINT, examples: "/requests?reason=unknown_key",
+};
+const troubles = [{ key: "k", severity: "critical" as const, subject: "s", text: "t", link: ENDPOINT, incident }];
+const o = overview([node("n-1")], [backend("b:1")], { health: { summary: [{ text: "It is broken." }], attention: troubles } });
+const request: KeptRequest = {
+  time: iso(NOW), trace_id: "t1", span_id: "s1", duration: 0.1, method: "GET", path: evil, route: "/account", status: 401,
+  client: evil, request_id: evil, node: "n-1", reason: "unknown_key", reason_text: "unknown signing key", error: evil,
+};
+const row = trafficRow({
+  node: "n-1", backend: "b:1", method: "GET", route: "/account", requests: 777, failures: 700, statuses: { 401: 700 },
+  reasons: [reason("unknown_key", 700, { text: evil, backends: [evil] })],
+});
+const ranking = { total: 9, items: [{ address: evil, count: 5 }], max_unlisted: 1 };
+const span = { spanID: "s1", operationName: "GET /account", references: [], startTime: 1, duration: 2, tags: [], processID: "p" };
+
+const RESPONSES: Record<string, unknown> = {
+  "/v1/traffic": traffic(row),
+  "/v1/requests": { items: [request] },
+  "/v1/incidents": { items: [{ ...incident, since: iso(1795301000_000), until: iso(1795301300_000) }] },
+  "/v1/clients": { since: iso(NOW), busiest: ranking, rejected: ranking },
+  "/v1/nodes/n-1/logs": { items: [{ first: iso(NOW), last: iso(NOW), count: 3, level: "error", source: "worker", message: evil }] },
+  "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: {}, spans: [span] }] },
+};
+
+const read = (path: string, me: Me): string[] =>
+  needs({ route: parseRoute(path), me, data: new Map(), nodes: o.nodes ?? [], backends: o.backends ?? [], troubles, opened: 0 }).map((n) => n.path);
+
+/** Draws a view with a response to each address that it needs. So a view that shows what it does not ask for stays empty. */
+const draw = (path: string, me = admin): string =>
+  page(path, o, NOW, me, Object.fromEntries(read(path, me).map((p) => [p, RESPONSES[p.split("?")[0] ?? ""] ?? {}])));
+
+describe("during an incident", () => {
+  test.each(["/", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
+    expect(tag(draw(path), "example")).toContain('href="/traces/t1?span=s1"');
+  });
+  test.each([
+    [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
+  ])("%s links each reason to its requests", (path, search) => expect(draw(path)).toContain(`href="/requests?${search}&amp;reason=unknown_key"`));
+  test("a trace leads with its reason", () => {
+    const html = draw("/traces/t1");
+    expect(html.slice(0, html.indexOf('data-testid="waterfall"'))).toContain("got 401: <strong>unknown signing key</strong>");
+  });
+  test("a viewer sees reasons, and is told what single requests need", () => {
+    expect(draw(ENDPOINT, viewer)).toContain('data-testid="reason-unknown_key"');
+    for (const path of [ENDPOINT, "/requests", "/clients", "/traces/t1"]) expect(draw(path, viewer)).toContain("<code>traces:read</code>");
+    for (const path of ["/", ENDPOINT, "/nodes/n-1"]) expect(read(path, viewer).filter((p) => /requests|logs|groups/.test(p))).toEqual([]);
+  });
+});
+
+describe("a past window", () => {
+  test.each(["/?", "/endpoints?", `${ENDPOINT}&`, "/nodes?", "/nodes/n-1?", "/backends?", "/backends/b%3A1?"])("governs %s", (path) => {
+    const html = draw(path + PAST);
+    expect(html).toContain(">777<");
+    expect(html).not.toContain("123,456"); // the live total
+    expect(html).not.toContain('data-testid="concern"');
+    for (const p of read(path + PAST, admin).filter((x) => /^\/v1\/(traffic|requests|incidents)/.test(x))) expect(p).toContain("until=2026-11-21T23%3A26%3A40");
+  });
+  test.each(["/", "/alerts"])("%s lists its incidents, with links to their time", (path) => {
+    const html = draw(`${path}?${PAST}`);
+    expect(html).toContain('href="/requests?reason=unknown_key&amp;from=1795300940&amp;to=1795301360" title="Find these requests">1,234<');
+    expect(html).not.toContain("It is broken.");
+  });
+  test("stays in the tabs", () => expect(draw(`/?${PAST}`)).toContain(`href="/requests?${PAST.replace("&", "&amp;")}"`));
+});
+
+test.each(["/", "/alerts", "/endpoints", ENDPOINT, "/requests?client=x", "/clients", "/traces/t1", "/nodes/n-1", "/backends/b%3A1"])("texts stay text on %s", (path) => {
+  const html = draw(path);
+  expect(html).toContain("&lt;img src=x");
+  expect(html).not.toMatch(/>[^<>]*<img src=x/);
+  for (const [, href] of html.matchAll(/href="([^"]*)"/g)) expect(href).toMatch(/^[/#?]/);
+});
+
+test("a group in YAML offers no form", () => {
+  const data = (source: string) => ({
+    "/v1/groups": { items: [{ name: "eu", format: "krakend", desired: 1, current: 1, revisions: 1, nodes: 1, activity: null }] },
+    "/v1/groups/eu/endpoints": { revision: 1, items: [] },
+    "/v1/groups/eu/revisions": { items: [{ number: 1, source }] },
+  });
+  expect(["template", "yaml", "toml"].map((s) => tag(page("/config/eu/endpoints", o, NOW, admin, data(s)), "add-endpoint") !== "")).toEqual([true, false, false]);
+});

@@ -1,0 +1,64 @@
+// The busiest and the most rejected clients. Each links to its requests.
+
+import { useState } from "preact/hooks";
+import type { ClientCount, ClientRanking } from "../api";
+import { Pending } from "../components/act";
+import { Unreachable } from "../components/logs";
+import { Time } from "../components/marks";
+import { RequestForms } from "../components/menu";
+import { type Column, Table } from "../components/table";
+import { exact, parseTime, plural, ratio } from "../format";
+import { clientsPath } from "../resources";
+import { nodeHref, requestsHref } from "../routes";
+import type { Search } from "../search";
+import { managerNow, type Store, useData, useNodeNames, useStore } from "../store";
+
+export function ClientsPage({ store }: { store: Store }) {
+  const node = useStore(store, (s) => s.route.query.get("node") ?? "");
+  const got = useData(store, clientsPath(node));
+  const nameOf = useNodeNames(store);
+  const now = managerNow(store.state, Date.now());
+  return (
+    <>
+      <section aria-labelledby="title">
+        <header class="bar">
+          <h1 id="title">Clients{node && <> of <a href={nodeHref(node)}>{nameOf(node)}</a></>}</h1>
+          <RequestForms here="Clients" />
+          {got.body && <span class="aside">since <Time at={parseTime(got.body.since)} now={now} />; earlier counts are not kept</span>}
+        </header>
+        <Unreachable managers={got.body?.unreachable} />
+      </section>
+      <Pending what="The clients" state={got.state} problem={got.problem} has={got.body !== undefined}>
+        {got.body && (
+          <div class="halves">
+            <Ranking name="Busiest" ranking={got.body.busiest} search={{ node }} />
+            <Ranking name="Most rejected" ranking={got.body.rejected} search={{ node, failed: "true" }} />
+          </div>
+        )}
+      </Pending>
+    </>
+  );
+}
+
+function Ranking({ name, ranking, search }: { name: string; ranking: ClientRanking; search: Search }) {
+  const [sort, setSort] = useState("");
+  const columns: Column<ClientCount>[] = [
+    { key: "address", label: "Client", sort: (c) => c.address, cell: (c) => c.address },
+    {
+      key: "count", label: "Requests", title: "an estimate is given as a range", num: true, sort: (c) => c.count, raw: (c) => c.count,
+      cell: (c) => (c.error ? `${exact(c.count)} to ${exact(c.count + c.error)}` : exact(c.count)),
+    },
+    { key: "share", label: "Share", num: true, sort: (c) => c.count, cell: (c) => ratio(c.count / ranking.total) },
+  ];
+  return (
+    <section aria-label={name} data-testid={name}>
+      <header class="bar"><h2>{name}</h2><span class="aside">of {plural(ranking.total, "request")}</span></header>
+      <Table
+        caption={`${name} clients`} columns={columns} rows={ranking.items ?? []} id={(c) => c.address} testid={(c) => `client-row-${c.address}`}
+        href={(c) => requestsHref({ ...search, client: c.address, since: "5m" })} sort={sort} onSort={setSort}
+        empty={ranking.total > 0 ? "No single client stands out." : "None."}
+      />
+      {ranking.max_unlisted > 0 && <p class="aside below">No other client made more than {plural(ranking.max_unlisted, "request")}.</p>}
+    </section>
+  );
+}
