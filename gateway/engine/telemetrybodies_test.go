@@ -46,6 +46,10 @@ func TestTelemetryOfBodiesAndQueries(t *testing.T) {
 				for _, p := range m.Sum().DataPoints().All() {
 					got[attrs(p.Attributes())["http.route"]] = float64(p.IntValue())
 				}
+			case name == "backend.wait":
+				for _, p := range m.Sum().DataPoints().All() {
+					got["waited "+attrs(p.Attributes())["http.route"]] = 1
+				}
 			case m.Type() == pmetric.MetricTypeExponentialHistogram && m.Unit() == "By":
 				for _, p := range m.ExponentialHistogram().DataPoints().All() {
 					got[name+" "+attrs(p.Attributes())["content_length"]] = p.Sum()
@@ -53,7 +57,8 @@ func TestTelemetryOfBodiesAndQueries(t *testing.T) {
 			}
 		}
 	}
-	if want := (map[string]float64{"/whole": 0, "/part/{id}": 1, "server.body.size ": 16, "client.body.size true": 20, "client.body.size false": 10}); !maps.Equal(got, want) {
+	if want := (map[string]float64{"/whole": 0, "/part/{id}": 1, "waited /whole": 1, "waited /part/{id}": 1,
+		"server.body.size ": 16, "client.body.size true": 20, "client.body.size false": 10}); !maps.Equal(got, want) {
 		t.Errorf("got %v; want %v", got, want)
 	}
 	if n := len(s.points(t, "binnacle.gateway.client.phase.duration")); n != 2 {

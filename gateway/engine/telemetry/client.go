@@ -94,8 +94,6 @@ func (b *Backend) RoundTrip(req *http.Request) (*http.Response, error) {
 	x.b, x.target, x.method, x.ctx, x.start = b, b.target(req.URL), knownMethod(req.Method), ctx, time.Now()
 	if f != nil {
 		x.trace(f, req)
-	}
-	if x.timesWait() {
 		f.wait.begin(x.start)
 	}
 	if x.span != nil && b.o.Connection {
@@ -250,7 +248,7 @@ func (x *exchange) finish(err error) {
 		return
 	}
 	x.took, x.err = time.Since(x.start), err
-	if x.timesWait() {
+	if x.flight != nil {
 		x.flight.wait.end(x.start.Add(x.took))
 	}
 	x.judge()

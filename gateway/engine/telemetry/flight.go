@@ -127,6 +127,7 @@ func Detach(ctx, values context.Context, w http.ResponseWriter) context.Context 
 		return &detached{ctx, values}
 	}
 	f := newFlight(detached{ctx, values}, rec.identity)
+	f.wait.on = rec.route.Merges
 	rec.flight, rec.told = f, &f.carried
 	return f
 }

@@ -11,6 +11,8 @@ const metricBackendWait = "binnacle.gateway.backend.wait"
 
 // waitClock measures the time in which at least one call of a request is under way.
 type waitClock struct {
+	on bool // set before the first call; a clock that is off takes no lock
+
 	mu    sync.Mutex // guards what follows
 	calls int32
 	since time.Time // when calls rose from zero
@@ -18,6 +20,9 @@ type waitClock struct {
 }
 
 func (c *waitClock) begin(now time.Time) {
+	if !c.on {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.calls++; c.calls == 1 {
@@ -26,6 +31,9 @@ func (c *waitClock) begin(now time.Time) {
 }
 
 func (c *waitClock) end(now time.Time) {
+	if !c.on {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.calls--; c.calls == 0 {
@@ -42,6 +50,3 @@ func (c *waitClock) total() time.Duration {
 	}
 	return c.spent
 }
-
-// timesWait reports whether x counts toward its request's waitClock.
-func (x *exchange) timesWait() bool { return x.flight != nil && x.b.route != nil && x.b.route.Merges }
