@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -74,6 +75,10 @@ func TestList(t *testing.T) {
 	f(events.Filter{Kind: "node.", Limit: 2}, "3 5")
 	f(events.Filter{Group: "b"}, "2 4 5")
 	f(events.Filter{Node: "n1", Kind: events.NodeLeft}, "3")
+	night := time.Date(2020, 1, 1, 3, 0, 0, 0, time.UTC)
+	add(t, l, api.Event{Kind: events.NodeLeft, Time: night})
+	f(events.Filter{Since: night, Until: night}, "6")
+	f(events.Filter{Since: night.Add(time.Second), Limit: 1}, "5")
 
 	var out bytes.Buffer
 	set.WritePrometheus(&out)

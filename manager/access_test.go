@@ -116,6 +116,8 @@ func TestGroupOperatorSeesOwnSpans(t *testing.T) {
 		}
 		span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
 		span.SetName(s.name)
+		span.SetKind(ptrace.SpanKindServer)
+		span.Attributes().PutStr("url.path", "/"+s.name)
 		span.SetTraceID([16]byte{15: s.trace})
 		span.SetSpanID([8]byte{s.id})
 		span.SetParentSpanID([8]byte{s.parent})
@@ -142,6 +144,11 @@ func TestGroupOperatorSeesOwnSpans(t *testing.T) {
 	}
 	if got := bodyOf(h, http.MethodGet, "/api/traces", token.Secret, ""); strings.Contains(got, "hidden") {
 		t.Errorf("/api/traces: got %s; want nothing hidden", got)
+	}
+	for query, want := range map[string]string{"": "own-gateway", "trace_id=1": "own-gateway", "trace_id=2": `"items":[]`, "group=payments": `"items":[]`} {
+		if got := bodyOf(h, http.MethodGet, "/v1/requests?"+query, token.Secret, ""); !strings.Contains(got, want) || strings.Contains(got, "hidden") {
+			t.Errorf("/v1/requests?%s: got %s; want %s and nothing hidden", query, got, want)
+		}
 	}
 	reader := newAPIToken(t, m, "viewer", "operator@edge", "traces:read")
 	if got := bodyOf(h, http.MethodGet, "/jaeger/api/traces/1", reader.Secret, ""); !strings.Contains(got, "hidden-backend") {

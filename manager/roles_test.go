@@ -85,6 +85,7 @@ var oneGroup = map[string]bool{
 	"GET /v1/license/simulate": false,
 	"GET /jaeger/api/":         true, // it gets the spans of its group
 	"GET /api/traces":          true,
+	"GET /v1/requests":         true,
 	"GET /v1/clients":          true, // it gets the clients of its group
 }
 

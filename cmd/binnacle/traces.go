@@ -102,16 +102,14 @@ func newTraces(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "traces",
 		Short: "Find traces, newest first; show one",
-		Long: `Traces lists those of all services but the manager, or of one. Responses of the gateway carry a
-traceresponse header: its second part is the id to give to binnacle traces show. To find a request
-by its client, path, status or reason, use binnacle requests.`,
+		Long: `Traces lists those of a service. If none is named and our gateway has sent no spans, it lists those of
+all services but the manager. Responses of the gateway carry a traceresponse header: its second part
+is the id to give to binnacle traces show. To find a request by its client, path, status or reason,
+use binnacle requests.`,
 		Example: "  binnacle traces --errors --since 10m\n  binnacle traces --operation 'GET /users/{id}' --min-duration 500ms",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q := url.Values{"service": {service}, "limit": {strconv.Itoa(limit)}}
-			if service == "" {
-				q.Set("excludeService", binnacle.ServiceManager)
-			}
 			if err := setTraceRange(q, within, lookback, cmd.Flags().Changed("lookback")); err != nil {
 				return err
 			}
@@ -132,17 +130,27 @@ by its client, path, status or reason, use binnacle requests.`,
 				q.Add("tag", key+":"+value)
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				if !cmd.Flags().Changed("service") {
+					services, err := traceServices(ctx, c)
+					if err != nil {
+						return err
+					}
+					if !slices.Contains(services, service) { // a supervised KrakenD has a name of its own
+						q.Del("service")
+						q.Set("excludeService", binnacle.ServiceManager)
+					}
+				}
 				var a traceAnswer
 				if err := jaeger(ctx, c, "/jaeger/api/traces?"+q.Encode(), &a); err != nil {
 					return err
 				}
 				slices.SortStableFunc(a.Data, func(x, y trace) int { return cmp.Compare(y.root().StartTime, x.root().StartTime) })
-				return conn.print(cmd.OutOrStdout(), a.Data, func(w io.Writer) { printTraces(w, a.Data, service) })
+				return conn.print(cmd.OutOrStdout(), a.Data, func(w io.Writer) { printTraces(w, a.Data, q.Get("service")) })
 			})
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&service, "service", "", "only those of the service with this `NAME` (binnacle traces services lists them)")
+	f.StringVar(&service, "service", binnacle.ServiceGateway, "`NAME` of the service (binnacle traces services lists them)")
 	f.StringVar(&operation, "operation", "", "only traces with a span of this `NAME`")
 	f.StringVar(&lookback, "lookback", "1h", "how far back from now (`DURATION`, such as 10m or 2d)")
 	within.register(f, "1h before --until")
@@ -172,14 +180,12 @@ by its client, path, status or reason, use binnacle requests.`,
 					Service    string   `json:"service"`
 					Operations []string `json:"operations"`
 				}
-				var services struct {
-					Data []string `json:"data"`
-				}
-				if err := jaeger(ctx, c, "/jaeger/api/services", &services); err != nil {
+				services, err := traceServices(ctx, c)
+				if err != nil {
 					return err
 				}
 				list := []named{}
-				for _, s := range services.Data {
+				for _, s := range services {
 					var ops struct {
 						Data []string `json:"data"`
 					}
@@ -214,6 +220,14 @@ func setTraceRange(q url.Values, within rangeFlags, lookback string, lookbackGiv
 	q.Set("start", strconv.FormatInt(cmp.Or(from, to.Add(-time.Hour)).UnixMicro(), 10))
 	q.Set("end", strconv.FormatInt(to.UnixMicro(), 10))
 	return err
+}
+
+func traceServices(ctx context.Context, c *api.Client) ([]string, error) {
+	var services struct {
+		Data []string `json:"data"`
+	}
+	err := jaeger(ctx, c, "/jaeger/api/services", &services)
+	return services.Data, err
 }
 
 func jaeger(ctx context.Context, c *api.Client, path string, out any) error {

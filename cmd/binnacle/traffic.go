@@ -34,8 +34,13 @@ codes, where the time went, the revisions that changed it, and recent failed req
 		ValidArgs: []string{"endpoint", "cluster", "group", "node", "backend", "node,backend"},
 		Args:      maxArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if q.By = api.ByEndpoint; len(args) > 0 {
+			switch {
+			case len(args) > 0:
 				q.By = api.ActivityBy(args[0])
+			case q.Backend != "":
+				q.By = api.ByBackend
+			default:
+				q.By = api.ByEndpoint
 			}
 			if !slices.Contains(cmd.ValidArgs, string(q.By)) {
 				return usageError{fmt.Errorf("traffic by %q: want one of %s", q.By, strings.Join(cmd.ValidArgs, ", "))}

@@ -13,7 +13,7 @@ import (
 // Forms lists what Parse accepts, for help texts and errors.
 const Forms = "a duration (90m, 2d), a time of day (10:20), a date (2026-01-31 10:20) or RFC 3339"
 
-// maxDays keeps a duration in days from overflowing.
+// maxDays bounds a duration in days, so that it cannot overflow.
 const maxDays = 36500
 
 // Parse returns the range that since and until name. An empty text gives the zero time.
@@ -37,26 +37,35 @@ func Parse(since, until string, now time.Time) (from, to time.Time, err error) {
 	return time.Time{}, time.Time{}, fmt.Errorf("since %q is not before until %q", since, until)
 }
 
-// Time parses one end of a range, as Parse does.
+// Time parses one end of a range, as Parse does. Times before 1970 become its first second.
 func Time(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
+	t, ok := anyForm(text, now)
+	if !ok {
+		return time.Time{}, fmt.Errorf("%q: want %s", text, Forms)
+	}
+	// No store has anything older, and the zero time stays free to mean "not given".
+	if epoch := time.Unix(1, 0); t.Before(epoch) {
+		return epoch, nil
+	}
+	return t, nil
+}
+
+func anyForm(text string, now time.Time) (time.Time, bool) {
 	if text == "now" {
-		return now, nil
+		return now, true
 	}
 	if d, ok := duration(text); ok {
-		return now.Add(-d), nil
-	}
-	if t, ok := timeOfDay(text, now); ok {
-		return t, nil
+		return now.Add(-d), true
 	}
 	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil && !t.IsZero() {
-			return t, nil
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return t, true
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q: want %s", text, Forms)
+	return timeOfDay(text, now)
 }
 
 // duration parses a Go duration that is not negative and may begin with days, as in 1d12h.

@@ -51,6 +51,9 @@ func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery) (api.R
 	if len(f.found.Items) == 0 && (q.TraceID != "" || q.RequestID != "") {
 		f.warn(jaegerapi.NotKept)
 	}
+	if len(f.found.Items) == 0 && q.Reason != "" && !slices.Contains(reason.All, reason.Reason(q.Reason).Describe()) {
+		f.warn(fmt.Sprintf("This manager knows no reason %q; `binnacle traffic reasons` lists them.", q.Reason))
+	}
 	return f.found, nil
 }
 
