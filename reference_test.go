@@ -164,6 +164,7 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 | ` + "`node_backend:http_client_request_duration_seconds`" + ` | group, revision, outcome, server_address, server_port, instance |
 | ` + "`node_backend_even:http_client_request_duration_seconds`" + ` | group, outcome, server_address, server_port, instance; for charts, of at most 1,000 pairs |
 | ` + "`http_server_request_duration_seconds`, `http_client_request_duration_seconds`" + ` | as nodes send them: job, instance, group, process, http_route, http_request_method, http_response_status_code, error_type, server_address, server_port; with exemplars |
+| ` + "`binnacle_gateway_backend_wait_seconds_total`" + ` | job, instance, group, process, http_route, http_request_method; the time in which a request waited for any backend, only for endpoints with several |
 
 ## Our own
 
