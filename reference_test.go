@@ -79,7 +79,7 @@ func TestEventReference(t *testing.T) {
 var metricName = regexp.MustCompile(`^(binnacle_[a-z0-9_]+)(\{([^}]*)\}?.*)?$`)
 
 // notMetrics look like metrics and are none.
-var notMetrics = map[string]bool{"binnacle_session": true}
+var notMetrics = map[string]bool{"binnacle_session": true, "binnacle_reason": true, "binnacle_gateway_": true}
 
 // metricsInCode finds the names of metrics in the string literals of all
 // packages, with their labels and the folder that counts them.
