@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/dnswatch"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/refusals"
 	"github.com/binnacle-project/binnacle/gateway/engine/pubsub"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -186,7 +187,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.transport.TLSClientConfig = b.clientTLS()
 	b.gen.onRelease(b.transport.CloseIdleConnections)
 	if !b.dry {
-		b.transport.DialContext = b.shared.lastAddresses.Wrap(b.transport.DialContext)
+		b.transport.DialContext = refusals.Wrap(b.shared.lastAddresses.Wrap(b.transport.DialContext))
 	}
 	b.addresses = dnswatch.New(b.transport)
 	b.chooseFastPath()
