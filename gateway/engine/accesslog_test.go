@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 func TestAccessLog(t *testing.T) {
@@ -37,6 +40,42 @@ func TestAccessLog(t *testing.T) {
 					t.Errorf("%s: got %s", format, line)
 				}
 			}
+		}
+	}
+}
+
+func TestJSONAccessLog(t *testing.T) {
+	backend := newBackend(t, map[string]string{"/a": `{"a": 1}`})
+	raw := `{"version": 3, "timeout": "1m", "host": ["` + backend.URL + `"], "extra_config": {"telemetry/logging": {"level": "ERROR", "access_log_format": "json"}},
+		"endpoints": [{"endpoint": "/{name}", "backend": [{"url_pattern": "/{name}"}]}]}`
+	for _, tel := range []*telemetry.Telemetry{nil, newTelemetry(t, newSink(t), 0)} {
+		var out bytes.Buffer
+		e := New(Options{AccessLog: &out, Telemetry: tel})
+		swapTo(t, e, []byte(raw))
+		e.SetDraining(true)
+		for path, want := range map[string]accessLine{
+			"/a":        {Status: 200},
+			"/b":        {Status: 500, Reason: reason.BackendStatus, Backend: backend.Listener.Addr().String()},
+			"/a/b":      {Status: 404, Reason: reason.NoRoute},
+			"/__health": {Status: 503},
+		} {
+			out.Reset()
+			header := callEngine(e, "GET", path+"?token=s3cret", "", "X-Request-Id", `r"1`).Header().Get("Traceresponse")
+			var got accessLine
+			if err := json.Unmarshal(out.Bytes(), &got); err != nil {
+				t.Fatalf("%s: %v in %s", path, err, &out)
+			}
+			want.Time, want.Seconds, want.Level, want.Message = got.Time, got.Seconds, "INFO", "request"
+			want.Client, want.Method, want.Path, want.RequestID = "192.0.2.1", "GET", path, `r"1`
+			if tel != nil && path != "/__health" {
+				want.TraceID = strings.Split(header, "-")[1]
+			}
+			if got != want {
+				t.Errorf("%s: got %+v; want %+v", path, got, want)
+			}
+		}
+		if err := e.Close(t.Context()); err != nil {
+			t.Error(err)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (w *callWatcher) failed(ctx context.Context, to *url.URL, resp *proxy.Respo
 	default:
 		call.Reason = w.reasonOf(err)
 	}
-	if blamesBackend(call.Reason) {
+	if blamesBackend(call.Reason) && to != nil { // a script can set an invalid URL
 		if call.Backend = w.service; w.service == "" {
 			call.Backend = telemetry.BackendName(to)
 		}

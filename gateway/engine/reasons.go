@@ -49,7 +49,7 @@ func (t *transfer) conclusion(c *gin.Context) failure.Failure {
 		f = *t.failure
 	case c.IsAborted() && len(c.Errors) > 0: // by a module's handler, or while rendering
 		f.Err = c.Errors.Last().Err
-		if f.Reason = cmp.Or(moduleReason(f.Err), reason.Internal); status < http.StatusBadRequest && t.values.Err() != nil {
+		if f.Reason = cmp.Or(moduleReason(f.Err), reason.Internal); status < http.StatusBadRequest && c.Request.Context().Err() != nil {
 			f.Reason = reason.ClientGaveUp
 		}
 	}

@@ -17,9 +17,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/proxy"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
@@ -150,6 +154,7 @@ func reasonCases(t *testing.T) []reasonCase {
 		{name: "signature", endpoint: jwts, backends: ok, token: tokenWith(t, "1", "other", nil), status: 401, reason: reason.TokenInvalid},
 		{name: "issuer", endpoint: validator("$api", `, "issuer": "them"`), backends: ok, token: valid, status: 401, reason: reason.TokenInvalid, text: "issuer"},
 		{name: "audience", endpoint: validator("$api", `, "audience": ["bank"]`), backends: ok, token: valid, status: 401, reason: reason.TokenInvalid, text: "audience"},
+		{name: "token fails a condition", endpoint: strings.Replace(jwts, "{", `{"validation/cel": [{"check_expr": "JWT.iss == 'them'"}], `, 1), backends: ok, token: valid, status: 401, reason: reason.TokenInvalid, text: "revoked"},
 		{name: "role", endpoint: validator("$api", `, "roles_key": "roles", "roles": ["admin"]`), backends: ok, token: valid, status: 403, reason: reason.Role},
 		{name: "signer without keys", endpoint: extra("auth/signer", `{"alg": "HS256", "kid": "1", "disable_jwk_security": true, "jwk_url": "$dead/keys", "keys_to_sign": ["a"]}`), backends: ok, status: 503, reason: reason.KeysUnavailable},
 
@@ -173,6 +178,7 @@ func reasonCases(t *testing.T) []reasonCase {
 		{name: "schema without a body", endpoint: schema, backends: ok, request: "POST /e", status: 400, reason: reason.Schema},
 		{name: "payload", router: `"max_payload": 4`, endpoint: `"method": "POST"`, backends: ok, request: "POST /e", body: "12345", status: 413, reason: reason.RequestTooLarge},
 		{name: "held body", router: `"@memory_limits": {"max_request_body": 4}`, endpoint: schema, backends: ok, request: "POST /e", body: `{"id": 1}`, status: 413, reason: reason.RequestTooLarge},
+		{name: "broken upload", endpoint: schema, backends: ok, request: "POST /e", body: brokenBody, status: 500, reason: reason.BadRequest, text: "request's body"},
 		{name: "encoded parameter", backends: ok, request: "GET /p/a%252Fb", status: 400, reason: reason.BadRequest, text: "parameter id"},
 		{name: "no path", backends: ok, request: "GET /none", status: 404, reason: reason.NoRoute},
 		{name: "no method", backends: ok, request: "DELETE /e", status: 405, reason: reason.NoRoute, text: "method"},
@@ -180,8 +186,11 @@ func reasonCases(t *testing.T) []reasonCase {
 	}
 }
 
-// panickingBody asks for a request body whose reader panics in the gateway.
-const panickingBody = "panic"
+// These ask for a request body whose reader panics or fails in the gateway.
+const (
+	panickingBody = "panic"
+	brokenBody    = "broken"
+)
 
 type panickingReader struct{}
 
@@ -259,10 +268,8 @@ func (c reasonCase) send(t *testing.T, e *Engine, id string, hanging <-chan stru
 	method, target, _ := strings.Cut(cmp.Or(c.request, "GET /e"), " ")
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
-	var body io.Reader = http.NoBody
-	if c.body == panickingBody {
-		body = panickingReader{}
-	} else if c.body != "" {
+	body, special := map[string]io.Reader{"": http.NoBody, panickingBody: panickingReader{}, brokenBody: iotest.ErrReader(io.ErrUnexpectedEOF)}[c.body]
+	if !special {
 		body = strings.NewReader(c.body)
 	}
 	r := httptest.NewRequestWithContext(ctx, method, target, body)
@@ -395,5 +402,25 @@ func (c reasonCase) checkTrace(t *testing.T, spans []ptrace.Span, hosts *strings
 	}
 	if overHTTP := c.blames != "" && c.reason != reason.BreakerOpen && !strings.Contains(c.backends, `"backend/lambda"`) && !strings.Contains(c.backends, "amqp"); overHTTP && !showsCall {
 		t.Errorf("none of %d spans is the call of %s", len(spans), server["binnacle.backend"])
+	}
+}
+
+// Reasons must cost a successful request no allocation.
+func TestNotingASuccessAllocatesNothing(t *testing.T) {
+	b, resp := &builder{}, &proxy.Response{IsComplete: true, Data: map[string]any{"a": 1}}
+	remote := &config.Backend{Host: []string{"http://backend"}, Target: "data"}
+	p := b.notingFailures(func(*config.Backend) proxy.Proxy {
+		return func(context.Context, *proxy.Request) (*proxy.Response, error) { return resp, nil }
+	})(remote)
+	judge := newResultJudge(&config.EndpointConfig{Backend: []*config.Backend{remote}})
+	c, _ := gin.CreateTestContext(httptest.NewRecorder())
+	tr, r := &transfer{ResponseWriter: c.Writer}, &proxy.Request{}
+	if n := testing.AllocsPerRun(100, func() {
+		resp, err := p(t.Context(), r)
+		if tr.failure = judge.failureOf(t.Context(), tr, resp, err); tr.conclusion(c).Reason != "" {
+			t.Error("the request has failed")
+		}
+	}); n != 0 {
+		t.Errorf("got %v allocations; want 0", n)
 	}
 }

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -9,24 +10,29 @@ import (
 const (
 	// maxErrorText bounds the error on a span, in bytes.
 	maxErrorText = 512
+	// minKeyWord is the length from which a word with a digit is taken for a key.
+	minKeyWord = 20
 )
 
-var (
-	// urlUser matches the user and password of a URL. A password may contain @.
-	urlUser = regexp.MustCompile(`://[^\s/"]*@`)
-	// credential matches what follows an authentication scheme or the name of a secret.
-	credential = regexp.MustCompile(`(?i)(\b(?:bearer|basic) +|(?:password|passwd|secret|api[-_]?key|(?:access|refresh|id|auth)[-_]?token)\\?"? *[:=] *\\?"?|\b(?:token|key)=)[^\s"&,;\\]+`)
-	// longWord matches a JWT, or a word that is taken for a key if it has a digit.
-	longWord = regexp.MustCompile(`eyJ[\w-]+(?:\.[\w-]*)*|[\w+]{20,}=*`)
-)
+// textSecrets are the secrets that a pattern finds; its first group stays. Patterns are
+// slow, so each runs only on a text that has one of its hints in lower case.
+var textSecrets = []struct {
+	hints   []string
+	pattern *regexp.Regexp
+}{
+	{[]string{"@"}, regexp.MustCompile(`(://)[^\s/"]*(@)`)}, // a URL's password may contain @
+	{[]string{"eyj"}, regexp.MustCompile(`()\beyJ[\w-]+(?:\.[\w-]*)*`)},
+	{[]string{"bearer ", "basic "}, regexp.MustCompile(`(?i)(\b(?:bearer|basic) +)[^\s",;\\]+`)},
+	{[]string{"passw", "secret", "key", "token"}, regexp.MustCompile(
+		`(?i)((?:password|passwd|secret|api[-_]?key|(?:access|refresh|id|auth)[-_]?token)\\?["']? *[:=] *\\?["']?|\b(?:token|key)=)[^\s"'&,;\\]+`)},
+}
 
 // maskError returns the beginning of an error's text on one line, without what looks
 // like a secret.
 func maskError(text string) string {
 	cut := len(text) > maxErrorText
 	if cut { // at a space, because half of a secret may not be recognized
-		text = text[:maxErrorText]
-		text = text[:max(0, strings.LastIndexFunc(text, unicode.IsSpace))]
+		text = text[:max(0, strings.LastIndexFunc(text[:maxErrorText], unicode.IsSpace))]
 	}
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -34,16 +40,27 @@ func maskError(text string) string {
 		}
 		return r
 	}, text)
-	text = maskURLs(urlUser.ReplaceAllLiteralString(text, "://"+redacted+"@"))
-	text = credential.ReplaceAllString(text, "${1}"+redacted)
-	text = longWord.ReplaceAllStringFunc(text, func(word string) string {
-		if strings.HasPrefix(word, "eyJ") || strings.ContainsFunc(word, unicode.IsDigit) {
-			return redacted
+	lower := strings.ToLower(text)
+	for _, s := range textSecrets {
+		if slices.ContainsFunc(s.hints, func(hint string) bool { return strings.Contains(lower, hint) }) {
+			text = s.pattern.ReplaceAllString(text, "${1}"+redacted+"${2}")
 		}
-		return word
-	})
+	}
+	text = maskKeyWords(maskURLs(text))
 	if cut || len(text) > maxErrorText {
 		return strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "") + "…"
 	}
 	return text
+}
+
+// maskKeyWords masks the long words that have a digit.
+func maskKeyWords(text string) string {
+	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '+' }
+	masked := text
+	for word := range strings.FieldsFuncSeq(text, separates) {
+		if len(word) >= minKeyWord && strings.ContainsFunc(word, unicode.IsDigit) {
+			masked = strings.Replace(masked, word, redacted, 1)
+		}
+	}
+	return masked
 }
