@@ -58,6 +58,8 @@ var metricWords = map[string]string{
 	"binnacle_dns_answers_total":                       "answers of discovery by DNS",
 	"binnacle_enrollments_total":                       "enrollments, by result",
 	"binnacle_build_info":                              "always 1; the labels identify the build of a manager or an agent",
+	"binnacle_event_timestamp_seconds":                 "the time of each event of the last minute, for annotations; only in the manager's own store",
+	"binnacle_page_info":                               "1, with the address of the page as url, for the links of dashboards; only in the manager's own store",
 	"binnacle_events_dropped_total":                    "events that a slow reader of the stream missed; the log has them",
 	"binnacle_events_subscribers":                      "readers of the event stream",
 	"binnacle_events_total":                            "events, by kind and group: [events.md](events.md) lists the kinds",

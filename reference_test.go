@@ -22,7 +22,11 @@ var update = flag.Bool("update", false, "rewrite the files of docs/reference")
 // golden keeps a file of docs/reference equal to what the code says.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	file := filepath.Join("docs", "reference", name)
+	goldenFile(t, filepath.Join("docs", "reference", name), got)
+}
+
+func goldenFile(t *testing.T, file, got string) {
+	t.Helper()
 	if *update {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
@@ -171,12 +175,16 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 | metric | labels | counted in | meaning |
 |---|---|---|---|
 `)
+	var help strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		words, ok := metricWords[name]
 		if !ok {
 			t.Errorf("%s (%s) has no line in metricwords_test.go: say in a few words what it counts, then run make reference", name, folder[name])
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | `%s` | %s |\n", name, labels[name], folder[name], words)
+		if !strings.HasPrefix(folder[name], "gateway/engine") && folder[name] != "internal/reason" { // those come with their own
+			fmt.Fprintln(&help, name, words)
+		}
 	}
 	for name := range metricWords {
 		if folder[name] == "" {
@@ -184,6 +192,7 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 		}
 	}
 	golden(t, "metrics.md", b.String())
+	goldenFile(t, "manager/metrichelp.txt", help.String())
 }
 
 // TestLossesAreListed holds the table of docs/monitoring.md of what can happen to

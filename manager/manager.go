@@ -224,6 +224,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, fmt.Errorf("open the metrics store: %w", err)
 	}
 	m.onStop("metrics", func(context.Context) error { return m.metrics.Close() })
+	m.describeMetrics()
 	rules, err := traces.ParseRules(o.TracesSample...)
 	if err != nil {
 		return nil, fmt.Errorf("--traces-sample: %w", err)

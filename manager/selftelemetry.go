@@ -156,38 +156,50 @@ func (m *Manager) writeNames(w io.Writer) {
 }
 
 // ownMetricsCopier returns the loop that copies the manager's own counters into its
-// store. Their values of now go in too, because annotations see an event only if its
+// store. Their values of now go in too, because queries see an event only if its
 // counter was stored at 0. They wait for the first tick, so that an empty store can
 // still take hours of history in order.
 func (m *Manager) ownMetricsCopier() func(context.Context) error {
 	var first bytes.Buffer
-	began := time.Now()
+	previous, known := time.Now(), map[string]bool{}
 	m.writeMetrics(&first)
+	newEventCounters(first.Bytes(), known)
 	return func(ctx context.Context) error {
 		tick := time.NewTicker(ownInterval)
 		defer tick.Stop()
-		for {
+		for earlier := first.Bytes(); ; earlier = nil {
 			select {
 			case <-ctx.Done():
 				return nil
 			case at := <-tick.C:
-				if first.Len() > 0 {
-					m.copyOwnMetricsAt(ctx, func(w io.Writer) { _, _ = w.Write(first.Bytes()) }, began)
-					first = bytes.Buffer{}
+				var now bytes.Buffer
+				m.writeMetrics(&now)
+				if earlier = append(earlier, newEventCounters(now.Bytes(), known)...); len(earlier) > 0 {
+					m.copyOwnMetrics(ctx, earlier, previous)
 				}
-				m.copyOwnMetricsAt(ctx, m.writeMetrics, at)
+				m.writePageURL(&now)
+				m.copyOwnMetrics(ctx, now.Bytes(), at)
+				m.copyNamesAndMarks(ctx, at)
+				previous = at
 			}
 		}
 	}
 }
 
-func (m *Manager) copyOwnMetricsAt(ctx context.Context, write func(io.Writer), at time.Time) {
+func (m *Manager) copyOwnMetrics(ctx context.Context, text []byte, at time.Time) {
 	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
-	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), write, lbls, at); err != nil {
+	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), func(w io.Writer) { _, _ = w.Write(text) }, lbls, at); err != nil {
 		m.log.Warn("copy the own metrics into the store", "err", err)
 	}
+}
+
+func (m *Manager) copyNamesAndMarks(ctx context.Context, at time.Time) {
+	write := func(w io.Writer) {
+		m.writeNames(w)
+		m.writeMarks(w)
+	}
 	// All managers write the same series; samples of the same time count once.
-	if err := m.replication.ScrapeFrom(m.tapOnce(ctx), m.writeNames, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
+	if err := m.replication.ScrapeFrom(m.tapOnce(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
 		m.log.Warn("write the names of nodes into the store", "err", err)
 	}
 }
