@@ -43,6 +43,7 @@ services:
       - --http-addr=:9897
       - --node-addr=:9899
       - --gossip-addr=:9898
+      - --alert-page-url=http://127.0.0.1:9897 # also for the links of dashboards
       - --otlp-grpc-addr=:4317
       - --otlp-http-addr=:4318
       - --dns-addr=:53535
@@ -99,7 +100,7 @@ services:
       manager: {condition: service_healthy}
 
   grafana:
-    image: grafana/grafana:12.3.0
+    image: grafana/grafana:12.4.12
     restart: unless-stopped
     # The user that may read reader.token; Grafana's image works with any.
     user: "65532:0"

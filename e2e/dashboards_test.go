@@ -94,5 +94,19 @@ func checkDashboards(t *testing.T, c *cluster) {
 			}
 		}
 	}
+	// The first events of a group are counted and marked, and links know where the page is.
+	for _, expr := range []string{
+		`min_over_time(binnacle_events_total{kind="node.joined",group="default"}[1h]) == 0`,
+		`max_over_time(binnacle_event_timestamp_seconds{kind="node.joined",text=~".*gw-1.*"}[1h])`,
+		fmt.Sprintf(`binnacle_page_info{url=%q}`, c.base),
+	} {
+		if n, err := promScalar(c, "count("+expr+")"); err != nil || n == 0 {
+			t.Errorf("%s: got %v series, %v; want some", expr, n, err)
+		}
+	}
+	var metadata map[string]any
+	if err := c.get("/prometheus/api/v1/metadata?metric=binnacle_events_total", c.token("reader.token"), &metadata); err != nil || !strings.Contains(fmt.Sprint(metadata), "help:") {
+		t.Errorf("binnacle_events_total has no description: %v, %v", metadata, err)
+	}
 	t.Logf("%d queries of %d dashboards give data", queries, len(grafana.Dashboards()))
 }

@@ -2,11 +2,14 @@ package grafana
 
 import "github.com/binnacle-project/binnacle"
 
+// ofBackend adds the chosen backends to other matchers.
+const ofBackend = `,server_address=~"$backend",server_port=~"$port"`
+
 // backend looks at the services that nodes call, and from which nodes they fail.
 func backend() Dashboard {
 	var g grid
-	of := `{group=~"$group",server_address=~"$backend"}`
-	failed := `{group=~"$group",server_address=~"$backend",outcome="error"}`
+	const of = `{group=~"$group"` + ofBackend + `}`
+	const failed = `{group=~"$group"` + ofBackend + `,outcome="error"}`
 	const by, legend = "server_address, server_port", backendLegend
 	g.add(series("Calls", "Calls per second that the nodes make, by backend.", "reqps", false,
 		query(perSecond(binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
@@ -16,6 +19,8 @@ func backend() Dashboard {
 		query(quantileOf("0.99", binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(heatmap("Latency as a whole", "How many calls to the chosen backends took how long.", "s",
 		rates(binnacle.RollupBackend, of, ""), 0.0001, 10), 24, 8)
+	g.row("Why calls fail")
+	failedCalls.add(&g, ofBackend)
 	g.row("Node x backend: who fails from where")
 	const pair = "instance, server_address, server_port"
 	const pairLegend = "{{node}} → " + backendLegend
@@ -33,12 +38,17 @@ func backend() Dashboard {
 	backendAnswers(&g)
 	backendBodies(&g)
 	d := dashboard("backend", "Backend", "The services that the gateways call, and from which nodes they fail.", g)
-	d.Templating.List = []Variable{groupVariable, choice("backend", "Backend", "label_values("+binnacle.RollupBackend+`{group=~"$group"}, server_address)`)}
+	d.Templating.List = []Variable{
+		groupVariable,
+		choice("backend", "Backend", "label_values("+binnacle.RollupBackend+`{group=~"$group"}, server_address)`),
+		choice("port", "Port", "label_values("+binnacle.RollupBackend+`{group=~"$group",server_address=~"$backend"}, server_port)`),
+		pageVariable,
+	}
 	return d
 }
 
 // calledByWorkers matches what managed nodes send about the chosen backends.
-const calledByWorkers = ofWorkers + `,server_address=~"$backend"`
+const calledByWorkers = ofWorkers + ofBackend
 
 func backendAnswers(g *grid) {
 	const of = `{` + calledByWorkers + `}`
@@ -51,7 +61,7 @@ func backendAnswers(g *grid) {
 	g.add(series("Calls without an answer", "The failed calls include those that timed out or broke off. A canceled call is not a failure.", "reqps", false,
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type!~"[0-9]*"}`, "")+orZero, "failed"),
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type="timeout"}`, "")+orZero, "timed out"),
-		query("sum(rate(binnacle_gateway_client_canceled_total"+of+window+"))"+orZero, "canceled")).warn(above(0.001, colorError)).neutral("canceled"), 8, 9)
+		query("sum(rate(binnacle_gateway_client_canceled_total"+of+window+"))"+orZero, "canceled")).byFailure(), 8, 9)
 	const needs = "Needs detailed_connection in layers.backend.traces."
 	const description = "DNS, connecting, TLS and the wait for the first byte, of the calls that are traced. " + needs
 	phases := native{"binnacle_gateway_client_phase_duration_seconds", of}

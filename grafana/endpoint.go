@@ -23,9 +23,11 @@ func endpoint() Dashboard {
 	g.add(heatmap("Latency as a whole", "How many requests to the chosen endpoints took how long.", "s",
 		rates(binnacle.RollupEndpoint, of, ""), 0.0001, 10), 12, 10)
 	g.add(series("Answers by status code", "Answers per second of the chosen endpoints, on managed nodes.", "reqps", true,
-		query(answers(sent, "http_response_status_code"), "{{status}}")).byStatus(), 12, 10)
+		query(steadyAnswers(sent, "http_response_status_code"), "{{status}}")).byStatus(), 12, 10)
 	g.add(series("Mean size of answers", "Bytes in the body of an answer.", "bytes", false,
 		query(meanSize(sent, by), legend)).opens("endpoint", "http_route"), 12, 10)
+	g.row("Why requests fail")
+	failedRequests.add(&g, `,http_route=~"$endpoint"`)
 	g.fold("Latency in detail")
 	latencyDetails(&g, "Requests", native{binnacle.RollupEndpoint, of}, endpointColumns, legend, toEndpoint)
 	g.fold("Answers and backends, on managed nodes")
@@ -33,11 +35,11 @@ func endpoint() Dashboard {
 	g.add(series("Incomplete answers", "Share of the answers that succeeded but lack the part of a backend.", "percentunit", false,
 		query("(sum by ("+by+") (rate(binnacle_gateway_response_incomplete_total"+sent+window+")) or "+answers(sent, by)+" * 0) / "+answers(sent, by), legend)).warn(errorLevels()...), 8, 9)
 	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
-		query("sum by ("+by+") (rate("+responseBytes+sent+window+"))", legend)), 8, 9)
+		query(steadyBytes(sent, by), legend)), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
 	endpointStages(&g)
 	d := dashboard("endpoint", "Endpoint", "The routes of the gateways.", g)
-	d.Templating.List = []Variable{groupVariable, choice("endpoint", "Endpoint", "label_values("+binnacle.RollupEndpoint+`{group=~"$group"}, http_route)`)}
+	d.Templating.List = []Variable{groupVariable, choice("endpoint", "Endpoint", "label_values("+binnacle.RollupEndpoint+`{group=~"$group"}, http_route)`), pageVariable}
 	return d
 }
 

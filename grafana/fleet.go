@@ -8,12 +8,16 @@ func fleet() Dashboard {
 	var g grid
 	base := Threshold{Color: colorOK}
 
-	g.add(stat("Requests", "Requests per second that the gateways answer.", "reqps", perSecond(binnacle.RollupGroup, inGroup, "")), 6, 4)
+	g.add(requestRate(perSecond(binnacle.RollupGroup, inGroup, "")), 4, 4)
 	g.add(stat("Errors", "Share of requests that ended in a 5xx answer, a time-out or a transport failure. 4xx are not errors.", "percentunit",
-		share(binnacle.RollupGroup, "")+" >= 0 or vector(0)", base, above(0.01, colorWarning), above(0.05, colorError)), 6, 4)
-	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", quantile("0.99", binnacle.RollupGroup, "")), 6, 4)
-	g.add(stat("Nodes that serve", "Nodes whose telemetry shows traffic in the last minutes.", "none",
-		"count("+perSecond(binnacle.RollupNode, inGroup, "instance")+" > 0) or vector(0)"), 6, 4)
+		share(binnacle.RollupGroup, ""), base, above(0.01, colorWarning), above(0.05, colorError)), 4, 4)
+	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", quantile("0.99", binnacle.RollupGroup, "")), 4, 4)
+	g.add(stat("Nodes that serve", "Nodes whose telemetry shows traffic now.", "none",
+		"count("+perSecond(binnacle.RollupNode, inGroup, "instance")+" > 0) or vector(0)", Threshold{Color: colorError}, above(1, colorOK)), 4, 4)
+	g.add(stat("Nodes lost", "Managed nodes of all groups that are unreachable or down.", "none",
+		`max(sum by (instance) (binnacle_nodes{state=~"unreachable|down"}))`, base, above(1, colorError)), 4, 4)
+	g.add(stat("Alerts", "Alerts that fire, in all groups. The manager's page lists them.", "none", "max(binnacle_alerts_firing)", base, above(1, colorError)).
+		link("Show the alerts", pageURL+"/alerts"), 4, 4)
 
 	g.row("Traffic")
 	g.add(series("Requests by outcome", "ok, client errors (4xx), errors (5xx, time-outs, transport failures) and requests over the fallback rate.", "reqps", true,
@@ -28,12 +32,16 @@ func fleet() Dashboard {
 		rates(binnacle.RollupGroup, inGroup, ""), 0.0001, 10), 24, 9)
 
 	g.add(series("Answers by status code", "Answers per second of the managed nodes. 499 is a client that left before its answer.", "reqps", true,
-		query(answers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
+		query(steadyAnswers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
 	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).
 		opens("revision", "revision").overrideBy("byRegexp", "/^unmanaged /", "links", []DataLink{}), 8, 9)
 	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
-		query("sum by (group) (rate("+responseBytes+inGroup+window+"))", "{{group_name}}")), 8, 9)
+		query(steadyBytes(inGroup, "group"), "{{group_name}}")), 8, 9)
+
+	g.row("Why requests fail")
+	failedRequests.add(&g, "")
+	failedCalls.add(&g, "")
 
 	g.row("Endpoints")
 	const route = "http_request_method, http_route"
@@ -51,22 +59,22 @@ func fleet() Dashboard {
 
 	g.row("Nodes")
 	g.add(series("Requests by node", "Even load shows as lines that lie on each other.", "reqps", false,
-		query(named(perSecond(binnacle.RollupNode, inGroup, "instance")), "{{node}}")).opens("node", "instance"), 8, 9)
+		query(named(perSecond(binnacle.RollupNode, inGroup, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
 	g.add(series("Error ratio by node", "One node alone that fails is cut off from something.", "percentunit", false,
-		query(named(share(binnacle.RollupNode, "instance")), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 9)
+		query(named(share(binnacle.RollupNode, "instance")), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
 	g.add(series("Latency p99 by node", "99 of 100 requests of the node are answered faster.", "s", false,
-		query(named(quantile("0.99", binnacle.RollupNode, "instance")), "{{node}}")).opens("node", "instance"), 8, 9)
+		query(named(quantile("0.99", binnacle.RollupNode, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
 
 	g.row("Backends")
 	const backend = "server_address, server_port"
 	g.add(series("Calls by backend", "Calls per second that the nodes make.", "reqps", false,
-		query(perSecond(binnacle.RollupBackend, inGroup, backend), backendLegend)).opens("backend", "server_address"), 8, 9)
+		query(perSecond(binnacle.RollupBackend, inGroup, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
 	g.add(series("Error ratio by backend", "Share of calls that failed, seen from all nodes.", "percentunit", false,
-		query(share(binnacle.RollupBackend, backend), backendLegend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
+		query(share(binnacle.RollupBackend, backend), backendLegend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 12)
 	g.add(series("Latency p99 by backend", "99 of 100 calls are answered faster.", "s", false,
-		query(quantile("0.99", binnacle.RollupBackend, backend), backendLegend)).opens("backend", "server_address"), 8, 9)
+		query(quantile("0.99", binnacle.RollupBackend, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
 
 	d := dashboard("fleet", "Fleet", "All gateways of the cluster, from the roll-ups that the manager writes.", g)
-	d.Templating.List = []Variable{groupVariable}
+	d.Templating.List = []Variable{groupVariable, pageVariable}
 	return d
 }

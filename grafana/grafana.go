@@ -7,9 +7,11 @@
 package grafana
 
 import (
+	"bytes"
 	"embed"
 	"encoding/json"
 	"fmt"
+	"regexp"
 )
 
 // Files are the provisioning files and the generated dashboards, as they are
@@ -37,14 +39,35 @@ func Dashboards() map[string]Dashboard {
 		"runtime.json":    runtime(),
 		"stock.json":      stock(),
 		"trace.json":      trace(),
+		"traces.json":     traces(),
 	}
 }
 
 // Encode returns a dashboard as its file has it.
 func (d Dashboard) Encode() ([]byte, error) {
-	b, err := json.MarshalIndent(d, "", " ") // a wider indent would outgrow kubectl apply
+	b, err := json.MarshalIndent(d, "", " ")
 	if err != nil {
 		return nil, fmt.Errorf("encode the dashboard %s: %w", d.UID, err)
 	}
-	return append(b, '\n'), nil
+	return append(joinDetails(b), '\n'), nil
+}
+
+// details matches the first line of a value that holds the details of a panel.
+var details = regexp.MustCompile(`\n +"(?:datasource|gridPos|targets|fieldConfig|options|transformations)": [{\[]\n`)
+
+// joinDetails puts each such value on one line. A file must stay small enough for kubectl apply.
+func joinDetails(indented []byte) []byte {
+	var out bytes.Buffer
+	for {
+		m := details.FindIndex(indented)
+		if m == nil {
+			return append(out.Bytes(), indented...)
+		}
+		start := m[1] - len("{\n")
+		var value json.RawMessage
+		_ = json.NewDecoder(bytes.NewReader(indented[start:])).Decode(&value) // it is valid JSON
+		out.Write(indented[:start])
+		_ = json.Compact(&out, value)
+		indented = indented[start+len(value):]
+	}
 }

@@ -78,6 +78,15 @@ func TestPanels(t *testing.T) {
 			}
 			for _, l := range p.FieldConfig.Defaults.Links {
 				checkLink(t, l.URL)
+				for _, v := range regexp.MustCompile(`\$\{([a-z]+):`).FindAllStringSubmatch(l.URL, -1) {
+					if !offers(d, v[1]) {
+						t.Errorf("%s: a link of %q uses $%s, which the dashboard does not offer", name, p.Title, v[1])
+					}
+				}
+				if strings.HasPrefix(l.URL, "/d/") && offers(d, "group") && !strings.Contains(l.URL, "group") ||
+					strings.HasPrefix(l.URL, "/d/binnacle-backend") && name != "stock.json" && !strings.Contains(l.URL, "var-port") {
+					t.Errorf("%s: a link of %q loses the group or the port: %s", name, p.Title, l.URL)
+				}
 			}
 			refs := map[string]bool{}
 			for _, q := range p.Targets {
@@ -86,7 +95,7 @@ func TestPanels(t *testing.T) {
 				}
 				refs[q.RefID] = true
 				for _, v := range regexp.MustCompile(`\$([a-z]+)`).FindAllStringSubmatch(q.Expr, -1) {
-					if !slices.ContainsFunc(d.Templating.List, func(have Variable) bool { return have.Name == v[1] }) {
+					if !offers(d, v[1]) {
 						t.Errorf("%s: panel %q uses %s, which the dashboard does not offer", name, p.Title, v[0])
 					}
 				}
@@ -124,14 +133,23 @@ func checkLayout(t *testing.T, panels []Panel) {
 	}
 }
 
-// checkLink wants a link to name a dashboard and one of its variables.
+func offers(d Dashboard, variable string) bool {
+	return slices.ContainsFunc(d.Templating.List, func(v Variable) bool { return v.Name == variable })
+}
+
+var linkTargets = Dashboards()
+
+// checkLink wants a link to lead to the manager's page, or to a dashboard that has the variables
+// that it sets.
 func checkLink(t *testing.T, link string) {
 	t.Helper()
-	for _, d := range Dashboards() {
-		for _, v := range d.Templating.List {
-			if strings.HasPrefix(link, "/d/"+d.UID+"?var-"+v.Name+"=") {
-				return
-			}
+	if strings.HasPrefix(link, pageURL+"/") {
+		return
+	}
+	for _, d := range linkTargets {
+		if strings.HasPrefix(link, "/d/"+d.UID+"?var-") && !slices.ContainsFunc(regexp.MustCompile(`var-(\w+)=`).FindAllStringSubmatch(link, -1),
+			func(v []string) bool { return !offers(d, v[1]) }) {
+			return
 		}
 	}
 	t.Errorf("the link %s leads nowhere", link)

@@ -13,6 +13,7 @@ func (g *grid) add(p Panel, w, h int) {
 		g.x, g.y, g.rowH = 0, g.y+g.rowH, 0
 	}
 	g.count++
+	p = p.huesByName()
 	p.ID = g.count
 	p.GridPos = GridPos{H: h, W: w, X: g.x, Y: g.y}
 	if p.Type != "row" && p.FieldConfig.Overrides == nil {

@@ -34,8 +34,8 @@ type Installer struct {
 	URL, Token string
 	// ManagerURL is where Grafana itself reaches the manager.
 	ManagerURL string
-	// PageURL is where browsers reach the manager's page, which shows the traces that
-	// dots on panels lead to; empty means ManagerURL.
+	// PageURL is where browsers reach the manager's page, which shows the traces and
+	// requests that panels link to; empty means ManagerURL.
 	PageURL string
 	// ReaderToken goes into the data sources. When it is empty, data sources
 	// that exist keep theirs, and new ones are made without.
@@ -85,12 +85,14 @@ func (in Installer) Install(ctx context.Context) error {
 	}
 	all := Dashboards()
 	for _, file := range slices.Sorted(maps.Keys(all)) {
-		if err := in.putDashboard(ctx, all[file]); err != nil {
+		if err := in.putDashboard(ctx, all[file].withPage(in.page())); err != nil {
 			return err
 		}
 	}
 	return in.checkSources(ctx)
 }
+
+func (in Installer) page() string { return strings.TrimSuffix(cmp.Or(in.PageURL, in.ManagerURL), "/") }
 
 // sources are those of the provisioning file; a test keeps them equal.
 func (in Installer) sources() []dataSource {
@@ -99,8 +101,8 @@ func (in Installer) sources() []dataSource {
 		{UID: MetricsUID, Name: "Binnacle", Type: "prometheus", Access: "proxy", URL: base + "/prometheus", JSONData: map[string]any{
 			"httpMethod": "POST", "timeInterval": "10s", "prometheusType": "Prometheus", "prometheusVersion": "3.0.0",
 			"exemplarTraceIdDestinations": []any{
-				map[string]any{"name": "trace_id", "url": traceLink, "urlDisplayLabel": "Open the trace"},
-				map[string]any{"name": "trace_id", "url": cmp.Or(strings.TrimSuffix(in.PageURL, "/"), base) + "/traces/${__value.raw}", "urlDisplayLabel": "Open it in Binnacle"},
+				map[string]any{"name": "trace_id", "url": in.page() + "/traces/${__value.raw}", "urlDisplayLabel": "Open it in Binnacle"},
+				map[string]any{"name": "trace_id", "url": traceLink, "urlDisplayLabel": "Open it in Grafana"},
 			},
 		}},
 		{UID: TracesUID, Name: "Binnacle traces", Type: "jaeger", Access: "proxy", URL: base + "/jaeger", JSONData: map[string]any{}},

@@ -21,6 +21,7 @@ type double struct {
 	sources    map[string]dataSource
 	folders    map[string]bool
 	dashboards map[string]string // uid to folder
+	page       string            // where dashboards link to
 	healthy    bool
 	calls      []string
 }
@@ -101,6 +102,7 @@ func (g *double) handler() http.Handler {
 			Dashboard struct {
 				UID, Title string
 				Panels     []any
+				Templating Templating
 			}
 			FolderUID string
 			Overwrite bool
@@ -115,6 +117,11 @@ func (g *double) handler() http.Handler {
 		if d.Dashboard.Title == "" || !g.folders[d.FolderUID] || len(d.Dashboard.UID) > 40 {
 			say(w, 400, message("Dashboard title cannot be empty, or its folder is not there"))
 			return
+		}
+		for _, v := range d.Dashboard.Templating.List {
+			if v.Name == pageVariable.Name {
+				g.page = v.Query
+			}
 		}
 		g.dashboards[d.Dashboard.UID] = d.FolderUID
 		say(w, 200, map[string]any{"uid": d.Dashboard.UID, "url": "/d/" + d.Dashboard.UID, "status": "success"})
@@ -148,6 +155,9 @@ func TestInstall(t *testing.T) {
 	}
 	if d := g.sources[MetricsUID]; d.URL != "http://manager:9897/prometheus" || d.SecureJSONData["httpHeaderValue1"] != "Bearer reader" {
 		t.Errorf("metrics source %+v", d)
+	}
+	if g.page != in.ManagerURL {
+		t.Errorf("dashboards link to %q; want %q", g.page, in.ManagerURL)
 	}
 	if len(said) != len(Dashboards())+4 {
 		t.Errorf("told %q", said)

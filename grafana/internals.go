@@ -20,7 +20,7 @@ func internals() Dashboard {
 		query("sum(binnacle_otlp_requests_in_flight)", "requests")), 8, 8)
 	g.add(series("Queries", "PromQL requests per second, and those refused because too many ran at once.", "reqps", false,
 		query("sum(rate(binnacle_metrics_query_requests_total"+window+"))", "asked"),
-		query("sum(rate(binnacle_metrics_query_requests_refused_total"+window+"))", "refused")), 8, 8)
+		query("sum(rate(binnacle_metrics_query_requests_refused_total"+window+"))", "refused")).byFailure(), 8, 8)
 	g.row("What is kept")
 	g.add(series("Series", "Series in the head of the metrics store.", "none", false,
 		query("max(binnacle_metrics_series)", "series")), 6, 8)
@@ -37,7 +37,7 @@ func internals() Dashboard {
 		query("max(binnacle_traces_read_only)", "traces"),
 		query("max(binnacle_state_read_only)", "control state")).warn(above(0.5, colorError)), 8, 8)
 	g.add(series("Age of the last sync", "Telemetry is on disk within a second of being acknowledged. An idle manager shows up to 15 s; much more is a slow disk.", "s", false,
-		query("timestamp(binnacle_metrics_log_last_sync_timestamp_seconds) - binnacle_metrics_log_last_sync_timestamp_seconds", "{{instance}}")).warn(above(60, colorError)), 8, 8)
+		query("timestamp(binnacle_metrics_log_last_sync_timestamp_seconds) - (binnacle_metrics_log_last_sync_timestamp_seconds > 0)", "{{instance}}")).warn(above(60, colorError)), 8, 8)
 	g.add(series("Damage found", "Files that were set aside because they were damaged. The manager goes on without them.", "none", false,
 		query("max(binnacle_metrics_blocks_quarantined_total)", "metrics"),
 		query("max(binnacle_traces_files_quarantined_total)", "traces")).warn(above(0.5, colorError)), 8, 8)
@@ -54,7 +54,7 @@ func internals() Dashboard {
 		query(`sum by (reason) (rate(binnacle_gossip_refused_packets_total{job="binnacle-manager"}`+window+"))", "{{reason}}")), 8, 8)
 	g.add(series("State writes", "Writes per second to the control state, and those that failed.", "suffix:/s", false,
 		query("sum(rate(binnacle_state_writes_total"+window+"))", "writes"),
-		query("sum(rate(binnacle_state_failed_writes_total"+window+"))", "failed")), 8, 8)
+		query("sum(rate(binnacle_state_failed_writes_total"+window+"))", "failed")).byFailure(), 8, 8)
 	g.row("Alerts")
 	g.add(series("Alerts that fire", "The manager's page lists them.", "none", false,
 		query("max(binnacle_alerts_firing)", "firing")).warn(above(0.5, colorError)), 12, 8)

@@ -54,6 +54,7 @@ type Variable struct {
 	AllValue   string `json:"allValue"`
 	Sort       int    `json:"sort"`
 	Current    any    `json:"current"`
+	Hide       int    `json:"hide,omitempty"` // 2 hides it
 }
 
 // Link is a way from one dashboard to another.
@@ -85,6 +86,8 @@ type Annotation struct {
 	TitleText  string `json:"titleFormat"`
 	TextFormat string `json:"textFormat"`
 	TagKeys    string `json:"tagKeys"`
+	// UseValueForTime puts a mark at the value of a series, in Unix milliseconds.
+	UseValueForTime bool `json:"useValueForTime,omitempty"`
 }
 
 // Panel is one panel, or a row with a title.
@@ -101,6 +104,9 @@ type Panel struct {
 	Transform   []any       `json:"transformations,omitempty"`
 	Collapsed   *bool       `json:"collapsed,omitempty"`
 	Panels      []Panel     `json:"panels,omitzero"` // of a collapsed row
+	// TimeFrom replaces a range that ends now with one of this length.
+	TimeFrom         string `json:"timeFrom,omitempty"`
+	HideTimeOverride bool   `json:"hideTimeOverride,omitempty"`
 }
 
 // AllPanels returns the dashboard's panels, including those of collapsed rows.

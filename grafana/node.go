@@ -20,6 +20,9 @@ func node() Dashboard {
 		query(named(quantileOf("0.99", serverDuration, `{`+ofWorkers+`,instance=~"$node"}`, "instance")), "{{node}}")).logScale().exemplars(), 12, 9)
 	g.add(heatmap("Latency as a whole", "How many requests of the chosen nodes took how long.", "s",
 		rates(binnacle.RollupNode, ofNode, ""), 0.0001, 10), 12, 9)
+	g.row("Why requests fail")
+	failedRequests.add(&g, `,instance=~"$node"`, column{"instance", "Node", ""})
+	failedCalls.add(&g, `,instance=~"$node"`, column{"instance", "Node", ""})
 	g.row("Backends that these nodes call")
 	const pair = "instance, server_address, server_port"
 	const legend = "{{node}} → " + backendLegend
@@ -36,6 +39,6 @@ func node() Dashboard {
 	sizeDetails(&g, "Sent", "The bodies of the chosen nodes' answers.", bodies, "group", "{{group}}")
 	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", rates(bodies.metric, sent, ""), 1, 64<<20), 24, 9)
 	d := dashboard("node", "Node", "Single gateways: their answers, and their calls.", g)
-	d.Templating.List = []Variable{groupVariable, nodeVariable}
+	d.Templating.List = []Variable{groupVariable, nodeVariable, pageVariable}
 	return d
 }

@@ -5,8 +5,8 @@ var (
 	zero          = 0.0
 )
 
-// series draws lines over time, in shades of one hue for each query. Grafana's own
-// palette would paint every fifth healthy line red.
+// series draws lines over time, with one hue for each query. Its legend has the highest
+// value first, and no value for a line that has ended.
 func series(title, description, unit string, stacked bool, targets ...Target) Panel {
 	custom := map[string]any{"lineWidth": 1, "fillOpacity": 0, "showPoints": "never", "spanNulls": false}
 	if stacked {
@@ -16,9 +16,9 @@ func series(title, description, unit string, stacked bool, targets ...Target) Pa
 	}
 	p := Panel{
 		Type: "timeseries", Title: title, Description: description, Datasource: &metricsSource, Targets: number(targets),
-		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: unit, Min: &zero, Custom: custom, Color: shades(0)}},
+		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: unit, Min: &zero, Custom: custom, Color: shades(0), Mappings: []any{missing("")}}},
 		Options: map[string]any{
-			"legend":  map[string]any{"displayMode": "table", "placement": "bottom", "calcs": []string{"lastNotNull", "max"}, "showLegend": true},
+			"legend":  map[string]any{"displayMode": "table", "placement": "bottom", "calcs": []string{"last", "max"}, "showLegend": true, "sortBy": "Last", "sortDesc": true},
 			"tooltip": map[string]any{"mode": "multi", "sort": "desc"},
 		},
 	}
@@ -28,43 +28,46 @@ func series(title, description, unit string, stacked bool, targets ...Target) Pa
 	return p
 }
 
-// shades returns the colors of a panel's i-th query. No hue is red, orange or yellow. All
-// are of medium lightness, so that their darkest shade shows on Grafana's dark theme.
-func shades(i int) map[string]any {
-	hues := []string{"#3d9bd9", "#4dbf8a", "#a274d6", "#8e969e", "#45c8d1", "#6670e0", "#8fbf4d"}
-	return map[string]any{"mode": "shades", "fixedColor": hues[i%len(hues)]}
+// lowestFirst sorts the legend of a panel on which low values are the bad ones.
+func (p Panel) lowestFirst() Panel {
+	p.Options.(map[string]any)["legend"].(map[string]any)["sortDesc"] = false
+	return p
 }
 
-// stat draws the newest value of a line, and the line below it.
+// missing shows a dash, in a color if one is given, where there is no number.
+func missing(color string) map[string]any {
+	result := map[string]any{"text": "–"}
+	if color != "" {
+		result["color"] = color
+	}
+	return map[string]any{"type": "special", "options": map[string]any{"match": "null+nan", "result": result}}
+}
+
+// stat draws the present value over a line of the last 15 minutes, whatever the dashboard's
+// range. Every step has a value, if only NaN, so that an old one cannot pass for the present.
 func stat(title, description, unit, expr string, steps ...Threshold) Panel {
 	// Without a color of its own, Grafana paints a value red from 80 on.
-	d := FieldDefaults{Unit: unit, NoValue: "–", Color: map[string]any{"mode": "fixed", "fixedColor": colorOK}}
+	d := FieldDefaults{Unit: unit, NoValue: "–", Color: map[string]any{"mode": "fixed", "fixedColor": colorOK}, Mappings: []any{missing(colorLimited)}}
 	if len(steps) > 0 {
 		d.Thresholds = &Thresholds{Mode: "absolute", Steps: steps}
 		d.Color = map[string]any{"mode": "thresholds"}
 	}
 	return Panel{
 		Type: "stat", Title: title, Description: description, Datasource: &metricsSource,
-		Targets:     number([]Target{{Expr: expr, Range: true}}),
+		TimeFrom: "15m", HideTimeOverride: true,
+		Targets:     number([]Target{{Expr: "(" + expr + ") or vector(NaN)", Range: true}}),
 		FieldConfig: FieldConfig{Defaults: d},
 		Options: map[string]any{
 			"colorMode": "value", "graphMode": "area", "textMode": "value", "justifyMode": "auto", "orientation": "auto",
 			"wideLayout": true, "showPercentChange": false, "percentChangeColorMode": "standard",
-			"reduceOptions": map[string]any{"calcs": []string{"lastNotNull"}, "fields": "", "values": false},
+			"reduceOptions": map[string]any{"calcs": []string{"last"}, "fields": "", "values": false},
 		},
 	}
 }
 
-// warn paints a line only where it is above a threshold. Drawn as an area or a line of
-// its own, the threshold would make a healthy panel red.
-func (p Panel) warn(steps ...Threshold) Panel {
-	p.FieldConfig.Overrides = nil // the hues of series would outweigh the thresholds
-	d := &p.FieldConfig.Defaults
-	d.Thresholds = &Thresholds{Mode: "absolute", Steps: append([]Threshold{{Color: colorOK}}, steps...)}
-	d.Color = map[string]any{"mode": "thresholds", "seriesBy": "last"}
-	d.Custom["gradientMode"] = "scheme"
-	d.Custom["axisSoftMax"] = *steps[0].Value // all zeros would get an axis up to 100
-	return p
+// requestRate is a stat of requests per second. It is gray at 0.
+func requestRate(expr string) Panel {
+	return stat("Requests", "Requests per second that the gateways answer.", "reqps", expr+" or vector(0)", Threshold{Color: colorLimited}, above(1e-9, colorOK))
 }
 
 // logScale draws values that span powers of ten.
@@ -116,26 +119,6 @@ func bucketMap(title, description string, t Target, unit string) Panel {
 	}
 }
 
-// Colors of answers, those of the page: blue is fine, yellow the client's fault, red a
-// failure.
-const (
-	colorOK          = "#0072b2"
-	colorClientError = "#e0b400"
-	colorError       = "#d33a2c"
-	colorWarning     = "orange"
-	colorLimited     = "#7a8087"
-)
-
-// paint gives the series whose names match a color.
-func (p Panel) paint(match, color string) Panel {
-	return p.overrideBy("byRegexp", "/"+match+"/", "color", map[string]any{"mode": "fixed", "fixedColor": color})
-}
-
-// neutral exempts a series from the thresholds of warn.
-func (p Panel) neutral(name string) Panel {
-	return p.paint("^"+name+"$", colorLimited).override(name, "custom.gradientMode", "none")
-}
-
 // optional replaces "No data" with what the gateways need in order to send the data.
 func (p Panel) optional(needs string) Panel {
 	p.FieldConfig.Defaults.NoValue = needs
@@ -155,42 +138,6 @@ func (p Panel) overrideBy(matcher, match, property string, value any) Panel {
 	return p
 }
 
-// byOutcome paints series that are named by their outcome.
-func (p Panel) byOutcome() Panel {
-	return p.paint("^ok$", colorOK).paint("^client_error$", colorClientError).paint("^error$", colorError).paint("^limited$", colorLimited)
-}
-
-// byState paints series that are named by the state of a member.
-func (p Panel) byState() Panel {
-	return p.paint("^alive$", colorOK).paint("^suspect$", colorWarning).paint("^(unreachable|down|dead)$", colorError).paint("^left$", colorLimited)
-}
-
-// byStatus paints series that are named by their status code.
-func (p Panel) byStatus() Panel {
-	return p.paint("^[123]", colorOK).paint("^4", colorClientError).paint("^(5|no answer)", colorError)
-}
-
-// opens has a click on a value lead to the dashboard of a node, endpoint, backend or
-// revision. label names it; in a table that is the title of a column.
-func (p Panel) opens(what, label string) Panel {
-	dashboard := what
-	if what == "revision" {
-		dashboard = "rollout"
-	}
-	return p.links("Open the "+what, dashboard, what, label)
-}
-
-// links has a click on a value open a dashboard, with a variable set to a label's value.
-func (p Panel) links(title, dashboard, variable, label string) Panel {
-	value := "${__field.labels." + label + ":percentencode}"
-	if p.Type == "table" {
-		value = "${__data.fields." + label + ":percentencode}"
-	}
-	p.FieldConfig.Defaults.Links = append(p.FieldConfig.Defaults.Links,
-		DataLink{Title: title, URL: "/d/binnacle-" + dashboard + "?var-" + variable + "=" + value + "&${__url_time_range}"})
-	return p
-}
-
 // hide hides a column of a table, but links can still use it. Grafana 12 renamed the
 // property, and each version ignores the name that it does not know.
 func (p Panel) hide(column string) Panel {
@@ -199,7 +146,7 @@ func (p Panel) hide(column string) Panel {
 
 // reads shows a value as a word.
 func (p Panel) reads(value, word string) Panel {
-	p.FieldConfig.Defaults.Mappings = []any{map[string]any{"type": "value", "options": map[string]any{value: map[string]any{"text": word, "index": 0}}}}
+	p.FieldConfig.Defaults.Mappings = append(p.FieldConfig.Defaults.Mappings, map[string]any{"type": "value", "options": map[string]any{value: map[string]any{"text": word, "index": 0}}})
 	return p
 }
 

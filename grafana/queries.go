@@ -70,6 +70,25 @@ func answers(matchers, by string) string {
 	return perSecond(serverDuration, matchers, by)
 }
 
+// steady returns a rate of what nodes send, summed by some labels. rate gives that sum for any labels.
+//
+// When a node begins to export less often, as at the end of a rollout, PromQL takes the longer
+// pause for the end of its series, and its rates dip. So each node's rate is scaled by the ratio of
+// its even roll-up to its own count of requests, which dips alike.
+func steady(by string, rate func(by string) string) string {
+	scale := perSecond(binnacle.RollupNodeEven, inGroup, "instance") + " / (" + answers("{"+ofWorkers+"}", "instance") + " > 0)"
+	return "sum by (" + by + ") (" + rate(by+", instance") + " * on (instance) group_left () (clamp(" + scale + ", 0.5, 2) or max by (instance) (binnacle_node_info)))"
+}
+
+// steadyAnswers and steadyBytes are the responses and their bytes per second.
+func steadyAnswers(matchers, by string) string {
+	return steady(by, func(by string) string { return answers(matchers, by) })
+}
+
+func steadyBytes(matchers, by string) string {
+	return steady(by, func(by string) string { return "sum by (" + by + ") (rate(" + responseBytes + matchers + window + "))" })
+}
+
 // meanSize is the mean size of the bodies of answers.
 func meanSize(matchers, by string) string {
 	return "sum by (" + by + ") (rate(" + responseBytes + matchers + window + ")) / " + answers(matchers, by)
@@ -123,13 +142,13 @@ var nodeVariable = func() Variable {
 	return v
 }()
 
-// changes marks events of some kinds as vertical lines. Its range holds two samples at
-// least, and the whole step where that is long.
+// changes marks events of some kinds, each at its own time and with its own text. Its range
+// covers the whole step, so that none is missed.
 func changes(name, kinds, color string) Annotation {
 	return Annotation{
-		Name: name, Datasource: metricsSource, Enable: true, IconColor: color, Step: "15s",
-		Expr:      `sum by (kind, group) (increase(binnacle_events_total{kind=~"` + kinds + `"}` + window + `)) > 0`,
-		TitleText: "{{kind}}", TextFormat: "{{group}}", TagKeys: "kind,group",
+		Name: name, Datasource: metricsSource, Enable: true, IconColor: color, Step: "15s", UseValueForTime: true,
+		Expr:      `last_over_time(binnacle_event_timestamp_seconds{kind=~"` + kinds + `"}` + window + `) * 1000`,
+		TitleText: "{{kind}}", TextFormat: "{{text}}", TagKeys: "kind,group",
 	}
 }
 
@@ -143,9 +162,10 @@ func dashboard(name, title, description string, g grid) Dashboard {
 		Templating: Templating{List: []Variable{}},
 		Links:      []Link{{Title: "Binnacle", Type: "dashboards", Tags: []string{"binnacle"}, AsDropdown: true, KeepTime: true, IncludeVars: true}},
 		Annotations: Annotations{List: []Annotation{
-			changes("Rollouts", "rollout.*|revision.*", "purple"),
-			changes("Membership", "node.*", "blue"),
-			changes("License", "license.*", colorWarning),
+			changes("Rollouts", "rollout.(started|completed|superseded)", "purple"),
+			changes("Failures", "rollout.(failed|aborted)|node.(unreachable|down|out_of_memory)|license.expired", colorError),
+			changes("Membership", "node.(joined|alive|left|restarted|drained|undrained|revoked)", "blue"),
+			changes("License", "license.(installed|refused|warning)", colorWarning),
 			changes("Manager", "manager.*|state.*", "green"),
 		}},
 		Panels: g.panels,

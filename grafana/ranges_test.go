@@ -22,7 +22,9 @@ import (
 // series. Panels of one title follow each other. Totals over the range are given per second.
 var known = map[string]map[string][]float64{
 	"fleet.json": {
-		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Nodes that serve": {2},
+		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Nodes that serve": {2}, "Nodes lost": {0}, "Alerts": {1},
+		"Failed requests by reason": {12}, "Failed requests by endpoint and reason": {12},
+		"Failed calls by reason": {4}, "Failed calls by backend and reason": {4},
 		"Requests by outcome": {40}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Latency as a whole": {40},
 		"Answers by status code": {40}, "Requests by revision": {40}, "Data sent": {7200},
 		"Busiest": {40}, "Failing": {0 + 0.5}, "Slowest": {2 * 0.125}, "Answers by endpoint and status code": {40}, "Largest": {100 + 900},
@@ -30,12 +32,15 @@ var known = map[string]map[string][]float64{
 		"Calls by backend": {40}, "Error ratio by backend": {0 + 0.5}, "Latency p99 by backend": {2 * 0.0625},
 	},
 	"node.json": { // of gw-1
+		"Failed requests by reason": {6}, "Failed requests by endpoint and reason": {6},
+		"Failed calls by reason": {2}, "Failed calls by backend and reason": {2},
 		"Requests": {20}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Slow requests and their traces": {0.125},
 		"Latency as a whole": {20}, "Calls": {20}, "Error ratio of calls": {0 + 0.5}, "Latency p99 of calls": {2 * 0.0625},
 		"Requests ranked": {20, 20, 2 * 0.125, 2 * 0.125}, "Sizes as a whole": {20},
 		"Sent: throughput": {20 * 128}, "Sent: mean size": {128}, "Sent: p95 of size": {128},
 	},
 	"backend.json": { // of billing
+		"Failed calls by reason": {2}, "Failed calls by backend and reason": {2},
 		"Calls": {4}, "Error ratio": {0.5}, "Latency p99": {0.0625}, "Latency as a whole": {4},
 		"Node x backend now": {4, 2 * 0.5, 2 * 0.0625}, "Error ratio by node": {2 * 0.5}, "Latency p99 by node": {2 * 0.0625},
 		"Calls in total": {4, 4, 0.0625, 0.0625}, "Calls ranked": {4, 4, 0.0625, 0.0625},
@@ -44,7 +49,8 @@ var known = map[string]map[string][]float64{
 		"Answers by status code": {4}, "Status codes": {4, 100}, "Calls without an answer": {2, 1, 0.5},
 		"Connecting: mean": {0.03125}, "Connecting: p95": {0.03125}, "Answers without Content-Length": {2}, "Sizes as a whole": {6},
 	},
-	"endpoint.json": { // of /a, which never fails
+	"endpoint.json": { // of /a, which has no errors
+		"Failed requests by reason": {9}, "Failed requests by endpoint and reason": {9},
 		"Requests": {36}, "Error ratio": {0}, "Client errors": {0}, "Latency p99": {0.125}, "Slow requests and their traces": {0.125},
 		"Latency as a whole": {36}, "Answers by status code": {36}, "Mean size of answers": {100},
 		"Requests in total": {36, 36, 0.125, 0.125}, "Requests ranked": {36, 36, 0.125, 0.125},
@@ -150,7 +156,7 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 						asked[p.Title]++
 						m, steps := w.ask(t, v, q)
 						value := want[0]
-						if strings.Contains(q.Expr, "$__range_s") {
+						if strings.Contains(q.Expr, "$__range_s") || strings.HasSuffix(p.Title, " and reason") {
 							value *= v.span.Seconds()
 						}
 						if err := cmp.Or(checkValues(m, steps, value), checkLegends(m, q.LegendFormat)); err != nil {
@@ -163,19 +169,21 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 					if expr, ok := strings.CutPrefix(variable.Query, "query_result"); ok {
 						m, _ := w.ask(t, v, Target{Expr: expr, Instant: true})
 						if len(m) != 2 || !regexp.MustCompile(strings.Trim(variable.Regex, "/")).MatchString(m[0].Metric.String()) {
-							t.Errorf("%s, $%s: got %v; want two gateways with their names", file, variable.Name, m)
+							t.Errorf("%s, $%s: got %v; want two gateways or managers, matching its expression", file, variable.Name, m)
 						}
 					}
 				}
 			}
 		})
 	}
+	t.Run("links to requests", w.checkLinksToRequests)
+	t.Run("dead fleet", w.checkDeadFleet)
 }
 
 var (
 	labelValues  = regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
 	knownChoices = map[string]string{
-		"group": "edge", "backend": "billing users", "endpoint": "/a /b", "revision": "1 2", "service": "krakend", "route": "/c /other", "gateway": "krakend shop",
+		"group": "edge", "port": "80", "backend": "billing users", "endpoint": "/a /b", "revision": "1 2", "service": "krakend", "route": "/c /other", "gateway": "krakend shop",
 	}
 )
 
@@ -233,7 +241,7 @@ func checkLegends(m promql.Matrix, format string) error {
 	return nil
 }
 
-// checkAnnotations wants a mark for each event of the range, near its time, and no other.
+// checkAnnotations wants a mark for each event of the range, at its time, and no other.
 // It returns the number of those events.
 func (w *week) checkAnnotations(t *testing.T, v view) (events int) {
 	marked := map[string]bool{}
@@ -243,8 +251,11 @@ func (w *week) checkAnnotations(t *testing.T, v view) (events int) {
 			kind := s.Metric.Get("kind")
 			marked[kind] = true
 			for _, p := range s.Floats {
-				if late := time.UnixMilli(p.T).Sub(w.end.Add(-weekEvents[kind])); late < 0 || late > v.interval+time.Minute {
+				if late := time.UnixMilli(int64(p.F)).Sub(w.end.Add(-weekEvents[kind])); late != 0 || !a.UseValueForTime {
 					t.Errorf("%s is marked %v after it happened", kind, late)
+				}
+				if failure := kind == "rollout.failed" || kind == "node.down"; failure != (a.IconColor == colorError) {
+					t.Errorf("%s is marked in %s", kind, a.IconColor)
 				}
 			}
 		}

@@ -5,7 +5,7 @@ package grafana
 func runtime() Dashboard {
 	var g grid
 	const gateway = `{` + ofWorkers + `,instance=~"$node"}`
-	const agent = `{job="binnacle-agent",instance=~"$node"}`
+	const agent = `{job="binnacle-agent",group=~"$group",instance=~"$node"}`
 	by := func(metric, of string) string { return "sum by (instance) (" + metric + of + ")" }
 	rate := func(metric, of string) string { return "sum by (instance) (rate(" + metric + of + window + "))" }
 	g.row("The gateway process (worker)")
@@ -40,7 +40,7 @@ func runtime() Dashboard {
 		query(named(rate("binnacle_agent_relay_dropped_total", agent)+" + "+rate("binnacle_agent_spool_dropped_total", agent)+" + "+rate("binnacle_agent_relay_refused_total", agent)), "{{node}}")).warn(above(0.01, colorError)).opens("node", "instance"), 8, 8)
 	g.row("Membership of the node")
 	g.add(series("Lease left", "Time until the node's lease ends. It is renewed long before: a line that falls further than its neighbors is a node that cannot poll.", "s", false,
-		query(named("min by (instance) (binnacle_agent_lease_left_seconds"+agent+")"), "{{node}}")).opens("node", "instance"), 12, 8)
+		query(named("min by (instance) (binnacle_agent_lease_left_seconds"+agent+")"), "{{node}}")).lowestFirst().opens("node", "instance"), 12, 8)
 	g.add(series("Polls", "Polls per second by result. Only errors, for one node: it cannot reach the manager.", "reqps", false,
 		query(named("sum by (instance, result) (rate(binnacle_agent_polls_total"+agent+window+"))"), "{{node}} {{result}}")).opens("node", "instance"), 12, 8)
 	managedRuntime(&g)

@@ -47,8 +47,8 @@ func toStockEndpoint(p Panel) Panel {
 func stockOverview(g *grid) {
 	const status = "http_response_status_code"
 	m := stockRequests
-	g.add(stat("Requests", "Requests per second that the gateways answer.", "reqps", m.count("", window)), 5, 4)
-	g.add(stat("Errors", "Share of requests that got a 5xx answer.", "percentunit", m.share(status+`=~"5.."`, "")+" >= 0 or "+m.count("", window)+" * 0",
+	g.add(requestRate(m.count("", window)), 5, 4)
+	g.add(stat("Errors", "Share of requests that got a 5xx answer.", "percentunit", m.share(status+`=~"5.."`, ""),
 		append([]Threshold{{Color: colorOK}}, errorLevels()...)...), 5, 4)
 	g.add(stat("Mean latency", "The mean time from request to answer.", "s", mean(m, "", window)), 5, 4)
 	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", m.quantile("0.99", "", window)), 5, 4)
@@ -118,11 +118,13 @@ func stockBackends(g *grid) {
 		return query(stockCounter("http_client_request_"+how+"_count", ""), legend)
 	}
 	g.add(series("Calls without an answer", "The failed calls include those that timed out. A canceled call is not a failure.", "reqps", false,
-		ended("failed", "failed"), ended("timedout", "timed out"), ended("canceled", "canceled")).warn(above(0.001, colorError)).neutral("canceled"), 8, 9)
+		ended("failed", "failed"), ended("timedout", "timed out"), ended("canceled", "canceled")).byFailure(), 8, 9)
 	var means, p95s []Target
 	for _, phase := range [][2]string{{"get_conn", "getting a connection"}, {"dns", "DNS"}, {"tls", "TLS"}} {
 		m := ofCalls("http_client_request_" + phase[0] + "_duration")
-		means, p95s = append(means, query(mean(m, "", window), phase[1])), append(p95s, query(m.quantile("0.95", "", window), phase[1]))
+		// Within KrakenD's first bucket a quantile is a guess, but no p95 exceeds twenty times the mean.
+		bound := "20 * " + mean(m, "", window)
+		means, p95s = append(means, query(mean(m, "", window), phase[1])), append(p95s, query(m.quantile("0.95", "", window)+" < "+bound+" or "+bound, phase[1]))
 	}
 	const needs = "Needs detailed_connection in layers.backend.metrics."
 	g.add(series("Connecting: mean", needs, "s", false, means...).optional(needs), 8, 9)

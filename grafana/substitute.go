@@ -8,6 +8,6 @@ func Substitute(expr string) string {
 	return strings.NewReplacer(
 		"$__rate_interval", "2m", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
 		"$service", ".*", "$route", ".*",
-		"$group", ".*", "$node", ".*", "$backend", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
+		"$group", ".*", "$node", ".*", "$backend", ".*", "$port", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
 	).Replace(expr)
 }

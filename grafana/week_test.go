@@ -88,13 +88,29 @@ var weekEvents = map[string]time.Duration{
 	"rollout.failed": 13 * time.Minute, "node.down": 40 * time.Minute, "license.installed": 3 * time.Hour, "manager.started": 72 * time.Hour,
 }
 
-func newWeek(t *testing.T) *week {
+func emptyWeek(t *testing.T) *week {
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	w := &week{t: t, store: store, api: store.Handler("/api"), end: time.Now().Truncate(time.Hour)}
+	return &week{t: t, store: store, api: store.Handler("/api"), end: time.Now().Truncate(time.Hour).Add(-time.Hour)}
+}
+
+// write stores one sample of each series.
+func (w *week) write(at time.Time, series ...weekSeries) {
+	var err error
+	b := w.store.Batch()
+	for _, s := range series {
+		err = errors.Join(err, s.write(b, at))
+	}
+	if err = errors.Join(err, b.Commit()); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func newWeek(t *testing.T) *week {
+	w := emptyWeek(t)
 	w.addNode(1)
 	w.addNode(2)
 	w.addManager("m1")
@@ -113,22 +129,27 @@ func newWeek(t *testing.T) *week {
 			}
 			return 0
 		})
+		mark, happened := w.handle(`binnacle_event_timestamp_seconds{kind="`+kind+`"}`), w.end.Add(-ago)
+		w.series = append(w.series, weekSeries{w.every, func(b *metrics.Batch, at time.Time) error {
+			if !at.After(happened) || at.Sub(happened) > time.Minute {
+				return nil
+			}
+			return b.AppendFloat(mark, at.UnixMilli(), float64(happened.Unix()))
+		}})
 	}
 	// Only the steps of the 7-day range reach beyond the last hours. To keep the test
 	// short, a sample every five minutes serves them; events keep their real pace.
 	for ago := weekLength; ago >= 0; ago -= 5 * time.Second {
-		b := store.Batch()
+		var due []weekSeries
 		for i, s := range w.series {
-			if ago > 6*time.Hour+15*time.Minute && i < len(w.series)-len(weekEvents) {
+			if ago > 6*time.Hour+15*time.Minute && i < len(w.series)-2*len(weekEvents) {
 				s.every = 5 * time.Minute
 			}
 			if ago%s.every == 0 {
-				err = errors.Join(err, s.write(b, w.end.Add(-ago)))
+				due = append(due, s)
 			}
 		}
-		if err = errors.Join(err, b.Commit()); err != nil {
-			t.Fatal(err)
-		}
+		w.write(w.end.Add(-ago), due...)
 	}
 	return w
 }
@@ -169,6 +190,11 @@ func (w *week) addNode(n int) {
 	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="false"`, 1, 1024, false)
 	w.histogram("binnacle_gateway_client_phase_duration_seconds", billing+`,phase="DNS lookup"`, 1, 0.03125, false)
 	w.numbers(billing, "binnacle_gateway_client_canceled_total:0.25/s")
+	w.numbers(worker+`,http_request_method="GET"`, `binnacle_gateway_request_failures_total,http_route="/b",binnacle_reason="backend_timeout":1/s
+		binnacle_gateway_request_failures_total,http_route="/a",binnacle_reason="incomplete":4.5/s binnacle_gateway_request_failures_total,binnacle_reason="no_route":0.5/s`)
+	w.numbers(billing, `binnacle_gateway_backend_failures_total,binnacle_reason="backend_timeout":1/s`)
+	w.numbers(worker+`,server_address="::1",server_port="80"`, `binnacle_gateway_backend_failures_total,binnacle_reason="tls":0.5/s`)
+	w.numbers(worker+`,server_address="lambda"`, `binnacle_gateway_backend_failures_total,binnacle_reason="dns":0.5/s`)
 	for outcome, rate := range map[string]float64{"ok": 19, "error": 1} {
 		of := `group="edge",outcome="` + outcome + `",`
 		w.histogram(binnacle.RollupGroup, of+revision, rate, 0.125, false)
@@ -192,6 +218,8 @@ func (w *week) addManager(name string) {
 	of := `job="binnacle-manager",instance="` + name + `"`
 	w.histogram(serverDuration, of+`,http_route="/v1/nodes"`, 5, 4, false) // belongs in no panel
 	w.float("binnacle_metrics_log_last_sync_timestamp_seconds{"+of+"}", func(at time.Time) float64 { return float64(at.Unix() - 1) })
+	w.numbers(`job="binnacle-manager",instance="starting-`+name+`"`, "binnacle_metrics_log_last_sync_timestamp_seconds:0")
+	w.numbers(of+`,url="http://page"`, "binnacle_page_info:1")
 	w.numbers(of+`,signal="metrics"`, `binnacle_otlp_received_items_total:50/s binnacle_otlp_requests_total,result="ok":2/s
 		binnacle_otlp_request_duration_seconds_sum:0.02/s binnacle_otlp_request_duration_seconds_count:2/s`)
 	w.numbers(of, `binnacle_metrics_points_rejected_total,reason="old":0 binnacle_otlp_requests_in_flight:1

@@ -1,7 +1,7 @@
 # Data sources for a Grafana beside the manager at $BINNACLE_URL. Both send the
 # manager's reader.token, which Grafana reads from /tokens (mount the manager's
 # tokens folder there, or change the path). $BINNACLE_PAGE is where browsers reach the
-# manager: a dot on a panel opens its trace in Grafana, or there.
+# manager: a dot on a panel opens its trace there, or in Grafana.
 apiVersion: 1
 datasources:
   - name: Binnacle
@@ -19,11 +19,11 @@ datasources:
       httpHeaderName1: Authorization
       exemplarTraceIdDestinations:
         - name: trace_id
-          url: /d/binnacle-trace?var-trace=$${__value.raw}
-          urlDisplayLabel: Open the trace
-        - name: trace_id
           url: $BINNACLE_PAGE/traces/$${__value.raw}
           urlDisplayLabel: Open it in Binnacle
+        - name: trace_id
+          url: /d/binnacle-trace?var-trace=$${__value.raw}
+          urlDisplayLabel: Open it in Grafana
     secureJsonData:
       httpHeaderValue1: Bearer $__file{/tokens/reader.token}
   - name: Binnacle traces
