@@ -24,7 +24,10 @@ type flight struct {
 	first exchange
 	// ended lists the calls of a request that is not sampled, in case it is kept after all.
 	ended atomic.Pointer[exchange]
-	wait  waitClock
+	// wait is nil unless the endpoint merges. It points to the clock of the request's own
+	// flight, also in the flights of its stages.
+	wait  *waitClock
+	clock waitClock
 }
 
 // identity is one span, kept or not.
@@ -127,7 +130,9 @@ func Detach(ctx, values context.Context, w http.ResponseWriter) context.Context 
 		return &detached{ctx, values}
 	}
 	f := newFlight(detached{ctx, values}, rec.identity)
-	f.wait.on = rec.route.Merges
+	if rec.route.Merges {
+		f.wait = &f.clock
+	}
 	rec.flight, rec.told = f, &f.carried
 	return f
 }

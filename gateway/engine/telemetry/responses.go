@@ -80,7 +80,7 @@ func (s *Scope) countResponse(rec *recorder) {
 	c.bytes.Add(rec.written)
 	s.sent.record(float64(rec.written), trace.SpanContext{})
 	if rec.route.Merges && rec.flight != nil && rec.failure.Reason != reason.ClientGaveUp {
-		c.waited.Add(rec.flight.wait.total().Microseconds())
+		c.waited.Add(rec.flight.clock.total().Microseconds())
 	}
 	if !rec.route.Merges || rec.status/100 != 2 {
 		return

@@ -70,6 +70,7 @@ func (s *Stage) Begin(ctx context.Context) (context.Context, *StageSpan) {
 		return ctx, nil
 	}
 	f := newFlight(detached{ctx, ctx}, newIdentity(outer.sc, true))
+	f.wait = outer.wait
 	return f, &StageSpan{s: s, f: f, start: time.Now()}
 }
 

@@ -9,10 +9,9 @@ import (
 // have it: their calls overlap, while the durations of other endpoints' calls add up to it.
 const metricBackendWait = "binnacle.gateway.backend.wait"
 
-// waitClock measures the time in which at least one call of a request is under way.
+// waitClock measures the time in which at least one call of a request is under way. A nil
+// clock ignores calls.
 type waitClock struct {
-	on bool // set before the first call; a clock that is off takes no lock
-
 	mu    sync.Mutex // guards what follows
 	calls int32
 	since time.Time // when calls rose from zero
@@ -20,7 +19,7 @@ type waitClock struct {
 }
 
 func (c *waitClock) begin(now time.Time) {
-	if !c.on {
+	if c == nil {
 		return
 	}
 	c.mu.Lock()
@@ -31,7 +30,7 @@ func (c *waitClock) begin(now time.Time) {
 }
 
 func (c *waitClock) end(now time.Time) {
-	if !c.on {
+	if c == nil {
 		return
 	}
 	c.mu.Lock()

@@ -8,7 +8,7 @@ import (
 
 func TestWaitClockCountsOverlapsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := waitClock{on: true}
+		var c waitClock
 		// Each step takes a second. Nothing is under way in the fourth, and the last call never ends.
 		for _, step := range []func(time.Time){c.begin, c.begin, c.end, c.end, c.begin} {
 			step(time.Now())
