@@ -54,7 +54,8 @@ type TrafficRow struct {
 	Latency           *Latency `json:"latency"`
 
 	// Failures counts the requests that were not served in full, whatever their status. It is
-	// the sum of Reasons.
+	// the sum of Reasons, and can exceed Requests: those leave out what a node delivered late, and
+	// for a backend the calls that were given up or that a circuit breaker stopped.
 	Failures uint64 `json:"failures"`
 	// Reasons has the most frequent first.
 	Reasons []ReasonCount `json:"reasons"`

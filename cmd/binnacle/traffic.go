@@ -181,12 +181,12 @@ func perSecondText(n float64) string {
 	return fmt.Sprintf("%.3g/s", n)
 }
 
-// shareOf prints n as a percentage of all.
+// shareOf prints n as a percentage of all. Failures can exceed the requests; see api.TrafficRow.
 func shareOf(n, all uint64) string {
-	if all == 0 {
+	if all = max(all, n); all == 0 {
 		return dash
 	}
-	return fmt.Sprintf("%.2f %%", min(100, 100*float64(n)/float64(all)))
+	return fmt.Sprintf("%.2f %%", 100*float64(n)/float64(all))
 }
 
 // topReasons names the two most frequent reasons, and counts the others.

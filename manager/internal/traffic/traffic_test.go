@@ -14,7 +14,9 @@ import (
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/rollout/measure"
@@ -168,4 +170,20 @@ func TestInvalidQueries(t *testing.T) {
 			t.Errorf("%+v: got %v; want ErrQuery", q, err)
 		}
 	}
+}
+
+// FuzzSelector checks that the text of a query stays text in PromQL.
+func FuzzSelector(f *testing.F) {
+	f.Add(`"} or vector(1) #`, "/users/{id}/(\\")
+	f.Fuzz(func(t *testing.T, group, route string) {
+		r := reading{TrafficQuery: api.TrafficQuery{By: api.ByGroup, Until: time.Now(), Group: binnacle.Group("g" + group), Route: "/" + route}}
+		if check(r.TrafficQuery) != nil {
+			return
+		}
+		text := r.selector(server, "m")
+		m, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
+		if err != nil || len(m) != 3 || m[0].Value != string(r.Group) || !m[1].Matches(r.Route) || m[1].Matches(r.Route+"x") {
+			t.Fatalf("%s: got %v, %v", text, m, err)
+		}
+	})
 }
