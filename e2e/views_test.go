@@ -28,8 +28,8 @@ import (
 const hostile = `<img src=x onerror="window.owned=1"><script>window.owned=1</script>"'&`
 
 // TestViews opens every view of the page against a real manager with real
-// gateways, under names that try to become markup; clicks every action; and
-// restarts the manager under an open page.
+// gateways, under names that try to become markup; follows an incident; clicks every
+// action; and restarts the manager under an open page.
 func TestViews(t *testing.T) {
 	testkit.Parallel(t)
 	if testing.Short() {
@@ -74,6 +74,9 @@ func TestViews(t *testing.T) {
 		checkViews(newTab(t, browser, c), c, b, ids, rollout.ID)
 	})
 	stopHostile()
+	t.Run("an incident", func(t *testing.T) {
+		followIncident(newTab(t, browser, c), c, b)
+	})
 	t.Run("the manager restarts", func(t *testing.T) {
 		restartUnderPage(newTab(t, browser, c), c)
 	})
@@ -204,6 +207,11 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		shows string
 	}{
 		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0`},
+		{"/?w=1h", `document.querySelector('[data-testid="incidents"] table') !== null`},
+		{"/endpoints", shows("endpoint-row-GET /failing/{id}", "backend returned an error status")},
+		{"/endpoint?method=GET&route=/failing/{id}", `document.querySelector('[data-testid^="request-row-"]') !== null && ` + shows("statuses", "500")},
+		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
+		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "ends in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},

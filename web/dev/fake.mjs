@@ -205,6 +205,7 @@ function makeEvents(scene, started) {
 function matrix(scene, params) {
   const [start, end, step] = ["start", "end", "step"].map((k) => Number(params.get(k)));
   const query = params.get("query") ?? "";
+  if (query.includes("failures_total")) return [];
   const names = query.includes("histogram_quantile") ? ["p50", "p95", "p99"] : ["ok", "client_error", ...(scene.broken ? ["error"] : [])];
   const label = query.includes("histogram_quantile") ? "quantile" : "outcome";
   return names.map((name) => {

@@ -8,7 +8,7 @@ import { CallError, listEvents, queryExemplars, queryRange, send, whoAmI } from 
 import { exemplarQuery, pickExemplars, spansToRead } from "./exemplars";
 import { LOADING, type Need, needs } from "./resources";
 import { parseWindow, sameWindow, type Window } from "./routes";
-import { chartData, chartFromRecent, queries, rangeOf, refreshEvery, type Scope, scopeOf } from "./series";
+import { chartData, chartFromRecent, failuresQuery, queries, rangeOf, refreshEvery, type Scope, scopeOf } from "./series";
 import { managerNow, NO_CHARTS, type State, type Store } from "./store";
 
 /** A stream that says nothing for so long is taken as dead: five steps. */
@@ -223,8 +223,16 @@ export class Live {
     const r = rangeOf(w, now);
     const q = queries(r.step, scope);
     try {
-      const [rates, quantiles] = await Promise.all([queryRange(q.rates, r, abort.signal), queryRange(q.quantiles, r, abort.signal)]);
-      this.#store.set({ charts: { state: "ready", data: chartData(rates, quantiles, r, w, now), problem: "", exemplars: this.#store.state.charts.exemplars } });
+      let problem = "";
+      // The failures are read from the nodes' own series, which are many. The roll-ups are drawn without them.
+      const unread = (err: unknown): [] => {
+        problem = `The failures cannot be read: ${err instanceof Error ? err.message : String(err)}. The chart shows only server errors.`;
+        return [];
+      };
+      const read = (query: string) => queryRange(query, r, abort.signal);
+      const [rates, quantiles, failures] = await Promise.all([read(q.rates), read(q.quantiles), read(failuresQuery(r.step, scope)).catch(unread)]);
+      if (abort.signal.aborted) return;
+      this.#store.set({ charts: { state: "ready", data: chartData(rates, quantiles, r, w, now, failures), problem, exemplars: this.#store.state.charts.exemplars } });
     } catch (err) {
       if (abort.signal.aborted) return;
       if (err instanceof CallError && err.status === 401) toLogin();

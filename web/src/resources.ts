@@ -10,7 +10,7 @@ import type {
 } from "./api";
 import { parseTime } from "./format";
 import { FIGURES_S, isNow, NOW, parseRoute, parseWindow, type Route, type Window, withKeys } from "./routes";
-import { byID, HEX_ID, type Search, searchOf } from "./search";
+import { byID, type Search, searchOf, secondSearch } from "./search";
 import { type Matrix, promAnyOf, type Range, refreshEvery, SPARK_QUERY, stepFor } from "./series";
 
 /** An address whose answer has the type T. */
@@ -100,13 +100,13 @@ export const requestsLimit = (q: URLSearchParams): number => Math.min(MOST_REQUE
 /** The requests of one trace. */
 export const traceRequestsPath = (id: string): Path<RequestList> => requestsPath({ trace_id: id }, NOW, USUAL_REQUESTS);
 
-/** The searches behind a view of /requests; the last one is shown. An id that is no trace's is tried as an X-Request-Id. */
+/** The searches behind a view of /requests: its own, and a second one if that found nothing and another may. */
 export function searchPaths(q: URLSearchParams, data: NeedsOf["data"]): Path<RequestList>[] {
   const path = (s: Search): Path<RequestList> => requestsPath(s, parseWindow(q), requestsLimit(q));
-  const { trace_id = "", ...others } = searchOf(q);
   const first = path(searchOf(q));
   const body = loaded(data, first).body;
-  return HEX_ID.test(trace_id) && body && !body.items?.length ? [first, path({ ...others, request_id: trace_id })] : [first];
+  const second = secondSearch(searchOf(q));
+  return second && body && !body.items?.length ? [first, path(second)] : [first];
 }
 
 /** The search for the newest request of an incident. The page's /requests takes the parameters of the API's. */
@@ -287,7 +287,7 @@ export function needs(s: NeedsOf): Need[] {
     case "overview":
       return [...["cluster", "endpoint", "backend"].map((by) => traffic({ by })), ...past(traffic({ by: "node" }), history), ...events, ...examples];
     case "endpoints":
-      return [traffic({ by: "endpoint" })];
+      return [traffic({ by: "endpoint", group: query.get("group") ?? "" })];
     case "endpoint": {
       const e = endpointOf(query);
       if (e.route === "") return [];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addToSearch, classify, searchOf } from "./search";
+import { addToSearch, classify, searchOf, secondSearch } from "./search";
 import { withKeys } from "./routes";
 
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
@@ -30,3 +30,8 @@ test.each([
   ["request_id=req-1", "5xx", { status: "5xx" }],
   ["method=GET&route=/a/{id}&node=n-1", "/b", { path: "/b", node: "n-1" }],
 ])("%s and %s", (query, text, want) => expect(searchOf(new URLSearchParams(withKeys(new URLSearchParams(query), addToSearch(text))))).toEqual(want));
+
+test("a backend's reason falls back to its failed requests", () => {
+  expect(secondSearch({ backend: "b:1", reason: "dns" })).toEqual({ backend: "b:1", reason: "", failed: "true" });
+  expect(secondSearch({ reason: "dns" })).toBeUndefined();
+});

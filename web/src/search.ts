@@ -16,10 +16,19 @@ const KEYS = Object.keys(CONDITIONS) as Condition[];
 export const searchOf = (query: URLSearchParams): Search => Object.fromEntries(KEYS.filter((k) => query.get(k)).map((k) => [k, query.get(k)]));
 
 /** Whether a search names one request. It then covers all that are kept, whatever the window. */
-export const byID = (s: Search): boolean => Boolean(s.trace_id ?? s.request_id);
+export const byID = (s: Search): boolean => Boolean(s.trace_id || s.request_id);
 
 /** 32 hexadecimal digits are a trace id, but nginx makes its request ids in the same form. */
-export const HEX_ID = /^[0-9a-f]{32}$/i;
+const HEX_ID = /^[0-9a-f]{32}$/i;
+
+/**
+ * What to search for when a search finds nothing. An id that no trace has may be an X-Request-Id. The reason
+ * of a backend's call is not always that of the request: a merged response is incomplete, whatever the call met.
+ */
+export function secondSearch(s: Search): Search | undefined {
+  if (s.trace_id && HEX_ID.test(s.trace_id)) return { ...s, trace_id: "", request_id: s.trace_id };
+  return s.backend && s.reason ? { ...s, reason: "", failed: "true" } : undefined;
+}
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/i;
 

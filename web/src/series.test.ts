@@ -42,6 +42,11 @@ describe("the grid", () => {
     expect(d.p50).toEqual([null, null, null, null, null]);
     expect([d.from, d.to]).toEqual([98, 109]);
   });
+  test("what is not served is at least the errors, and at most all", () => {
+    const flat = (outcome: string, v: string) => ({ metric: { outcome }, values: [100, 102, 104].map((t): [number, string] => [t, v]) });
+    const d = chartData([flat("ok", "9"), flat("error", "1")], [], r, { kind: "live", seconds: 10 }, 109, [{ metric: {}, values: [[102, "5"], [104, "11"]] }]);
+    expect(d.failedRatio).toEqual([0.1, 0.5, 1, null, null]);
+  });
   test("limited requests are not counted in the error ratio", () => {
     const at = (outcome: string, v: string) => ({ metric: { outcome }, values: [[100, v] as [number, string]] });
     const d = chartData([at("ok", "9"), at("error", "1"), at("limited", "90")], [], r, { kind: "live", seconds: 10 }, 109);

@@ -63,6 +63,7 @@ export const joinBackend = (address: string, port: string): string => (port === 
 
 /** Roll-ups are written every 10 s; a rate needs two of them within its range, whatever the phase. */
 const MIN_RANGE = 30;
+const rateRange = (step: number): string => `${Math.max(MIN_RANGE, 2 * step)}s`;
 
 /** What the three charts draw, on one time axis. null is a gap: nothing is known of that moment. */
 export interface ChartData {
@@ -77,6 +78,8 @@ export interface ChartData {
   limited: (number | null)[];
   /** Errors among requests that were not limited; a gap without requests. */
   errorRatio: (number | null)[];
+  /** The share of all requests that was not served in full, whatever the status. It is at least the share of errors. */
+  failedRatio: (number | null)[];
   /** Seconds; a gap without requests. */
   p50: (number | null)[];
   p95: (number | null)[];
@@ -125,13 +128,18 @@ export const SPARK_QUERY = `histogram_count(${sumOfRates(NODES, " by (instance) 
 /** The two queries behind the charts; an operator can run them again as they are. */
 export function queries(step: number, scope: Pick<Scope, "rollup" | "before" | "matchers">): { rates: string; quantiles: string } {
   const { matchers } = scope;
-  const range = `${Math.max(MIN_RANGE, 2 * step)}s`;
+  const range = rateRange(step);
   const all = sumOfRates(scope, "", `{${matchers}outcome!="limited"}`, range);
   const quantile = (q: number, name: string): string => `label_replace(histogram_quantile(${q}, ${all}), "quantile", "${name}", "", "")`;
   return {
     rates: `histogram_count(${sumOfRates(scope, " by (outcome) ", matchers === "" ? "" : `{${matchers.slice(0, -1)}}`, range)})`,
     quantiles: [quantile(0.5, "p50"), quantile(0.95, "p95"), quantile(0.99, "p99")].join(" or "),
   };
+}
+
+/** The query for the requests or calls that were not served in full, per second. Stock gateways do not count them. */
+export function failuresQuery(step: number, { calls, matchers }: Pick<Scope, "calls" | "matchers">): string {
+  return `sum(rate(binnacle_gateway_${calls ? "backend" : "request"}_failures_total{${matchers}}[${rateRange(step)}]))`;
 }
 
 /** The answer of query_range, as Prometheus gives it. */
@@ -165,7 +173,7 @@ function gridLength(r: Range): number {
  * least one outcome is known, the others are zero: an outcome that never
  * happened has no series.
  */
-export function chartData(rates: readonly Matrix[], quantiles: readonly Matrix[], r: Range, w: Window, now: number): ChartData {
+export function chartData(rates: readonly Matrix[], quantiles: readonly Matrix[], r: Range, w: Window, now: number, failures: readonly Matrix[] = []): ChartData {
   const byOutcome = onGrid(rates, "outcome", r);
   const byQuantile = onGrid(quantiles, "quantile", r);
   const time = Array.from({ length: gridLength(r) }, (_, i) => r.start + i * r.step);
@@ -179,9 +187,15 @@ export function chartData(rates: readonly Matrix[], quantiles: readonly Matrix[]
     const counted = (ok[i] ?? 0) + (clientError[i] ?? 0) + (error[i] ?? 0);
     return counted > 0 ? (error[i] ?? 0) / counted : null;
   });
+  const failed = onGrid(failures, "", r).get("");
+  const failedRatio = time.map((_, i) => {
+    const all = (ok[i] ?? 0) + (clientError[i] ?? 0) + (error[i] ?? 0) + (limited[i] ?? 0);
+    // The counters are not smoothed as the roll-ups are, so their rate can be the higher one for a moment.
+    return all > 0 ? Math.min(1, Math.max(failed?.[i] ?? 0, error[i] ?? 0) / all) : null;
+  });
   const quantile = (name: string): (number | null)[] => byQuantile.get(name) ?? time.map(() => null);
   const [from, to] = w.kind === "fixed" ? [w.from, w.to] : [r.end - w.seconds, Math.max(r.end, Math.min(now, r.end + r.step))];
-  return { time, from, to, ok, clientError, error, limited, errorRatio, p50: quantile("p50"), p95: quantile("p95"), p99: quantile("p99") };
+  return { time, from, to, ok, clientError, error, limited, errorRatio, failedRatio, p50: quantile("p50"), p95: quantile("p95"), p99: quantile("p99") };
 }
 
 /** One newest step, as the event stream brings it. */
@@ -208,6 +222,7 @@ export function chartFromRecent(points: readonly RecentPoint[], seconds: number,
     error: column((a) => per(a.errors, a)),
     limited: column((a) => per(a.limited, a)),
     errorRatio: column((a) => a.error_ratio),
+    failedRatio: column(() => null),
     p50: column((a) => a.latency?.p50 ?? null),
     p95: column((a) => a.latency?.p95 ?? null),
     p99: column((a) => a.latency?.p99 ?? null),

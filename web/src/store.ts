@@ -22,7 +22,7 @@ export interface Charts {
   state: "loading" | "ready" | "failed";
   /** Kept while newer data are loading or cannot be had. */
   data: ChartData | undefined;
-  /** Why the history could not be read. */
+  /** Why the history could not be read; when ready, a sentence about the part that is missing. */
   problem: string;
   /** Single slow requests with traces, for those who may read traces. */
   exemplars: readonly Exemplar[];

@@ -23,7 +23,7 @@ const RATE_LINES: readonly Line[] = [
   { label: "server error", stroke: "error", fill: "error-fill" },
   { label: "limited", stroke: "limited", fill: "limited-fill" },
 ];
-const ERROR_LINES: readonly Line[] = [{ label: "error ratio", stroke: "error", fill: "ratio-fill" }];
+const ERROR_LINES: readonly Line[] = [{ label: "not served", stroke: "client-error", dash: [4, 3] }, { label: "error ratio", stroke: "error", fill: "ratio-fill" }];
 const LATENCY_LINES: readonly Line[] = [
   { label: "p99", stroke: "p99", width: 1.5 },
   { label: "p95", stroke: "p95" },
@@ -57,7 +57,7 @@ export function Charts({ store }: { store: Store }) {
   const at = data && hover !== undefined ? data.time[hover] : undefined;
   const last = data && lastKnown(data);
   const newest = last === undefined ? undefined : data?.time[last];
-  const state = charts.state === "failed" && charts.problem !== "" ? `The history cannot be read: ${charts.problem}.${data ? " What this page has seen is still drawn." : ""}` : "";
+  const state = charts.state === "failed" && charts.problem !== "" ? `The history cannot be read: ${charts.problem}.${data ? " What this page has seen is still drawn." : ""}` : charts.state === "ready" ? charts.problem : "";
 
   return (
     <section class="charts" aria-labelledby="charts-title">
@@ -69,7 +69,7 @@ export function Charts({ store }: { store: Store }) {
       </header>
       {(notice || state) && <p class="problem" role="status">{notice || state}</p>}
       {data ? (
-        <Three slow={mayReadRequests(me)} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
+        <Three slow={mayReadRequests(me)} route={route.query.get("route") ?? ""} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
       ) : (
         <p class="waiting">{charts.state === "failed" ? "Nothing to draw yet." : "Reading the history…"}</p>
       )}
@@ -94,6 +94,8 @@ export function marksOf(events: readonly Event[], data: Pick<ChartData, "from" |
 interface ThreeProps {
   /** The visitor may look for traces. */
   slow: boolean;
+  /** The endpoint that the view is about, if any. */
+  route: string;
   exemplars: readonly Exemplar[];
   calls: boolean;
   data: ChartData;
@@ -107,14 +109,14 @@ interface ThreeProps {
   now: number;
 }
 
-function Three({ slow, exemplars, calls, data, hover, setHover, marks, events, names, zoom, reset, now }: ThreeProps) {
+function Three({ slow, route, exemplars, calls, data, hover, setHover, marks, events, names, zoom, reset, now }: ThreeProps) {
   const withLimited = data.limited.some((v) => v !== null && v > 0);
   const lines = useMemo(() => (withLimited ? RATE_LINES : RATE_LINES.slice(0, 3)), [withLimited]);
   const rates = useMemo(() => {
     const columns = [data.ok, data.clientError, data.error, data.limited].slice(0, lines.length);
     return { plain: columns, drawn: [data.time, ...stack(columns)] };
   }, [data, lines]);
-  const errors = useMemo(() => [data.time, data.errorRatio], [data]);
+  const errors = useMemo(() => [data.time, data.failedRatio, data.errorRatio], [data]);
   const latency = useMemo(() => [data.time, data.p99, data.p95, data.p50], [data]);
   const log = needsLog(extent([data.p50, data.p95, data.p99, exemplars.map((e) => e.value)]));
   const scale = useMedia(WALL) ? 1.75 : 1;
@@ -132,10 +134,10 @@ function Three({ slow, exemplars, calls, data, hover, setHover, marks, events, n
       <Chart title={calls ? "Calls" : "Requests"} above={<Marks marks={marks} events={events} data={data} names={names} now={now} />} legend={[...lines.map((l, k) => ({ line: l, value: rate(pick(rates.plain[k] ?? [])) })), { value: rate(total), name: "all" }]}>
         <Plot {...shared} testid="chart-rps" label={`${calls ? "Calls" : "Requests"} per second by outcome; now ${rate(total)}`} lines={lines} columns={rates.drawn} stacked atLeast={LEAST.rate} format={rate} height={132 * scale} withTimes={false} />
       </Chart>
-      <Chart title="Errors" legend={ERROR_LINES.map((l) => ({ line: l, value: ratio(pick(data.errorRatio)) }))}>
+      <Chart title="Errors" legend={[data.failedRatio, data.errorRatio].map((c, k) => ({ line: ERROR_LINES[k] as Line, value: ratio(pick(c)) }))}>
         <Plot {...shared} testid="chart-errors" label={`Error ratio; now ${ratio(pick(data.errorRatio))}`} lines={ERROR_LINES} columns={errors} atLeast={LEAST.ratio} format={ratio} height={92 * scale} withTimes={false} />
       </Chart>
-      <Chart title="Latency" below={slow && slowest(data, i)} legend={[data.p99, data.p95, data.p50].map((c, k) => ({ line: LATENCY_LINES[k] as Line, value: seconds(pick(c)) }))}>
+      <Chart title="Latency" below={slow && slowest(data, i, route)} legend={[data.p99, data.p95, data.p50].map((c, k) => ({ line: LATENCY_LINES[k] as Line, value: seconds(pick(c)) }))}>
         <Plot {...shared} testid="chart-latency" label={`Latency; now p99 ${seconds(pick(data.p99))}, p50 ${seconds(pick(data.p50))}`} lines={LATENCY_LINES} columns={latency} log={log} atLeast={LEAST.latency} format={seconds} height={158 * scale} withTimes dots={dots} />
       </Chart>
     </div>
@@ -148,10 +150,11 @@ function dotOf(e: Exemplar): Dot {
 }
 
 /** A link to the traces of the window that took longer than p99 at index i. */
-function slowest(data: ChartData, i: number | undefined): ComponentChildren {
+function slowest(data: ChartData, i: number | undefined, route: string): ComponentChildren {
   const p99 = i === undefined ? null : (data.p99[i] ?? null);
   if (p99 === null || p99 <= 0) return null;
   const q = new URLSearchParams({ service: "binnacle-gateway", min: `${Math.max(1, Math.floor(p99 * 1e6))}us`, from: String(Math.floor(data.from)), to: String(Math.ceil(data.to)) });
+  if (route) q.set("tags", `http.route="${route}"`);
   return <a href={`/traces?${q}`}>Traces slower than {seconds(p99)}</a>;
 }
 

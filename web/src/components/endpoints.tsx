@@ -20,15 +20,15 @@ const fields = (r: TrafficRow) => ({
 const nameOf = (r: TrafficRow): string => `${r.method ?? ""} ${r.route || "(no route)"}`;
 const share = (r: TrafficRow): number => failureShare(r.failures, r);
 
-/** The endpoints of the cluster, or of one node. whole says that the table is the view. */
-export function EndpointsTable({ store, whole, node = "" }: { store: Store; whole: boolean; node?: string }) {
+/** The endpoints of the cluster, of a group or of a node. whole says that the table is the view. */
+export function EndpointsTable({ store, whole, node = "", group = "" }: { store: Store; whole: boolean; node?: string; group?: string }) {
   const w = useWindow(store);
-  const got = useData(store, trafficPath(w, { by: "endpoint", node }));
+  const got = useData(store, trafficPath(w, { by: "endpoint", node, group }));
   const troubles = useStore(store, (s) => s.overview?.cluster.health?.attention) ?? [];
   const choices = useChoices(store, whole);
   const rows = got.body?.rows ?? [];
   const grouped = new Set(rows.map((r) => r.group)).size > 1;
-  const searchOf = (r: TrafficRow) => ({ method: r.method ?? "", route: r.route ?? "", group: grouped ? (r.group ?? "") : "", node });
+  const searchOf = (r: TrafficRow) => ({ method: r.method ?? "", route: r.route ?? "", group: grouped ? (r.group ?? "") : group, node });
   const troubleOf = (r: TrafficRow): Trouble | undefined => (w.kind === "live" ? troubles.find((t) => t.incident && affects(t.incident, r)) : undefined);
   const name = (r: TrafficRow) => {
     const t = troubleOf(r);

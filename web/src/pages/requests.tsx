@@ -15,7 +15,8 @@ export function RequestsPage({ store }: { store: Store }) {
   const query = useStore(store, (s) => s.route.query);
   const data = useStore(store, (s) => s.data);
   const w = useWindow(store);
-  const found = useData(store, searchPaths(query, data).at(-1));
+  const paths = searchPaths(query, data);
+  const found = useData(store, paths.at(-1));
   const search = searchOf(query);
   const count = found.body?.items?.length ?? 0;
   const limit = requestsLimit(query);
@@ -28,6 +29,7 @@ export function RequestsPage({ store }: { store: Store }) {
         <WindowPicker store={store} />
       </header>
       <SearchForm store={store} query={query} />
+      {paths.length > 1 && count > 0 && !byID(search) && <p class="note">No request has this reason itself. These called the backend and failed.</p>}
       <RequestTable store={store} found={found} empty="No kept request matches. Choose a longer window, or remove a filter." />
       <p class="aside below">
         {count >= limit && `These are the newest ${exact(count)}. `}
