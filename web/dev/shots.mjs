@@ -7,7 +7,7 @@
 // BINNACLE_URL=http://127.0.0.1:9897 takes a real manager, to which BINNACLE_TOKEN
 // opens the door; SCENE is then only the name of the picture.
 // FULL=1 takes the whole length of the page, STALE=1 takes the API away first,
-// EVALFILE=FILE prints what a script gives in the page.
+// EVALFILE=FILE prints what a script gives in the page. SETTLE_MS gives a busy machine more time.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { listen } from "./fake.mjs";
 
 /** How long a page may take to draw what it waits for, and how long charts are given then. */
 const DRAW_MS = 10_000;
-const SETTLE_MS = 2600;
+const SETTLE_MS = Number(process.env.SETTLE_MS ?? 2600);
 
 /** With STALE=1 the API goes away and the picture is taken this much later. */
 const STALE_MS = 9000;

@@ -18,7 +18,7 @@ export function Fact({ name, children, testid }: { name: string; children: Compo
 }
 
 export function Quantiles({ latency: l }: { latency: Latency | null | undefined }) {
-  return <Fact name="p50 · p95 · p99">{l ? `${seconds(l.p50)} · ${seconds(l.p95)} · ${seconds(l.p99)}` : NONE}</Fact>;
+  return <Fact name="p50 · p95 · p99" testid="quantiles">{l ? `${seconds(l.p50)} · ${seconds(l.p95)} · ${seconds(l.p99)}` : NONE}</Fact>;
 }
 
 export function ActivityFacts({ a, window, calls = false }: { a: Activity | null; window: string; calls?: boolean }) {
