@@ -47,6 +47,8 @@ var metricWords = map[string]string{
 	"binnacle_alerts_waiting":                          "alerts that are due and not yet delivered",
 	"binnacle_certificate_expiry_timestamp_seconds":    "Alert: Unix time at which the certificate of --tls-cert ends",
 	"binnacle_node_out_of_memory":                      "Alert: 1 for each node whose worker ran out of memory or was killed in the last 15 minutes",
+	"binnacle_incident":                                "Alert: 1 for each incident in the traffic, with its sentence",
+	"binnacle_incident_records_skipped_total":          "Times that the history left out an incident, because too many began",
 	"binnacle_node_down":                               "Alert: 1 for each node that is down",
 	"binnacle_rollout_asking":                          "Alert: 1 while a rollout of the group waits for a person",
 	"binnacle_rollout_failed":                          "Alert: 1 after a rollout of the group failed, until the next one or for a day",

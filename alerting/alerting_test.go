@@ -112,6 +112,15 @@ var situations = map[string]struct{ fires, quiet string }{
 		`binnacle_rollout_failed{group="edge",job="binnacle-manager",instance="m"} _x85 1x4`, // the group's first
 		`binnacle_rollout_failed{group="edge",job="binnacle-manager",instance="m"} 1x80 0x9`,
 	},
+	IncidentRule: {`
+		binnacle_incident{incident="failing/unknown_key",severity="critical",summary="a",job="binnacle-manager",instance="m"} _x85 1x4
+		binnacle_incident{incident="failing/unknown_key",severity="critical",summary="b",job="binnacle-manager",instance="m2"} _x85 1x4`,
+		`binnacle_incident{incident="slow/group/edge",severity="warning",job="binnacle-manager",instance="m"} 1x90`,
+	},
+	IncidentWarningRule: {
+		`binnacle_incident{incident="slow/group/edge",severity="warning",job="binnacle-manager",instance="m"} _x85 1x4`,
+		`binnacle_incident{incident="slow/group/edge",severity="warning",job="binnacle-manager",instance="m"} 1x80 stale`,
+	},
 	"BinnacleDiskLow": {
 		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x70 5e8x19`,
 		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x85 5e8x4`, // a compaction

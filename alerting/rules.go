@@ -31,6 +31,23 @@ const (
 	Warning  Severity = "warning"  // today
 )
 
+// The rules that fire for the incidents which the manager finds in the traffic.
+const (
+	IncidentRule        = "BinnacleIncident"
+	IncidentWarningRule = "BinnacleIncidentWarning"
+)
+
+// incidentRule fires for each incident of one severity. The sentence changes as the incident does,
+// so it is looked up and is not one of the alert's labels. Grafana's templates have no queries.
+func incidentRule(name string, severity Severity) Rule {
+	return Rule{
+		Name: name, Severity: severity, Expr: fmt.Sprintf(`max by (job, incident, group) (binnacle_incident{severity=%q})`, severity),
+		Summary: `{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}` +
+			`{{ else }}Incident {{ $labels.incident }}{{ end }}`,
+		Description: "The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.",
+	}
+}
+
 // Rules returns the table. Rules about the whole cluster drop the label instance, so
 // that all managers of a group raise the same alert.
 func Rules() []Rule {
@@ -138,6 +155,8 @@ func Rules() []Rule {
 			Summary:     "A rollout of {{ $labels.group }} failed",
 			Description: "Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.",
 		},
+		incidentRule(IncidentRule, Critical),
+		incidentRule(IncidentWarningRule, Warning),
 		{
 			Name: "BinnacleBackendErrors", For: 3 * time.Minute, Severity: Critical, Traffic: true,
 			// For is longer than the window, so one short burst does not fire. Nor do a few

@@ -13,6 +13,9 @@ type Health struct {
 	Summary []Phrase `json:"summary"`
 	// Attention lists what needs a person, the worst first.
 	Attention []Trouble `json:"attention"`
+	// Notices lists what needs nobody, such as a running rollout or a drained node. All have
+	// the severity Info. Older managers list them in Attention.
+	Notices []Trouble `json:"notices,omitempty"`
 }
 
 // Phrase is a piece of a text: words, or a moment that each reader writes in the

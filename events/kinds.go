@@ -102,6 +102,13 @@ const (
 	// RolloutSuperseded: a newer rollout of the group ended this one.
 	RolloutSuperseded = "rollout.superseded"
 
+	// IncidentStarted: the summary got a line, or an alert fired; the data are the incident.
+	IncidentStarted = "incident.started"
+	// IncidentUpdated: an incident got worse, has another cause, or has lasted for hours.
+	IncidentUpdated = "incident.updated"
+	// IncidentEnded: an incident is over; the data have its end and the requests affected.
+	IncidentEnded = "incident.ended"
+
 	// LicenseInstalled: a license took effect.
 	LicenseInstalled = "license.installed"
 	// LicenseRefused: a license was not taken; the last valid one stays.

@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/incident"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
@@ -82,6 +83,7 @@ type Manager struct {
 	backups     *backup.Regular
 	alerts      *evaluator.Evaluator
 	notifier    *notify.Notifier
+	incidents   *incident.Watcher
 	self        *selfTelemetry
 	diagnostics *diagnostics.Service
 	nodeAPI     *nodeapi.API
@@ -282,6 +284,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.openAlerts(); err != nil {
 		return nil, err
 	}
+	if err := m.openIncidents(ctx); err != nil {
+		return nil, err
+	}
 
 	if m.proxies, err = access.ParseTrustedProxies(o.TrustedProxies); err != nil {
 		return nil, err
@@ -301,7 +306,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		Notifier: m.notifier, Firing: m.alerts.Firing,
+		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents,
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 

@@ -51,6 +51,7 @@ var apiWords = map[string][2]string{
 	"GET /v1/events/stream":          {"events as they happen, as server-sent events; with `Last-Event-ID` it first sends those after that id", "events --follow"},
 
 	"GET /v1/alerts":       {"the alerts that fire, and the state of their receivers", "alert"},
+	"GET /v1/incidents":    {"the history of the summary and the alerts, with start, end, cause and requests affected; `?since=`, `&until=`", "incidents"},
 	"POST /v1/alerts/test": {"send a test alert to each receiver; the answer has each outcome", "alert test"},
 
 	"GET /v1/discovery/http_sd": {"ready nodes in Prometheus HTTP SD form; `?group=`", "discovery"},

@@ -52,6 +52,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("license changes", m.nodeAPI.FollowLicense)
 	run("rollouts", m.rollout.Run)
 	run("page", m.operatorAPI.Run)
+	run("incidents", m.incidents.Run)
 	run("alert rules", m.alerts.Run)
 	run("alert receivers", m.notifier.Run)
 	run("refused senders", m.reportRefusedSenders)

@@ -72,6 +72,9 @@ type Evaluator struct {
 	failures *metrics.Counter
 	groups   []*rules.Group // a copy, since manager is locked while it waits for evaluations to stop
 
+	wake    chan struct{}
+	ownTurn sync.Mutex // held while the group that reads own is evaluated
+
 	mu      sync.Mutex             // guards what follows, and orders the calls of Notify
 	byGroup map[string][]api.Alert // the firing alerts
 	failing map[rules.Rule]bool
@@ -94,7 +97,7 @@ func New(o Options) (*Evaluator, error) {
 	o.Log = o.Log.With("component", "alerts")
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Evaluator{
-		opts: o, file: file, own: own, cancel: cancel, byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
+		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
 		failures: o.Metrics.NewCounter("binnacle_alerts_evaluation_failures_total"),
 	}
 	e.manager = rules.NewManager(&rules.ManagerOptions{
@@ -117,8 +120,31 @@ func (e *Evaluator) Run(ctx context.Context) error {
 		e.cancel()
 		e.manager.Stop()
 	})
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	if i := slices.IndexFunc(e.groups, func(g *rules.Group) bool { return g.Name() == alerting.ManagerGroup }); i >= 0 {
+		wg.Go(func() {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case <-e.wake:
+					e.evaluate(ctx, e.groups[i], time.Now())
+				}
+			}
+		})
+	}
 	e.manager.Run()
 	return nil
+}
+
+// Wake has the rules over the manager's own metrics evaluated now, besides their schedule.
+// It does not block.
+func (e *Evaluator) Wake() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
 }
 
 // Groups returns the rules with their state, for the Prometheus HTTP API.
@@ -154,6 +180,8 @@ func (e *Evaluator) query(ctx context.Context, expr string, at time.Time) (promq
 // evaluate runs one group once. Each group has its own goroutine.
 func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, at time.Time) {
 	if g.Name() == alerting.ManagerGroup {
+		e.ownTurn.Lock()
+		defer e.ownTurn.Unlock()
 		e.own.scrape(at)
 		ctx = context.WithValue(ctx, readsOwn{}, true)
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // ownMetrics keeps the manager's own metrics in memory: only the series that rules
-// select, and only as far back as those rules look. One goroutine uses it.
+// select, and only as far back as those rules look. It is not safe for concurrent use.
 type ownMetrics struct {
 	storage.LabelQuerier // PromQL asks for no label names or values
 

@@ -12,27 +12,32 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 )
 
-const alertsLink = "/alerts"
+const (
+	alertsLink = "/alerts"
+	// alertWindow is how long errors stay in the ranges of the rules about traffic.
+	alertWindow = 6 * time.Minute
+)
 
 // alertTroubles lists the firing alerts that the known troubles do not cover, and
 // the receivers that do not take their alerts.
-func alertTroubles(alerts api.Alerts, known []api.Trouble) (out []api.Trouble) {
+func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 	listed := map[string]bool{}
 	for _, t := range known {
 		listed[t.Key] = true
 	}
-	for _, a := range alerts.Firing {
-		if !covered(a, listed) {
+	for _, a := range s.Alerts.Firing {
+		if !covered(a, s, listed) {
 			out = append(out, api.Trouble{
 				Key: fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels)), Severity: a.Severity(),
 				Subject: "Alert:", Text: strings.TrimSuffix(a.Summary(), "."), Link: alertsLink, Since: a.Since,
 			})
 		}
 	}
-	for _, r := range alerts.Receivers {
+	for _, r := range s.Alerts.Receivers {
 		if r.Error != "" && r.Waiting > 0 {
 			out = append(out, api.Trouble{
 				Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "does not take alerts: " + r.Error, Link: alertsLink,
@@ -43,16 +48,20 @@ func alertTroubles(alerts api.Alerts, known []api.Trouble) (out []api.Trouble) {
 }
 
 // covered reports whether a trouble says the same as an alert, with more detail.
-func covered(a api.Alert, listed map[string]bool) bool {
+func covered(a api.Alert, s *Seen, listed map[string]bool) bool {
 	switch a.Name() {
 	case "BinnacleNodeDown", "BinnacleRolloutAsks", "BinnacleRolloutFailed", "BinnacleAlertsUndelivered",
-		"BinnacleNoQuorum", "BinnacleManagerSilent", "BinnacleRemoteRefuses", "BinnacleRemoteAway", "BinnacleRemoteLoss":
+		"BinnacleNoQuorum", "BinnacleManagerSilent", "BinnacleRemoteRefuses", "BinnacleRemoteAway", "BinnacleRemoteLoss",
+		alerting.IncidentRule, alerting.IncidentWarningRule:
 		return true // alert and trouble come from the same facts, and the trouble is newer
 	case "BinnacleLicenseEnds":
 		return listed["license/warning"] || listed["license/expired"]
 	case "BinnacleBackendErrors":
 		port, _ := strconv.Atoi(a.Labels["server_port"]) // 0 if there is none
-		return listed[backendKey+string(binnacle.MakeBackendID(a.Labels["server_address"], port))]
+		id := binnacle.MakeBackendID(a.Labels["server_address"], port)
+		return listed[backendKey+string(id)] || s.explains(alertWindow, blames(id))
+	case "BinnacleFleetErrors":
+		return s.explains(alertWindow, inGroup(binnacle.Group(a.Labels[binnacle.LabelGroup])))
 	}
 	return false
 }

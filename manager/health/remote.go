@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/words"
 )
 
 const remoteKey = "remote/"
@@ -50,5 +51,5 @@ func backlog(w *api.RemoteWrite, now time.Time) string {
 	if w.Problem != "" {
 		state = w.Problem
 	}
-	return fmt.Sprintf("is %s behind: the queue holds %s and is %d %% full (%s)", lag, plural(int(w.Items), "item"), 100*w.Bytes/max(w.MaxBytes, 1), state)
+	return fmt.Sprintf("is %s behind: the queue holds %s and is %d %% full (%s)", lag, words.Plural(int(w.Items), "item"), 100*w.Bytes/max(w.MaxBytes, 1), state)
 }

@@ -1,10 +1,12 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/words"
 )
 
 // named is how many troubles the summary names; the list has the rest.
@@ -25,25 +27,46 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 		}
 	}
 	if len(rest) == 0 {
-		return append(phrases, api.Phrase{Text: " Nothing needs attention."})
+		return append(append(phrases, underWayPhrases(troubles)...), api.Phrase{Text: " Nothing needs attention."})
 	}
 	if len(gone) > 1 { // many nodes in trouble are one piece of news
-		phrases = append(phrases, api.Phrase{Text: " " + exact(len(gone)) + " do not answer"})
+		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(len(gone)) + " do not answer"})
 		if first := gone[0].Since; !first.IsZero() { // the oldest comes first
 			phrases = append(phrases, api.Phrase{Text: ", the first since "}, api.Phrase{Time: first})
 		}
 		phrases = append(phrases, api.Phrase{Text: "."})
 		rest = without(rest, gone)
 	}
-	for _, t := range rest[:min(named, len(rest))] {
-		phrases = append(phrases, nameTrouble(&t, s.Now)...)
+	shown := rest[:min(named, len(rest))]
+	for i, t := range shown {
+		if t.Incident == nil {
+			phrases = append(phrases, nameTrouble(&t, s.Now)...)
+			continue
+		}
+		phrases = append(append(phrases, api.Phrase{Text: " "}), t.Incident.Summary...)
+		if i+1 == len(shown) || shown[i+1].Incident == nil || !slices.Equal(shown[i+1].Incident.Change, t.Incident.Change) {
+			phrases = append(phrases, t.Incident.Change...)
+		}
 	}
 	if more := len(rest) - named; more > 0 {
 		needs := " more things need attention."
 		if more == 1 {
 			needs = " more thing needs attention."
 		}
-		phrases = append(phrases, api.Phrase{Text: " " + exact(more) + needs})
+		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(more) + needs})
+	}
+	return phrases
+}
+
+// underWayPhrases names the rollouts that go as ordered.
+func underWayPhrases(troubles []api.Trouble) (phrases []api.Phrase) {
+	rollouts := slices.DeleteFunc(slices.Clone(troubles), func(t api.Trouble) bool { return !strings.HasPrefix(t.Key, rolloutKey) })
+	if len(rollouts) > named {
+		return []api.Phrase{{Text: " "}, {Text: words.Plural(len(rollouts), "rollout"), Link: "/config"}, {Text: " are under way."}}
+	}
+	for _, t := range rollouts {
+		state, _, _ := strings.Cut(t.Text, ": ")
+		phrases = append(phrases, api.Phrase{Text: " "}, api.Phrase{Text: t.Subject, Link: t.Link}, api.Phrase{Text: " " + state + "."})
 	}
 	return phrases
 }
@@ -115,23 +138,23 @@ func serving(s *Seen) []api.Phrase {
 	if drained == 1 {
 		apart = ", 1 is drained"
 	} else if drained > 1 {
-		apart = ", " + exact(drained) + " are drained"
+		apart = ", " + words.Exact(drained) + " are drained"
 	}
 	switch {
 	case want+drained == 0 && unmanaged == 1:
 		return []api.Phrase{{Text: "1 unmanaged gateway reports; no node is managed."}}
 	case want+drained == 0 && unmanaged > 1:
-		return []api.Phrase{{Text: exact(unmanaged) + " unmanaged gateways report; no node is managed."}}
+		return []api.Phrase{{Text: words.Exact(unmanaged) + " unmanaged gateways report; no node is managed."}}
 	case want == 0:
 		return []api.Phrase{{Text: "No node serves" + apart + "."}}
 	case serve < want:
-		return []api.Phrase{{Text: exact(serve) + " of " + plural(want, "node"), Severity: api.Critical, Link: "/nodes"}, {Text: " serve" + apart + "."}}
+		return []api.Phrase{{Text: words.Exact(serve) + " of " + words.Plural(want, "node"), Severity: api.Critical, Link: "/nodes"}, {Text: " serve" + apart + "."}}
 	case drained > 0 && want == 1:
 		return []api.Phrase{{Text: "1 node serves" + apart + "."}}
 	case drained > 0:
-		return []api.Phrase{{Text: exact(want) + " nodes serve" + apart + "."}}
+		return []api.Phrase{{Text: words.Exact(want) + " nodes serve" + apart + "."}}
 	case want == 1:
 		return []api.Phrase{{Text: "The one node serves."}}
 	}
-	return []api.Phrase{{Text: "All " + exact(want) + " nodes serve."}}
+	return []api.Phrase{{Text: "All " + words.Exact(want) + " nodes serve."}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/words"
 )
 
 const (
@@ -38,6 +39,8 @@ type Seen struct {
 	Managers []api.Trouble
 	Alerts   api.Alerts
 	Remotes  []api.Remote
+	// Incidents are those of the traffic that last, or have ended in the last minutes.
+	Incidents []api.Incident
 }
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
@@ -50,19 +53,20 @@ func Troubles(s *Seen) []api.Trouble {
 	out := []api.Trouble{}
 	rollouts := latestRollouts(s)
 	for i := range rollouts {
-		out = append(out, rolloutTroubles(&rollouts[i])...)
+		out = append(out, rolloutTroubles(&rollouts[i], s.Incidents)...)
 	}
+	out = append(out, incidentTroubles(s, rollouts)...)
 	for i := range s.Nodes {
 		out = append(out, nodeTroubles(&s.Nodes[i], s)...)
 	}
 	for i := range s.Backends {
-		if !explained(&s.Backends[i], rollouts, s.Now) {
-			out = append(out, backendTroubles(&s.Backends[i], names)...)
+		if b := &s.Backends[i]; !explained(b, rollouts, s.Now) && !s.explains(activityWindow, blames(b.ID)) {
+			out = append(out, backendTroubles(b, names)...)
 		}
 	}
 	out = append(out, licenseTroubles(&s.License)...)
 	out = append(out, s.Managers...)
-	out = append(out, alertTroubles(s.Alerts, out)...)
+	out = append(out, alertTroubles(s, out)...)
 	out = append(out, remoteTroubles(s)...)
 	order(out)
 	return out
@@ -179,9 +183,8 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 			add("revision", api.Warning, l.Desired.Time, fmt.Sprintf("still runs %s; revision %d is wanted", runs, l.Desired.Number), "")
 		}
 	}
-	// Errors that all nodes share are a backend's or a client's doing and shown
-	// there; a node is named when it stands out from its cluster.
-	if severity := level(n.Activity); severity != "" && errorRatio(n.Activity) > 2*errorRatio(s.Activity) {
+	// A node is named when it stands out from its cluster, unless an incident says why.
+	if severity := level(n.Activity); severity != "" && errorRatio(n.Activity) > 2*errorRatio(s.Activity) && !s.explains(activityWindow, onNode(n)) {
 		add("errors", severity, time.Time{}, "answers "+roughly(errorRatio(n.Activity))+" of requests with errors", "")
 	}
 	return out
@@ -220,16 +223,16 @@ func from(b *api.Backend, names map[binnacle.NodeID]string) string {
 	case len(nodes) == 0:
 		return ""
 	case len(nodes) == b.Callers && b.Callers > 1:
-		return " from all " + plural(b.Callers, "node")
+		return " from all " + words.Plural(b.Callers, "node")
 	case len(nodes) > 3:
-		return fmt.Sprintf(" from %s of %s", exact(len(nodes)), plural(b.Callers, "node"))
+		return fmt.Sprintf(" from %s of %s", words.Exact(len(nodes)), words.Plural(b.Callers, "node"))
 	}
 	var called []string
 	for _, id := range nodes {
 		called = append(called, cmp.Or(names[id], string(id)))
 	}
 	slices.Sort(called)
-	return " from " + and(called)
+	return " from " + words.And(called)
 }
 
 // latestRollouts returns those under way, and the newest of each group if it failed
@@ -256,7 +259,7 @@ func explained(b *api.Backend, rollouts []api.Rollout, now time.Time) bool {
 	nodes := failing(b)
 	for i := range rollouts {
 		r := &rollouts[i]
-		if r.State != api.RolloutRollingBack && (r.State != api.RolloutFailed || now.Sub(r.Ended) > blamed) {
+		if !takenBack(r, now) {
 			continue
 		}
 		had := map[binnacle.NodeID]bool{}
@@ -288,7 +291,7 @@ func asks(r *api.Rollout) bool {
 	return r.State == api.RolloutRunning && r.Step < len(r.Steps) && r.Steps[r.Step].State == api.StepAsking
 }
 
-func rolloutTroubles(r *api.Rollout) []api.Trouble {
+func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
 	t := api.Trouble{Key: rolloutKey + r.ID, Link: link("rollouts", r.ID), Since: r.Started}
 	t.Subject = fmt.Sprintf("Rollout of revision %d to %s", r.To, r.Group)
 	if r.Strategy == "restart" {
@@ -297,6 +300,9 @@ func rolloutTroubles(r *api.Rollout) []api.Trouble {
 	reason := ""
 	if r.Reason != "" {
 		reason = ": " + r.Reason
+	}
+	if r.State == api.RolloutFailed || r.State == api.RolloutRollingBack {
+		reason += harmOf(r, incidents)
 	}
 	if r.State.Ended() {
 		t.Severity, t.Text, t.Since = api.Critical, "failed"+reason, r.Ended
@@ -326,10 +332,10 @@ func rolloutTroubles(r *api.Rollout) []api.Trouble {
 	}
 	refused := ""
 	if n := len(r.Refused); n > 0 {
-		refused = ", " + exact(n) + " refused"
+		refused = ", " + words.Exact(n) + " refused"
 	}
 	all := len(r.Confirmed) + len(r.Refused) + len(r.Pending)
-	t.Text = fmt.Sprintf("%s%s: %s of %s confirmed%s%s", underWay[r.State], step, exact(len(r.Confirmed)), plural(all, "node"), refused, reason)
+	t.Text = fmt.Sprintf("%s%s: %s of %s confirmed%s%s", underWay[r.State], step, words.Exact(len(r.Confirmed)), words.Plural(all, "node"), refused, reason)
 	return []api.Trouble{t}
 }
 
@@ -343,7 +349,7 @@ func licenseTroubles(l *api.LicenseSummary) []api.Trouble {
 	case l.State == "warning":
 		t.Text = l.Plan + " expires on " + l.Expires.UTC().Format(time.DateOnly)
 	case l.Seats > 0 && l.SeatsUsed >= l.Seats:
-		t.Key, t.Text = "license/seats", "has all "+plural(l.Seats, "seat")+" taken: another node would be refused"
+		t.Key, t.Text = "license/seats", "has all "+words.Plural(l.Seats, "seat")+" taken: another node would be refused"
 	default:
 		return nil
 	}

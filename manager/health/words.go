@@ -4,36 +4,9 @@ import (
 	"fmt"
 	"math"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 )
-
-// plural is "1 node" or "1,200 nodes".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return exact(n) + " " + one + "s"
-}
-
-// exact groups the digits of a count.
-func exact(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-// and joins names: "a", "a and b", "a, b and c".
-func and(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
-}
 
 // roughly is a share without digits that flicker: "3 %", "all".
 func roughly(ratio float64) string {

@@ -50,6 +50,8 @@ type Options struct {
 	Diagnostics *diagnostics.Service
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
+	// Incidents is the source of incidents; nil means that there are none.
+	Incidents Incidents
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.
 	TraceAPI http.Handler
 	// TraceStore is what TraceAPI reads; nil means Traces.

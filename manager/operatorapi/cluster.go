@@ -19,12 +19,21 @@ func (a *API) health(ctx context.Context, c api.Cluster, nodes []api.Node, backe
 	}
 	h, err := a.judge.Of(ctx, a.Metrics, &health.Seen{
 		Now: time.Now(), Nodes: nodes, Backends: backends, Rollouts: rollouts, License: c.License, Activity: c.Activity,
-		Managers: a.managers().Attention, Alerts: a.alerts(), Remotes: c.Remotes,
+		Managers: a.managers().Attention, Alerts: a.alerts(), Remotes: c.Remotes, Incidents: a.currentIncidents(),
 	})
 	if err != nil && ctx.Err() == nil {
 		a.Log.Warn("something fails, and since when is not known", "err", err)
 	}
 	return h
+}
+
+// Attention returns what needs attention now, as GET /v1/cluster lists it.
+func (a *API) Attention(ctx context.Context) []api.Trouble {
+	nodes := a.nodes(time.Now(), shortWindow)
+	if h := a.health(ctx, a.cluster(nodes), nodes, a.backends(shortWindow)); h != nil {
+		return h.Attention
+	}
+	return nil
 }
 
 func (a *API) handleCluster(w http.ResponseWriter, r *http.Request) error {

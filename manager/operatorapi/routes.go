@@ -61,6 +61,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/discovery/http_sd", access.Viewer, "", wholeCluster, a.handleHTTPSD},
 		{"GET /v1/discovery/traefik", access.Viewer, "", wholeCluster, a.handleTraefik},
 		{"GET /v1/alerts", access.Viewer, "", wholeCluster, a.handleAlerts},
+		{"GET /v1/incidents", access.Viewer, "", wholeCluster, a.handleIncidents},
 		{"GET /v1/events", access.Viewer, "", wholeCluster, a.handleEvents},
 		{"GET /v1/events/stream", access.Viewer, "", wholeCluster, a.handleEventStream},
 		{"GET /v1/license", access.Viewer, "", wholeCluster, a.handleLicense},

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func newIncidents(conn *connection) *cobra.Command {
+	var when rangeFlags
+	cmd := &cobra.Command{
+		Use: "incidents", Short: "List what needed attention, with start, end, cause and requests affected", Args: noArgs,
+		Long: `Incidents lists the lines of the summary and the alerts that overlap a range of time, the oldest
+first. An incident that has ended is described as it was at its worst.`,
+		Example: `  binnacle incidents
+  binnacle incidents --since 22:00 --until 06:00`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			since, until, err := when.times()
+			if err != nil {
+				return err
+			}
+			if since.IsZero() {
+				since = time.Now()
+				if !until.IsZero() {
+					since = until
+				}
+				since = since.Add(-24 * time.Hour)
+			}
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				list, err := c.Incidents(ctx, since, until)
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since) })
+			})
+		},
+	}
+	when.register(cmd.Flags(), "24h before --until")
+	return conn.watchable(cmd)
+}
+
+func printIncidents(w io.Writer, list []api.Incident, since time.Time) {
+	if len(list) == 0 {
+		printf(w, "No incidents in the range from %s.\n", clock(since))
+		return
+	}
+	fmt.Fprintln(w, "START\tDURATION\tSEVERITY\tREQUESTS\tWHAT")
+	for _, in := range slices.Backward(list) {
+		lasted, requests := "ongoing", dash
+		if !in.Until.IsZero() {
+			lasted = in.Until.Sub(in.Since).Round(time.Second).String()
+		}
+		if in.Requests > 0 {
+			requests = strconv.FormatUint(in.Requests, 10)
+		}
+		printf(w, "%s\t%s\t%s\t%s\t%s\n", clock(in.Since), lasted, in.Severity, requests, in.Sentence(clock))
+	}
+}

@@ -1,0 +1,75 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// activityWindow is how long errors stay in the activity of nodes and backends.
+const activityWindow = time.Minute + 15*time.Second
+
+// incidentTroubles lists the incidents that last. One that a failed rollout has caused is left to
+// that rollout's line.
+func incidentTroubles(s *Seen, rollouts []api.Rollout) (out []api.Trouble) {
+	for i := range s.Incidents {
+		in := &s.Incidents[i]
+		if !in.Until.IsZero() || len(in.Summary) == 0 ||
+			slices.ContainsFunc(rollouts, func(r api.Rollout) bool { return r.ID == in.Rollout && takenBack(&r, s.Now) }) {
+			continue
+		}
+		// Clients that do not know Incident write Since after the text.
+		var text strings.Builder
+		for _, p := range in.Summary[1:] {
+			text.WriteString(strings.TrimSuffix(p.Text, " since "))
+		}
+		out = append(out, api.Trouble{
+			Key: in.Key, Severity: in.Severity, Subject: in.Summary[0].Text, Text: strings.Trim(text.String(), " ."),
+			Link: in.Link, Since: in.Since, Incident: in,
+		})
+	}
+	return out
+}
+
+// takenBack reports whether a rollout has failed so recently that it explains errors.
+func takenBack(r *api.Rollout, now time.Time) bool {
+	return r.State == api.RolloutRollingBack || r.State == api.RolloutFailed && now.Sub(r.Ended) <= blamed
+}
+
+// harmOf returns the cause of the incident that a rollout began, in parentheses, or "".
+func harmOf(r *api.Rollout, incidents []api.Incident) string {
+	for _, in := range incidents {
+		if in.Rollout == r.ID && in.Kind != api.IncidentNoTraffic && (in.Until.IsZero() || in.Until.After(r.Started)) {
+			return " (cause: " + in.Cause + ")"
+		}
+	}
+	return ""
+}
+
+// explains reports whether failing requests that match are an incident now, or were within a time.
+func (s *Seen) explains(within time.Duration, match func(*api.Incident) bool) bool {
+	for i := range s.Incidents {
+		in := &s.Incidents[i]
+		if in.Kind == api.IncidentFailing && (in.Until.IsZero() || s.Now.Sub(in.Until) <= within) && match(in) {
+			return true
+		}
+	}
+	return false
+}
+
+func blames(id binnacle.BackendID) func(*api.Incident) bool {
+	return func(in *api.Incident) bool { return slices.Contains(in.Backends, id) }
+}
+
+func inGroup(g binnacle.Group) func(*api.Incident) bool {
+	return func(in *api.Incident) bool { return slices.Contains(in.Groups, g) }
+}
+
+func onNode(n *api.Node) func(*api.Incident) bool {
+	return func(in *api.Incident) bool {
+		return inGroup(n.Group)(in) && (len(in.Nodes) == 0 || slices.Contains(in.Nodes, n.ID))
+	}
+}

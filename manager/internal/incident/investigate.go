@@ -1,0 +1,289 @@
+package incident
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+const (
+	// refreshEvery is how often the causes of lasting alarms are read again.
+	refreshEvery = 20 * time.Second
+	// waitForCause is how long an alarm waits for its cause before it is shown without.
+	waitForCause = 3 * tick
+	// longestRead bounds the ranges that are read.
+	longestRead = 15 * time.Minute
+	// maxFresh is the number of nodes times endpoints up to which a group is read from the nodes'
+	// own series. Larger groups are read from the roll-ups, which are up to ten seconds older.
+	maxFresh = 2000
+	// maxNodeAlarms bounds the nodes of a group that are diagnosed one by one.
+	maxNodeAlarms = 20
+)
+
+// Traffic reads the stored metrics; see package traffic.
+type Traffic interface {
+	Read(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	ReadFresh(context.Context, api.TrafficQuery) (api.TrafficList, error)
+}
+
+// An investigation holds what is known of the failing alarms of one group.
+type investigation struct {
+	findings map[subject][]finding // the latest of each alarm that has any
+	raised   map[subject]time.Time // when each alarm was first seen
+	before   map[subject]api.TrafficRow
+	read     time.Time
+}
+
+// explain returns the findings of all alarms, and has the detector accept those that are noise.
+// Alarms whose cause cannot be read keep their last findings, or get one without a cause.
+func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (findings []finding, err error) {
+	failing := map[binnacle.Group][]alarm{}
+	slow := w.slowParts(alarms)
+	for _, a := range alarms {
+		switch {
+		case a.kind == api.IncidentFailing:
+			failing[a.subject.Group] = append(failing[a.subject.Group], a)
+		case a.kind == api.IncidentSlow:
+			findings = append(findings, finding{alarm: a, endpoint: a.subject, cause: cause{backends: slow.backends[a.subject.Route]}, nodes: slow.nodes[a.subject.Group]})
+		default:
+			f := finding{alarm: a}
+			if a.subject.isEndpoint() {
+				f.endpoint = a.subject
+			}
+			if a.unrouted {
+				f.kind, f.share, f.class, f.reason = api.IncidentFailing, 1, clientErrors, reason.NoRoute
+			}
+			findings = append(findings, f)
+		}
+	}
+	maps.DeleteFunc(w.investigations, func(g binnacle.Group, _ *investigation) bool { return failing[g] == nil })
+	for g := range failing {
+		if w.investigations[g] == nil {
+			w.investigations[g] = &investigation{findings: map[subject][]finding{}, raised: map[subject]time.Time{}}
+		}
+	}
+	// If the time for reading runs out, the groups that were left out come first at the next tick.
+	for _, g := range slices.SortedFunc(maps.Keys(failing), func(a, b binnacle.Group) int {
+		return w.investigations[a].read.Compare(w.investigations[b].read)
+	}) {
+		found, readErr := w.investigate(ctx, now, w.investigations[g], failing[g])
+		findings, err = append(findings, found...), errors.Join(err, readErr)
+	}
+	return findings, err
+}
+
+// investigate diagnoses the new alarms of one group, or all if that is due.
+func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigation, alarms []alarm) (findings []finding, err error) {
+	alarms = worthDiagnosing(alarms)
+	raised, known := map[subject]time.Time{}, map[subject][]finding{}
+	var open []alarm
+	since := now.Add(-windowLength)
+	for _, a := range alarms {
+		at, seen := in.raised[a.subject]
+		if old := in.findings[a.subject]; len(old) > 0 && old[0].class == a.class {
+			known[a.subject] = old
+		} else if !seen || now.Sub(at) < waitForCause {
+			if len(open) == 0 || a.since().Before(since) {
+				since = a.since()
+			}
+			open = append(open, a)
+		}
+		if !seen {
+			at = now
+		}
+		raised[a.subject] = at
+	}
+	in.raised, in.findings = raised, known
+	if len(open) == 0 && now.Sub(in.read) >= refreshEvery {
+		open = alarms
+	}
+
+	var e *evidence
+	if len(open) > 0 && ctx.Err() == nil {
+		in.read = now
+		e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now)
+	}
+	for _, a := range open {
+		if e == nil {
+			break
+		}
+		found := diagnose(a, e)
+		if old := known[a.subject]; len(old) > 0 && (len(found) == 0 || found[0].reason == reason.BreakerOpen && found[0].callReason == "") {
+			continue // sparse traffic and an open breaker leave nothing new to see
+		}
+		known[a.subject] = found
+	}
+	for _, a := range alarms {
+		found := known[a.subject]
+		switch {
+		case len(found) == 0 && now.Sub(raised[a.subject]) < waitForCause-tick:
+		case !w.inIncident(a.subject) && isNoise(a, found, e):
+			w.detector.accept(a)
+		case len(found) == 0 && a.subject.isEndpoint():
+			findings = append(findings, finding{alarm: a, endpoint: a.subject})
+		case len(found) == 0:
+			findings = append(findings, finding{alarm: a})
+		default:
+			for _, f := range found {
+				f.alarm = a
+				findings = append(findings, f)
+			}
+		}
+	}
+	return findings, err
+}
+
+// worthDiagnosing drops the alarms of nodes beyond maxNodeAlarms. So many show at the endpoints.
+func worthDiagnosing(alarms []alarm) []alarm {
+	nodes := 0
+	return slices.DeleteFunc(alarms, func(a alarm) bool {
+		if a.subject.Node != "" {
+			nodes++
+		}
+		return a.subject.Node != "" && nodes > maxNodeAlarms
+	})
+}
+
+// gather reads the evidence on the alarms of one group.
+func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm, since, now time.Time) (*evidence, error) {
+	g := alarms[0].subject.Group
+	e := &evidence{backends: map[binnacle.BackendID]api.TrafficRow{}}
+	endpoints := 0
+	for sub, t := range w.detector.trackers {
+		switch {
+		case sub.Group != g || t.window.requests == 0:
+		case sub.isEndpoint():
+			endpoints++
+		case sub.Node != "":
+			e.nodes++
+			if !t.suspect() {
+				e.calmNodes++
+			}
+		}
+	}
+	read := w.o.Traffic.Read
+	if e.nodes*endpoints <= maxFresh {
+		read = w.o.Traffic.ReadFresh
+	}
+	q := api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: since, Until: now}
+	recent, err := read(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	e.recent = byEndpoint(recent, g)
+
+	if in.before == nil {
+		first := slices.MinFunc(alarms, func(a, b alarm) int { return a.onset.Compare(b.onset) })
+		until := first.since().Truncate(exportInterval)
+		before, err := w.o.Traffic.Read(ctx, api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: until.Add(-longestRead), Until: until})
+		if err != nil {
+			return nil, err
+		}
+		in.before = byEndpoint(before, g)
+	}
+	e.before = in.before
+
+	if slices.ContainsFunc(recent.Rows, blamesBackend) {
+		q.By = api.ByBackend
+		backends, err := read(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range backends.Rows {
+			e.backends[row.Backend] = row
+		}
+	}
+	return e, nil
+}
+
+func blamesBackend(row api.TrafficRow) bool {
+	return slices.ContainsFunc(row.Reasons, func(c api.ReasonCount) bool { return len(c.Backends) > 0 })
+}
+
+// byEndpoint returns the rows of one group. A query for unmanaged gateways selects all groups.
+func byEndpoint(list api.TrafficList, g binnacle.Group) map[subject]api.TrafficRow {
+	rows := map[subject]api.TrafficRow{}
+	for _, row := range list.Rows {
+		if row.Group == g {
+			rows[subject{Group: g, Method: row.Method, Route: row.Route}] = row
+		}
+	}
+	return rows
+}
+
+// slowParts says what is slow besides endpoints.
+type slowParts struct {
+	backends map[string][]binnacle.BackendID      // by the routes that call them
+	nodes    map[binnacle.Group][]binnacle.NodeID // if most nodes of the group are not slow
+}
+
+func (w *Watcher) slowParts(alarms []alarm) (slow slowParts) {
+	if !slices.ContainsFunc(alarms, func(a alarm) bool { return a.kind == api.IncidentSlow }) {
+		return slow
+	}
+	slow = slowParts{map[string][]binnacle.BackendID{}, map[binnacle.Group][]binnacle.NodeID{}}
+	fast := map[binnacle.Group]int{}
+	for sub, t := range w.detector.trackers {
+		switch {
+		case sub.Backend != "" && t.Latency.looksSlow():
+			for _, route := range w.o.Activity.BackendEndpoints(sub.Backend) {
+				slow.backends[route] = append(slow.backends[route], sub.Backend)
+			}
+		case sub.Node != "" && t.Latency.looksSlow():
+			slow.nodes[sub.Group] = append(slow.nodes[sub.Group], sub.Node)
+		case sub.Node != "" && t.window.requests >= enough && t.Latency.Onset.IsZero():
+			fast[sub.Group]++
+		}
+	}
+	for _, backends := range slow.backends {
+		slices.Sort(backends)
+	}
+	maps.DeleteFunc(slow.nodes, func(g binnacle.Group, nodes []binnacle.NodeID) bool { return len(nodes) > fast[g] })
+	return slow
+}
+
+// countRequests adds the requests that were affected since each incident's last count. It reads
+// whole steps of the roll-ups, so the ranges add up. Incidents of one group share their reads.
+func (w *Watcher) countRequests(ctx context.Context, now time.Time) error {
+	until := now.Add(-tick).Truncate(exportInterval)
+	reads := map[api.TrafficQuery]map[subject]api.TrafficRow{}
+	for _, in := range w.incidents {
+		if !in.Until.IsZero() && !in.Counted.Before(in.closed.Add(-reportDelay)) {
+			continue
+		}
+		since := latest(in.Counted, until.Add(-longestRead))
+		if !since.Before(until) {
+			continue
+		}
+		var sum uint64
+		for _, g := range in.Groups {
+			q := api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: since, Until: until}
+			if reads[q] == nil && in.Kind != api.IncidentNoTraffic {
+				list, err := w.o.Traffic.Read(ctx, q)
+				if err != nil {
+					return err
+				}
+				reads[q] = byEndpoint(list, g)
+			}
+			sum += in.affected(reads[q])
+		}
+		if in.Kind == api.IncidentNoTraffic {
+			sum = uint64(in.missingRate * until.Sub(since).Seconds())
+		}
+		in.Requests, in.Counted = in.Requests+sum, until
+	}
+	return nil
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

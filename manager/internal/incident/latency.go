@@ -1,0 +1,114 @@
+package incident
+
+import (
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// learnDelay is how long a window waits before its latency counts as usual. An alarm for the
+// slow requests in it would come sooner.
+const learnDelay = windowLength + exportInterval
+
+// latency tests whether requests have become much slower than usual. Durations are in seconds.
+//
+// One stall of a few seconds raises the p95 for a whole window. So the alarm needs a slow median,
+// or a slow p95 that outlasts the window or comes with fewer completed requests.
+type latency struct {
+	// Usual has the means of p50 and p95, and the highest recent p99.
+	Usual api.Latency `json:"usual,omitzero"`
+	// Requests is the weight of Usual.
+	Requests float64   `json:"requests,omitempty"`
+	Onset    time.Time `json:"onset,omitzero"`
+	On       bool      `json:"on,omitempty"`
+
+	slowRequests float64   // requests in a row whose windows had a slow median
+	slowTail     time.Time // since when the p95 has been slow
+	lastBad      time.Time
+
+	waiting      window // to be learned
+	waitingSince time.Time
+}
+
+// limits returns the median and the p95 that count as slow.
+func (l *latency) limits() (median, tail float64) {
+	u := l.Usual
+	return max(3*u.P50, 1.5*u.P95, u.P50+0.1), max(3*u.P95, 1.5*u.P99, u.P95+0.25)
+}
+
+// looksSlow reports whether the last window was slow, be it enough for an alarm or not.
+func (l *latency) looksSlow() bool { return l.On || l.slowRequests > 0 || !l.slowTail.IsZero() }
+
+func (l *latency) observe(s step) {
+	got := s.window.latency
+	if got == nil || s.failing { // failures have their own latency and their own alarm
+		if s.failing || s.now.Sub(l.lastBad) > s.patience {
+			l.calm()
+		}
+		return
+	}
+	if l.Requests < enough/2 {
+		l.learn(*got, s.fresh, 0)
+		return
+	}
+	median, tail := l.limits()
+	if l.On {
+		if got.P50 > 0.8*median || got.P95 > 0.8*tail && s.window.requests >= enough {
+			l.lastBad = s.now
+		} else if s.now.Sub(l.lastBad) >= exportInterval {
+			l.calm()
+		}
+		return
+	}
+
+	mark(&l.Onset, got.P99 > min(median, tail), s.now)
+	mark(&l.slowTail, got.P95 > tail && s.window.requests >= enough, s.now)
+	l.slowRequests += s.fresh
+	if got.P50 <= median {
+		l.slowRequests = 0
+	}
+	if l.looksSlow() {
+		l.lastBad = s.now
+	}
+	fewer := s.window.requests <= 0.7*s.rate*windowLength.Seconds()
+	switch {
+	case l.slowRequests >= 5, !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+tick):
+		l.On = true
+		if earliest := s.now.Add(-windowLength - tick); s.window.requests >= enough && l.Onset.Before(earliest) {
+			l.Onset = earliest // the p99 was high for another reason
+		}
+	case !l.looksSlow() && s.now.Sub(l.waitingSince) >= learnDelay:
+		if w := l.waiting; w.latency != nil {
+			l.learn(*w.latency, w.requests, s.now.Sub(l.waitingSince))
+		}
+		kept := *got // got is part of a snapshot of all subjects
+		l.waiting, l.waitingSince = window{requests: s.window.requests, latency: &kept}, s.now
+	}
+}
+
+// learn adds the latency of some requests to the usual one, which has aged by elapsed.
+func (l *latency) learn(got api.Latency, requests float64, elapsed time.Duration) {
+	if requests == 0 {
+		return
+	}
+	left := decay(min(elapsed, 2*learnDelay), memory)
+	l.Requests = max(l.Requests*left, min(l.Requests, enough)) + requests
+	weight := requests / l.Requests
+	l.Usual.P50 += weight * (got.P50 - l.Usual.P50)
+	l.Usual.P95 += weight * (got.P95 - l.Usual.P95)
+	l.Usual.P99 = max(l.Usual.P99*left, got.P99)
+}
+
+func (l *latency) calm() { *l = latency{Usual: l.Usual, Requests: l.Requests, lastBad: l.lastBad} }
+
+// accept ends the alarm, and starts to learn anew.
+func (l *latency) accept() { *l = latency{} }
+
+// mark keeps in since the time from which a condition has held, or zero.
+func mark(since *time.Time, holds bool, now time.Time) {
+	if !holds {
+		*since = time.Time{}
+	} else if since.IsZero() {
+		*since = now
+	}
+}
