@@ -90,7 +90,7 @@ var scenes = []scene{
 			s.client(path, 2)
 		}
 		s.node(drillConfig(endpoints...))
-		return b.Close
+		return b.refuse
 	}},
 	{"certificate", `GET /orders.*: certificate expired \(backend 127`, func(s *stage) func() {
 		b, ca, expire := s.tlsBackend()
@@ -117,7 +117,7 @@ var scenes = []scene{
 		order, stock := s.backend(), s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", order.URL, stock.URL)))
 		s.client("/orders", usualRate)
-		return stock.Close
+		return stock.refuse
 	}},
 	{"truncated", `GET /orders.* failed since .*: truncated response`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, 9000))
@@ -139,14 +139,14 @@ var scenes = []scene{
 		s.node(drillConfig(drillEndpoint("/orders", orders.URL), drillEndpoint("/report", reports.URL)))
 		s.client("/orders", usualRate)
 		s.client("/report", 0.4)
-		return reports.Close
+		return reports.refuse
 	}},
 	{"one-node", `GET /orders.*, only on one-node-2: connection refused`, func(s *stage) func() {
 		near, far := s.backend(), s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", near.URL)))
 		s.node(drillConfig(drillEndpoint("/orders", far.URL)))
 		s.client("/orders", 2*usualRate)
-		return far.Close
+		return far.refuse
 	}},
 	{"flood", `GET /orders.* rejected since .*: rate limit`, func(s *stage) func() {
 		_, c := serveOrders(s, func(e object) { e["extra_config"] = object{"qos/ratelimit/router": object{"max_rate": 10}} })

@@ -236,3 +236,6 @@ func (s *stage) tlsBackend() (b *drillBackend, caFile string, expire func()) {
 		b.CloseClientConnections()
 	}
 }
+
+// refuse closes the backend's port and connections, as its death would.
+func (b *drillBackend) refuse() { _ = b.Config.Close() }

@@ -25,10 +25,10 @@ type step struct {
 	window, previous window
 	fresh            float64 // requests that were reported since the last step
 
-	rate, served float64       // all and successful requests per second, before this step
-	patience     time.Duration // how long an alarm lasts without requests
-	failing      bool          // the window has too many failures
-	troubled     bool          // it is failing or slow, which can hold clients back
+	rate     ratio         // per second, before this step
+	patience time.Duration // how long an alarm lasts without requests
+	failing  bool          // the window has too many failures
+	troubled bool          // it is failing or slow, which can hold clients back
 
 	groupRate float64
 	unmatched unmatched
@@ -56,7 +56,7 @@ func (t *tracker) advance(now time.Time, w window) (step, bool) {
 	}
 	s := step{
 		now: now, elapsed: min(now.Sub(t.at), windowLength), window: w, previous: t.window, fresh: max(0, min(w.total-t.window.total, w.requests)),
-		rate: t.Volume.rate(), served: t.Volume.perSecond(t.Volume.Served), patience: t.Volume.gaps(10, 2*time.Minute, 15*time.Minute),
+		rate: t.Volume.perSecond(), patience: t.Volume.gaps(10, 2*time.Minute, 15*time.Minute),
 	}
 	t.window, t.at = w, now
 	return s, true
@@ -106,7 +106,7 @@ func (a *alarm) since() time.Time { return a.onset.Add(-reportDelay) }
 func (t *tracker) alarm(s subject) (alarm, bool) {
 	a := alarm{subject: s, requests: max(1, t.window.requests)}
 	for c := range t.Failures {
-		if f := &t.Failures[c]; f.Share > a.share {
+		if f := &t.Failures[c]; f.on() && (a.kind == "" || a.harmless && !f.Harmless || a.harmless == f.Harmless && f.Share > a.share) {
 			a.kind, a.onset, a.until = api.IncidentFailing, f.Onset, f.lastBad.Add(-windowLength)
 			a.class, a.share, a.harmless = class(c), f.Share, f.Harmless
 		}

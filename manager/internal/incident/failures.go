@@ -77,17 +77,19 @@ type failures struct {
 	Onset time.Time `json:"onset,omitzero"`
 	// Share is the share of requests that fail while the alarm is on, and 0 otherwise.
 	Share float64 `json:"share,omitempty"`
-	// Harmless says that the failures came on top of the usual successes, or that nothing is
-	// known of the time before.
+	// Harmless says that the failures are not known to have displaced successful requests.
 	Harmless bool `json:"harmless,omitempty"`
 
-	atOnset      float64 // the unusual failures of the report that showed the onset
-	after        ratio   // the requests of later reports
-	servedBefore float64 // successful requests per second before the onset
+	atOnset float64   // the unusual failures of the report that showed the onset
+	after   ratio     // the requests of later reports
+	before  ratio     // per second, before the onset
+	lastBad time.Time // the last tick with a window above the threshold
 
-	recovery    float64   // evidence that the failures have ended
-	lastRequest time.Time // while the alarm is on
-	lastBad     time.Time // the last tick with a window above the threshold
+	// These are used while the alarm is on.
+	recent      ratio   // about the last 20 requests
+	worst       float64 // the highest Share
+	recovery    float64 // evidence that the failures have ended
+	lastRequest time.Time
 }
 
 func (f *failures) on() bool { return f.Share > 0 }
@@ -108,8 +110,8 @@ func (f *failures) observe(c class, s step) {
 			return
 		}
 		// Unusual failures from before the last tick were found harmless already.
-		before := s.previous.failed[c] - f.Usual.share()*s.previous.requests
-		*f = failures{Usual: f.Usual, Onset: s.now, atOnset: max(0, now.Failed-usual-max(0, before)), servedBefore: s.served, lastBad: f.lastBad}
+		earlier := s.previous.failed[c] - f.Usual.share()*s.previous.requests
+		*f = failures{Usual: f.Usual, Onset: s.now, atOnset: max(0, now.Failed-usual-max(0, earlier)), before: s.rate, lastBad: f.lastBad}
 		return
 	}
 
@@ -130,19 +132,25 @@ func (f *failures) observe(c class, s step) {
 	all := f.after.plus(ratio{f.atOnset, f.atOnset})
 	switch {
 	case share >= threshold && all.evidence(all.share(), expected) >= alarmEvidence:
-		f.Share, f.lastRequest, f.lastBad = share, s.now, s.now
-		f.Harmless = c != serverErrors && f.Usual.Requests < 1 || c == clientErrors && f.onTop(age)
+		f.Share, f.worst, f.recent, f.lastRequest, f.lastBad = share, share, f.after, s.now, s.now
+		f.Harmless = c != serverErrors && f.Usual.Requests < 1 || c == clientErrors && !f.displaces(age)
 	case share < threshold && (f.after.Requests >= enough || share == 0 && f.after.Requests >= 3), age > memory:
 		f.Usual = f.Usual.times(decay(age, memory)).plus(ratio{f.after.Requests, f.after.Requests * share})
 		f.Onset = time.Time{}
 	}
 }
 
-// onTop reports whether about as many requests succeed as before the onset.
-func (f *failures) onTop(age time.Duration) bool {
-	rate := f.after.Requests / age.Seconds()
-	served, extra := rate*(1-f.after.share()), rate*(f.after.share()-f.Usual.share())
-	return f.servedBefore > 0 && f.servedBefore-served < min(extra, f.servedBefore)/2
+// displaces reports whether the failures took the place of successful requests, beyond what
+// chance explains. A scanner only adds failures, and a quiet night only removes successes.
+func (f *failures) displaces(age time.Duration) bool {
+	expected := f.before.times(age.Seconds())
+	served := expected.Requests - expected.Failed
+	lost, added := served-(f.after.Requests-f.after.Failed), f.after.Failed-expected.Failed
+	if expected.Requests == 0 { // the rate is not known yet
+		return true
+	}
+	return lost >= 2.5*math.Sqrt(served) &&
+		(lost >= 0.95*served || added >= 3*math.Sqrt(expected.Failed+1) && lost >= min(added, served)/2)
 }
 
 // follow updates an alarm that is on, and ends it after enough successes or when requests stop.
@@ -151,17 +159,18 @@ func (f *failures) follow(s step, now, fresh ratio, expected, threshold float64)
 	if s.fresh > 0 || f.lastRequest.IsZero() {
 		f.lastRequest = s.now
 	}
-	if age > windowLength {
-		f.after = f.after.times(min(1, enough/max(f.after.Requests, 1))) // it then follows sparse traffic
+	if f.Harmless && s.fresh > 0 && f.before.Requests > 0 && f.Usual.Requests >= 1 {
+		f.Harmless = !f.displaces(age)
 	}
-	recent := f.after
+	f.recent = f.recent.times(min(1, enough/max(f.recent.Requests, 1))).plus(fresh)
+	share := f.recent.share()
 	if age > windowLength && now.Requests >= enough {
-		recent = now
+		share = now.share()
 	}
-	if recent.share() >= threshold {
-		f.Share = recent.share()
+	if share >= threshold {
+		f.Share, f.worst = share, max(f.worst, share)
 	}
-	f.recovery = max(0, f.recovery+fresh.evidence(expected, max(threshold, min(f.Share, 0.8))))
+	f.recovery = max(0, f.recovery+fresh.evidence(expected, max(threshold, min(f.worst, 0.8))))
 	recovered := f.recovery >= recoveryEvidence && now.share() < (expected+threshold)/2
 	if recovered || s.now.Sub(f.lastRequest) > s.patience {
 		*f = failures{Usual: f.Usual, lastBad: f.lastBad}

@@ -109,7 +109,8 @@ func match(open []*incident, clusters []cluster) (matches []*incident, left []*i
 				return slices.ContainsFunc(c, func(f finding) bool { return same(in, f) })
 			})
 			if at >= 0 {
-				matches[i], left = left[at], slices.Delete(left, at, at+1)
+				matches[i] = left[at]
+				left = slices.Delete(left, at, at+1)
 			}
 		}
 	}

@@ -17,6 +17,8 @@ const (
 	refreshEvery = 20 * time.Second
 	// waitForCause is how long an alarm waits for its cause before it is shown without.
 	waitForCause = 3 * tick
+	// watchNoiseFor is how long noise may still prove harmful, before it counts as usual.
+	watchNoiseFor = 3 * time.Minute
 	// longestRead bounds the ranges that are read.
 	longestRead = 15 * time.Minute
 	// maxFresh is the number of nodes times endpoints up to which a group is read from the nodes'
@@ -124,7 +126,9 @@ func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigat
 		switch {
 		case len(found) == 0 && now.Sub(raised[a.subject]) < waitForCause-tick:
 		case !w.inIncident(a.subject) && isNoise(a, found, e):
-			w.detector.accept(a)
+			if now.Sub(a.onset) > watchNoiseFor {
+				w.detector.accept(a)
+			}
 		case len(found) == 0 && a.subject.isEndpoint():
 			findings = append(findings, finding{alarm: a, endpoint: a.subject})
 		case len(found) == 0:
@@ -251,13 +255,15 @@ func (w *Watcher) slowParts(alarms []alarm) (slow slowParts) {
 // countRequests adds the requests that were affected since each incident's last count. It reads
 // whole steps of the roll-ups, so the ranges add up. Incidents of one group share their reads.
 func (w *Watcher) countRequests(ctx context.Context, now time.Time) error {
-	until := now.Add(-tick).Truncate(exportInterval)
 	reads := map[api.TrafficQuery]map[subject]api.TrafficRow{}
 	for _, in := range w.incidents {
-		if !in.Until.IsZero() && !in.Counted.Before(in.closed.Add(-reportDelay)) {
-			continue
+		ends := []time.Time{now.Add(-tick), in.Counted.Add(longestRead)}
+		if in.Kind != api.IncidentFailing { // all requests count, so the range must not pass the end
+			ends = append(ends, in.until)
+		} else if !in.closed.IsZero() {
+			ends = append(ends, in.closed)
 		}
-		since := latest(in.Counted, until.Add(-longestRead))
+		since, until := in.Counted, slices.MinFunc(ends, time.Time.Compare).Truncate(exportInterval)
 		if !since.Before(until) {
 			continue
 		}

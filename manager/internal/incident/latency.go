@@ -70,7 +70,7 @@ func (l *latency) observe(s step) {
 	if l.looksSlow() {
 		l.lastBad = s.now
 	}
-	fewer := s.window.requests <= 0.7*s.rate*windowLength.Seconds()
+	fewer := s.window.requests <= 0.7*s.rate.Requests*windowLength.Seconds()
 	switch {
 	case l.slowRequests >= 5, !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+tick):
 		l.On = true

@@ -57,7 +57,7 @@ func (d *detector) save(c cluster) (saved []savedTracker) {
 // resume continues an incident of the traffic that the event log has as open.
 func (w *Watcher) resume(r record, now time.Time) {
 	in := newIncident(r)
-	in.worded, in.until = now, now
+	in.worded, in.until, in.Counted = now, now, latest(r.Counted, r.Since.Truncate(exportInterval))
 	for _, saved := range r.Trackers {
 		t := saved.tracker
 		if _, on := t.alarm(saved.Subject); !on {

@@ -15,10 +15,9 @@ const (
 // Silence is measured by the times of the group's reports. Missing telemetry is therefore not
 // taken for missing traffic.
 type volume struct {
-	// Requests, Served and Seconds are decaying sums over about a minute, or ten requests.
-	Requests float64 `json:"requests,omitempty"`
-	Served   float64 `json:"served,omitempty"`
-	Seconds  float64 `json:"seconds,omitempty"`
+	// Sum and Seconds are decaying sums over about a minute, or ten requests.
+	Sum     ratio   `json:"sum,omitzero"`
+	Seconds float64 `json:"seconds,omitempty"`
 	// First and Last are the times of the first and the latest report with the current traffic.
 	// Onset is the tick that saw Last.
 	First time.Time `json:"first,omitzero"`
@@ -40,14 +39,14 @@ type unmatched struct {
 	recent      float64 // in the window
 }
 
-func (v *volume) rate() float64 { return v.perSecond(v.Requests) }
+func (v *volume) rate() float64 { return v.perSecond().Requests }
 
-// perSecond divides a sum by its time. It is 0 until that covers an export interval.
-func (v *volume) perSecond(sum float64) float64 {
+// perSecond returns the rates of requests and failures, or zero until they cover an export interval.
+func (v *volume) perSecond() ratio {
 	if v.Seconds < (exportInterval - time.Second).Seconds() {
-		return 0
+		return ratio{}
 	}
-	return sum / v.Seconds
+	return v.Sum.times(1 / v.Seconds)
 }
 
 // gaps returns the time that n requests usually take to arrive, within the given bounds.
@@ -70,8 +69,7 @@ func (v *volume) count(s step) bool {
 		v.resume(s)
 	default:
 		left := decay(gap, span)
-		v.Requests = v.Requests*left + v.trickle.Requests
-		v.Served = v.Served*left + v.trickle.Requests - v.trickle.Failed
+		v.Sum = v.Sum.times(left).plus(v.trickle)
 		v.Seconds = v.Seconds*left + max(0, gap.Seconds())
 		v.pause = max(time.Duration(float64(v.pause)*decay(gap, 2*memory)), v.silence)
 		v.Last, v.Onset, v.trickle, v.silence, v.unmatched = s.window.reported, s.now, ratio{}, 0, s.unmatched

@@ -73,7 +73,9 @@ type Watcher struct {
 }
 
 // Open reads from the event log which incidents lasted when the manager stopped. Run continues them.
-func Open(ctx context.Context, o Options) (*Watcher, error) {
+func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, time.Now(), o) }
+
+func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
 		o: o, detector: newDetector(), investigations: map[binnacle.Group]*investigation{},
@@ -84,7 +86,7 @@ func Open(ctx context.Context, o Options) (*Watcher, error) {
 	}
 	for key, s := range w.history.open {
 		if strings.HasPrefix(key, keyPrefix) {
-			w.resume(s.record, time.Now())
+			w.resume(s.record, now)
 		}
 	}
 	w.publish()

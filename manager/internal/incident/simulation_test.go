@@ -1,0 +1,364 @@
+package incident
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+var seeds = flag.Uint64("seeds", 3, "how many seeds each simulation plays")
+
+var (
+	refused      = failure{reason: reason.ConnectionRefused, status: 500, backend: true}
+	unknownKey   = failure{reason: reason.UnknownKey, status: 401}
+	tokenMissing = failure{reason: reason.TokenMissing, status: 401}
+	scriptError  = failure{reason: reason.ScriptError, status: 500}
+	noRoute      = failure{reason: reason.NoRoute, status: 404}
+)
+
+// simulate plays a function with each seed, on one, two and three nodes in turn.
+func simulate(t *testing.T, name string, play func(*fleet)) {
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { play(newFleet(t, seed, 1+int(seed%3))) })
+	}
+}
+
+func (f *fleet) want(got, pattern string) {
+	f.t.Helper()
+	if !regexp.MustCompile(pattern).MatchString(got) {
+		f.t.Errorf("got  %s\nwant %s", got, pattern)
+	}
+}
+
+// manyRoutes adds n endpoints.
+func (f *fleet) manyRoutes(n int, rate float64) (routes []*route) {
+	for i := range n {
+		routes = append(routes, f.route(fmt.Sprint("/e", i), rate))
+	}
+	return routes
+}
+
+func failAll(routes []*route, fail func(int) failure) func() {
+	return func() {
+		for _, r := range routes {
+			r.fail = fail
+		}
+	}
+}
+
+func TestIncidentsAreNamed(t *testing.T) {
+	const promise, short, long = 30 * time.Second, 15 * time.Second, 3 * time.Minute
+	for _, tt := range []struct {
+		name            string
+		history, within time.Duration
+		setUp           func(*fleet) (begin func())
+		// want matches the sentence a minute after it appeared.
+		want string
+	}{
+		{"rotated keys", short, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(4, 5), f.share(1, unknownKey))
+		}, `^All requests to 4 endpoints have been rejected since 10:00: unknown signing key\. No rollout in the last hour\.$`},
+		{"rotated keys beside steady 401s", long, promise, func(f *fleet) func() {
+			routes := f.manyRoutes(1, 10)
+			routes[0].fail = f.share(0.2, tokenMissing)
+			return failAll(routes, func(int) failure {
+				if f.rand.Float64() < 0.2 {
+					return tokenMissing
+				}
+				return unknownKey
+			})
+		}, `^All requests to GET /e0 have been rejected since 10:0[23]: unknown signing key\.`},
+		{"a dead backend behind four endpoints", short, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(4, 2), f.share(1, refused))
+		}, `^All requests to 4 endpoints have failed since 10:00: connection refused \(backend orders:80\)\.`},
+		{"many backends for one reason", long, promise, func(f *fleet) func() {
+			routes := f.manyRoutes(6, 3)
+			for i, r := range routes {
+				r.backend = binnacle.MakeBackendID("b", i+1)
+			}
+			return failAll(routes, f.share(1, failure{reason: reason.DNS, status: 500, backend: true}))
+		}, `^All requests to 6 endpoints have failed since .*: DNS lookup failed \(6 backends\)\.`},
+		{"5xx from the first request", short, promise, func(f *fleet) func() {
+			r := f.route("/new", 0)
+			return func() { r.rate, r.fail = 2, f.share(1, scriptError) }
+		}, `^All requests to GET /new have failed since 10:00: script error\.`},
+		{"a hang from the first request", short, promise + exportInterval, func(f *fleet) func() {
+			r := f.route("/new", 0)
+			return func() {
+				r.rate, r.fail = 5, f.share(1, failure{reason: reason.ClientGaveUp, status: 499, backend: true})
+			}
+		}, `^All requests to GET /new have gone unanswered since 10:00: client gave up waiting for backend orders:80\.`},
+		{"a hang that holds clients back", long, promise + exportInterval, func(f *fleet) func() {
+			r := f.route("/a", 20)
+			return func() { r.rate, r.fail = 0.7, f.share(1, failure{reason: reason.ClientGaveUp, status: 499}) }
+		}, `requests to GET /a have gone unanswered since .*: client gave up\.`},
+		{"a partial failure", long, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 20), f.share(0.2, refused))
+		}, `^About [123]\d % of requests to GET /e0 have failed`},
+		{"incomplete responses", short, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 10), f.share(1, failure{reason: reason.Incomplete, status: 200, backend: true}))
+		}, `^All requests to GET /e0 have been incomplete since 10:00: connection refused \(backend orders:80\)\.`},
+		{"a flood", long, promise, func(f *fleet) func() {
+			r := f.route("/a", 5)
+			return func() { r.rate, r.fail = 25, f.share(0.8, failure{reason: reason.RateLimit, status: 429}) }
+		}, `^About [78]\d % of requests to GET /a have been rejected since .*: rate limit\.`},
+		{"one request a minute", 20 * time.Minute, 20 * time.Minute, func(f *fleet) func() {
+			f.route("/busy", 1)
+			return failAll(f.manyRoutes(1, 1.0/60), f.share(1, scriptError))
+		}, `^All requests to GET /e0 have failed`},
+		{"many endpoints with little traffic", long, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(100, 0.02), f.share(1, unknownKey))
+		}, `^All requests to (group shop|\d+ endpoints) have been rejected since .*: unknown signing key\.`},
+		{"one node of forty", time.Minute, promise, func(f *fleet) func() {
+			*f = *newFleet(f.t, f.rand.Uint64(), 40)
+			f.restart()
+			return failAll(f.manyRoutes(1, 100), func(node int) failure {
+				if node == 6 {
+					return unknownKey
+				}
+				return failure{}
+			})
+		}, `^All requests on gw-7 have been rejected since .*: unknown signing key\.`},
+		{"a gateway without reasons", short, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 10), f.share(1, failure{reason: reason.TokenInvalid, status: 401, derived: true}))
+		}, `rejected since 10:00: status 401; the gateway does not report the reason\.`},
+		{"a gateway that reports once a minute", long, 2*time.Minute + promise, func(f *fleet) func() {
+			f.interval = time.Minute
+			return failAll(f.manyRoutes(1, 5), f.share(1, failure{reason: reason.NoResponse, status: 500, derived: true, backend: true}))
+		}, `failed since .*: no response from backend orders:80; the gateway does not report the reason\.`},
+		{"a broken metrics store", long, promise, func(f *fleet) func() {
+			r := f.route("/a", 10)
+			return func() { r.fail, f.storeErr = f.share(1, refused), errors.New("disk full") }
+		}, `^All requests to GET /a have failed since .*: status 5xx; the reason could not be read\.`},
+		{"a slow backend", short, promise, func(f *fleet) func() {
+			a, b := f.route("/a", 10), f.route("/b", 10)
+			return func() { a.latency, b.latency = time.Second, time.Second }
+		}, `^Requests to GET /a and GET /b have been slow since 10:00: backend orders:80 is slow, and the median is .*s instead of \d\d ms\.`},
+		{"latency that holds clients back", long, promise, func(f *fleet) func() {
+			r := f.route("/a", 10)
+			return func() { r.rate, r.latency = 1.5, time.Second }
+		}, `^Requests to GET /a have been slow`},
+		{"traffic stops", 25 * time.Second, promise, func(f *fleet) func() {
+			r := f.route("/a", 10)
+			return func() { r.rate = 0 }
+		}, `^No requests to GET /a have arrived since 10:00: there were about [\d.]+ a second before, and the gateways still report\.`},
+		{"only a probe is left", long, promise, func(f *fleet) func() {
+			routes := f.manyRoutes(3, 10)
+			return func() { routes[0].rate, routes[1].rate, routes[2].rate = 0.1, 0, 0 }
+		}, `o requests to group shop have arrived`},
+		{"a removed route", long, promise, func(f *fleet) func() {
+			r, lost := f.manyRoutes(2, 5)[0], f.route("", 1)
+			lost.fail = f.share(1, noRoute)
+			return func() {
+				r.rate, lost.rate = 0, 6
+				f.rollouts = []api.Rollout{{ID: "r7", Group: simGroup, To: 7, State: api.RolloutCompleted, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"}}}
+			}
+		}, `^All requests to GET /e0 have been rejected since 10:03: no route\. Revision 7 was rolled out at 10:03\.$`},
+	} {
+		simulate(t, tt.name, func(f *fleet) {
+			begin := tt.setUp(f)
+			f.hold(0, tt.history)
+			begin()
+			for end := f.now.Add(tt.within); len(f.lines()) == 0; f.second() {
+				if !f.now.Before(end) {
+					f.t.Fatalf("not named after %v", tt.within)
+				}
+			}
+			f.run(exportInterval) // the parts of one cause may show one report apart
+			f.hold(1, time.Minute)
+			f.want(f.lines()[0], tt.want)
+		})
+	}
+}
+
+func TestHealthyTrafficStaysQuiet(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		length time.Duration
+		// setUp returns what happens at each second, if anything.
+		setUp func(*fleet) func(age time.Duration)
+	}{
+		{"steady 401s", 15 * time.Minute, func(f *fleet) func(time.Duration) {
+			for _, rate := range []float64{0.1, 1, 5} {
+				f.route(fmt.Sprint("/at/", rate), rate).fail = f.share(0.2, tokenMissing)
+			}
+			f.route("/login", 1).fail = f.share(0.9, tokenMissing)
+			return nil
+		}},
+		{"rare errors", 15 * time.Minute, func(f *fleet) func(time.Duration) {
+			failAll(f.manyRoutes(10, 0.5), f.share(0.005, refused))()
+			return nil
+		}},
+		{"scanners", 15 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 4)
+			paths, login := f.route("", 0), f.route("/a", 0)
+			paths.fail, login.fail = f.share(1, noRoute), f.share(1, tokenMissing)
+			return func(age time.Duration) {
+				paths.rate, login.rate = 0, 0
+				if age%(5*time.Minute) > 4*time.Minute {
+					paths.rate, login.rate = 30, 10
+				}
+			}
+		}},
+		{"a day in twenty minutes", 20 * time.Minute, func(f *fleet) func(time.Duration) {
+			people, bots := f.route("/a", 0), f.route("/a", 0.5)
+			bots.fail = f.share(1, tokenMissing)
+			return func(age time.Duration) { people.rate = 5.2 + 5*math.Cos(2*math.Pi*age.Minutes()/20) }
+		}},
+		{"one request a minute", 2 * time.Hour, func(f *fleet) func(time.Duration) {
+			f.route("/a", 1.0/60).fail = f.share(0.02, refused)
+			return nil
+		}},
+		{"a job every five minutes", 20 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 6)
+			job := f.route("/job", 0)
+			return func(age time.Duration) {
+				if job.rate = 0; age%(5*time.Minute) > 4*time.Minute {
+					job.rate = 0.4
+				}
+			}
+		}},
+		{"a stall and a burst of errors", 5 * time.Minute, func(f *fleet) func(time.Duration) {
+			r := f.route("/a", 10)
+			return func(age time.Duration) {
+				r.latency, r.fail = 20*time.Millisecond, nil
+				if age > time.Minute && age <= time.Minute+3*time.Second {
+					r.latency = 2 * time.Second
+				} else if age == 3*time.Minute && len(f.nodes) == 1 {
+					r.fail = f.share(1, refused)
+				}
+			}
+		}},
+		{"telemetry is missing", 5 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 10)
+			return func(age time.Duration) {
+				for _, n := range f.nodes {
+					n.silent = age > time.Minute && age < 3*time.Minute
+				}
+			}
+		}},
+	} {
+		simulate(t, tt.name, func(f *fleet) {
+			each := tt.setUp(f)
+			for range tt.length / time.Second {
+				if each != nil {
+					each(f.now.Sub(f.start))
+				}
+				f.hold(0, time.Second)
+			}
+		})
+	}
+}
+
+// TestOutageIsRecordedOnce follows a long outage over restarts of the manager to its end.
+func TestOutageIsRecordedOnce(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		routes, failed := f.manyRoutes(2, 1), uint64(0)
+		f.hold(0, 2*time.Minute)
+		began := f.now
+		failAll(routes, func(int) failure { failed++; return unknownKey })()
+		f.await(1, 30*time.Second)
+		f.hold(1, 5*time.Minute)
+
+		f.watcher = nil // the manager is away for so long that its windows hold nothing else
+		f.run(70 * time.Minute)
+		f.restart()
+		f.hold(1, 5*time.Minute)
+		f.want(f.lines()[0], `^All requests to GET /e0 and GET /e1 have been rejected since 10:0[12]: unknown signing key`)
+
+		ended := f.now
+		failAll(routes, nil)()
+		f.await(0, time.Minute)
+		f.hold(0, time.Minute)
+		f.restart()
+		f.hold(0, 3*time.Minute)
+		history := f.history()
+		if len(history) != 1 {
+			f.t.Fatalf("got the history %+v; want one incident", history)
+		}
+		in := history[0]
+		f.want(in.Sentence(clock), `^All requests to GET /e0 and GET /e1 were rejected from 10:0[12] to 11:2\d: unknown signing key\. No rollout`)
+		if in.Since.Sub(began).Abs() > 15*time.Second || in.Until.Sub(ended).Abs() > 15*time.Second || in.Requests != failed {
+			f.t.Errorf("got %v to %v and %d requests; want %v to %v and %d", in.Since, in.Until, in.Requests, began, ended, failed)
+		}
+	})
+}
+
+func TestStoppedTrafficOutlastsARestart(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		r := f.route("/a", 3)
+		f.hold(0, 11*time.Minute)
+		r.rate = 0
+		f.await(1, 30*time.Second)
+		f.hold(1, time.Minute)
+		f.restart()
+		f.hold(1, 2*time.Minute)
+		r.rate = 3
+		f.await(0, 30*time.Second)
+		f.hold(0, time.Minute)
+		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].Until.IsZero() || h[0].Requests < 400 || h[0].Requests > 900 {
+			f.t.Errorf("got %+v; want one critical incident that has ended, with about 630 requests", h)
+		}
+	})
+}
+
+func TestTwoCausesAreTwoLines(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		a, b := f.route("/account", 10), f.route("/price", 10)
+		f.hold(0, 15*time.Second)
+		a.fail, b.fail = f.share(1, unknownKey), f.share(1, scriptError)
+		f.await(2, 30*time.Second)
+		f.hold(2, time.Minute)
+		a.fail = nil
+		f.want(f.await(1, time.Minute)[0], "GET /price .* script error")
+		f.hold(1, time.Minute)
+	})
+}
+
+func TestOnlyTheLeaderRecords(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	f.follows = true
+	f.route("/a", 5).fail = f.share(1, refused)
+	f.await(1, 40*time.Second)
+	if f.hold(1, time.Minute); len(f.events) != 0 || len(f.history()) != 1 {
+		t.Errorf("a follower wrote %d events and lists %d incidents; want 0 and 1", len(f.events), len(f.history()))
+	}
+	f.follows = false
+	if f.hold(1, time.Minute); len(f.events) != 1 || len(f.history()) != 1 {
+		t.Errorf("as the leader it wrote %d events and lists %d incidents; want 1 and 1", len(f.events), len(f.history()))
+	}
+}
+
+func TestWarningBecomesUsualAfterADay(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	r := f.route("/a", 0.5)
+	f.hold(0, 5*time.Minute)
+	r.latency = time.Second
+	f.await(1, time.Minute)
+	f.now = f.now.Add(acceptAfter - 5*time.Minute)
+	f.hold(1, 3*time.Minute)
+	f.await(0, 2*time.Minute)
+	f.hold(0, 10*time.Minute)
+}
+
+// TestReadsAreBounded has 1,000 endpoints fail at once.
+func TestReadsAreBounded(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	routes := f.manyRoutes(1000, 0.3)
+	if f.hold(0, 20*time.Second); f.reads != 0 {
+		t.Errorf("healthy traffic caused %d reads; want none", f.reads)
+	}
+	failAll(routes, f.share(1, refused))()
+	f.await(1, 30*time.Second)
+	if f.hold(1, 30*time.Second); f.reads > 20 || len(f.events) > 5 {
+		t.Errorf("got %d reads and %d events; want at most 20 and 5", f.reads, len(f.events))
+	}
+}
