@@ -671,6 +671,76 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-incident
+        title: BinnacleIncident
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
+          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, incident, group) (binnacle_incident{severity="critical"})) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-incident-warning
+        title: BinnacleIncidentWarning
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
+          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, incident, group) (binnacle_incident{severity="warning"})) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-backend-errors
         title: BinnacleBackendErrors
         condition: fires

@@ -149,6 +149,20 @@ groups:
         annotations:
           description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.
           summary: A rollout of {{ $labels.group }} failed
+      - alert: BinnacleIncident
+        expr: max by (job, incident, group) (binnacle_incident{severity="critical"})
+        labels:
+          severity: critical
+        annotations:
+          description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
+          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+      - alert: BinnacleIncidentWarning
+        expr: max by (job, incident, group) (binnacle_incident{severity="warning"})
+        labels:
+          severity: warning
+        annotations:
+          description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
+          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
       - alert: BinnacleRemoteRefuses
         expr: binnacle_forward_refusing == 1
         labels:
