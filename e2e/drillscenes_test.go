@@ -100,10 +100,10 @@ var scenes = []scene{
 		s.client("/orders", usualRate)
 		return expire
 	}},
-	// This endpoint fails from its first request. Resolvers refuse .onion without asking a server.
-	{"dns", `All requests to GET /orders.* failed since .*: DNS lookup failed \(backend orders\.onion`, func(s *stage) func() {
-		s.hosts = append(s.hosts, "orders.onion.:80")
-		s.node(drillConfig(drillEndpoint("/orders", "http://orders.onion.")))
+	// This endpoint fails from its first request. The resolver refuses its name without asking a server.
+	{"dns", `All requests to GET /orders.* failed since .*: DNS lookup failed \(backend orders\.\.internal`, func(s *stage) func() {
+		s.hosts = append(s.hosts, "orders..internal:80")
+		s.node(drillConfig(drillEndpoint("/orders", "http://orders..internal")))
 		c := s.client("/orders", 0)
 		return func() { c.setRate(usualRate) }
 	}},

@@ -15,7 +15,7 @@ func TestAlertsAreListedOnce(t *testing.T) {
 			Annotations: map[string]string{"summary": host + " fails"},
 		}
 	}
-	got := alertTroubles(api.Alerts{Firing: []api.Alert{backend("known"), backend("other")}}, []api.Trouble{{Key: backendKey + "known:80"}})
+	got := alertTroubles(&Seen{Alerts: api.Alerts{Firing: []api.Alert{backend("known"), backend("other")}}}, []api.Trouble{{Key: backendKey + "known:80"}})
 	if len(got) != 1 || got[0].Text != "other fails" {
 		t.Errorf("got %+v; want only the backend that has no trouble of its own", got)
 	}

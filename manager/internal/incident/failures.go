@@ -82,6 +82,7 @@ type failures struct {
 
 	atOnset float64   // the unusual failures of the report that showed the onset
 	after   ratio     // the requests of later reports
+	leaving float64   // the share of failures in the older requests, which leave the window
 	before  ratio     // per second, before the onset
 	lastBad time.Time // the last tick with a window above the threshold
 
@@ -112,13 +113,14 @@ func (f *failures) observe(c class, s step) {
 		// Unusual failures from before the last tick were found harmless already.
 		earlier := s.previous.failed[c] - f.Usual.share()*s.previous.requests
 		*f = failures{Usual: f.Usual, Onset: s.now, atOnset: max(0, now.Failed-usual-max(0, earlier)), before: s.rate, lastBad: f.lastBad}
+		f.leaving = ratio{s.previous.requests, s.previous.failed[c]}.share()
 		return
 	}
 
 	age := s.now.Sub(f.Onset)
 	if age <= exactFor {
 		left := max(0, s.previous.requests+s.fresh-now.Requests)
-		fresh.Failed = now.Failed - s.previous.failed[c] + left*f.Usual.share()
+		fresh.Failed = now.Failed - s.previous.failed[c] + left*f.leaving
 	}
 	f.after = f.after.plus(fresh)
 	if f.on() {
@@ -149,8 +151,8 @@ func (f *failures) displaces(age time.Duration) bool {
 	if expected.Requests == 0 { // the rate is not known yet
 		return true
 	}
-	return lost >= 2.5*math.Sqrt(served) &&
-		(lost >= 0.95*served || added >= 3*math.Sqrt(expected.Failed+1) && lost >= min(added, served)/2)
+	replaced := added >= max(lost/2, 3*math.Sqrt(expected.Failed+1)) && lost >= min(added, served)/2
+	return lost >= 3*math.Sqrt(served) && (replaced || lost >= 0.95*served)
 }
 
 // follow updates an alarm that is on, and ends it after enough successes or when requests stop.
@@ -159,7 +161,7 @@ func (f *failures) follow(s step, now, fresh ratio, expected, threshold float64)
 	if s.fresh > 0 || f.lastRequest.IsZero() {
 		f.lastRequest = s.now
 	}
-	if f.Harmless && s.fresh > 0 && f.before.Requests > 0 && f.Usual.Requests >= 1 {
+	if f.Harmless && s.fresh > 0 && (age <= time.Minute || f.after.Requests <= enough) && f.before.Requests > 0 && f.Usual.Requests >= 1 {
 		f.Harmless = !f.displaces(age)
 	}
 	f.recent = f.recent.times(min(1, enough/max(f.recent.Requests, 1))).plus(fresh)

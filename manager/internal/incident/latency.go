@@ -72,9 +72,9 @@ func (l *latency) observe(s step) {
 	}
 	fewer := s.window.requests <= 0.7*s.rate.Requests*windowLength.Seconds()
 	switch {
-	case l.slowRequests >= 5, !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+tick):
+	case l.slowRequests >= 5, !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+reportDelay):
 		l.On = true
-		if earliest := s.now.Add(-windowLength - tick); s.window.requests >= enough && l.Onset.Before(earliest) {
+		if earliest := s.now.Add(-windowLength - reportDelay); s.window.requests >= enough && l.Onset.Before(earliest) {
 			l.Onset = earliest // the p99 was high for another reason
 		}
 	case !l.looksSlow() && s.now.Sub(l.waitingSince) >= learnDelay:

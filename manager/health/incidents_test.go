@@ -1,0 +1,86 @@
+package health
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func failingIncident(subject, cause string) api.Incident {
+	since := now.Add(-time.Minute)
+	return api.Incident{
+		Key: "incident/" + cause, Kind: api.IncidentFailing, Severity: api.Critical, Since: since, Cause: cause, Groups: []binnacle.Group{"eu"},
+		Summary: []api.Phrase{{Text: subject}, {Text: " have failed since "}, {Time: since}, {Text: ": " + cause + "."}},
+		Change:  []api.Phrase{{Text: " No rollout in the last hour."}},
+	}
+}
+
+func TestOneCauseIsOneLine(t *testing.T) {
+	in := failingIncident("All requests to 4 endpoints", "connection refused")
+	in.Backends = []binnacle.BackendID{"billing:80"}
+	alert := func(name string) api.Alert {
+		return api.Alert{Labels: map[string]string{"alertname": name, "group": "eu", "server_address": "billing", "server_port": "80"}}
+	}
+	seen := Seen{
+		Nodes:    []api.Node{node("a", func(n *api.Node) { n.Group, n.Activity = "eu", act(6000, 900) })},
+		Backends: []api.Backend{backend("billing:80", 1, "a")},
+		Alerts:   api.Alerts{Firing: []api.Alert{alert(alerting.IncidentRule), alert("BinnacleBackendErrors"), alert("BinnacleFleetErrors")}},
+	}
+	for _, tt := range []struct {
+		name  string
+		ended time.Duration // ago
+		want  []string
+	}{
+		{"while it lasts", 0, []string{"critical: All requests to 4 endpoints have failed: connection refused"}},
+		{"while its errors are in the windows", time.Minute, nil},
+		{"errors long after it are news", 2 * time.Minute, []string{"critical: billing:80 fails 15 % of calls from a", "critical: a answers 15 % of requests with errors"}},
+	} {
+		if tt.ended > 0 {
+			in.Until = now.Add(-tt.ended)
+		}
+		seen.Incidents = []api.Incident{in}
+		if _, got := say(seen); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q; want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestSummaryNamesAChangeOnce(t *testing.T) {
+	got, _ := say(Seen{Nodes: []api.Node{node("a")}, Incidents: []api.Incident{
+		failingIncident("All requests to GET /price", "script error"), failingIncident("All requests to GET /cart", "connection lost"),
+	}})
+	want := "The one node serves. All requests to GET /cart have failed since 02:49: connection lost. " +
+		"All requests to GET /price have failed since 02:49: script error. No rollout in the last hour."
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestFailedRolloutTakesItsIncident(t *testing.T) {
+	in := failingIncident("All requests to GET /price", "script error")
+	in.Rollout = "r2"
+	rollout := api.Rollout{ID: "r2", Group: "eu", To: 2, State: api.RolloutFailed, Ended: now, Reason: "too many errors"}
+	line := "critical: Rollout of revision 2 to eu failed: too many errors (cause: script error)"
+	if _, got := say(Seen{Rollouts: []api.Rollout{rollout}, Incidents: []api.Incident{in}}); !slices.Equal(got, []string{line}) {
+		t.Errorf("got %q; want %q", got, line)
+	}
+	rollout.Ended = now.Add(-3 * time.Minute)
+	if _, got := say(Seen{Rollouts: []api.Rollout{rollout}, Incidents: []api.Incident{in}}); len(got) != 2 {
+		t.Errorf("when going back did not help: got %q; want the rollout and the incident", got)
+	}
+}
+
+func TestRunningRolloutNeedsNoAttention(t *testing.T) {
+	h, err := new(Judge).Of(t.Context(), nil, &Seen{
+		Now: now, Nodes: []api.Node{node("a"), node("b", with(api.CondDraining))},
+		Rollouts: []api.Rollout{{ID: "r2", Group: "eu", To: 2, State: api.RolloutRunning, Steps: make([]api.RolloutStep, 3)}},
+	})
+	want := "1 node serves, 1 is drained. Rollout of revision 2 to eu is running, step 1 of 3. Nothing needs attention."
+	if got := h.Sentence(nil); err != nil || got != want || len(h.Attention) != 0 || len(h.Notices) != 2 {
+		t.Errorf("got %q, %+v and %v; want %q and only two notices", got, h, err, want)
+	}
+}
