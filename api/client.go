@@ -186,6 +186,11 @@ func (c *Client) Rollback(ctx context.Context, g binnacle.Group) (Rollout, error
 	return call[Rollout](ctx, c, http.MethodPost, "/v1/groups/"+url.PathEscape(string(g))+"/rollback", nil)
 }
 
+// RollbackFrom is Rollback, but fails with status 409 if the group has left that revision.
+func (c *Client) RollbackFrom(ctx context.Context, g binnacle.Group, from binnacle.Revision) (Rollout, error) {
+	return call[Rollout](ctx, c, http.MethodPost, "/v1/groups/"+url.PathEscape(string(g))+"/rollback?from="+from.String(), nil)
+}
+
 // License calls GET /v1/license.
 func (c *Client) License(ctx context.Context) (License, error) {
 	return call[License](ctx, c, http.MethodGet, "/v1/license", nil)

@@ -62,16 +62,21 @@ type EditOptions struct {
 	Rollout string
 	// Steps are those of the strategy steps, as ParseSteps reads them.
 	Steps string
+	// Expect is NewRollout.Expect, separated by commas.
+	Expect string
+	// SkipQueue is for emergencies. It edits the revision that the group runs, and starts the
+	// rollout at once, in place of those that run or wait.
+	SkipQueue bool
 }
 
 func (o EditOptions) query() url.Values {
 	q := url.Values{}
-	for key, value := range map[string]string{"message": o.Message, "rollout": o.Rollout, "steps": o.Steps} {
+	for key, value := range map[string]string{"message": o.Message, "rollout": o.Rollout, "steps": o.Steps, "expect": o.Expect} {
 		if value != "" {
 			q.Set(key, value)
 		}
 	}
-	for key, on := range map[string]bool{"dry_run": o.DryRun, "diff": o.Diff} {
+	for key, on := range map[string]bool{"dry_run": o.DryRun, "diff": o.Diff, "skip_queue": o.SkipQueue} {
 		if on {
 			q.Set(key, "true")
 		}

@@ -21,6 +21,9 @@ type NewRollout struct {
 	// WhenBusy says what happens to a rollout of the group that is under way:
 	// "supersede" (the default) ends it, "queue" waits for its end.
 	WhenBusy string `json:"when_busy,omitempty"`
+	// Expect lists intended effects of the revision, such as "rate_limit" or
+	// ExpectAuthentication. They do not fail the rollout.
+	Expect []string `json:"expect,omitempty"`
 }
 
 // NewStep is one step of a rollout: how much of the group has the revision when
@@ -89,6 +92,11 @@ type Rollout struct {
 	MaxUnavailable int           `json:"max_unavailable,omitempty"`
 	// Returned lists the nodes that confirmed the way back after a failure.
 	Returned []binnacle.NodeID `json:"returned,omitempty"`
+	// Expect is that of NewRollout.
+	Expect []string `json:"expect,omitempty"`
+	// Untested lists up to 50 added or changed endpoints that got no request while the
+	// rollout was watched. It is set when the rollout completes.
+	Untested []string `json:"untested,omitempty"`
 	// Report compares before and after; it is written when a rollout ends.
 	Report *RolloutReport `json:"report,omitempty"`
 }
@@ -166,6 +174,8 @@ type Verdict struct {
 	// with the strongest evidence; LeftOut counts the rest.
 	Comparisons []Comparison `json:"comparisons,omitempty"`
 	LeftOut     int          `json:"left_out,omitempty"`
+	// Untested lists up to 50 added or changed endpoints that no step has seen a request for.
+	Untested []string `json:"untested,omitempty"`
 	// Saturation has what answering costs the nodes; it fails by thresholds.
 	Saturation []Saturation `json:"saturation,omitempty"`
 }
@@ -193,7 +203,8 @@ type Saturation struct {
 // Comparison is one question asked of the evidence.
 type Comparison struct {
 	// What is compared: errors, client_errors_401, client_errors_403,
-	// client_errors_404, client_errors_other, slower_than_p50 or slower_than_p99.
+	// client_errors_404, client_errors_other, slower_than_p50, slower_than_p99,
+	// incomplete, empty, redirects, failed_calls, or harmed for all bad responses together.
 	What string `json:"what"`
 	// Endpoint is "GET /users/{id}", empty for all traffic.
 	Endpoint string `json:"endpoint,omitempty"`

@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/gossip"
@@ -59,6 +61,11 @@ type members struct {
 }
 
 func (m members) InGroup(g binnacle.Group) []binnacle.NodeID { return m.registry.AliveInGroup(g) }
+
+func (m members) HasLeft(id binnacle.NodeID) bool {
+	n, ok := m.registry.Get(id, time.Now())
+	return ok && n.State == api.Left
+}
 
 func (m members) NodeName(id binnacle.NodeID) string {
 	rec, _ := m.registry.Record(id)

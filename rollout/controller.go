@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // controller queues and begins rollouts, and has their strategies advance them. A group
@@ -23,10 +24,11 @@ type controller struct {
 	steps, restart gatedStrategy
 }
 
-func newController(db *store, f *fleet, ledgers *ledgerKeeper, t Telemetry, log *slog.Logger) *controller {
+func newController(db *store, f *fleet, ledgers *ledgerKeeper, df *differ, t Telemetry, log *slog.Logger) *controller {
 	ct := &controller{db: db, fleet: f, ledgers: ledgers, log: log}
-	ct.steps = &stepsStrategy{db: db, fleet: f}
-	ct.all = &allStrategy{db: db, telemetry: t, steps: ct.steps}
+	checker := &collapseChecker{db: db, differ: df, telemetry: t}
+	ct.steps = &stepsStrategy{db: db, fleet: f, checker: checker}
+	ct.all = &allStrategy{db: db, fleet: f, checker: checker, steps: ct.steps}
 	ct.restart = &restartStrategy{db: db, fleet: f, telemetry: t}
 	return ct
 }
@@ -68,8 +70,11 @@ func (ct *controller) checkRollout(g binnacle.Group, r api.NewRollout, author st
 	if r.WhenBusy != "" && r.WhenBusy != WhenBusySupersede && r.WhenBusy != WhenBusyQueue {
 		return rolloutRecord{}, invalid(`when_busy %.40q is none: use "supersede" or "queue"`, r.WhenBusy)
 	}
+	if err := measure.Intent(r.Expect).Check(); err != nil {
+		return rolloutRecord{}, invalid("%v", err)
+	}
 	rec := rolloutRecord{Rollout: api.Rollout{
-		Group: g, To: r.Revision, Strategy: r.Strategy, Author: author, MaxUnavailable: r.MaxUnavailable,
+		Group: g, To: r.Revision, Strategy: r.Strategy, Author: author, MaxUnavailable: r.MaxUnavailable, Expect: union(r.Expect, nil),
 	}}
 	for _, step := range steps {
 		rec.Steps = append(rec.Steps, api.RolloutStep{NewStep: step, State: api.StepWaiting})
@@ -88,7 +93,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 		}
 		running := c.activeLocked(g)
 		if running != nil && running.rec.State != api.RolloutRollingBack && running.rec.Strategy == rec.Strategy &&
-			(running.rec.To == rec.To || rec.Strategy == StrategyRestart) {
+			(running.rec.To == rec.To || rec.Strategy == StrategyRestart) && slices.Equal(running.rec.Expect, rec.Expect) {
 			out = running.rec.clone().Rollout
 			return nil
 		}
@@ -110,6 +115,24 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 	return out, err
 }
 
+// preempt starts a rollout in place of all that run or wait in its group. The caller holds
+// db.writeMu.
+func (ct *controller) preempt(ctx context.Context, rec rolloutRecord) (api.Rollout, error) {
+	err := ct.db.commit(ctx, "group "+string(rec.Group), func(c *change) error {
+		for _, r := range c.queuedLocked(rec.Group) {
+			out := c.editRollout(r, func(old *rolloutRecord) {
+				old.State, old.Ended, old.Reason = api.RolloutSuperseded, now(), "superseded by an edit that skipped the queue"
+			})
+			c.record(events.RolloutSuperseded, out, rec.Author, out.Reason)
+		}
+		return nil
+	})
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	return ct.submit(ctx, rec, false)
+}
+
 // begin activates a new or queued rollout, superseding the group's active one. alive
 // are the nodes of the group.
 func (ct *controller) begin(c *change, r *rollout, alive []binnacle.NodeID) (api.Rollout, error) {
@@ -118,6 +141,7 @@ func (ct *controller) begin(c *change, r *rollout, alive []binnacle.NodeID) (api
 	begun := &rollout{number: r.number, rec: r.rec.clone()}
 	rec, desired := &begun.rec, c.groupLocked(g).desired
 	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
+	rec.FromSince = desired.Since
 	message, err := ct.strategyOf(rec.Strategy).begin(c, begun, alive)
 	if err != nil {
 		return api.Rollout{}, err

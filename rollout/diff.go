@@ -2,7 +2,9 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
+	"github.com/binnacle-project/binnacle/rollout/gate"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
@@ -107,4 +110,32 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 		d.RemovesTraffic = d.RemovesTraffic || e.Change == configdiff.Removed && t.Requests > 0
 	}
 	return d, nil
+}
+
+// changes returns what a rollout changes. That is unknown if the nodes come from their own
+// files, or if a revision is not JSON.
+func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (out gate.Changes) {
+	if from == 0 || to == 0 || from == to {
+		return out
+	}
+	_, before, errFrom := df.revisions.read(ctx, g, from)
+	_, after, errTo := df.revisions.read(ctx, g, to)
+	if err := errors.Join(errFrom, errTo); err != nil {
+		df.log.Warn("could not read the revisions of a rollout; all endpoints count as changed", "group", g, "err", err)
+		return out
+	}
+	endpoints, service, err := configdiff.JSON(before, after)
+	if err != nil {
+		return out
+	}
+	for _, e := range endpoints {
+		switch e.Change {
+		case configdiff.Added:
+			out.Added = append(out.Added, e.Endpoint)
+		case configdiff.Changed:
+			out.Changed = append(out.Changed, e.Endpoint)
+		}
+	}
+	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return f.Path != "/name" })
+	return out
 }

@@ -5,18 +5,19 @@
 //
 // [Service] is the API (service*.go). It is assembled from these parts:
 //
-//	store          holds all records in memory; its commit is the only way to write one
-//	fleet          knows which groups exist and which nodes are alive
-//	revisionStore  validates, stores and reads revisions
-//	editor         applies edits to a group's current revision
-//	differ         compares revisions
-//	planner        builds each node's plan
-//	ledgerKeeper   records what nodes report
-//	controller     begins rollouts and advances them, each by its strategy (strategy_*.go)
-//	evaluator      runs the gates of rollouts that bake
-//	bakeNotifier   asks for more frequent roll-ups during a rollout
-//	reporter       compares the traffic before and after a rollout
-//	repairer       handles nodes that drift from their revision or give it up
+//	store            holds all records in memory; its commit is the only way to write one
+//	fleet            knows which groups exist and which nodes are alive
+//	revisionStore    validates, stores and reads revisions
+//	editor           applies edits to a group's current revision
+//	differ           compares revisions
+//	planner          builds each node's plan
+//	ledgerKeeper     records what nodes report
+//	controller       begins rollouts and advances them, each by its strategy (strategy_*.go)
+//	evaluator        runs the gates of rollouts that bake
+//	collapseChecker  checks the traffic of rollouts that have no gate
+//	bakeNotifier     asks for more frequent roll-ups during a rollout
+//	reporter         compares the traffic before and after a rollout
+//	repairer         handles nodes that drift from their revision or give it up
 //
 // A strategy decides in a pure function. Its decision is durable before any node sees it.
 package rollout

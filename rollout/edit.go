@@ -24,13 +24,17 @@ type Edit struct {
 	Diff bool
 	// Rollout says how the result gets to the nodes. If it is nil, no node changes.
 	Rollout *api.NewRollout
+	// SkipQueue changes the revision that the group runs instead of the current one, so that
+	// nothing else that is unproven goes with it. Its Rollout replaces all that run or wait.
+	SkipQueue bool
 }
 
 // editor applies edits one at a time, each to the result of the previous one.
 type editor struct {
-	db        *store
-	revisions *revisionStore
-	differ    *differ
+	db         *store
+	revisions  *revisionStore
+	differ     *differ
+	controller *controller
 
 	mu sync.Mutex // held for a whole edit; locked before db.writeMu
 }
@@ -53,9 +57,12 @@ func (ed *editor) apply(ctx context.Context, g binnacle.Group, e Edit, asked *ro
 }
 
 func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *rolloutRecord) (out api.Edited, err error) {
-	current, err := ed.revisions.document(ctx, g, 0)
+	ed.db.mu.Lock()
+	base := ed.baseLocked(g, e)
+	ed.db.mu.Unlock()
+	current, err := ed.revisions.document(ctx, g, base)
 	if err == nil {
-		err = ed.checkEditable(current)
+		err = ed.checkEditable(current, e)
 	}
 	if err != nil {
 		return out, err
@@ -77,7 +84,7 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 		out.Diff = &diff
 	}
 	if out.Revision = d.Revision; !e.DryRun {
-		err = ed.storeEdit(ctx, current, d, asked, &out)
+		err = ed.storeEdit(ctx, current, d, e, asked, &out)
 	}
 	out.Warnings = d.warnings
 	return out, err
@@ -106,36 +113,56 @@ func (ed *editor) editedDraft(ctx context.Context, current Document, e Edit) (*d
 }
 
 // storeEdit stores d and the rollout that was asked for, and sets both in out.
-func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, asked *rolloutRecord, out *api.Edited) (err error) {
+func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, e Edit, asked *rolloutRecord, out *api.Edited) (err error) {
 	ed.db.writeMu.Lock()
 	defer ed.db.writeMu.Unlock()
-	if err := ed.checkEditable(current); err != nil {
+	if err := ed.checkEditable(current, e); err != nil {
 		return err
 	}
 	rollOut := func(c *change, n binnacle.Revision) {
-		if asked != nil {
+		if asked != nil && !e.SkipQueue {
 			out.Rollout = ed.gather(c, *asked, n)
 		}
 	}
 	if out.Unchanged {
-		return ed.db.commit(ctx, "group "+string(d.Group), func(c *change) error {
+		err = ed.db.commit(ctx, "group "+string(d.Group), func(c *change) error {
 			rollOut(c, current.Number)
 			return nil
 		})
+	} else {
+		out.Revision, err = ed.revisions.add(ctx, d, rollOut)
 	}
-	out.Revision, err = ed.revisions.add(ctx, d, rollOut)
+	if err != nil || !e.SkipQueue {
+		return err
+	}
+	rec := *asked
+	rec.To = out.Number
+	started, err := ed.controller.preempt(ctx, rec)
+	out.Rollout = &started
 	return err
 }
 
+// baseLocked returns the revision that e changes, or 0 if the group has none.
+func (ed *editor) baseLocked(g binnacle.Group, e Edit) binnacle.Revision {
+	grp := ed.db.groups[g]
+	switch {
+	case grp == nil:
+		return 0
+	case e.SkipQueue && grp.desired.Number != 0:
+		return grp.desired.Number
+	}
+	return grp.current()
+}
+
 // checkEditable returns an error if the group is managed in git, or if d is no longer
-// its current revision.
-func (ed *editor) checkEditable(d Document) error {
+// the revision that e changes.
+func (ed *editor) checkEditable(d Document, e Edit) error {
 	ed.db.mu.Lock()
 	defer ed.db.mu.Unlock()
 	switch grp := ed.db.groupLocked(d.Group); {
 	case grp.rec.Git != "":
 		return conflict("group %s is managed in git: change it at %s and push it, or remove the mark with `binnacle config git --off --group %[1]s`", d.Group, grp.rec.Git)
-	case grp.current() != d.Number:
+	case ed.baseLocked(d.Group, e) != d.Number:
 		return errCurrentChanged
 	}
 	return nil
@@ -156,6 +183,10 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	at := now()
 	desired := c.groupLocked(asked.Group).desired.Number
 	queue, last := c.queuedLocked(asked.Group), c.activeLocked(asked.Group)
+	reason := "waits until edits pause for 10 seconds"
+	if last != nil {
+		reason = "waits for the end of " + last.rec.ID + "; in an emergency, edit with --skip-queue"
+	}
 	if len(queue) > 0 {
 		last = queue[len(queue)-1]
 	}
@@ -171,7 +202,7 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	}
 	out := c.editRollout(last, func(rec *rolloutRecord) {
 		rec.State, rec.From, rec.To = api.RolloutQueued, desired, to
-		rec.Reason = "waits until edits pause and no other rollout is under way"
+		rec.Reason, rec.Expect = reason, union(rec.Expect, asked.Expect)
 		rec.GathersUntil = at.Add(min(editsPauseFor, editsGatherFor-at.Sub(rec.Started)))
 		if rec.Strategy == StrategyAll { // an edit that asked for gates gets them
 			rec.Strategy, rec.Steps = asked.Strategy, asked.Steps

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/gate"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
@@ -28,6 +29,7 @@ const (
 type evaluator struct {
 	db         *store
 	fleet      *fleet
+	differ     *differ
 	strategyOf func(name string) strategy
 	telemetry  Telemetry
 	log        *slog.Logger
@@ -37,10 +39,11 @@ type evaluator struct {
 
 // bakeCache is kept between the evaluations of one bake. A restart may lose it.
 type bakeCache struct {
-	since  time.Time // the start of the bake
-	reader *measure.Reader
-	stored time.Time // when the gate's state was last marked to be stored
-	warned bool      // the current telemetry failure has been logged
+	since   time.Time // the start of the bake
+	reader  *measure.Reader
+	changes gate.Changes
+	stored  time.Time // when the gate's state was last marked to be stored
+	warned  bool      // the current telemetry failure has been logged
 }
 
 // baking returns the rollouts whose gates need evaluating.
@@ -98,8 +101,9 @@ func (e *evaluator) evaluate(ctx context.Context, r *rollout, cache *bakeCache) 
 		return
 	}
 	if cache.reader == nil || !cache.since.Equal(q.From) {
-		*cache = bakeCache{since: q.From, reader: measure.NewReader(e.telemetry)}
+		*cache = bakeCache{since: q.From, reader: measure.NewReader(e.telemetry), changes: e.differ.changes(ctx, rec.Group, rec.From, rec.To)}
 	}
+	q.Changes, q.Intent = cache.changes, rec.Expect
 
 	query, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()

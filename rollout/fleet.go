@@ -29,6 +29,19 @@ func (f *fleet) nodeName(id binnacle.NodeID) string {
 	return ""
 }
 
+// departed returns those of the nodes that have left in order.
+func (f *fleet) departed(ids []binnacle.NodeID) map[binnacle.NodeID]bool {
+	out := make(map[binnacle.NodeID]bool)
+	if departures, ok := f.nodes.(Departures); ok {
+		for _, id := range ids {
+			if departures.HasLeft(id) {
+				out[id] = true
+			}
+		}
+	}
+	return out
+}
+
 // candidates returns the nodes of a group that are alive.
 func (f *fleet) candidates(g binnacle.Group) []candidate {
 	ids := f.alive(g)

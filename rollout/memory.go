@@ -143,9 +143,13 @@ func (m *memory) newRolloutLocked(rec rolloutRecord) *rollout {
 
 // oldRolloutsLocked returns the ended rollouts to remove to make room for a new one.
 func (m *memory) oldRolloutsLocked() []*rollout {
+	if len(m.rollouts) < keepRollouts {
+		return nil
+	}
 	var old []*rollout
+	needed := m.neededRolloutsLocked()
 	for _, r := range m.rollouts {
-		if len(m.rollouts)+1-len(old) > keepRollouts && r.rec.State.Ended() {
+		if len(m.rollouts)+1-len(old) > keepRollouts && r.rec.State.Ended() && !needed[r] {
 			old = append(old, r)
 		}
 	}

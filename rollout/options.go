@@ -29,6 +29,12 @@ type Names interface {
 	GroupNames() []binnacle.Group
 }
 
+// Departures is an optional interface of Options.Nodes. Without it, no canary is replaced.
+type Departures interface {
+	// HasLeft reports whether a node announced its stop and has not returned.
+	HasLeft(binnacle.NodeID) bool
+}
+
 // Labels provides the labels that operators gave a node, such as its zone.
 type Labels interface {
 	Labels(binnacle.NodeID) map[string]string

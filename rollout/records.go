@@ -125,6 +125,11 @@ type rolloutRecord struct {
 	GathersUntil time.Time `json:"gathers_until,omitzero"`
 	// Before is the Order of the group's desired record when the rollout began.
 	Before uint64 `json:"before,omitempty"`
+	// FromSince is when the group was given the revision From.
+	FromSince time.Time `json:"from_since,omitzero"`
+	// Guarded marks a rollout to all that runs in steps because its nodes restart. Its traffic is
+	// checked before each further node.
+	Guarded bool `json:"guarded,omitempty"`
 	// Stale has the time of failed attempts with the same revision from before
 	// the rollout.
 	Stale map[binnacle.NodeID]time.Time `json:"stale,omitempty"`
@@ -136,6 +141,8 @@ type rolloutRecord struct {
 	// Both are replaced, never modified.
 	Gate     *gate.State       `json:"gate,omitempty"`
 	Baseline *measure.Baseline `json:"baseline,omitempty"`
+	// Carried is the evidence of earlier gates, with which the next one begins.
+	Carried *gate.State `json:"carried,omitempty"`
 	// Restart is the node that a rolling restart is working on. Restarted lists the
 	// finished ones.
 	Restart   *nodeRestart `json:"turn,omitempty"`
@@ -247,7 +254,13 @@ func runsRevision(l ledgerRecord, want desiredRecord) bool {
 	if want.Number == 0 {
 		return l.Applied == nil || l.Applied.Number == 0
 	}
-	return l.Applied != nil && l.Applied.SHA256 == want.SHA256
+	return isRevision(l.Applied, want.SHA256)
+}
+
+// isRevision reports whether e is of a revision with the given hash. A node's own file is none,
+// even if it has the same bytes: the node may refuse them as a revision.
+func isRevision(e *api.LedgerEntry, sha string) bool {
+	return e != nil && e.Number != 0 && e.SHA256 == sha
 }
 
 // encode marshals a record, which cannot fail.

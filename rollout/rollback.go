@@ -45,6 +45,26 @@ func (m *memory) rollbackToLocked(g binnacle.Group) binnacle.Revision {
 	return rollbackTarget(history, m.groupLocked(g).desired.Number)
 }
 
+// neededRolloutsLocked returns the rollouts that groups need for their rollbacks, however many
+// others follow: the newest of each group, and those that proved its revision and the one before.
+func (m *memory) neededRolloutsLocked() map[*rollout]bool {
+	needed := make(map[*rollout]bool)
+	seen := make(map[binnacle.Group]int)
+	unproven := make(map[binnacle.Group]map[binnacle.Revision]bool)
+	for _, r := range slices.Backward(m.rollouts) {
+		g := r.rec.Group
+		if seen[g]++; seen[g] == 1 {
+			unproven[g] = map[binnacle.Revision]bool{m.groupLocked(g).desired.Number: true, m.rollbackToLocked(g): true}
+		}
+		proves := r.rec.State == api.RolloutCompleted && r.rec.Strategy != StrategyRestart && unproven[g][r.rec.To]
+		if proves {
+			delete(unproven[g], r.rec.To)
+		}
+		needed[r] = proves || seen[g] <= keepOfGroup
+	}
+	return needed
+}
+
 // originLocked returns the group's desired state if the rollout is rolled back.
 func (m *memory) originLocked(r *rollout) (desiredRecord, error) {
 	desired := desiredRecord{Since: now(), Order: r.rec.Before} // their own file

@@ -33,6 +33,8 @@ const (
 const (
 	// keepRollouts bounds the rollouts kept, over all groups.
 	keepRollouts = 500
+	// keepOfGroup is how many of its newest rollouts a group keeps beyond that bound.
+	keepOfGroup = 20
 	// awayAfter is how long a node that should confirm may be gone before a
 	// rollout goes on without it. It gets the revision when it is back.
 	awayAfter = time.Minute
@@ -88,7 +90,7 @@ const (
 // failed attempt at the same revision before the rollout began, which does not count.
 func answerOf(sha string, attempted, applied *api.LedgerEntry, stale time.Time) answer {
 	switch {
-	case applied != nil && applied.SHA256 == sha:
+	case isRevision(applied, sha):
 		return answerConfirmed
 	case attempted != nil && attempted.SHA256 == sha && attempted.Error != "" && (stale.IsZero() || attempted.Time.After(stale)):
 		return answerRefused

@@ -10,7 +10,7 @@ import (
 func TestAnswerOf(t *testing.T) {
 	at := time.Unix(1000, 0)
 	entry := func(sha, err string) *api.LedgerEntry {
-		return &api.LedgerEntry{RevisionRef: api.RevisionRef{SHA256: sha}, Time: at, Error: err}
+		return &api.LedgerEntry{RevisionRef: api.RevisionRef{Number: 1, SHA256: sha}, Time: at, Error: err}
 	}
 	f := func(attempted, applied *api.LedgerEntry, stale time.Time, want answer) {
 		t.Helper()
@@ -28,4 +28,8 @@ func TestAnswerOf(t *testing.T) {
 	f(entry("new", "bad"), entry("old", ""), at.Add(-time.Second), answerRefused)
 	f(entry("other", "bad"), entry("old", ""), never, answerPending)
 	f(entry("other", "bad"), entry("new", ""), never, answerConfirmed)
+
+	ownFile := &api.LedgerEntry{RevisionRef: api.RevisionRef{SHA256: "new"}, Time: at}
+	f(ownFile, ownFile, never, answerPending)
+	f(entry("new", "bad"), ownFile, never, answerRefused)
 }

@@ -51,13 +51,13 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{log: log, db: db, fleet: &fleet{db: db, nodes: o.Nodes, labels: o.Labels}}
 	s.revisions = newRevisionStore(db, s.fleet, o, log)
 	s.differ = &differ{db: db, fleet: s.fleet, revisions: s.revisions, telemetry: o.Telemetry, log: log}
-	s.editor = &editor{db: db, revisions: s.revisions, differ: s.differ}
 	s.planner = newPlanner(db, o, log)
 	s.ledgers = newLedgerKeeper(db, s.fleet, s.planner, o.Metrics)
-	s.controller = newController(db, s.fleet, s.ledgers, o.Telemetry, log)
+	s.controller = newController(db, s.fleet, s.ledgers, s.differ, o.Telemetry, log)
+	s.editor = &editor{db: db, revisions: s.revisions, differ: s.differ, controller: s.controller}
 	s.repairer = &repairer{db: db, fleet: s.fleet, log: log}
 	s.bakes = &bakeNotifier{db: db, target: o.Bakes, baking: make(map[binnacle.Group]bool)}
-	s.evaluator = &evaluator{db: db, fleet: s.fleet, strategyOf: s.controller.strategyOf, telemetry: o.Telemetry, log: log}
+	s.evaluator = &evaluator{db: db, fleet: s.fleet, differ: s.differ, strategyOf: s.controller.strategyOf, telemetry: o.Telemetry, log: log}
 	s.reporter = &reporter{db: db, telemetry: o.Telemetry, log: log}
 	o.Metrics.NewGauge(`binnacle_rollouts_running`, func() float64 {
 		s.db.mu.Lock()

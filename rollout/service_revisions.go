@@ -23,6 +23,9 @@ func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.Ne
 // other, each on the result of the one before. The revision and its rollout are stored
 // together.
 func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edited, error) {
+	if e.SkipQueue && e.Rollout == nil {
+		return api.Edited{}, invalid("an edit that skips the queue needs a rollout")
+	}
 	var asked *rolloutRecord
 	if e.Rollout != nil {
 		rec, err := s.controller.checkRollout(g, *e.Rollout, e.Author)

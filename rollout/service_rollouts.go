@@ -41,22 +41,34 @@ func (s *Service) RestartGroup(ctx context.Context, g binnacle.Group, author str
 // and neither failed nor was rolled back since. A rollout in steps that is under way is aborted
 // instead: the group has not left its revision yet.
 func (s *Service) Rollback(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
+	return s.RollbackFrom(ctx, g, 0, author)
+}
+
+// RollbackFrom is Rollback for a caller that names the revision to leave. It fails if the group has
+// moved on. 0 stands for any revision.
+func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binnacle.Revision, author string) (api.Rollout, error) {
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
 	}
-	s.db.mu.Lock()
-	running := s.db.activeLocked(g)
-	inSteps := running != nil && running.rec.Strategy != StrategyAll
-	s.db.mu.Unlock()
-	if inSteps {
-		return s.Abort(ctx, rolloutID(running.number), author)
-	}
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
+	var inSteps rolloutRecord
 	s.db.mu.Lock()
-	to := s.db.rollbackToLocked(g)
+	have, to := s.db.groupLocked(g).desired.Number, s.db.rollbackToLocked(g)
+	if r := s.db.activeLocked(g); r != nil && r.rec.Strategy == StrategySteps {
+		if inSteps = r.rec.clone(); !inSteps.Rollback {
+			have = inSteps.To
+		}
+	}
 	s.db.mu.Unlock()
-	if to == 0 {
+	switch {
+	case from != 0 && from != have:
+		return api.Rollout{}, conflict("group %s is on revision %d, not on %d: nothing was rolled back", g, have, from)
+	case inSteps.Rollback: // aborting it would bring the bad revision back
+		return inSteps.Rollout, nil
+	case inSteps.ID != "":
+		return s.abort(ctx, inSteps.ID, author)
+	case to == 0:
 		return api.Rollout{}, conflict("group %s has no earlier revision that completed a rollout: start a rollout to the revision you want", g)
 	}
 	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: to, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
@@ -64,9 +76,14 @@ func (s *Service) Rollback(ctx context.Context, g binnacle.Group, author string)
 
 // Abort ends a rollout that is under way and returns the group to its previous revision.
 // A queued one just ends.
-func (s *Service) Abort(ctx context.Context, id, actor string) (out api.Rollout, err error) {
+func (s *Service) Abort(ctx context.Context, id, actor string) (api.Rollout, error) {
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
+	return s.abort(ctx, id, actor)
+}
+
+// abort implements Abort. The caller holds db.writeMu.
+func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout, err error) {
 	err = s.db.commit(ctx, "rollout "+id, func(c *change) error {
 		r := c.rolloutLocked(id)
 		switch {

@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -89,6 +90,7 @@ func fakeCheck(args []string) int {
 type fleet struct {
 	mu     sync.Mutex
 	groups map[binnacle.Group][]binnacle.NodeID
+	left   []binnacle.NodeID
 	gossip api.GossipPlan
 }
 
@@ -102,6 +104,18 @@ func (f *fleet) set(g binnacle.Group, ids ...binnacle.NodeID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.groups[g] = ids
+}
+
+func (f *fleet) leave(id binnacle.NodeID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.left = append(f.left, id)
+}
+
+func (f *fleet) HasLeft(id binnacle.NodeID) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Contains(f.left, id)
 }
 
 func (f *fleet) GossipPlan() api.GossipPlan {

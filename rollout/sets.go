@@ -28,3 +28,8 @@ func insertSorted(ids []binnacle.NodeID, id binnacle.NodeID) []binnacle.NodeID {
 	i, _ := slices.BinarySearch(ids, id)
 	return slices.Insert(ids, i, id)
 }
+
+// union returns the values of both lists, sorted and without duplicates.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}

@@ -87,7 +87,7 @@ func (m *memory) unprovenLocked(r *rollout, at time.Time) []binnacle.NodeID {
 	var out []binnacle.NodeID
 	away := r.away(at)
 	for _, id := range r.rec.Confirmed {
-		if n := m.nodes[id]; !away[id] && n != nil && (n.ledger.LastGood == nil || n.ledger.LastGood.SHA256 != r.rec.SHA256) {
+		if n := m.nodes[id]; !away[id] && n != nil && !isRevision(n.ledger.LastGood, r.rec.SHA256) {
 			out = append(out, id)
 		}
 	}

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,13 +10,13 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // allStrategy gives the revision to all nodes at once.
 type allStrategy struct {
-	db        *store
-	telemetry Telemetry // may be nil
+	db      *store
+	fleet   *fleet
+	checker *collapseChecker
 	// steps takes over if nodes restart to apply a revision. Otherwise none would serve.
 	steps strategy
 }
@@ -24,7 +25,7 @@ func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (str
 	message := describeStart(r.rec, len(alive))
 	if c.anyRestartsLocked(alive) {
 		pace := "one after the other"
-		r.rec.Strategy, r.rec.MaxUnavailable = StrategySteps, 1
+		r.rec.Strategy, r.rec.MaxUnavailable, r.rec.Guarded = StrategySteps, 1, s.checker.telemetry != nil && !r.rec.Rollback
 		if r.rec.Rollback { // faster, because the running revision is bad
 			pace, r.rec.MaxUnavailable = "a quarter at a time", 0
 		}
@@ -36,7 +37,7 @@ func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (str
 	if err != nil {
 		return "", err
 	}
-	target.Fine = s.telemetry != nil
+	target.Fine = s.checker.telemetry != nil
 	r.rec.Pending = slices.Clone(alive) // observe modifies it
 	c.setGroup(r.rec.Group, target, stepsRecord{})
 	return message, nil
@@ -52,9 +53,8 @@ type allView struct {
 	// Unproven counts confirmed nodes that have not served with the revision for long
 	// enough yet, except those in Away.
 	Unproven int
-	// Failing describes the errors if most requests fail with the revision. It is checked
-	// only when the rollout would otherwise complete.
-	Failing string
+	// The traffic is checked only when the rollout would otherwise complete.
+	trafficCheck
 	// Unchecked is set if that check has not run. The last report may have arrived just
 	// after it was skipped; that report then causes another decision.
 	Unchecked bool
@@ -102,8 +102,10 @@ func (v allView) next() decision {
 		return decision{State: api.RolloutRunning, Reason: waitsForProof}
 	case v.Failing != "":
 		return decision{State: api.RolloutFailed, Reason: v.Failing, Back: true}
+	case v.Undecided:
+		return decision{State: api.RolloutRunning, Reason: waitsForRequests}
 	}
-	return decision{State: api.RolloutCompleted, Reason: left}
+	return decision{State: api.RolloutCompleted, Reason: cmp.Or(left, v.Note)}
 }
 
 func (s *allStrategy) viewLocked(r *rollout, at time.Time) allView {
@@ -111,18 +113,32 @@ func (s *allStrategy) viewLocked(r *rollout, at time.Time) allView {
 		Unproven: len(s.db.unprovenLocked(r, at)), Away: r.away(at)}
 }
 
+// adoptLocked lets nodes that joined later prove the revision, if all nodes of the rollout are gone.
+func (s *allStrategy) adoptLocked(r *rollout, alive []binnacle.NodeID) {
+	targets := r.targets()
+	if len(targets) == 0 || slices.ContainsFunc(alive, func(id binnacle.NodeID) bool { _, ok := targets[id]; return ok }) {
+		return
+	}
+	for _, id := range alive {
+		r.rec.Pending, r.unstored = insertSorted(r.rec.Pending, id), true
+	}
+	s.db.observeAllLocked(r)
+}
+
 // advance advances an all-at-once rollout. The caller holds db.writeMu.
 func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
+	alive := s.fleet.alive(r.rec.Group)
 	s.db.mu.Lock()
-	ro, completes := r.rec.clone().Rollout, s.viewLocked(r, at).next().State == api.RolloutCompleted
+	s.adoptLocked(r, alive)
+	completes := s.viewLocked(r, at).next().State == api.RolloutCompleted
 	s.db.mu.Unlock()
-	failing := ""
+	var checked trafficCheck
 	if completes {
-		failing = s.failing(ctx, ro, at)
+		checked = s.checker.check(ctx, r, at)
 	}
 	return s.db.commit(ctx, r.name(), func(c *change) error {
 		v := s.viewLocked(r, at)
-		v.Failing, v.Unchecked = failing, !completes
+		v.trafficCheck, v.Unchecked = checked, !completes
 		d := v.next()
 		d.Reason = c.withNamesLocked(d.Reason)
 		if !r.unstored && d.State == r.rec.State && d.Reason == r.rec.Reason {
@@ -145,7 +161,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 		out := c.editRollout(r, func(rec *rolloutRecord) {
 			rec.State, rec.Reason = d.State, d.Reason
 			if d.State.Ended() {
-				rec.Ended = at
+				rec.Ended, rec.Untested = at, checked.Untested
 			}
 		})
 		summary := fmt.Sprintf("revision %d confirmed by %s", out.To, count(len(out.Confirmed), "node"))
@@ -160,29 +176,4 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 		}
 		return nil
 	})
-}
-
-// enoughToFail is the number of requests needed to conclude that a revision fails most
-// requests.
-const enoughToFail = 20
-
-// failing checks whether the error rate since an all-at-once rollout began exceeds both
-// one half and twice the rate of the minute before. If so, it returns a description. It
-// catches only gross failures, because there is no control to compare with.
-func (s *allStrategy) failing(ctx context.Context, ro api.Rollout, at time.Time) string {
-	if s.telemetry == nil {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	some := measure.Sample(ro.Confirmed)
-	after, err := measure.Tally(ctx, s.telemetry, measure.Cohort{Group: ro.Group, Revision: ro.To, Nodes: some}, ro.Started, at)
-	if err != nil || after.Requests < enoughToFail || after.Errors <= after.Requests/2 {
-		return ""
-	}
-	before, err := measure.Tally(ctx, s.telemetry, measure.Cohort{Group: ro.Group, Revision: ro.From, Nodes: some}, ro.Started.Add(-time.Minute), ro.Started)
-	if err != nil || before.Requests > 0 && after.Errors/after.Requests <= 2*before.Errors/before.Requests {
-		return ""
-	}
-	return fmt.Sprintf("%.0f of %.0f requests failed with revision %d", after.Errors, after.Requests, ro.To)
 }

@@ -1,11 +1,11 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -18,8 +18,9 @@ import (
 // stepsStrategy gives the revision to more nodes in each step. A step bakes while a gate
 // compares its nodes with the rest. Any failure rolls all of them back.
 type stepsStrategy struct {
-	db    *store
-	fleet *fleet
+	db      *store
+	fleet   *fleet
+	checker *collapseChecker
 }
 
 func (s *stepsStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
@@ -56,6 +57,8 @@ type stepsView struct {
 	Failed    map[binnacle.NodeID]string
 	// Away are assigned nodes that have been gone for awayAfter.
 	Away map[binnacle.NodeID]bool
+	// Left are assigned nodes that have stopped in order.
+	Left map[binnacle.NodeID]bool
 	// Unproven counts nodes that have not served with the revision for long enough.
 	Unproven int
 }
@@ -67,6 +70,8 @@ const (
 	moveWait moveKind = iota
 	// moveAssign gives the revision to the nodes of the move.
 	moveAssign
+	// moveRelease takes the nodes of the move out of the rollout, so that others replace them.
+	moveRelease
 	// moveBake begins the bake of the step.
 	moveBake
 	// moveAsk has the step wait for an operator.
@@ -111,7 +116,10 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	if v.Paused {
 		return move{}
 	}
-	// Assigned nodes that are gone still count. The revision may have killed them, so they
+	if len(v.Left) > 0 {
+		return move{Kind: moveRelease, Nodes: sortedKeys(v.Left)}
+	}
+	// Other assigned nodes that are gone still count. The revision may have killed them, so they
 	// are not replaced.
 	missing := stepSize(s.NewStep, last, len(v.Alive)) - len(v.Assigned)
 	if last {
@@ -157,6 +165,8 @@ func (v stepsView) baking(s api.RolloutStep) move {
 		return move{}
 	case s.PromotedBy != "":
 		return v.passed()
+	case v.needsCanary(s):
+		return move{Kind: moveRelease, Nodes: sortedKeys(v.Left)}
 	case v.Now.Sub(s.BakeStarted) < bake:
 		return move{}
 	case verdict.Result == api.VerdictPass:
@@ -167,6 +177,17 @@ func (v stepsView) baking(s api.RolloutStep) move {
 		return move{Kind: moveAsk, Reason: "promote or abort? " + verdict.Reason}
 	}
 	return move{Reason: "promote or abort? " + verdict.Reason}
+}
+
+// needsCanary reports whether all nodes that the gate watches have left in order, and another can
+// take their place. If only some have left, the bake goes on with the rest.
+func (v stepsView) needsCanary(s api.RolloutStep) bool {
+	watched := sortedKeys(v.Assigned)
+	if v.Step == len(v.Steps)-1 {
+		watched = s.Added
+	}
+	_, free := partition(v.Alive, v.Assigned)
+	return len(v.Left) > 0 && len(free) > 0 && !slices.ContainsFunc(watched, func(id binnacle.NodeID) bool { return v.Assigned[id] && !v.Left[id] })
 }
 
 func (v stepsView) passed() move {
@@ -182,12 +203,12 @@ func (v stepsView) passed() move {
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // viewLocked collects what the next move depends on.
-func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, at time.Time) stepsView {
+func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, left map[binnacle.NodeID]bool, at time.Time) stepsView {
 	rec := r.rec.clone()
 	v := stepsView{
 		Now: at, Paused: rec.State == api.RolloutPaused, Steps: rec.Steps, Step: rec.Step, MaxUnavailable: rec.MaxUnavailable,
 		Alive: alive, Assigned: setOf(s.db.groupLocked(rec.Group).steps.Nodes), Confirmed: setOf(rec.Confirmed), Pending: setOf(rec.Pending),
-		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Unproven: len(s.db.unprovenLocked(r, at)),
+		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Left: left, Unproven: len(s.db.unprovenLocked(r, at)),
 	}
 	if !rec.Rollback { // a rollback continues despite failures
 		maps.Copy(v.Failed, rec.Refused)
@@ -200,16 +221,27 @@ func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, at time.Time) 
 // db.writeMu.
 func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
 	alive := s.fleet.candidates(r.rec.Group)
+	s.db.mu.Lock()
+	gone := slices.DeleteFunc(sortedKeys(r.gone), func(id binnacle.NodeID) bool { return !s.db.groupLocked(r.rec.Group).ahead[id] })
+	s.db.mu.Unlock()
+	left := s.fleet.departed(gone)
+	checked := s.guard(ctx, r, alive, left, at)
 	return s.db.commit(ctx, r.name(), func(c *change) error {
 		if r.rec.State == api.RolloutRollingBack {
 			s.advanceRollback(c, r, at)
 			return nil
 		}
-		m := s.viewLocked(r, alive, at).next()
+		v := s.viewLocked(r, alive, left, at)
+		m := v.next()
+		if r.rec.Guarded {
+			m = v.guarded(m, checked)
+		}
 		m.Reason = c.withNamesLocked(m.Reason)
 		switch m.Kind {
 		case moveAssign:
 			s.assign(c, r, m.Nodes, at)
+		case moveRelease:
+			s.release(c, r, m.Nodes)
 		case moveBake:
 			s.bake(c, r, alive, at)
 		case moveAsk:
@@ -220,12 +252,13 @@ func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) e
 		case movePass:
 			out := c.editRollout(r, func(rec *rolloutRecord) {
 				rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepPassed, at
+				rec.carryEvidence()
 				rec.Step++
 				rec.Gate, rec.Baseline, rec.Reason = nil, nil, ""
 			})
 			s.recordVerdict(c, out, out.Step-1)
 		case moveComplete:
-			return s.complete(c, r, at)
+			return s.complete(c, r, checked, at)
 		case moveRollBack:
 			return s.rollBack(c, r, m.Reason, at)
 		default:
@@ -279,13 +312,41 @@ func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at 
 	}
 }
 
+// release takes nodes that have left out of the rollout. The step then assigns others, and bakes
+// from the start. Step.Added keeps them, because their past may be the baseline.
+func (s *stepsStrategy) release(c *change, r *rollout, ids []binnacle.NodeID) {
+	released := setOf(ids)
+	isReleased := func(id binnacle.NodeID) bool { return released[id] }
+	ahead := c.groupLocked(r.rec.Group).steps
+	ahead.Nodes = slices.DeleteFunc(slices.Clone(ahead.Nodes), isReleased)
+	out := c.editRollout(r, func(rec *rolloutRecord) {
+		step := &rec.Steps[rec.Step]
+		if step.Verdict = nil; step.State != api.StepWaiting {
+			step.State, step.BakeStarted = api.StepRolling, time.Time{}
+		}
+		rec.carryEvidence()
+		rec.Gate, rec.Baseline, rec.Reason = nil, nil, ""
+		rec.Pending, rec.Confirmed = slices.DeleteFunc(rec.Pending, isReleased), slices.DeleteFunc(rec.Confirmed, isReleased)
+	})
+	c.setAhead(r.rec.Group, ahead)
+	c.done = append(c.done, func(int64) { c.wakeGroupLocked(r.rec.Group) })
+	c.record(events.RolloutStep, out, "manager", fmt.Sprintf("step %d of %d goes on without %s, which left", out.Step+1, len(out.Steps), listOf(ids)))
+}
+
+// carryEvidence keeps what the current gate has seen for the next one.
+func (rec *rolloutRecord) carryEvidence() {
+	v := rec.Steps[rec.Step].Verdict
+	rec.Carried = cmp.Or(rec.Gate.Carry(v != nil && v.Result == api.VerdictPass), rec.Carried)
+}
+
 // bake starts the step's bake with a new gate.
 func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.Time) {
 	ahead := c.groupLocked(r.rec.Group).ahead
 	before := !slices.ContainsFunc(alive, func(c candidate) bool { return !ahead[c.ID] })
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].BakeStarted = api.StepBaking, at
-		rec.Gate, rec.Baseline, rec.Reason = &gate.State{Before: before}, nil, ""
+		rec.Gate, rec.Baseline, rec.Reason = cmp.Or(rec.Carried, &gate.State{}).Clone(), nil, ""
+		rec.Gate.Before = before
 	})
 	control := "the other nodes"
 	if before {
@@ -297,7 +358,7 @@ func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.T
 }
 
 // complete makes the revision that of the whole group.
-func (s *stepsStrategy) complete(c *change, r *rollout, at time.Time) error {
+func (s *stepsStrategy) complete(c *change, r *rollout, checked *trafficCheck, at time.Time) error {
 	rev := c.revisionLocked(r.rec.Group, r.rec.To)
 	if rev == nil {
 		return fmt.Errorf("complete rollout %s: %w", rolloutID(r.number), c.noRevisionLocked(r.rec.Group, r.rec.To))
@@ -306,6 +367,15 @@ func (s *stepsStrategy) complete(c *change, r *rollout, at time.Time) error {
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepPassed, at
 		rec.State, rec.Ended, rec.Gate, rec.Baseline, rec.Reason = api.RolloutCompleted, at, nil, nil, ""
+		rec.Carried = nil
+		for _, step := range rec.Steps {
+			if step.Verdict != nil {
+				rec.Untested = step.Verdict.Untested
+			}
+		}
+		if checked != nil {
+			rec.Untested, rec.Reason = checked.Untested, checked.Note
+		}
 		if len(rec.Refused) > 0 { // only a rollback gets this far with refusals
 			id := firstKey(rec.Refused)
 			rec.State, rec.Reason = api.RolloutFailed, c.withNamesLocked(fmt.Sprintf("node %s%s: %s; the other nodes have revision %d", id, andMore(len(rec.Refused)-1), rec.Refused[id], rec.To))
@@ -346,6 +416,7 @@ func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.T
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepFailed, at
 		rec.State, rec.Gate, rec.Baseline, rec.Reason = api.RolloutRollingBack, nil, nil, reason
+		rec.Carried = nil
 	})
 	s.recordVerdict(c, out, out.Step)
 	c.record(events.RolloutRollingBack, out, "manager", fmt.Sprintf("back to revision %d: %s", out.From, reason))
@@ -424,7 +495,7 @@ func (s *stepsStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.Nod
 		Canary:  measure.Cohort{Group: rec.Group, Revision: rec.To},
 		Control: measure.Cohort{Group: rec.Group, Revision: rec.From},
 		From:    step.BakeStarted, At: at, Before: rec.Gate.Before,
-		Baseline:   measure.Cohort{Group: rec.Group, Revision: rec.From},
+		Baseline:   measure.Cohort{Group: rec.Group, Revision: rec.From, Since: rec.FromSince},
 		BaselineTo: rec.Started,
 	}
 	if q.Before {
@@ -458,8 +529,7 @@ func (s *stepsStrategy) gateUnavailableLocked(r *rollout, cause error) {
 	if last := r.rec.Steps[r.rec.Step].Verdict; last != nil {
 		v = *last
 	}
-	// The error has one line for each failed query, and the first is enough.
-	reason, _, _ := strings.Cut("the telemetry cannot be read: "+cause.Error(), "\n")
+	reason := describeUnreadable(cause)
 	if v.Result == api.VerdictFail || v.Reason == reason {
 		return
 	}

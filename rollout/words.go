@@ -77,3 +77,10 @@ func describeRollback(to binnacle.Revision) string {
 	}
 	return fmt.Sprintf("the group goes back to revision %d", to)
 }
+
+// describeUnreadable words an error of the telemetry. It has one line for each failed query, and
+// the first is enough.
+func describeUnreadable(err error) string {
+	line, _, _ := strings.Cut("the telemetry cannot be read: "+err.Error(), "\n")
+	return line
+}

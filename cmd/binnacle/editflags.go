@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,7 @@ const editTimeout = 5 * time.Minute
 type editFlags struct {
 	api.EditOptions
 	group     binnacle.Group
+	expect    []string
 	yes, wait bool
 }
 
@@ -33,9 +35,15 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 	f.BoolVar(&e.DryRun, "dry-run", false, "validate and compare only, store nothing")
 	f.StringVar(&e.Rollout, "rollout", "", "bring the edit to the nodes, in one rollout with others of the same time: `STRATEGY` all or steps")
 	f.StringVar(&e.Steps, "steps", "", "steps of that rollout with their bakes (`LIST`), e.g. 1/2m,50%/2m,100%/5m")
+	f.StringSliceVar(&e.expect, "expect", nil, expectUsage)
+	f.BoolVar(&e.SkipQueue, "skip-queue", false, "in an emergency: edit the revision that the group runs, and roll it out now, in place of running and queued rollouts")
 	f.BoolVar(&e.wait, "wait", false, "follow that rollout to its end")
 	f.BoolVarP(&e.yes, "yes", "y", false, "roll out also when an endpoint that has traffic goes")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
+		e.Expect = strings.Join(e.expect, ",")
+		if e.Rollout == "" && (e.Expect != "" || e.SkipQueue) {
+			return usageError{errors.New("--expect and --skip-queue go with --rollout")}
+		}
 		if e.Rollout == "" && (e.Steps != "" || e.wait) {
 			return usageError{errors.New("--steps and --wait go with --rollout")}
 		}
@@ -107,7 +115,7 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	case ro != nil && e.wait:
 		return follow(cmd.Context(), out, c, *ro)
 	case ro != nil:
-		printf(out, "rollout %s takes it to the nodes: follow it with `binnacle rollout watch %s`\n", ro.ID, ro.ID)
+		printStarted(out, *ro)
 	case !edited.Unchanged:
 		printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", edited.Number, edited.Group)
 	}

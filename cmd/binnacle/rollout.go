@@ -124,6 +124,7 @@ func steer(conn *connection, word, short string, call func(*api.Client, context.
 
 func newRollback(conn *connection) *cobra.Command {
 	var group string
+	var from uint64
 	cmd := &cobra.Command{
 		Use: "rollback", Short: "Bring a group back to the last revision that completed a rollout", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -131,7 +132,7 @@ func newRollback(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ro, err := client.Rollback(cmd.Context(), binnacle.Group(group))
+			ro, err := client.RollbackFrom(cmd.Context(), binnacle.Group(group), binnacle.Revision(from))
 			if err != nil {
 				return err
 			}
@@ -143,6 +144,7 @@ func newRollback(conn *connection) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring back")
+	cmd.Flags().Uint64Var(&from, "from", 0, "roll back only if the group is still on this `REVISION`")
 	return cmd
 }
 

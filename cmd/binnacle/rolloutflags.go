@@ -19,14 +19,18 @@ type rolloutFlags struct {
 	strategy       string
 	steps          string
 	maxUnavailable int
+	expect         []string
 	queue          bool
 	yes            bool
 	timeout        time.Duration
 }
 
+const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"
+
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&r.steps, "steps", "", "steps of a rollout in steps, with their bakes (`LIST`), e.g. 1/2m,10%/2m,50%/2m,100%/5m (which is near the default)")
 	f.IntVar(&r.maxUnavailable, "max-unavailable", 0, "at most this `NUMBER` of nodes apply the revision at the same time (default a quarter of the group)")
+	f.StringSliceVar(&r.expect, "expect", nil, expectUsage)
 	f.BoolVar(&r.queue, "queue", false, "wait for the end of another rollout of the group instead of superseding it")
 	f.BoolVarP(&r.yes, "yes", "y", false, "also when an endpoint that has traffic goes")
 	f.DurationVar(&r.timeout, "timeout", 0, "give up waiting after this `DURATION`; the rollout goes on (default 5m, in steps 2h)")
@@ -45,7 +49,7 @@ func (r *rolloutFlags) waitFor(cmd *cobra.Command) time.Duration {
 
 // request is what the flags ask for.
 func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
-	req := api.NewRollout{Revision: n, Strategy: r.strategy, MaxUnavailable: r.maxUnavailable}
+	req := api.NewRollout{Revision: n, Strategy: r.strategy, MaxUnavailable: r.maxUnavailable, Expect: r.expect}
 	if r.queue {
 		req.WhenBusy = "queue"
 	}
@@ -86,8 +90,16 @@ func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g 
 		return err
 	}
 	if !wait {
-		printf(w, "rollout %s is %s: follow it with `binnacle rollout watch %s`\n", ro.ID, ro.State, ro.ID)
+		printStarted(w, ro)
 		return nil
 	}
 	return follow(ctx, w, c, ro)
+}
+
+// printStarted reports a rollout that the command does not follow.
+func printStarted(w io.Writer, ro api.Rollout) {
+	printf(w, "rollout %s is %s: follow it with `binnacle rollout watch %s`\n", ro.ID, ro.State, ro.ID)
+	if ro.State == api.RolloutQueued {
+		printf(w, "it %s\n", ro.Reason)
+	}
 }

@@ -38,6 +38,7 @@ func follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) err
 		}
 		ro = next
 	}
+	printUntested(w, ro)
 	if len(ro.Refused) > 0 {
 		names := namesOfNodes(ctx, c)
 		for _, id := range slices.Sorted(maps.Keys(ro.Refused)) {
@@ -73,7 +74,7 @@ func progress(ro api.Rollout) string {
 	switch {
 	case all == 0 && ro.State == api.RolloutCompleted:
 		line += ", no node is in the group yet"
-	case ro.Strategy == "steps" && all == 0:
+	case ro.State == api.RolloutQueued, ro.Strategy == "steps" && all == 0:
 	case ro.Strategy == "steps":
 		line += fmt.Sprintf(", %d of %d told nodes confirmed", len(ro.Confirmed), all)
 	default:
@@ -85,10 +86,20 @@ func progress(ro api.Rollout) string {
 	if len(ro.Returned) > 0 {
 		line += fmt.Sprintf(", %d back", len(ro.Returned))
 	}
-	if ro.Reason != "" && (ro.State == api.RolloutPaused || ro.State == api.RolloutRollingBack || ro.State == api.RolloutRunning && ro.Strategy != "steps") {
+	if ro.Reason != "" && (ro.State == api.RolloutPaused || ro.State == api.RolloutRollingBack || ro.State == api.RolloutQueued || ro.State == api.RolloutRunning && !gated(ro)) {
 		line += ": " + ro.Reason
 	}
 	return line
+}
+
+// gated reports whether the current step has a gate, whose reason changes with each look.
+func gated(ro api.Rollout) bool { return len(ro.Steps) > 0 && ro.Steps[ro.Step].Bake > 0 }
+
+// printUntested lists the changed endpoints that the rollout could not judge.
+func printUntested(w io.Writer, ro api.Rollout) {
+	if len(ro.Untested) > 0 {
+		printf(w, "untested, because they got no request: %s\n", strings.Join(ro.Untested, ", "))
+	}
 }
 
 func stepSize(s api.NewStep) string {
@@ -118,6 +129,10 @@ func printRollout(w io.Writer, ro api.Rollout, names nodeNames) {
 		when += ", took " + exact(ro.Ended.Sub(ro.Started))
 	}
 	printf(w, "%s\n", when)
+	if len(ro.Expect) > 0 {
+		printf(w, "expected: %s\n", strings.Join(ro.Expect, ", "))
+	}
+	printUntested(w, ro)
 	for _, id := range slices.Sorted(maps.Keys(ro.Refused)) {
 		printf(w, "%s: %s\n", names.of(id), ro.Refused[id])
 	}

@@ -138,7 +138,13 @@ func (a *API) handleRollback(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	ro, err := a.Rollout.Rollback(r.Context(), g, principal(r.Context()).Name)
+	var from uint64
+	if text := r.URL.Query().Get("from"); text != "" {
+		if from, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
+		}
+	}
+	ro, err := a.Rollout.RollbackFrom(r.Context(), g, binnacle.Revision(from), principal(r.Context()).Name)
 	if err != nil {
 		return err
 	}

@@ -164,12 +164,16 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 			e.Diff, err = strconv.ParseBool(value)
 		case "rollout":
 			ro.Strategy = value
+		case "expect":
+			ro.Expect = strings.Split(value, ",")
+		case "skip_queue":
+			e.SkipQueue, err = strconv.ParseBool(value)
 		case "steps":
 			if ro.Steps, err = api.ParseSteps(value); err != nil {
 				return e, httpkit.Fail(http.StatusBadRequest, "steps: %v", err)
 			}
 		default:
-			return e, httpkit.Fail(http.StatusBadRequest, "an edit takes message, dry_run, diff, rollout and steps, but not %.40q", key)
+			return e, httpkit.Fail(http.StatusBadRequest, "an edit takes message, dry_run, diff, rollout, steps, expect and skip_queue, but not %.40q", key)
 		}
 		if err != nil {
 			return e, httpkit.Fail(http.StatusBadRequest, "%s must be true or false", key)
@@ -177,6 +181,8 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 	}
 	if ro.Strategy != "" || ro.Steps != nil {
 		e.Rollout = &ro
+	} else if ro.Expect != nil {
+		return e, httpkit.Fail(http.StatusBadRequest, "expect needs a rollout")
 	}
 	return e, nil
 }

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -17,7 +18,17 @@ const (
 	whatAnyClient = "client_errors"
 	whatSlow50    = "slower_than_p50"
 	whatSlow99    = "slower_than_p99"
+
+	whatIncomplete = "incomplete"
+	whatEmpty      = "empty"
+	whatRedirects  = "redirects"
+	whatCalls      = "failed_calls"
+	whatHarmed     = "harmed" // see watch.go
 )
+
+// ofResponses lists the kinds that Responses provides. Such a comparison begins with the canary's
+// first bad response, and needs no minimum of traffic for a pass, because not all gateways report them.
+var ofResponses = []string{whatIncomplete, whatEmpty, whatRedirects, whatCalls}
 
 // OfStatus reports whether a kind of comparison is about a single 4xx status.
 func OfStatus(what string) bool { return strings.HasPrefix(what, whatAnyClient+"_4") }
@@ -30,6 +41,7 @@ type Tally struct {
 	Status map[string]float64
 	// Slow50 and Slow99 are requests over the thresholds.
 	Slow50, Slow99 float64
+	Responses      Responses `json:",omitzero"`
 }
 
 func (t Tally) of(what string) Counts {
@@ -50,6 +62,14 @@ func (t Tally) of(what string) Counts {
 		c.Bad = t.Slow50
 	case whatSlow99:
 		c.Bad = t.Slow99
+	case whatIncomplete:
+		c = Counts{t.Responses.Total, t.Responses.Incomplete}
+	case whatEmpty:
+		c = Counts{t.Responses.Total, t.Responses.Empty}
+	case whatRedirects:
+		c = Counts{t.Responses.Total, t.Responses.Redirects}
+	case whatCalls:
+		c = Counts{t.Responses.Calls, t.Responses.FailedCalls}
 	}
 	// Statuses come from other series, which may be a moment ahead.
 	c.Bad = min(max(c.Bad, 0), c.Requests)
@@ -58,7 +78,7 @@ func (t Tally) of(what string) Counts {
 
 // limits are the thresholds of a comparison, as differences between shares. effect
 // is the smallest that can fail a gate. margin is the largest that a pass may leave
-// unexcluded.
+// unexcluded; at 1, a pass needs no evidence.
 type limits struct{ effect, margin float64 }
 
 func limitsOf(what string) limits {
@@ -69,9 +89,27 @@ func limitsOf(what string) limits {
 		return limits{0.10, 0.25}
 	case whatSlow99:
 		return limits{0.02, 0.05}
+	case whatIncomplete, whatCalls:
+		return limits{0.01, 1}
+	case whatEmpty, whatRedirects: // they depend on what clients ask for
+		return limits{0.05, 1}
 	}
 	return limits{0.01, 0.05}
 }
+
+// grossLimits replace limitsOf in a last step without control nodes, once others have passed.
+func grossLimits(what string) limits {
+	switch what {
+	case whatSlow50:
+		return limits{math.Inf(1), 1}
+	case whatSlow99:
+		return limits{0.5, 1}
+	}
+	return limits{0.2, 1}
+}
+
+// onlyGross reports whether the gate stops only gross harm.
+func (g *State) onlyGross() bool { return g.Before && g.Proven }
 
 // compare evaluates one comparison on all looks so far.
 func (g *State) compare(r *run, s Sides) api.Comparison {
@@ -91,12 +129,12 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	if g.Before {
 		control, against = baseline, baseline
 	}
-	if r.What == whatErrors {
+	if r.What == whatErrors || r.What == whatIncomplete || r.What == whatCalls {
 		against = withFloor(against, s.Spell)
 	}
 	if g.Before {
 		e = fixedEvidence(canary, against)
-		if latency {
+		if latency || slices.Contains(ofResponses, r.What) {
 			e = min(e, fixedEvidence(r.trimmedCounts(canary), control))
 		}
 	} else if against.Bad > control.Bad {
@@ -104,6 +142,9 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	}
 	c.Canary, c.Control = api.Sample(canary), api.Sample(control)
 	lim := limitsOf(r.What)
+	if g.onlyGross() {
+		lim = grossLimits(r.What)
+	}
 	enough := canary.Requests >= minRequests && control.Requests >= minRequests
 	worse := enough && canary.Share()-against.Share() >= lim.effect
 	failed := worse && e >= math.Log(c.Needed)
@@ -118,7 +159,7 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 			x := g.Exact[n-1]
 			c.Note = strings.TrimPrefix(c.Note+"; "+x.note(), "; ")
 			c.Exact = x.evidence()
-			failed = failed || x.Failed
+			failed = failed || x.Failed && (worse || !g.onlyGross())
 		}
 	}
 	c.Evidence = math.Exp(min(e, 700))
@@ -126,7 +167,7 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	switch {
 	case failed:
 		c.Result = api.VerdictFail
-	case r.Endpoint == "" && (canary.Requests < EnoughRequests || control.Requests < EnoughRequests):
+	case r.Endpoint == "" && lim.margin < 1 && (canary.Requests < EnoughRequests || control.Requests < EnoughRequests):
 		c.Result = api.VerdictInconclusive
 	case worse && c.Evidence*suspicion >= c.Needed:
 		c.Result = api.VerdictInconclusive

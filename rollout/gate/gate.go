@@ -19,7 +19,9 @@ const (
 	budgetErrors    = 0.0001
 	budgetStatus    = 0.00005 // each of four classes of client errors
 	budgetSlow      = 0.0001  // each of two quantiles
-	budgetEndpoints = 0.0002  // all endpoints together
+	budgetEndpoints = 0.0002  // all endpoints together, and 6 % more for the kinds of ofResponses
+	budgetResponses = 0.00001 // each kind of ofResponses
+	budgetWatched   = 0.00004 // all watched endpoints together
 )
 
 const (
@@ -35,8 +37,7 @@ const (
 	// requests. Nodes also export at different moments, so one cohort shows a
 	// backend's outage a look earlier. A bad revision is worse at every look.
 	forgivenLooks = 2
-	// maxGateEndpoints bounds the endpoints that are compared, the busiest
-	// first.
+	// maxGateEndpoints bounds the endpoints that are compared.
 	maxGateEndpoints = 100
 )
 
@@ -57,6 +58,15 @@ type Look struct {
 	Endpoints map[string]Sides
 	// History covers the hours before the rollout. It is nil if it was not read.
 	History *History
+	Changes Changes
+}
+
+// sides returns those of an endpoint, or of all traffic for "".
+func (l Look) sides(endpoint string) Sides {
+	if endpoint == "" {
+		return l.All
+	}
+	return l.Endpoints[endpoint]
 }
 
 // State is what a gate remembers between looks. It is stored with the rollout, so a
@@ -77,6 +87,12 @@ type State struct {
 	Exact      []exactResult `json:"exact,omitempty"`
 	// Endpoints in the order in which they had enough requests to be compared.
 	Endpoints []string `json:"endpoints,omitempty"`
+	// Proven is set if an earlier step has passed against control nodes.
+	Proven bool `json:"proven,omitempty"`
+	// Watched holds the endpoints that the revision affects, and Earlier their counts in earlier
+	// steps. Both are replaced, never modified.
+	Watched map[string]watch `json:"watched,omitempty"`
+	Earlier map[string]pair  `json:"earlier,omitempty"`
 	// best replaces bestTest if it is set. Simulations use it to cache tests.
 	best func(n, m int, alpha float64, e expected) test
 }
@@ -108,11 +124,13 @@ func (g *State) Judge(l Look) api.Verdict {
 	}
 	g.runExactTest(l)
 	g.observeLatency("", l.All)
-	for _, name := range g.admit(l.Endpoints) {
+	g.observeResponses("", l.All)
+	for _, name := range g.admit(l) {
 		s := l.Endpoints[name]
 		g.observe(whatErrors, name, s)
 		g.observe(whatAnyClient, name, s)
 		g.observeLatency(name, s)
+		g.observeResponses(name, s)
 	}
 
 	v := api.Verdict{At: l.At, Looks: g.Looks, Budget: gateBudget, Control: controlNodes, Test: testName}
@@ -121,13 +139,15 @@ func (g *State) Judge(l Look) api.Verdict {
 	}
 	all := make([]api.Comparison, 0, len(g.Runs))
 	for _, r := range g.Runs {
-		s := l.All
-		if r.Endpoint != "" {
-			s = l.Endpoints[r.Endpoint]
+		c := g.compare(r, l.sides(r.Endpoint))
+		if c.Result != api.VerdictPass && g.slowdownIsShared(r, l) {
+			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because unchanged endpoints are slower too"
 		}
-		all = append(all, g.compare(r, s))
+		all = append(all, c)
 	}
-	v.Result, v.Reason = conclude(all, l.All, g.Before)
+	watched, untested := g.watchChanges(l)
+	all, v.Untested = append(all, watched...), untested
+	v.Result, v.Reason = g.conclude(all, l)
 	if g.Due != nil && v.Result == api.VerdictPass {
 		v.Result, v.Reason = api.VerdictInconclusive, "a test is due at the next look"
 	}
@@ -139,6 +159,15 @@ func (g *State) Judge(l Look) api.Verdict {
 // observe adds a look to one comparison, starting the comparison if necessary.
 func (g *State) observe(what, endpoint string, s Sides) {
 	g.observeFrom(what, endpoint, s, [2]Counts{})
+}
+
+// observeResponses adds a look to the comparisons of ofResponses that have begun or begin now.
+func (g *State) observeResponses(endpoint string, s Sides) {
+	for _, what := range ofResponses {
+		if s.Canary.of(what).Bad > 0 {
+			g.observe(what, endpoint, s)
+		}
+	}
 }
 
 // observeLatency adds a look to the latency comparisons, once there are thresholds. If the
@@ -231,6 +260,9 @@ func (g *State) alpha(what, endpoint string) float64 {
 		if what == whatErrors {
 			return share * 0.4
 		}
+		if slices.Contains(ofResponses, what) {
+			return share * 0.02
+		}
 		return share * 0.2
 	}
 	switch what {
@@ -238,13 +270,16 @@ func (g *State) alpha(what, endpoint string) float64 {
 		return budgetErrors
 	case whatSlow50, whatSlow99:
 		return budgetSlow
+	case whatIncomplete, whatEmpty, whatRedirects, whatCalls:
+		return budgetResponses
 	}
 	return budgetStatus
 }
 
 // admit returns the endpoints to compare. It appends those that now have enough
-// requests, busiest first, and never removes one.
-func (g *State) admit(all map[string]Sides) []string {
+// requests, changed ones first and then the busiest, and never removes one.
+func (g *State) admit(l Look) []string {
+	all := l.Endpoints
 	var fresh []string
 	for name, s := range all {
 		control := s.Control.Requests
@@ -255,8 +290,14 @@ func (g *State) admit(all map[string]Sides) []string {
 			fresh = append(fresh, name)
 		}
 	}
+	rank := func(name string) int {
+		if l.Changes.names(name) {
+			return 0
+		}
+		return 1
+	}
 	slices.SortFunc(fresh, func(a, b string) int {
-		return cmp.Or(cmp.Compare(all[b].Canary.Requests, all[a].Canary.Requests), strings.Compare(a, b))
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(all[b].Canary.Requests, all[a].Canary.Requests), strings.Compare(a, b))
 	})
 	fresh = fresh[:min(len(fresh), maxGateEndpoints-len(g.Endpoints))]
 	g.Endpoints = append(g.Endpoints, fresh...)

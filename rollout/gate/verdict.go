@@ -19,9 +19,10 @@ const (
 )
 
 // conclude combines the comparisons into a result and its reason.
-func conclude(all []api.Comparison, s Sides, before bool) (api.VerdictResult, string) {
+func (g *State) conclude(all []api.Comparison, l Look) (api.VerdictResult, string) {
+	s := l.All
 	control, name := s.Control.Requests, "control"
-	if before {
+	if g.Before {
 		control, name = s.Baseline.Requests, "the minutes before the step"
 	}
 	var failed, open []api.Comparison
@@ -38,12 +39,15 @@ func conclude(all []api.Comparison, s Sides, before bool) (api.VerdictResult, st
 	}
 	switch {
 	case len(failed) > 0:
-		reason := describe(strongest(failed))
+		worst := strongest(failed)
+		reason := describe(worst)
 		if len(failed) > 1 {
 			reason += "; worse by " + comparisons(len(failed)-1, "more ")
 		}
-		return api.VerdictFail, reason
-	case s.Canary.Requests < EnoughRequests || control < EnoughRequests:
+		return api.VerdictFail, reason + advice(worst.What, l.sides(worst.Endpoint))
+	case g.onlyGross() && len(open) == 0:
+		return api.VerdictPass, fmt.Sprintf("earlier steps passed, and %.0f more requests show no gross harm", s.Canary.Requests)
+	case !g.onlyGross() && (s.Canary.Requests < EnoughRequests || control < EnoughRequests):
 		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary, %.0f on %s; %d on each side are the least", s.Canary.Requests, control, name, EnoughRequests)
 	case len(open) > 0:
 		return api.VerdictInconclusive, "not shown to be as good: " + describe(strongest(open))
@@ -65,6 +69,8 @@ func describe(c api.Comparison) string {
 		whatErrors: "errors", what401: "answers 401", what403: "answers 403", what404: "answers 404",
 		whatClient: "other client errors", whatAnyClient: "client errors",
 		whatSlow50: "slow requests (over the p50)", whatSlow99: "slow requests (over the p99)",
+		whatIncomplete: "incomplete responses", whatEmpty: "empty responses", whatRedirects: "redirects",
+		whatCalls: "failed backend calls", whatHarmed: "failed requests",
 	}[c.What]
 	if c.Threshold > 0 {
 		what += fmt.Sprintf(", slower than %.0f ms", c.Threshold*1e3)

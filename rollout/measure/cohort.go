@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
@@ -30,6 +31,9 @@ type Cohort struct {
 	Group    binnacle.Group
 	Revision binnacle.Revision
 	Nodes    []binnacle.NodeID // none, or too many, selects all nodes of the revision
+	// Since is when the nodes began to run the revision, if that is known. Series without a
+	// revision label are not read before it.
+	Since time.Time
 }
 
 // Named reports whether queries select the cohort by its nodes, not only by revision.
@@ -89,14 +93,27 @@ func increaseQuery(by, selector string, from, to time.Time) string {
 func promDuration(d time.Duration) string { return fmt.Sprintf("%ds", int64(d.Seconds())) }
 func promTime(t time.Time) string         { return fmt.Sprintf("%.3f", float64(t.UnixMilli())/1e3) }
 
+// rawSeriesOf names the series behind the comparisons that do not use the roll-ups of requests.
+var rawSeriesOf = map[string]string{
+	string(reason.Incomplete): reason.SeriesRequests, api.ExpectEmpty: rawEmpty, api.ExpectRedirects: rawServer,
+	api.ExpectFailedCalls: binnacle.RollupNodeBackend,
+}
+
 // query returns the cohort's PromQL for a comparison. If to is set, the window ends
 // then.
 func (s Cohort) query(c *api.Comparison, from, to time.Time) string {
 	selector := s.all()
-	switch {
+	endpoint := ""
+	if method, route, ok := strings.Cut(c.Endpoint, " "); ok {
+		endpoint = fmt.Sprintf(`,%s=%q,%s=%q`, labelMethod, method, labelRoute, route)
+	}
+	switch name, raw := rawSeriesOf[c.What]; {
+	case raw && c.What == api.ExpectFailedCalls:
+		selector = s.raw(name, "")
+	case raw:
+		return increaseQuery(labelStatus, s.raw(name, endpoint), from, to)
 	case c.Endpoint != "":
-		method, route, _ := strings.Cut(c.Endpoint, " ")
-		selector = s.endpoints(fmt.Sprintf(`,%s=%q,%s=%q`, labelMethod, method, labelRoute, route))
+		selector = s.endpoints(endpoint)
 	case gate.OfStatus(c.What) && len(s.Nodes) > 0:
 		return increaseQuery(labelStatus, s.statuses(), from, to)
 	}

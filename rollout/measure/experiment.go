@@ -24,6 +24,9 @@ type Experiment struct {
 	// ByNode is set if both cohorts run the same revision. Endpoints are not compared
 	// then, because their roll-ups have no node label.
 	ByNode bool
+	// Changes is what the revision changes, and Intent what the operator expects of it.
+	Changes gate.Changes
+	Intent  Intent
 }
 
 // Baseline is the group's traffic before the step. It is read once and stored.

@@ -51,11 +51,11 @@ func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[
 	if err != nil {
 		return b, nil, err
 	}
-	once := NewReader(r.t)
-	if b.All, err = once.tally(ctx, q.Baseline, q.BaselineFrom, q.BaselineTo, slow[""]); err != nil {
-		return b, nil, err
+	witness := q.Baseline
+	if len(witness.Nodes) == 0 {
+		witness.Nodes = q.Control.Nodes
 	}
-	b.Endpoints, err = once.tallyByEndpoint(ctx, q.Baseline, q.BaselineFrom, q.BaselineTo, slow)
+	b.All, b.Endpoints, err = NewReader(r.t).readCohort(ctx, q, q.Baseline, witness, q.BaselineFrom, q.BaselineTo, slow)
 	if q.Before && err == nil {
 		b.Spells, err = r.peakErrors(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
 	}
@@ -80,17 +80,12 @@ func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[
 
 // readCohorts reads both cohorts as of q.At.
 func (r *Reader) readCohorts(ctx context.Context, q Experiment, b Baseline, slow map[string][2]float64) (gate.Look, error) {
-	l := gate.Look{At: q.At, Endpoints: make(map[string]gate.Sides)}
+	l := gate.Look{At: q.At, Endpoints: make(map[string]gate.Sides), Changes: q.Changes}
 	var errs []error
 	read := func(s Cohort, all func(*gate.Sides) *gate.Tally) {
-		t, err := r.tally(ctx, s, q.From, q.At, slow[""])
+		t, ends, err := r.readCohort(ctx, q, s, s, q.From, q.At, slow)
 		errs = append(errs, err)
 		*all(&l.All) = t
-		if q.ByNode {
-			return
-		}
-		ends, err := r.tallyByEndpoint(ctx, s, q.From, q.At, slow)
-		errs = append(errs, err)
 		for name, t := range ends {
 			e := l.Endpoints[name]
 			*all(&e) = t

@@ -152,8 +152,9 @@ func (r *Reader) tally(ctx context.Context, s Cohort, from, at time.Time, slow [
 		return t, err
 	}
 	t.Status = make(map[string]float64)
+	scale := float64(len(s.Nodes)) / float64(len(Sample(s.Nodes))) // the sample stands for all
 	for _, g := range raw {
-		t.Status[g.labels.Get(labelStatus)] += g.increase(requestsOf)
+		t.Status[g.labels.Get(labelStatus)] += scale * g.increase(requestsOf)
 	}
 	return t, nil
 }

@@ -1,0 +1,166 @@
+package gate
+
+import (
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// The other comparisons need 20 requests in one step. An endpoint that a revision changes is
+// also watched for gross harm, from its first request and over all steps.
+
+const (
+	// grossHarm is the excess share of harmed requests that fails a watched endpoint.
+	grossHarm = 0.5
+	// maxWatched bounds the endpoints whose counts are stored with a rollout.
+	maxWatched = 500
+	// maxUntested bounds the endpoints that a verdict lists as untested.
+	maxUntested = 50
+)
+
+// Changes is what a revision changes. The zero value means that it is not known.
+type Changes struct {
+	// Added and Changed are sorted names of endpoints, such as "GET /users/{id}".
+	Added, Changed []string
+	// Confined is set if nothing else changes that could affect requests.
+	Confined bool
+}
+
+func (c Changes) adds(endpoint string) bool {
+	_, ok := slices.BinarySearch(c.Added, endpoint)
+	return ok
+}
+
+func (c Changes) names(endpoint string) bool {
+	_, ok := slices.BinarySearch(c.Changed, endpoint)
+	return ok || c.adds(endpoint)
+}
+
+// watched returns the endpoints to watch among those with requests, the named ones first.
+func (c Changes) watched(withRequests []string) []string {
+	var named, others []string
+	for _, name := range withRequests {
+		if c.names(name) {
+			named = append(named, name)
+		} else if !c.Confined {
+			others = append(others, name)
+		}
+	}
+	all := append(named, others...)
+	return all[:min(len(all), maxWatched)]
+}
+
+// untested returns the named endpoints that are not among those with requests, which are sorted.
+func (c Changes) untested(withRequests []string) []string {
+	out := slices.DeleteFunc(slices.Concat(c.Changed, c.Added), func(name string) bool {
+		_, ok := slices.BinarySearch(withRequests, name)
+		return ok
+	})
+	return out[:min(len(out), maxUntested)]
+}
+
+// served returns the sorted names of the endpoints that had requests on the canary, in this
+// look or in earlier steps.
+func served(l Look, earlier map[string]pair) []string {
+	names := slices.Collect(maps.Keys(earlier))
+	for name, s := range l.Endpoints {
+		if _, ok := earlier[name]; !ok && s.Canary.Requests > 0 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// harmOn returns the harm of both cohorts and of the baseline on one endpoint. A new endpoint
+// has no past, so only its failures count, against those of all traffic.
+func (l Look) harmOn(endpoint string) (now pair, baseline Counts) {
+	s := l.Endpoints[endpoint]
+	if l.Changes.adds(endpoint) {
+		return pair{s.Canary.failed(), l.All.Control.failed()}, l.All.Baseline.failed()
+	}
+	return pair{s.Canary.harmed(s), s.Control.harmed(s)}, s.Baseline.harmed(s)
+}
+
+// watch is the state of one watched endpoint.
+type watch struct {
+	// Total holds the counts of all steps so far.
+	Total pair `json:"total"`
+	// Looks counts the latest looks that showed gross harm.
+	Looks int `json:"looks,omitempty"`
+}
+
+// watchChanges adds a look to the watched endpoints. It returns the comparisons that fail or
+// hold the step, and the changed endpoints without requests.
+func (g *State) watchChanges(l Look) (found []api.Comparison, untested []string) {
+	withRequests := served(l, g.Earlier)
+	names := l.Changes.watched(withRequests)
+	watched := make(map[string]watch, len(names))
+	for _, name := range names {
+		now, baseline := l.harmOn(name)
+		earlier := g.Earlier[name]
+		w := watch{Total: pair{earlier.Canary.plus(now.Canary), earlier.Control.plus(now.Control)}}
+		canary, usual := w.Total.Canary, w.Total.Control.plus(baseline)
+		if g.Before && baseline.Requests > 0 { // it overlaps with the control of earlier steps
+			usual = baseline
+		}
+		if canary.Share()-max(usual.Share(), w.Total.Control.Share(), l.Endpoints[name].Spell) >= grossHarm {
+			w.Looks = g.Watched[name].Looks + 1
+		}
+		watched[name] = w
+		e := fixedEvidence(canary, usual)
+		if w.Looks == 0 || e < suspectEvidence {
+			continue
+		}
+		c := api.Comparison{
+			What: whatHarmed, Endpoint: name, Canary: api.Sample(canary), Control: api.Sample(usual),
+			Evidence: math.Exp(min(e, 700)), Needed: float64(len(names)) / budgetWatched, Result: api.VerdictInconclusive,
+			Note: "includes earlier steps, and the control includes the minutes before the rollout",
+		}
+		if w.Looks > forgivenLooks && c.Evidence >= c.Needed {
+			c.Result = api.VerdictFail
+		}
+		found = append(found, c)
+	}
+	g.Watched = watched
+	return found, l.Changes.untested(withRequests)
+}
+
+// Carry returns the state with which the next gate of the rollout begins. passed says that
+// this gate has passed. g may be nil.
+func (g *State) Carry(passed bool) *State {
+	if g == nil {
+		return nil
+	}
+	next := &State{Proven: g.Proven || passed && !g.Before, Earlier: make(map[string]pair, len(g.Watched))}
+	maps.Copy(next.Earlier, g.Earlier)
+	for name, w := range g.Watched {
+		next.Earlier[name] = w.Total
+	}
+	return next
+}
+
+// slowdownIsShared reports whether a latency comparison against the past also shows on
+// endpoints that the revision does not change. Then the machine or the network may be the cause.
+func (g *State) slowdownIsShared(r *run, l Look) bool {
+	if !g.Before || !l.Changes.Confined || r.What != whatSlow50 && r.What != whatSlow99 {
+		return false
+	}
+	if r.Endpoint != "" && !l.Changes.names(r.Endpoint) {
+		return true
+	}
+	var unchanged pair
+	changed := 0.0
+	for name, s := range l.Endpoints {
+		if l.Changes.names(name) {
+			changed += s.Canary.Requests
+		} else if _, ok := g.Slow[name]; ok {
+			unchanged = pair{unchanged.Canary.plus(s.Canary.of(r.What)), unchanged.Control.plus(s.Baseline.of(r.What))}
+		}
+	}
+	all := l.All.Canary.of(r.What)
+	excess := all.Bad - l.All.Baseline.of(r.What).Share()*all.Requests
+	return excess > changed || unchanged.Canary.Share()-unchanged.Control.Share() >= limitsOf(r.What).effect
+}
