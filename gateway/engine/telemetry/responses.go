@@ -3,6 +3,7 @@ package telemetry
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +19,8 @@ import (
 const (
 	metricResponseSize = "binnacle.gateway.response.size"
 	metricIncomplete   = "binnacle.gateway.response.incomplete"
+	metricEmpty        = "binnacle.gateway.response.empty"
+	metricActive       = "binnacle.gateway.request.active"
 	metricSentBody     = "binnacle.gateway.server.body.size" // one histogram per node
 	metricReadBody     = "binnacle.gateway.client.body.size" // one per backend host
 
@@ -27,14 +30,18 @@ const (
 
 // endpointCounters holds the counters of all endpoints. They outlive a swap.
 type endpointCounters struct {
-	byEndpoint sync.Map // endpoint to *responseCounters
+	byEndpoint sync.Map     // endpoint to *responseCounters
+	active     atomic.Int64 // requests under way, of all endpoints
 }
+
+// maxEmptyBody is the length of {} and [].
+const maxEmptyBody = 2
 
 type endpoint struct{ method, route string }
 
 type responseCounters struct {
-	bytes, incomplete atomic.Int64
-	waited            atomic.Int64 // microseconds; see metricBackendWait
+	bytes, incomplete, empty atomic.Int64
+	waited                   atomic.Int64 // microseconds; see metricBackendWait
 	// merged is set by the first merged response. From then on incomplete is exported,
 	// even at 0, so that rate() sees its first increase.
 	merged atomic.Bool
@@ -52,11 +59,18 @@ func (s *endpointCounters) register(m metric.Meter) error {
 		metric.WithDescription("Successful responses that lack the part of a backend, by endpoint."))
 	waited, errWaited := m.Float64ObservableCounter(metricBackendWait, metric.WithUnit("s"),
 		metric.WithDescription("Time in which requests waited for at least one backend, by merging endpoint."))
+	empty, errEmpty := m.Int64ObservableCounter(metricEmpty, metric.WithUnit("{response}"),
+		metric.WithDescription("Successful responses to GET with a body of at most two bytes, by endpoint."))
+	active, errActive := m.Int64ObservableUpDownCounter(metricActive, metric.WithUnit("{request}"), metric.WithDescription("Requests under way."))
 	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
+		o.ObserveInt64(active, s.active.Load())
 		for key, value := range s.byEndpoint.Range {
 			e, c := key.(endpoint), value.(*responseCounters)
 			if n := c.waited.Load(); n > 0 {
 				o.ObserveFloat64(waited, float64(n)/1e6, metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route)))
+			}
+			if n := c.empty.Load(); n > 0 {
+				o.ObserveInt64(empty, n, metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route)))
 			}
 			if n := c.bytes.Load(); n > 0 {
 				attrs := metric.WithAttributes(keyMethod.String(e.method), keyRoute.String(e.route))
@@ -67,8 +81,8 @@ func (s *endpointCounters) register(m metric.Meter) error {
 			}
 		}
 		return nil
-	}, bytes, incomplete, waited)
-	return errors.Join(errBytes, errIncomplete, errWaited, err)
+	}, bytes, incomplete, waited, empty, active)
+	return errors.Join(errBytes, errIncomplete, errWaited, errEmpty, errActive, err)
 }
 
 // countResponse records the body of an endpoint's response.
@@ -78,6 +92,9 @@ func (s *Scope) countResponse(rec *recorder) {
 		return
 	}
 	c.bytes.Add(rec.written)
+	if rec.written <= maxEmptyBody && rec.status == http.StatusOK && rec.route.method == http.MethodGet && rec.failure.Reason == "" {
+		c.empty.Add(1)
+	}
 	s.sent.record(float64(rec.written), trace.SpanContext{})
 	if rec.route.Merges && rec.flight != nil && rec.failure.Reason != reason.ClientGaveUp {
 		c.waited.Add(rec.flight.clock.total().Microseconds())

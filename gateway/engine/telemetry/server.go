@@ -183,8 +183,10 @@ func (s *Scope) serve(next http.Handler, w http.ResponseWriter, r *http.Request)
 	parent := parseTraceparent(r.Header)
 	*rec = recorder{ResponseWriter: w, route: s.unmatched, identity: newIdentity(parent, s.t.sampled(parent))}
 
+	s.t.responses.active.Add(1)
 	// A panic, also the deliberate http.ErrAbortHandler, still counts.
 	defer func() {
+		s.t.responses.active.Add(-1)
 		s.finish(rec, r, start)
 		s.countClient(rec, r)
 		*rec = recorder{} // keep nothing alive from the pool
