@@ -111,7 +111,7 @@ func (s *standalone) start(ctx context.Context, ln net.Listener, raw []byte) (*w
 	if err != nil {
 		return nil, fmt.Errorf("copy the listening socket: %w", err)
 	}
-	t := worker.NewTraffic(worker.TrafficOptions{Log: s.log, Metrics: s.opts.Metrics, AccessLog: os.Stdout}, []net.Listener{own})
+	t := worker.NewTraffic(worker.TrafficOptions{Log: s.log, Metrics: s.opts.Metrics, AccessLog: os.Stdout, Previous: s.traffic}, []net.Listener{own})
 	if err := t.Apply(ctx, raw, api.RevisionRef{}); err != nil {
 		s.end(t, time.Second)
 		return nil, err

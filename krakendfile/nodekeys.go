@@ -22,7 +22,8 @@ const keyExtraConfig = "extra_config"
 // Merge lays the node's own keys over a revision: the cluster block, port,
 // listen_ip, tls and plugin of own win, and a revision never sets them.
 // overridden names, sorted, the keys that the revision sets otherwise than the
-// node has them. own may be nil: then the defaults win.
+// node has them. own may be nil: then the defaults win. The health path of own
+// is kept beside that of the revision.
 //
 // Keys match as encoding/json matches them, whatever their case, because Lura
 // would read them so. Everything else stays as it is, line by line, so that
@@ -58,6 +59,9 @@ func Merge(own, revision []byte) (effective []byte, overridden []string, err err
 	}
 	if touched {
 		edits[keyExtraConfig] = rev[keyExtraConfig]
+	}
+	if extra, ok := keepHealthPath(rev, mine); ok {
+		edits[keyExtraConfig] = extra
 	}
 	slices.Sort(overridden)
 	return edit(revision, edits, strings.EqualFold), overridden, nil

@@ -81,7 +81,7 @@ func (b *builder) jsonAccessLog(w io.Writer) gin.HandlerFunc {
 			Client: c.ClientIP(), Method: c.Request.Method, Path: path,
 			TraceID: telemetry.TraceID(t), RequestID: id[:min(len(id), maxLoggedRequestID)],
 		}
-		if path != gen.health { // its 503 during a drain is no failure
+		if !slices.Contains(gen.health, path) { // its 503 during a drain is no failure
 			f := t.conclusion(c)
 			line.Reason, line.Backend = f.Reason, f.Backend
 		}

@@ -72,16 +72,22 @@ type buildOptions struct {
 // configures them the same way.
 type sharedResources struct {
 	revokers      shared[*revoker]
-	srvNames      shared[*dnsSubscriber]
-	lastAddresses dnswatch.Fallback
 	logs          shared[*logSink]
 	consumers     shared[*broker.Consumer]
 	producers     shared[*broker.Producer]
 	subscriptions shared[*broker.Subscription]
 	subscribers   shared[*pubsub.Subscriber]
+	tokens        shared[*tokenSource]
+	*lookups
+}
+
+// lookups holds what outside services have answered, so that it stays known while they are down.
+// It also outlives an engine; see Options.Previous.
+type lookups struct {
+	srvNames      shared[*dnsSubscriber]
+	lastAddresses dnswatch.Fallback
 	keys          shared[*jwks.Cache]
 	keyRefreshers shared[struct{}]
-	tokens        shared[*tokenSource]
 }
 
 // builder holds what the parts of one build share.
@@ -264,7 +270,7 @@ func (b *builder) settings() {
 	b.serviceTelemetry, b.gen.sampleRatio = ts, ts.SampleRatio
 	if b.telemetry != nil {
 		b.scope = b.telemetry.NewScope(telemetry.ScopeOptions{
-			Revision: b.ref.Number, SkipPaths: append(slices.Clip(ts.SkipPaths), b.router.healthPath()),
+			Revision: b.ref.Number, SkipPaths: slices.Concat(ts.SkipPaths, b.router.healthPaths()),
 			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.proxies(), KeepRate: ts.KeepRate,
 		})
 	}

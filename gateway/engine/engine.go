@@ -45,6 +45,8 @@ type Options struct {
 	AccessLog io.Writer
 	// BuildTimeout bounds the build of one configuration; 0 is 30 s.
 	BuildTimeout time.Duration
+	// Previous is the engine that this one replaces, or nil. Its key sets and DNS answers are kept.
+	Previous *Engine
 }
 
 // Engine serves one configuration at a time and swaps to the next without
@@ -90,6 +92,10 @@ func New(o Options) *Engine {
 		o.BuildTimeout = defaultBuildTimeout
 	}
 	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), log: o.Log.With("component", "engine")}
+	e.shared.lookups = new(lookups)
+	if o.Previous != nil {
+		e.shared.lookups, e.opts.Previous = o.Previous.shared.lookups, nil
+	}
 	e.handler = http.HandlerFunc(e.serve)
 	e.applied = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="ok"}`)
 	e.refused = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`)
@@ -217,7 +223,7 @@ func (e *Engine) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer g.release()
-	if draining && r.URL.Path != g.health {
+	if draining && !slices.Contains(g.health, r.URL.Path) {
 		e.asked.Store(time.Now().UnixNano())
 	}
 	g.entry.ServeHTTP(w, r)

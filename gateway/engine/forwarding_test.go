@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -8,11 +9,13 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 func TestTruncatedResponsesFail(t *testing.T) {
@@ -120,4 +123,58 @@ func TestCacheStoresDecodedResponses(t *testing.T) {
 		_, _, body := get(t, base+"/a")
 		return body == fmt.Sprintf(`{"n":%d}`, before)
 	})
+}
+
+func TestParametersStayInTheirPathSegment(t *testing.T) {
+	backend := func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]string{"v": r.URL.Query().Get("v"), "target": r.URL.RequestURI()})
+	}
+	sequence := func(pattern string) string {
+		_, base := boundedGateway(t, backend, `"disable_access_log": true`, `"input_query_strings": ["v"], "extra_config": {"proxy": {"sequential": true}},
+			"backend": [{"url_pattern": "/{n}", "allow": ["v"]}, {"url_pattern": "`+pattern+`", "input_query_strings": ["none"]}]`)
+		return base
+	}
+	f := func(base, value, want string) {
+		t.Helper()
+		_, _, body := get(t, base+"/1?v="+url.QueryEscape(value))
+		var got struct{ Target string }
+		if err := json.Unmarshal([]byte(body), &got); err != nil || got.Target != want {
+			t.Errorf("%q: got %s; want the second backend to get %q", value, body, want)
+		}
+	}
+	base := sequence("/users/{resp0_v}/orders?admin=0")
+	f(base, "a.b/c", "/users/a.b/c/orders?admin=0")
+	for _, value := range []string{"a?admin=1#", "a#", "../admin", "a/%2e%2E/b", "."} {
+		f(base, value, "")
+	}
+	f(sequence("/{resp0_v}"), "page?n=2", "/page?n=2")
+	if status, _, _ := get(t, base+"/%2e%2e"); status != http.StatusBadRequest {
+		t.Errorf("the parameter ..: got status %d; want 400", status)
+	}
+}
+
+func TestRevisionKeepsTheHealthPathOfTheNode(t *testing.T) {
+	f := func(own, revision string, want ...string) {
+		t.Helper()
+		file := func(router string) []byte {
+			return []byte(`{"version": 3, "extra_config": {"@cluster": {}` + router + `}}`)
+		}
+		merged, _, err := krakendfile.Merge(file(own), file(revision))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, base := serve(t, newEngineWith(t, merged, nil), ServerSettings{})
+		for _, path := range []string{"/__health", "/healthz"} {
+			if status, _, _ := get(t, base+path); (status == http.StatusOK) != slices.Contains(want, path) {
+				t.Errorf("%s: %s has status %d; want only %q to answer", merged, path, status, want)
+			}
+		}
+	}
+	const moved, disabled = `, "router": {"health_path": "/healthz"}`, `, "router": {"disable_health": true}`
+	f("", "", "/__health")
+	f("", moved, "/__health", "/healthz")
+	f(moved, "", "/__health", "/healthz")
+	f(moved, moved, "/healthz")
+	f("", disabled, "/__health")
+	f(disabled, disabled)
 }

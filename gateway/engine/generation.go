@@ -33,8 +33,8 @@ type generation struct {
 	// router serves the endpoints; outer wraps it in what comes before routing.
 	router http.Handler
 	outer  func(http.Handler) http.Handler
-	// health is the path of the health page; empty when there is none.
-	health string
+	// health holds the paths of the health page.
+	health []string
 	// revoker is nil without auth/revoker.
 	revoker *revoker
 	// agents work from the swap on until the next, by name.

@@ -45,7 +45,7 @@ func TestQueryFileOfARevision(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g, err := build(t.Context(), buildOptions{log: discard, shared: &sharedResources{}, ref: ref(1), leave: leave, file: parsed.file})
+		g, err := build(t.Context(), buildOptions{log: discard, shared: &sharedResources{lookups: new(lookups)}, ref: ref(1), leave: leave, file: parsed.file})
 		if err != nil {
 			t.Fatalf("%q: %v", c.text, err)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -51,9 +52,9 @@ func (l *limiter) allow() (wait time.Duration, ok bool) {
 // handler refuses what exceeds the rate with 429. Requests for health are
 // neither refused nor counted: a load balancer must not take a limited node
 // for a dead one.
-func (l *limiter) handler(health string, next http.Handler) http.Handler {
+func (l *limiter) handler(health []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == health {
+		if slices.Contains(health, r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return
 		}

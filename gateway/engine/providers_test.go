@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/base64"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -109,6 +110,16 @@ func TestKnownKeysPassWhileTheProviderHangs(t *testing.T) {
 		wantTokenStatus(t, e, "/a", "1", "/a", 200)
 		swapTo(t, e, raw)
 		wantTokenStatus(t, e, "/a", "1", "/a", 200)
+
+		// A reload with TLS, or with other server settings, replaces the engine.
+		next := New(Options{Previous: e})
+		if err := errors.Join(next.Apply(t.Context(), raw, ref(1)), e.Close(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		wantTokenStatus(t, next, "/a", "1", "/a", 200)
+		if err := next.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

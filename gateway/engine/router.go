@@ -67,8 +67,13 @@ func (b *builder) newRouter() *gin.Engine {
 	r.NoRoute(unmatched(http.StatusNotFound, b.router.ErrorBody.NotFound))
 	r.NoMethod(unmatched(http.StatusMethodNotAllowed, b.router.ErrorBody.MethodNotAllowed))
 	if !b.router.DisableHealth {
-		b.gen.health = b.router.healthPath()
-		b.register("/extra_config/router/health_path", "the health page", func() { r.GET(b.router.healthPath(), b.health) })
+		b.gen.health = []string{b.router.healthPath()}
+	}
+	if path := b.router.NodeHealthPath; path != "" && !slices.Contains(b.gen.health, path) && !b.servesGET(path) {
+		b.gen.health = append(b.gen.health, path)
+	}
+	for _, path := range b.gen.health {
+		b.register("/extra_config/router/health_path", "the health page", func() { r.GET(path, b.health) })
 	}
 	b.secure(r)
 	r.Use(receiving(b.uploadRules(nil, b.cfg.Timeout, budget.Text), false))
@@ -84,6 +89,13 @@ func (b *builder) newRouter() *gin.Engine {
 	}
 	b.endpoints(r)
 	return r
+}
+
+// servesGET reports whether the configuration has an endpoint of its own for GET on path.
+func (b *builder) servesGET(path string) bool {
+	return slices.ContainsFunc(b.cfg.Endpoints, func(e *config.EndpointConfig) bool {
+		return e.Endpoint == path && strings.EqualFold(e.Method, http.MethodGet)
+	})
 }
 
 // outer returns the middleware that runs before routing, applied innermost first. It
@@ -321,13 +333,13 @@ func (b *builder) recovery(c *gin.Context) {
 func checkParams(c *gin.Context) {
 	for _, p := range c.Params {
 		s, err := url.PathUnescape(p.Value)
-		if err == nil && s == p.Value && !strings.ContainsAny(s, "?#") {
+		if err == nil && s == p.Value && !leavesSegment(s) {
 			continue
 		}
 		if err == nil {
 			err = fmt.Errorf("encoded url params")
 		}
-		fail(c, reason.BadRequest, fmt.Errorf("the path parameter %s is encoded twice, or contains ? or #", p.Key))
+		fail(c, reason.BadRequest, fmt.Errorf("the path parameter %s is encoded twice, is . or .., or contains ? or #", p.Key))
 		c.Status(http.StatusBadRequest)
 		luragin.ErrorResponseWriter(c, fmt.Errorf("error: %w", err))
 		c.Abort()

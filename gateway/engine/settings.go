@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -143,6 +144,7 @@ type routerConfig struct {
 	ReturnErrorMsg                bool     `json:"return_error_msg"`
 	DisableHealth                 bool     `json:"disable_health"`
 	HealthPath                    string   `json:"health_path"`
+	NodeHealthPath                string   `json:"@node_health_path"` // set by krakendfile.Merge
 	DisableAccessLog              bool     `json:"disable_access_log"`
 	DisablePathDecoding           bool     `json:"disable_path_decoding"`
 	HideVersionHeader             bool     `json:"hide_version_header"`
@@ -158,6 +160,11 @@ type routerConfig struct {
 }
 
 func (r routerConfig) healthPath() string { return cmp.Or(r.HealthPath, "/__health") }
+
+// healthPaths adds the path of the node's own file, if that is another.
+func (r routerConfig) healthPaths() []string {
+	return slices.Compact([]string{r.healthPath(), cmp.Or(r.NodeHealthPath, r.healthPath())})
+}
 
 // routerOptions reads the router block. As in Lura, a block that does not fit
 // is no block; the build says so as a fault (checkRouter).

@@ -37,6 +37,8 @@ type TrafficOptions struct {
 	AccessLog io.Writer
 	// BuildTimeout bounds one build, 0 is the engine's default.
 	BuildTimeout time.Duration
+	// Previous is the Traffic that this one replaces in the same process, or nil. See engine.Options.
+	Previous *Traffic
 }
 
 // Traffic serves configurations on given listeners: an engine, its telemetry
@@ -158,6 +160,12 @@ func (t *Traffic) start(ctx context.Context, conf *engine.Config, ref api.Revisi
 	o := engine.Options{Log: t.opts.Log, Telemetry: tel, Instrumentation: t.opts.Instrumentation, Metrics: t.opts.Metrics, BuildTimeout: t.opts.BuildTimeout}
 	if t.access != nil {
 		o.AccessLog = t.access
+	}
+	if p := t.opts.Previous; p != nil {
+		p.mu.Lock()
+		o.Previous = p.engine
+		p.mu.Unlock()
+		t.opts.Previous = nil // so that it can be collected
 	}
 	eng = engine.New(o)
 	if err := eng.ApplyConfig(ctx, conf, ref, leave); err != nil {
