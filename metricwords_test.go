@@ -81,6 +81,8 @@ var metricWords = map[string]string{
 	"binnacle_gateway_applies_total":                   "configurations that the gateway swapped to, by result; each worker sends it with its telemetry",
 	"binnacle_gateway_backend_failures_total":          "failed calls to backends, by `server_address`, `server_port` and [`binnacle_reason`](../reasons.md); each worker sends it with its telemetry",
 	"binnacle_gateway_request_failures_total":          "requests that were not served in full, by `http_request_method`, `http_route`, `http_response_status_code` and [`binnacle_reason`](../reasons.md); each worker sends it with its telemetry",
+	"binnacle_gateway_request_active":                  "requests under way; each worker sends it with its telemetry",
+	"binnacle_gateway_response_empty_total":            "successful responses to GET with a body of at most two bytes, by `http_request_method` and `http_route`; each worker sends it with its telemetry",
 	"binnacle_gateway_exports_total":                   "exports of the gateway to its agent, by signal and result; each worker sends it with its telemetry",
 	"binnacle_gateway_limited_total":                   "requests answered 429 under the fallback rate; each worker sends it with its telemetry, and counted as outcome `limited` in the roll-ups",
 	"binnacle_gateway_log_lines_dropped_total":         "log lines dropped because their receiver was slow; each worker sends it with its telemetry",
