@@ -52,6 +52,9 @@ func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
 	began := time.Now()
+	stockIsAway := func() bool { // never during an incident, which should stand out
+		return s.is(noIncident) && time.Since(began)%stockPeriod >= stockPeriod-stockAway
+	}
 	billing := http.NewServeMux()
 	billing.HandleFunc(keysPath, serveKeys)
 	billing.Handle("/", s.during(garbage, maintenancePage, failing(billingFailShare, answerAfter(fast))))
@@ -62,7 +65,7 @@ func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 		},
 		"search":  {handler: s.during(hang, neverAnswer, answerAfter(longTail))},
 		"billing": {handler: billing},
-		"stock":   {handler: answerAfter(fast), down: func() bool { return time.Since(began)%stockPeriod >= stockPeriod-stockAway }},
+		"stock":   {handler: answerAfter(fast), down: stockIsAway},
 	}
 	for i, name := range backendNames {
 		b := backends[name]

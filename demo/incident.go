@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,12 +98,14 @@ func writeIncident(dir, name string) error {
 // value plays none.
 type scene struct{ incident atomic.Value }
 
-func (s *scene) is(name string) bool { return s.incident.Load() == name }
+func (s *scene) is(name string) bool {
+	current, _ := s.incident.Load().(string)
+	return cmp.Or(current, noIncident) == name
+}
 
 // follow plays the incident that dir's file names until ctx ends. It starts first,
 // if that is set, after incidentDelay, unless the user has chosen one by then.
 func (s *scene) follow(ctx context.Context, dir, first string, say func(string, ...any)) {
-	current := noIncident
 	var start <-chan time.Time
 	if first != "" {
 		start = time.After(incidentDelay)
@@ -119,8 +122,8 @@ func (s *scene) follow(ctx context.Context, dir, first string, say func(string, 
 		}
 		b, _ := os.ReadFile(filepath.Join(dir, incidentFile)) // a missing or half-written file changes nothing
 		name := strings.TrimSpace(string(b))
-		if text, err := describeIncident(name); err == nil && name != current {
-			current, start = name, nil
+		if text, err := describeIncident(name); err == nil && !s.is(name) {
+			start = nil
 			s.incident.Store(name)
 			say("incident    %s at %s: %s", name, time.Now().Format(time.TimeOnly), text)
 		}

@@ -35,12 +35,12 @@ func TestPlay(t *testing.T) {
 			go s.follow(ctx, dir, first, t.Logf)
 			return func() { cancel(); synctest.Wait() }
 		}
-		after := func(d time.Duration, want any) {
+		after := func(d time.Duration, want string) {
 			t.Helper()
 			time.Sleep(d)
 			synctest.Wait()
-			if got := s.incident.Load(); got != want {
-				t.Errorf("got incident %v; want %v", got, want)
+			if !s.is(want) {
+				t.Errorf("got incident %v; want %v", s.incident.Load(), want)
 			}
 		}
 		play := func(name string) {
@@ -52,7 +52,7 @@ func TestPlay(t *testing.T) {
 		}
 
 		stop := follow(outage)
-		after(incidentDelay-time.Second, nil)
+		after(incidentDelay-time.Second, noIncident)
 		after(2*time.Second, outage)
 		play(noIncident)
 		stop()

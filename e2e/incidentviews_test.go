@@ -18,12 +18,13 @@ func followIncident(p *tab, c *cluster, b *backends) {
 	quoted.Header.Set("X-Request-Id", "ticket-4711")
 	must(defaultClient.Do(quoted)).Body.Close()
 
-	p.wait("the summary names the cause", shows("sentence", cause)+" && "+shows("example", "/gone/"))
-	if below := eval[float64](p, `document.querySelector('[data-testid="example"]').getBoundingClientRect().bottom - innerHeight`); below > 0 {
+	const example = `[...document.querySelectorAll('[data-testid="example"]')].find(a => a.textContent.includes('/gone/'))`
+	p.wait("the summary names the cause", shows("sentence", cause)+" && "+example)
+	if below := eval[float64](p, example+`.getBoundingClientRect().bottom - innerHeight`); below > 0 {
 		p.t.Errorf("the example is %.0f px below the first screen", below)
 	}
 	p.accessible("the overview of an incident")
-	p.do(chromedp.Click(chromedp.CSS(".headline " + testid("example"))))
+	eval[bool](p, example+`.click(), true`)
 	p.wait("the trace begins with reason and error", shows("outcome", cause+" at "+b.gone)+" && "+shows("outcome", "dial tcp"))
 	p.accessible("a failed request")
 

@@ -18,7 +18,7 @@ const incident: Incident = {
   endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"], link: ENDPOINT, examples: "/requests?reason=unknown_key",
 };
 const troubles = [{ key: "k", severity: "critical" as const, subject: "s", text: "t", link: ENDPOINT, incident }];
-const o = overview([node("n-1")], [backend("b:1")], { health: { summary: [{ text: "It is broken." }], attention: troubles } });
+const o = overview([node("n-1")], [backend("b:1")], { health: { summary: [{ text: "It is broken.", link: "/requests?reason=unknown_key" }], attention: troubles } });
 const request: KeptRequest = {
   time: iso(NOW), trace_id: "t1", span_id: "s1", duration: 0.1, method: "GET", path: evil, route: "/account", status: 401,
   client: evil, request_id: evil, node: "n-1", reason: "unknown_key", reason_text: "unknown signing key", error: evil,
@@ -53,6 +53,7 @@ describe("during an incident", () => {
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
   ])("%s links each reason to its requests", (path, search) => expect(draw(path)).toContain(`href="/requests?${search}&amp;reason=unknown_key"`));
+  test("the overview's example is above the charts", () => expect(draw("/")).toMatch(/data-testid="example".*class="charts"/));
   test("a trace leads with its reason", () => {
     const html = draw("/traces/t1");
     expect(html.slice(0, html.indexOf('data-testid="waterfall"'))).toContain("got 401: <strong>unknown signing key</strong>");

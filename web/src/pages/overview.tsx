@@ -75,14 +75,14 @@ const attentionWords = (troubles: readonly Trouble[]): string => {
   return count === 0 ? "" : `${plural(count, "thing needs", "things need")} attention`;
 };
 
-/** The manager's summary, with an example request of the worst incident. */
+/** The manager's summary, with an example request of each incident that it names. */
 function Sentence({ store, overview }: { store: Store; overview: Overview }) {
   const { summary = [], attention = [] } = overview.cluster.health ?? {};
-  const worst = attention.find((t) => t.incident?.examples)?.incident;
+  const named = attention.flatMap((t) => t.incident ?? []).filter((i) => i.examples && summary.some((p) => p.link === i.examples));
   return (
     <>
       <p class="sentence" data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
-      {worst && <Example store={store} incident={worst} />}
+      {named.map((i) => <Example key={i.key} store={store} incident={i} />)}
       <p class="sr" role="status">{attentionWords(attention) || "Nothing needs attention"}</p>
     </>
   );
