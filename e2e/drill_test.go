@@ -26,7 +26,7 @@ const (
 	drillPromise = 30 * time.Second
 	// drillLength is how long the scenes play before the manager restarts, and drillRestart how
 	// long after that.
-	drillLength  = 100 * time.Second
+	drillLength  = 80 * time.Second
 	drillRestart = 45 * time.Second
 )
 
@@ -34,6 +34,7 @@ const (
 type drill struct {
 	*cluster
 	stages []*stage
+	strays map[string]bool // keys of the lines that belong to no scene
 
 	mu     sync.Mutex
 	alerts []sentAlert
@@ -48,7 +49,7 @@ type sentAlert struct {
 
 // startDrill starts a manager with default settings and a webhook, and the scenes whose names match.
 func startDrill(t *testing.T, names string) *drill {
-	d := &drill{}
+	d := &drill{strays: map[string]bool{}}
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var body struct{ Alerts []sentAlert }
 		if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
@@ -84,9 +85,9 @@ func startDrill(t *testing.T, names string) *drill {
 	return d
 }
 
-// play begins all scenes.
+// play begins all scenes. The last ones take some seconds to begin, so they come first.
 func (d *drill) play() {
-	for _, s := range d.stages {
+	for _, s := range slices.Backward(d.stages) {
 		s.began = time.Now()
 		s.begin()
 	}
@@ -127,15 +128,16 @@ func (d *drill) look() {
 		}
 	}
 	for _, t := range c.Health.Attention {
-		if !slices.ContainsFunc(d.stages, func(s *stage) bool { return s.concerns(t) }) {
-			d.t.Fatalf("no scene explains the line %q", lineOf(t))
+		if !d.strays[t.Key] && !slices.ContainsFunc(d.stages, func(s *stage) bool { return s.concerns(t) }) {
+			d.strays[t.Key] = true
+			d.t.Errorf("no scene explains the line %q", lineOf(t))
 		}
 	}
 }
 
-// watch looks twice a second for a time.
+// watch looks once a second for a time.
 func (d *drill) watch(length time.Duration, each func()) {
-	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(time.Second / 2) {
+	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(time.Second) {
 		d.look()
 		each()
 	}

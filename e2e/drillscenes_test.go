@@ -21,7 +21,7 @@ type scene struct {
 }
 
 // usualRate is the requests per second of most clients.
-const usualRate = 5
+const usualRate = 3
 
 // serveOrders sets up one node with the endpoint /orders, its backend and a client. change may edit
 // the endpoint.
@@ -66,7 +66,7 @@ func serveProtected(s *stage, paths ...string) (keys *drillBackend) {
 		e := drillEndpoint(path, b.URL)
 		e["extra_config"] = object{"auth/validator": object{"alg": "HS256", "jwk_url": keys.URL, "disable_jwk_security": true, "cache": true, "cache_duration": 1}}
 		endpoints = append(endpoints, e)
-		s.client(path, 4).token = signed
+		s.client(path, 2).token = signed
 	}
 	s.node(drillConfig(endpoints...))
 	return keys
@@ -87,7 +87,7 @@ var scenes = []scene{
 		var endpoints []object
 		for _, path := range fourPaths {
 			endpoints = append(endpoints, drillEndpoint(path, b.URL))
-			s.client(path, 2)
+			s.client(path, 1)
 		}
 		s.node(drillConfig(endpoints...))
 		return b.refuse
@@ -125,10 +125,10 @@ var scenes = []scene{
 		panic(http.ErrAbortHandler)
 	}, withoutEncoding)},
 	{"undecodable", `GET /orders.* failed since .*: undecodable response \(backend 127`, backendTurns(respondWith("<html>Maintenance</html>"), nil)},
-	{"some-errors", `About [1-3]\d % of requests to GET /orders.*: status 503 from backend 127`, func(s *stage) func() {
+	{"some-errors", `About [2-4]\d % of requests to GET /orders.*: status 503 from backend 127`, func(s *stage) func() {
 		var calls atomic.Int64
 		return backendTurns(func(w http.ResponseWriter, r *http.Request) {
-			if calls.Add(1)%4 == 0 {
+			if calls.Add(1)%3 == 0 {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 			healthyResponse(w, r)
@@ -149,8 +149,8 @@ var scenes = []scene{
 		return far.refuse
 	}},
 	{"flood", `GET /orders.* rejected since .*: rate limit`, func(s *stage) func() {
-		_, c := serveOrders(s, func(e object) { e["extra_config"] = object{"qos/ratelimit/router": object{"max_rate": 10}} })
-		return func() { c.setRate(40) }
+		_, c := serveOrders(s, func(e object) { e["extra_config"] = object{"qos/ratelimit/router": object{"max_rate": 5}} })
+		return func() { c.setRate(15) }
 	}},
 	{"breaker", `GET /orders.* failed since .*: status 500 from backend 127.*, circuit breaker open`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusInternalServerError)
@@ -179,18 +179,18 @@ var scenes = []scene{
 
 	{"steady-401", "", func(s *stage) func() {
 		serveProtected(s, "/account")
-		s.client("/account", 1)
+		s.client("/account", 0.5)
 		return func() {}
 	}},
 	{"scanner", "", func(s *stage) func() {
 		serveProtected(s, "/account")
 		paths, login := s.client("/wp-admin/%d", 0), s.client("/account", 0)
-		return func() { paths.setRate(20); login.setRate(5) }
+		return func() { paths.setRate(8); login.setRate(3) }
 	}},
 	{"rise-and-fall", "", func(s *stage) func() {
 		_, c := serveOrders(s, nil)
 		start := time.Now()
-		c.follow(func() float64 { return 11 + 10*math.Sin(2*math.Pi*time.Since(start).Minutes()/2) })
+		c.follow(func() float64 { return 3.3 + 3*math.Sin(2*math.Pi*time.Since(start).Minutes()/2) })
 		return func() {}
 	}},
 	{"once-a-minute", "", func(s *stage) func() {

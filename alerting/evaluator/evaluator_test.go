@@ -92,6 +92,24 @@ func TestOwnMetricsNeedNoStore(t *testing.T) {
 	})
 }
 
+func TestWakeSendsAnIncidentAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var w world
+		e, _ := start(t, w.options(t))
+		w.want(t, time.Minute)
+		const gauge = `binnacle_incident{incident="failing/backend/a\"b:80",group="edge",severity="critical",summary="%s"} 1`
+		w.own.Store(fmt.Sprintf(gauge, "Some requests to GET /{{ id }} have failed."))
+		e.Wake()
+		w.want(t, 0, "Some requests to GET /{{ id }} have failed.")
+		first := e.Firing()[0]
+		w.own.Store(fmt.Sprintf(gauge, "All requests have failed."))
+		w.want(t, 30*time.Second, "All requests have failed.")
+		if got := e.Firing()[0]; !got.Since.Equal(first.Since) {
+			t.Errorf("a new sentence made a new alert: got %+v; want %+v", got, first)
+		}
+	})
+}
+
 func writeRules(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -67,8 +68,8 @@ func (e *evidence) rises(endpoint subject) (list []rise) {
 }
 
 // diagnose returns the findings of a failing alarm, for the reason that rose most. It returns none
-// if the evidence shows no rise.
-func diagnose(a alarm, e *evidence) []finding {
+// if the evidence shows no rise. The last reason counts double, so that two do not take turns.
+func diagnose(a alarm, e *evidence, last reason.Reason) []finding {
 	endpoints := []subject{a.subject}
 	if !a.subject.isEndpoint() {
 		endpoints = slices.SortedFunc(maps.Keys(e.recent), subject.compare)
@@ -87,6 +88,7 @@ func diagnose(a alarm, e *evidence) []finding {
 	if len(rises) == 0 {
 		return nil
 	}
+	excess[string(last)] *= 2
 	top := slices.MaxFunc(rises, func(a, b rise) int { return cmp.Compare(excess[a.Reason.Reason], excess[b.Reason.Reason]) })
 	var findings []finding
 	for _, r := range rises {
@@ -145,14 +147,70 @@ func (e *evidence) onlyOn(r rise) []binnacle.NodeID {
 	return r.Nodes
 }
 
+// A diagnosis holds what is known of one failing alarm.
+type diagnosis struct {
+	raised   time.Time
+	attempts int
+	class    class
+	findings []finding
+	// changed is when the reason last changed, if it has.
+	changed time.Time
+	// unmatched says that the group had requests without a route.
+	unmatched bool
+}
+
+// waits reports whether the alarm is held back because its cause may yet be found.
+func (d *diagnosis) waits(now time.Time) bool {
+	return len(d.findings) == 0 && d.attempts < 3 && now.Sub(d.raised) < windowLength/2
+}
+
+// revise takes new evidence, which is nil if it could not be read. Sparse traffic and an open
+// circuit breaker leave nothing new to see, so the last findings then stay.
+func (d *diagnosis) revise(a alarm, e *evidence, now time.Time) {
+	d.attempts, d.class = d.attempts+1, a.class
+	if e == nil {
+		return
+	}
+	var last reason.Reason
+	if len(d.findings) > 0 {
+		last = d.findings[0].reason
+	}
+	d.unmatched = e.hasUnmatched()
+	found := diagnose(a, e, last)
+	if len(found) == 0 || last != "" && found[0].reason == reason.BreakerOpen && found[0].callReason == "" {
+		return
+	}
+	if last != "" && found[0].reason != last {
+		d.changed = now
+	}
+	d.findings = found
+}
+
+// findingsOf returns the findings with the alarm's current figures, or one without a cause.
+func (d *diagnosis) findingsOf(a alarm) []finding {
+	if len(d.findings) == 0 {
+		f := finding{alarm: a}
+		if a.subject.isEndpoint() {
+			f.endpoint = a.subject
+		}
+		return []finding{f}
+	}
+	a.onset = latest(a.onset, d.changed.Add(-refreshEvery))
+	list := slices.Clone(d.findings)
+	for i := range list {
+		list[i].alarm = a
+	}
+	return list
+}
+
 // isNoise reports whether an alarm needs nobody. That is so if its failures displaced no successful
 // requests, and clients can cause them all by themselves, as scanners do. A node's 404s for
 // unknown paths are always noise: a route that was removed has its own alarm.
-func isNoise(a alarm, findings []finding, e *evidence) bool {
-	if len(findings) == 0 {
-		return a.harmless || a.subject.Node != "" && a.class == clientErrors && e != nil && e.hasUnmatched()
+func (d *diagnosis) isNoise(a alarm) bool {
+	if len(d.findings) == 0 {
+		return a.harmless || a.subject.Node != "" && a.class == clientErrors && d.unmatched
 	}
-	why := findings[0].reason
+	why := d.findings[0].reason
 	return a.harmless && why != reason.RateLimit && why != reason.UnknownKey && why != reason.ClientGaveUp
 }
 

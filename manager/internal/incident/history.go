@@ -184,6 +184,9 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 		if now.Sub(seen[t.Key]) < lineAfter {
 			continue
 		}
+		if kind, _, _ := strings.Cut(t.Key, "/"); kind == "node" || kind == "backend" {
+			t.Subject = strings.ToUpper(kind[:1]) + kind[1:] + " " + t.Subject
+		}
 		_, cause, _ := strings.Cut(t.Text, ": ")
 		records = append(records, record{Incident: api.Incident{
 			Key: t.Key, Kind: api.IncidentOther, Severity: t.Severity, Since: cmp.Or(t.Since, seen[t.Key]).UTC(), Link: t.Link, Cause: clip(cause),

@@ -90,7 +90,8 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, alarms []alarm, clu
 }
 
 // match pairs each cluster with the open incident that has its cause. Failing that, it takes one
-// that has its subjects, whose cause has then changed. left lists the incidents without a cluster.
+// with its subjects, if their reason is the same or one of the two is unknown. left lists the
+// incidents without a cluster.
 func match(open []*incident, clusters []cluster) (matches []*incident, left []*incident) {
 	matches, left = make([]*incident, len(clusters)), slices.Clone(open)
 	for _, same := range []func(*incident, finding) bool{
@@ -98,7 +99,8 @@ func match(open []*incident, clusters []cluster) (matches []*incident, left []*i
 			return slices.ContainsFunc(f.keys(), func(key string) bool { return in.keys[key] })
 		},
 		func(in *incident, f finding) bool {
-			return in.Kind == f.kind && in.members[f.subject] && (f.subject.isEndpoint() || in.EndpointCount == 0 || len(in.keys) == 0)
+			sameReason := in.Reason == string(f.reason) || in.Reason == "" || f.reason == ""
+			return in.Kind == f.kind && in.members[f.subject] && sameReason && (f.subject.isEndpoint() || in.EndpointCount == 0 || len(in.keys) == 0)
 		},
 	} {
 		for i, c := range clusters {

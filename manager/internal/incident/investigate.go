@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -15,8 +16,6 @@ import (
 const (
 	// refreshEvery is how often the causes of lasting alarms are read again.
 	refreshEvery = 20 * time.Second
-	// waitForCause is how long an alarm waits for its cause before it is shown without.
-	waitForCause = 3 * tick
 	// watchNoiseFor is how long noise may still prove harmful, before it counts as usual.
 	watchNoiseFor = 3 * time.Minute
 	// longestRead bounds the ranges that are read.
@@ -36,10 +35,9 @@ type Traffic interface {
 
 // An investigation holds what is known of the failing alarms of one group.
 type investigation struct {
-	findings map[subject][]finding // the latest of each alarm that has any
-	raised   map[subject]time.Time // when each alarm was first seen
-	before   map[subject]api.TrafficRow
-	read     time.Time
+	cases  map[subject]*diagnosis
+	before map[subject]api.TrafficRow
+	read   time.Time
 }
 
 // explain returns the findings of all alarms, and has the detector accept those that are noise.
@@ -67,7 +65,7 @@ func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (f
 	maps.DeleteFunc(w.investigations, func(g binnacle.Group, _ *investigation) bool { return failing[g] == nil })
 	for g := range failing {
 		if w.investigations[g] == nil {
-			w.investigations[g] = &investigation{findings: map[subject][]finding{}, raised: map[subject]time.Time{}}
+			w.investigations[g] = &investigation{}
 		}
 	}
 	// If the time for reading runs out, the groups that were left out come first at the next tick.
@@ -80,64 +78,44 @@ func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (f
 	return findings, err
 }
 
-// investigate diagnoses the new alarms of one group, or all if that is due.
+// investigate diagnoses the alarms of one group: new ones at once, and all when that is due.
 func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigation, alarms []alarm) (findings []finding, err error) {
 	alarms = worthDiagnosing(alarms)
-	raised, known := map[subject]time.Time{}, map[subject][]finding{}
-	var open []alarm
-	since := now.Add(-windowLength)
+	earlier := in.cases
+	in.cases = map[subject]*diagnosis{}
+	var due []alarm
 	for _, a := range alarms {
-		at, seen := in.raised[a.subject]
-		if old := in.findings[a.subject]; len(old) > 0 && old[0].class == a.class {
-			known[a.subject] = old
-		} else if !seen || now.Sub(at) < waitForCause {
-			if len(open) == 0 || a.since().Before(since) {
-				since = a.since()
-			}
-			open = append(open, a)
+		d := cmp.Or(earlier[a.subject], &diagnosis{raised: now})
+		if in.cases[a.subject] = d; d.waits(now) || d.class != a.class && d.attempts > 0 {
+			due = append(due, a)
 		}
-		if !seen {
-			at = now
-		}
-		raised[a.subject] = at
 	}
-	in.raised, in.findings = raised, known
-	if len(open) == 0 && now.Sub(in.read) >= refreshEvery {
-		open = alarms
+	since := now.Add(-windowLength)
+	if len(due) == 0 && now.Sub(in.read) >= refreshEvery {
+		due = alarms
+	}
+	for _, a := range due {
+		if len(in.cases[a.subject].findings) == 0 && a.since().Before(since) {
+			since = a.since()
+		}
+	}
+	if len(due) > 0 && ctx.Err() == nil {
+		var e *evidence
+		in.read = now
+		if e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now); err == nil || ctx.Err() == nil {
+			for _, a := range due {
+				in.cases[a.subject].revise(a, e, now)
+			}
+		}
 	}
 
-	var e *evidence
-	if len(open) > 0 && ctx.Err() == nil {
-		in.read = now
-		e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now)
-	}
-	for _, a := range open {
-		if e == nil {
-			break
-		}
-		found := diagnose(a, e)
-		if old := known[a.subject]; len(old) > 0 && (len(found) == 0 || found[0].reason == reason.BreakerOpen && found[0].callReason == "") {
-			continue // sparse traffic and an open breaker leave nothing new to see
-		}
-		known[a.subject] = found
-	}
 	for _, a := range alarms {
-		found := known[a.subject]
-		switch {
-		case len(found) == 0 && now.Sub(raised[a.subject]) < waitForCause-tick:
-		case !w.inIncident(a.subject) && isNoise(a, found, e):
-			if now.Sub(a.onset) > watchNoiseFor {
-				w.detector.accept(a)
-			}
-		case len(found) == 0 && a.subject.isEndpoint():
-			findings = append(findings, finding{alarm: a, endpoint: a.subject})
-		case len(found) == 0:
-			findings = append(findings, finding{alarm: a})
-		default:
-			for _, f := range found {
-				f.alarm = a
-				findings = append(findings, f)
-			}
+		switch d := in.cases[a.subject]; {
+		case d.waits(now):
+		case !d.isNoise(a) || w.inIncident(a.subject):
+			findings = append(findings, d.findingsOf(a)...)
+		case now.Sub(a.onset) > watchNoiseFor:
+			w.detector.accept(a)
 		}
 	}
 	return findings, err

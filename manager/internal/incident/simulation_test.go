@@ -323,6 +323,22 @@ func TestTwoCausesAreTwoLines(t *testing.T) {
 	})
 }
 
+func TestAnotherCauseIsAnotherIncident(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		r := f.route("/a", 5)
+		r.fail = f.share(1, refused)
+		f.await(1, 40*time.Second)
+		f.hold(1, 3*time.Minute)
+		changed := f.now
+		r.fail = f.share(1, scriptError)
+		f.run(90 * time.Second)
+		h := f.history()
+		if len(h) != 2 || h[0].Reason != string(reason.ScriptError) || h[0].Since.Sub(changed).Abs() > 30*time.Second || h[1].Until.IsZero() {
+			f.t.Errorf("got %+v; want one incident that ended, and one since about %v", h, changed)
+		}
+	})
+}
+
 func TestOnlyTheLeaderRecords(t *testing.T) {
 	f := newFleet(t, 1, 1)
 	f.follows = true

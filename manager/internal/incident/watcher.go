@@ -25,7 +25,7 @@ const (
 	// tickDelay lets the reports of a window's last moment arrive.
 	tickDelay = 100 * time.Millisecond
 	// sampleFor and readFor bound the time that one tick waits for the metrics store.
-	sampleFor, readFor = time.Second, 3 * tick
+	sampleFor, readFor = tick, 3 * tick
 )
 
 // Options configure a Watcher. All are required.

@@ -1,0 +1,121 @@
+package incident
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+func TestPlan(t *testing.T) {
+	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
+	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
+	rec := func(since int, change func(*record)) record {
+		r := record{Incident: api.Incident{Key: "k", Since: ago(since), Severity: api.Warning}, Size: size{Endpoints: 2, Share: 0.5}}
+		if change != nil {
+			change(&r)
+		}
+		return r
+	}
+	ended := func(r *record) { r.Until = ago(2) }
+	open := func(since, written int) map[string]stored {
+		return map[string]stored{"k": {rec(since, nil), ago(written)}}
+	}
+	for _, tt := range []struct {
+		name    string
+		open    map[string]stored
+		current []record
+		started int
+		want    string
+	}{
+		{"new", nil, []record{rec(1, nil)}, 60, "started 09:59"},
+		{"unchanged", open(9, 9), []record{rec(9, nil)}, 60, ""},
+		{"better", open(9, 9), []record{rec(9, func(r *record) { r.Size = size{1, 0.2} })}, 60, ""},
+		{"critical, and seen later by this leader", open(9, 9), []record{rec(8, func(r *record) { r.Severity = api.Critical })}, 60, "updated 09:51"},
+		{"more endpoints", open(9, 9), []record{rec(9, func(r *record) { r.Size.Endpoints = 3 })}, 60, "updated 09:51"},
+		{"lasts for hours", open(400, 400), []record{rec(400, nil)}, 500, "updated 03:20"},
+		{"ended", open(9, 9), []record{rec(9, ended)}, 60, "ended 09:51"},
+		{"its end is recorded already", nil, []record{rec(9, ended)}, 60, ""},
+		{"ended and back", open(9, 9), []record{rec(9, ended), rec(1, nil)}, 60, "ended 09:51, started 09:59"},
+		{"its return is recorded already", open(1, 1), []record{rec(9, ended), rec(1, nil)}, 60, ""},
+		{"gone", open(9, 9), nil, 60, "ended 09:51"},
+		{"not back yet after a restart", open(9, 9), nil, 1, ""},
+		{"not back after a restart", open(9, 9), nil, 3, "ended 09:51"},
+	} {
+		var got []string
+		for _, e := range plan(tt.open, tt.current, now, ago(tt.started)) {
+			got = append(got, strings.TrimPrefix(e.kind, eventPrefix)+" "+clock(e.Since))
+		}
+		if strings.Join(got, ", ") != tt.want {
+			t.Errorf("%s: got %q; want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestLinesAndAlertsAreRecorded(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	down := api.Trouble{Key: "node/n-1/state", Severity: api.Critical, Subject: "gw-1", Text: "is down: it has not polled", Since: f.now}
+	lines := []api.Trouble{down, {Key: "backend/brief:80", Severity: api.Critical}, {Key: "alert/Mine/1", Severity: api.Warning}}
+	alerts := []api.Alert{
+		{Labels: map[string]string{"alertname": "Mine", "group": "no name"}, Annotations: map[string]string{"summary": "It hurts"}, Since: f.now.Add(time.Second)},
+		{Labels: map[string]string{"alertname": alerting.IncidentRule}, Since: f.now},
+	}
+	f.watcher.o.Lines, f.watcher.o.Firing = func(context.Context) []api.Trouble { return lines }, func() []api.Alert { return alerts }
+	f.run(20 * time.Second)
+	lines = []api.Trouble{down}
+	f.run(time.Minute)
+	lines, alerts = nil, nil
+	f.run(time.Minute)
+
+	var got []string
+	for _, in := range f.history() {
+		got = append(got, fmt.Sprint(in.Kind, " ", clock(in.Until), " ", in.Sentence(clock)))
+	}
+	if want := []string{"alert 10:01 Alert Mine: It hurts.", "other 10:01 Node gw-1 is down: it has not polled."}; !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+	for _, r := range [][2]time.Time{{f.now, {}}, {{}, f.start.Add(-time.Second)}} {
+		if list, _ := f.watcher.List(t.Context(), r[0], r[1]); len(list) > 0 {
+			t.Errorf("from %v to %v: got %+v; want none", r[0], r[1], list)
+		}
+	}
+}
+
+func TestStormLeavesRoomInTheLog(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	f.watcher.o.Firing = func() (alerts []api.Alert) {
+		for i := range 500 {
+			alerts = append(alerts, api.Alert{Labels: map[string]string{"n": fmt.Sprint(f.now.Unix(), i)}, Since: f.now})
+		}
+		return alerts
+	}
+	f.route("/a", 2).fail = f.share(1, refused)
+	f.run(time.Minute)
+	if !slices.ContainsFunc(f.events, func(e api.Event) bool { return strings.Contains(e.Message, "connection refused") }) || len(f.events) > 2*maxLines+5 {
+		t.Errorf("got %d events; want about %d, with the incident of the traffic among them", len(f.events), 2*maxLines)
+	}
+}
+
+// FuzzRecord starts a manager over any record, and has it continue and end the incident.
+func FuzzRecord(f *testing.F) {
+	sim := newFleet(f, 1, 1)
+	sim.route("/a", 2).fail = sim.share(1, refused)
+	sim.await(1, time.Minute)
+	f.Add([]byte(sim.events[0].Data))
+	f.Add([]byte(`{"key":"incident/x","since":"0001-01-02T00:00:00Z","groups":["shop"],"trackers":[{"subject":{"route":"/a"},"volume":{"on":true}}]}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		sim := newFleet(t, 1, 1)
+		sim.events = []api.Event{{ID: 1, Kind: events.IncidentStarted, Data: json.RawMessage(data)}}
+		sim.restart()
+		sim.route("/a", 1)
+		sim.run(20 * time.Second)
+		sim.history()
+	})
+}
