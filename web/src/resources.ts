@@ -93,7 +93,8 @@ export const clientsPath = (node: string): Path<Clients> => withParams("/v1/clie
 export const requestsPath = (search: Search, w: Window, limit: number): Path<RequestList> =>
   withParams("/v1/requests", { ...search, limit: String(limit), ...(byID(search) ? {} : bounds(w, REQUESTS_S)) });
 
-export const MOST_REQUESTS = 500;
+/** A table draws up to so many rows of different heights. */
+export const MOST_REQUESTS = 200;
 const USUAL_REQUESTS = 50;
 export const requestsLimit = (q: URLSearchParams): number => Math.min(MOST_REQUESTS, Math.max(0, Math.floor(Number(q.get("limit")))) || USUAL_REQUESTS);
 

@@ -9,7 +9,7 @@ import { aroundHref, requestHref, windowLabel } from "../routes";
 import { managerNow, type Store, useData, useStore, useWindow } from "../store";
 import { Pending } from "./act";
 import { Shape, Time, toneWord } from "./marks";
-import { type Column, Table } from "./table";
+import { arrange, type Column, MANY, Table } from "./table";
 
 export function Phrases({ phrases, now, link = (href) => href }: { phrases: readonly Phrase[]; now: number; link?: (href: string) => string }) {
   return (
@@ -56,11 +56,15 @@ export function Concerns({ store, keep }: { store: Store; keep: (i: Incident) =>
   );
 }
 
+/** The history begins with so many rows, so that the charts below it stay near. */
+const FIRST_INCIDENTS = 8;
+
 /** The alerts and summary lines of the window. Their links lead to the time of each. */
 export function IncidentHistory({ store }: { store: Store }) {
   const w = useWindow(store);
   const got = useData(store, incidentsPath(w));
   const [sort, setSort] = useState("");
+  const [most, setMost] = useState(FIRST_INCIDENTS);
   const now = managerNow(store.state, Date.now());
   const start = (i: Incident): number => parseTime(i.since) ?? now;
   const end = (i: Incident): number => parseTime(i.until) ?? now;
@@ -71,12 +75,11 @@ export function IncidentHistory({ store }: { store: Store }) {
   };
   const columns: Column<Incident>[] = [
     {
-      key: "what", label: "What happened", wrap: true, sort: (i) => i.severity,
+      key: "what", label: "What happened, and why", wrap: true, sort: (i) => i.severity,
       cell: (i) => (
         <span class="happened">
           <Shape tone={TONES[i.severity]} /> <span class="sr">{toneWord(TONES[i.severity])}: </span>
           <Phrases phrases={sentenceOf(i)} now={now} link={then(i)} />
-          {i.alert && <span class="tag" title="an alert">{i.alert}</span>}
         </span>
       ),
     },
@@ -86,17 +89,23 @@ export function IncidentHistory({ store }: { store: Store }) {
     },
     { key: "until", label: "End", sort: end, cell: (i) => (i.until ? <Time at={end(i)} now={now} exact /> : <strong>ongoing</strong>) },
     { key: "lasted", label: "Duration", num: true, sort: (i) => end(i) - start(i), cell: (i) => span(end(i) - start(i)) },
-    { key: "cause", label: "Cause", sort: (i) => i.cause, cell: (i) => <span class="message" title={i.cause}>{i.cause || NONE}</span> },
     { key: "requests", label: "Requests", title: "requests affected", num: true, sort: (i) => i.requests, raw: (i) => i.requests, cell: requests },
   ];
+  const all = arrange({ rows: got.body?.items ?? [], columns, sort });
   return (
     <section aria-labelledby="incidents-title" data-testid="incidents">
       <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, now, HISTORY_S)}</span></header>
       <Pending what="The incidents" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
-          caption="Incidents and alerts" columns={columns} rows={got.body?.items ?? []} id={(i) => i.key + i.since} testid={(i) => `incident-row-${i.key}`}
+          caption="Incidents and alerts" columns={columns} rows={all.slice(0, most)} id={(i) => i.key + i.since + i.until} testid={(i) => `incident-row-${i.key}`}
           sort={sort} onSort={setSort} empty="No incident or alert was recorded in this window."
         />
+        {all.length > most && (
+          <p class="aside below">
+            {most} of {exact(all.length)} are shown.{" "}
+            {most < MANY ? <button type="button" class="linkish" onClick={() => setMost(MANY)}>Show more</button> : "Sort them, or choose a shorter window."}
+          </p>
+        )}
       </Pending>
     </section>
   );

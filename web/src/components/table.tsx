@@ -54,7 +54,7 @@ export interface TableProps<T> {
 }
 
 /** Beyond this many rows only those in view are drawn; in a brief table sooner, so that it leaves room for others. */
-const MANY = 200;
+export const MANY = 200;
 const MANY_BRIEF = 25;
 /** Height of a row until one was measured: on a wall they are higher, on a phone they are cards. */
 const ROW = 32;
