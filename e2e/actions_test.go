@@ -210,7 +210,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.do(chromedp.SendKeys(chromedp.CSS("#token"), secret+"\r"))
 	p.wait("the overview is there", `location.pathname === '/' && `+isLive)
 	nav := eval[string](p, `[...document.querySelectorAll('.top nav a')].map(a => a.textContent).join(' ')`)
-	if nav != "Overview Nodes Backends Alerts Events Managers License" {
+	if nav != "Overview Endpoints Backends Nodes Alerts Events Managers License" {
 		t.Errorf("a viewer is offered %q", nav)
 	}
 	p.open(c.base + "/tokens")

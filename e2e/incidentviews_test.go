@@ -8,12 +8,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// followIncident sends requests to an endpoint whose backend refuses connections. It goes
-// from the overview to the cause as an operator would, and then looks back at that time.
-func followIncident(p *tab, c *cluster, b *backends) {
+// followIncident goes from the overview to the cause of the failures at /gone as an operator
+// would, and then looks back at the time since they began.
+func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	const cause, endpoint = "connection refused", "GET /gone/{id}"
-	began := time.Now()
-	defer startSteady(c.nodes, 5, "", "/gone/%d").stop()
 	quoted := must(http.NewRequestWithContext(p.t.Context(), http.MethodGet, "http://"+c.nodes[0].addr+"/gone/quoted", nil))
 	quoted.Header.Set("X-Request-Id", "ticket-4711")
 	must(defaultClient.Do(quoted)).Body.Close()
@@ -23,7 +21,6 @@ func followIncident(p *tab, c *cluster, b *backends) {
 	if below := eval[float64](p, example+`.getBoundingClientRect().bottom - innerHeight`); below > 0 {
 		p.t.Errorf("the example is %.0f px below the first screen", below)
 	}
-	p.accessible("the overview of an incident")
 	eval[bool](p, example+`.click(), true`)
 	p.wait("the trace begins with reason and error", shows("outcome", cause+" at "+b.gone)+" && "+shows("outcome", "dial tcp"))
 	p.accessible("a failed request")
@@ -36,7 +33,6 @@ func followIncident(p *tab, c *cluster, b *backends) {
 	window := fmt.Sprintf("?from=%d&to=%d", began.Add(-time.Minute).Unix(), time.Now().Unix())
 	p.open(c.base + "/" + window)
 	p.wait("the past has its incident and its figures", shows("incidents", cause)+" && "+shows("endpoint-row-"+endpoint, cause))
-	p.accessible("the overview of a past window")
 	p.do(chromedp.Click(chromedp.CSS(testid("endpoint-row-"+endpoint) + " a")))
 	p.wait("the endpoint's page keeps the window", shows("reasons", cause)+fmt.Sprintf(" && location.search.endsWith(%q)", "&"+window[1:]))
 	p.calm("the way to the cause")

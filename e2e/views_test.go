@@ -70,13 +70,17 @@ func TestViews(t *testing.T) {
 	p := newTab(t, browser, c)
 	p.wait("the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
 	p.calm("the first view")
+	// The manager notices this incident while the views are checked.
+	began, stopIncident := time.Now(), sync.OnceFunc(startSteady(c.nodes, 5, "", "/gone/%d").stop)
+	t.Cleanup(stopIncident)
 	t.Run("views", func(t *testing.T) {
 		checkViews(newTab(t, browser, c), c, b, ids, rollout.ID)
 	})
 	stopHostile()
 	t.Run("an incident", func(t *testing.T) {
-		followIncident(newTab(t, browser, c), c, b)
+		followIncident(newTab(t, browser, c), c, b, began)
 	})
+	stopIncident()
 	t.Run("the manager restarts", func(t *testing.T) {
 		restartUnderPage(newTab(t, browser, c), c)
 	})

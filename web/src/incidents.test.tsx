@@ -15,10 +15,12 @@ const PAST = "from=1795300000&to=1795303600";
 
 const incident: Incident = {
   key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
-  endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"], link: ENDPOINT, examples: "/requests?reason=unknown_key",
+  endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"],
+  link: ENDPOINT, examples: "/requests?reason=unknown_key",
 };
 const troubles = [{ key: "k", severity: "critical" as const, subject: "s", text: "t", link: ENDPOINT, incident }];
-const o = overview([node("n-1")], [backend("b:1")], { health: { summary: [{ text: "It is broken.", link: "/requests?reason=unknown_key" }], attention: troubles } });
+const summary = [{ text: "It is broken.", link: "/requests?reason=unknown_key" }];
+const o = overview([node("n-1")], [backend("b:1")], { health: { summary, attention: troubles } });
 const request: KeptRequest = {
   time: iso(NOW), trace_id: "t1", span_id: "s1", duration: 0.1, method: "GET", path: evil, route: "/account", status: 401,
   client: evil, request_id: evil, node: "n-1", reason: "unknown_key", reason_text: "unknown signing key", error: evil,
@@ -81,7 +83,9 @@ describe("a past window", () => {
   test("stays in the tabs", () => expect(draw(`/?${PAST}`)).toContain(`href="/requests?${PAST.replace("&", "&amp;")}"`));
 });
 
-test.each(["/", "/alerts", "/endpoints", ENDPOINT, "/requests?client=x", "/clients", "/traces/t1", "/nodes/n-1", "/backends/b%3A1"])("texts stay text on %s", (path) => {
+test.each([
+  "/", "/alerts", "/endpoints", ENDPOINT, "/requests?client=x", "/clients", "/traces/t1", "/nodes/n-1", "/backends/b%3A1",
+])("texts stay text on %s", (path) => {
   const html = draw(path);
   expect(html).toContain("&lt;img src=x");
   expect(html).not.toMatch(/>[^<>]*<img src=x/);
@@ -94,5 +98,6 @@ test("a group in YAML offers no form", () => {
     "/v1/groups/eu/endpoints": { revision: 1, items: [] },
     "/v1/groups/eu/revisions": { items: [{ number: 1, source }] },
   });
-  expect(["template", "yaml", "toml"].map((s) => tag(page("/config/eu/endpoints", o, NOW, admin, data(s)), "add-endpoint") !== "")).toEqual([true, false, false]);
+  const offered = (source: string): boolean => tag(page("/config/eu/endpoints", o, NOW, admin, data(source)), "add-endpoint") !== "";
+  expect(["template", "yaml", "toml"].map(offered)).toEqual([true, false, false]);
 });

@@ -232,7 +232,8 @@ export class Live {
       const read = (query: string) => queryRange(query, r, abort.signal);
       const [rates, quantiles, failures] = await Promise.all([read(q.rates), read(q.quantiles), read(failuresQuery(r.step, scope)).catch(unread)]);
       if (abort.signal.aborted) return;
-      this.#store.set({ charts: { state: "ready", data: chartData(rates, quantiles, r, w, now, failures), problem, exemplars: this.#store.state.charts.exemplars } });
+      const data = chartData(rates, quantiles, r, w, now, failures);
+      this.#store.set({ charts: { state: "ready", data, problem, exemplars: this.#store.state.charts.exemplars } });
     } catch (err) {
       if (abort.signal.aborted) return;
       if (err instanceof CallError && err.status === 401) toLogin();

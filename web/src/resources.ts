@@ -119,7 +119,8 @@ export function examplePath({ examples }: Incident): Path<RequestList> | undefin
 export type EndpointKey = Record<"method" | "route" | "group", string>;
 
 export const endpointOf = (q: URLSearchParams): EndpointKey => ({ method: q.get("method") ?? "", route: q.get("route") ?? "", group: q.get("group") ?? "" });
-export const changesPath = (group: string, { method, route }: EndpointKey): Path<EndpointChanges> => withParams(`${groupPath(group)}/changes`, { method, route });
+export const changesPath = (group: string, { method, route }: EndpointKey): Path<EndpointChanges> =>
+  withParams(`${groupPath(group)}/changes`, { method, route });
 
 /** What the page of an endpoint reads. */
 export const endpointPaths = (e: EndpointKey, w: Window) => ({

@@ -173,7 +173,9 @@ function gridLength(r: Range): number {
  * least one outcome is known, the others are zero: an outcome that never
  * happened has no series.
  */
-export function chartData(rates: readonly Matrix[], quantiles: readonly Matrix[], r: Range, w: Window, now: number, failures: readonly Matrix[] = []): ChartData {
+export function chartData(
+  rates: readonly Matrix[], quantiles: readonly Matrix[], r: Range, w: Window, now: number, failures: readonly Matrix[] = [],
+): ChartData {
   const byOutcome = onGrid(rates, "outcome", r);
   const byQuantile = onGrid(quantiles, "quantile", r);
   const time = Array.from({ length: gridLength(r) }, (_, i) => r.start + i * r.step);

@@ -8,7 +8,7 @@ test("limited requests do not count in the error ratio", () => {
 });
 
 test("a share stays between 0 and 1", () => {
-  expect([failureShare(0, { requests: 0 }), failureShare(1, { requests: 4 }), failureShare(5, { requests: 4 }), failureShare(1, { requests: 0 })]).toEqual([0, 0.25, 1, 1]);
+  expect([[0, 0], [1, 4], [5, 4], [1, 0]].map(([count = 0, requests = 0]) => failureShare(count, { requests }))).toEqual([0, 0.25, 1, 1]);
 });
 
 test("a reason that is both reported and derived is listed once", () => {

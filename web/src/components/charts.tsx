@@ -23,7 +23,10 @@ const RATE_LINES: readonly Line[] = [
   { label: "server error", stroke: "error", fill: "error-fill" },
   { label: "limited", stroke: "limited", fill: "limited-fill" },
 ];
-const ERROR_LINES: readonly Line[] = [{ label: "not served", stroke: "client-error", dash: [4, 3] }, { label: "error ratio", stroke: "error", fill: "ratio-fill" }];
+const ERROR_LINES: readonly Line[] = [
+  { label: "not served", stroke: "client-error", dash: [4, 3] },
+  { label: "error ratio", stroke: "error", fill: "ratio-fill" },
+];
 const LATENCY_LINES: readonly Line[] = [
   { label: "p99", stroke: "p99", width: 1.5 },
   { label: "p95", stroke: "p95" },
@@ -57,7 +60,8 @@ export function Charts({ store }: { store: Store }) {
   const at = data && hover !== undefined ? data.time[hover] : undefined;
   const last = data && lastKnown(data);
   const newest = last === undefined ? undefined : data?.time[last];
-  const state = charts.state === "failed" && charts.problem !== "" ? `The history cannot be read: ${charts.problem}.${data ? " What this page has seen is still drawn." : ""}` : charts.state === "ready" ? charts.problem : "";
+  const unread = `The history cannot be read: ${charts.problem}.${data ? " What this page has seen is still drawn." : ""}`;
+  const state = charts.problem && { loading: "", ready: charts.problem, failed: unread }[charts.state];
 
   return (
     <section class="charts" aria-labelledby="charts-title">
@@ -69,7 +73,11 @@ export function Charts({ store }: { store: Store }) {
       </header>
       {(notice || state) && <p class="problem" role="status">{notice || state}</p>}
       {data ? (
-        <Three slow={mayReadRequests(me)} route={route.query.get("route") ?? ""} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false} data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset} now={managerNow(store.state, Date.now())} />
+        <Three
+          slow={mayReadRequests(me)} route={route.query.get("route") ?? ""} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false}
+          data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset}
+          now={managerNow(store.state, Date.now())}
+        />
       ) : (
         <p class="waiting">{charts.state === "failed" ? "Nothing to draw yet." : "Reading the history…"}</p>
       )}

@@ -97,8 +97,8 @@ export function IncidentHistory({ store }: { store: Store }) {
       <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, now, HISTORY_S)}</span></header>
       <Pending what="The incidents" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
-          caption="Incidents and alerts" columns={columns} rows={all.slice(0, most)} id={(i) => i.key + i.since + i.until} testid={(i) => `incident-row-${i.key}`}
-          sort={sort} onSort={setSort} empty="No incident or alert was recorded in this window."
+          caption="Incidents and alerts" columns={columns} rows={all.slice(0, most)} id={(i) => i.key + i.since + i.until}
+          testid={(i) => `incident-row-${i.key}`} sort={sort} onSort={setSort} empty="No incident or alert was recorded in this window."
         />
         {all.length > most && (
           <p class="aside below">

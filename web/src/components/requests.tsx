@@ -15,8 +15,9 @@ export function NoRequests({ me }: { me: Me }) {
   return (
     <p data-testid="no-requests">
       Single requests show paths and client addresses, so they need the role operator or the right <code>traces:read</code>.{" "}
-      {anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`} <a href={loginHref(location.pathname + location.search)}>Log in</a>{" "}
-      with a token that has it. Counts and reasons are open to you under <a href="/endpoints">Endpoints</a>.
+      {anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`}{" "}
+      <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has it.
+      Counts and reasons are open to you under <a href="/endpoints">Endpoints</a>.
     </p>
   );
 }

@@ -10,11 +10,12 @@ export function NodesPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
   const counts = Object.entries(overview?.cluster.nodes ?? {}).filter(([, n]) => n > 0);
   const unmanaged = overview?.cluster.unmanaged ?? 0;
+  const states = [...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])];
   return (
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Nodes</h1>
-        <span class="aside">{[...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])].join(", ")}</span>
+        <span class="aside">{states.join(", ")}</span>
         <WindowName store={store} />
         <WindowPicker store={store} />
       </header>

@@ -59,7 +59,10 @@ function SearchForm({ store, query }: { store: Store; query: URLSearchParams }) 
   return (
     <form class="panel search" role="search" onSubmit={submit}>
       <label class="grow">Trace id, X-Request-Id, client address, path or status
-        <input value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="203.0.113.7, /orders/42, 5xx" spellcheck={false} data-testid="request-search" />
+        <input
+          value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="203.0.113.7, /orders/42, 5xx" spellcheck={false}
+          data-testid="request-search"
+        />
       </label>
       <button type="submit" class="button button-primary" data-testid="request-find">Find</button>
       <label>Reason
