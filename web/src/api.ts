@@ -135,6 +135,10 @@ export interface Rollout {
   max_unavailable?: number;
   /** Nodes that confirmed the way back after a failure. */
   returned?: string[];
+  /** Intended effects, which do not fail it. */
+  expect?: string[];
+  /** Added or changed endpoints that got no request while it was watched. */
+  untested?: string[];
   report?: RolloutReport;
 }
 
@@ -151,6 +155,7 @@ export interface NewRollout {
   steps?: NewStep[];
   max_unavailable?: number;
   when_busy?: string;
+  expect?: string[];
 }
 
 export type StepState = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed";
@@ -184,6 +189,7 @@ export interface Verdict {
   history?: History;
   comparisons?: Comparison[];
   left_out?: number;
+  untested?: string[];
   saturation?: Saturation[];
 }
 
@@ -800,6 +806,8 @@ export interface Health {
   summary: Phrase[];
   /** The worst first. */
   attention: Trouble[];
+  /** What needs nobody, such as a running rollout. */
+  notices?: Trouble[];
 }
 
 /** One event of GET /v1/activity/stream. */

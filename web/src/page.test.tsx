@@ -20,6 +20,7 @@ describe("overview", () => {
       health: {
         summary: [{ text: "1 of 2 nodes", severity: "critical", link: "/nodes" }, { text: " serve. Node gw-2 is down since " }, { time: iso(NOW) }, { text: "." }],
         attention: [{ key: "node/n-2/state", severity: "critical", subject: "gw-2", text: "is down", link: "/nodes/n-2", since: iso(NOW) }],
+        notices: [{ key: "node/n-1/draining", severity: "info", subject: "gw-1", text: "is drained", link: "/nodes/n-1" }],
       },
     },
   );
@@ -37,6 +38,7 @@ describe("overview", () => {
     expect(html).toContain('<a href="/nodes" class="tone-bad">1 of 2 nodes</a>');
     expect(html).toMatch(/is down since <\/span><span>\w+ 23 \d\d:\d\d<\/span>/);
     expect(html).toContain('<li class="item item-bad"><a href="/nodes/n-2">');
+    expect(html).toContain('<h3>Going on</h3><ul><li class="item item-info"><a href="/nodes/n-1">');
     expect(html).toContain("no data yet");
   });
   test("before the first answer there is a frame, later words", () => {

@@ -42,7 +42,7 @@ export function OverviewPage({ store }: { store: Store }) {
       <div class="upper">
         <Charts store={store} />
         <div class={w.kind === "live" ? "side" : "side alone"}>
-          {w.kind === "live" && <Attention store={store} troubles={troubles} />}
+          {w.kind === "live" && <Attention store={store} troubles={troubles} notices={overview.cluster.health?.notices ?? []} />}
           <Latest store={store} />
         </div>
       </div>
@@ -130,7 +130,7 @@ function Fact({ name, value, raw, testid }: { name: string; value: string; raw: 
 /** More lines than this are folded. */
 const MOST_TROUBLES = 12;
 
-function Attention({ store, troubles }: { store: Store; troubles: readonly Trouble[] }) {
+function Attention({ store, troubles, notices }: { store: Store; troubles: readonly Trouble[]; notices: readonly Trouble[] }) {
   const now = managerNow(store.state, Date.now());
   return (
     <section class="attention" aria-labelledby="attention-title" data-testid="attention">
@@ -149,6 +149,13 @@ function Attention({ store, troubles }: { store: Store; troubles: readonly Troub
           <summary>{exact(troubles.length - MOST_TROUBLES)} more</summary>
           <ul>{troubles.slice(MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
         </details>
+      )}
+      {notices.length > 0 && (
+        <>
+          <h3>Going on</h3>
+          <ul>{notices.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
+          {notices.length > MOST_TROUBLES && <p class="aside">and {exact(notices.length - MOST_TROUBLES)} more</p>}
+        </>
       )}
     </section>
   );

@@ -11,7 +11,7 @@ import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
-import { bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
+import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
 import { navigate } from "../navigate";
 import { evidencePaths, type Loaded, loaded, type Path, type PromAnswer, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
@@ -45,11 +45,13 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
           <RevisionMessage store={store} r={r} />
         </header>
         {r.reason && <p class={r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
+        {r.untested && <p class="note" data-testid="untested">Changed, but not tested by any request: {and(r.untested)}.</p>}
         <Facts>
           <Fact name="Started"><Time at={parseTime(r.started)} now={now} exact /></Fact>
           {parseTime(r.ended) !== undefined && <Fact name="Ended"><Time at={parseTime(r.ended)} now={now} exact /></Fact>}
           <Fact name={parseTime(r.ended) === undefined ? "For" : "Took"}>{span((parseTime(r.ended) ?? now) - (parseTime(r.started) ?? now))}</Fact>
           <Fact name="By">{r.author || NONE}</Fact>
+          {r.expect && <Fact name="Expected effects">{r.expect.join(", ")}</Fact>}
           <Fact name="Confirmed" testid="confirmed">{exact(r.confirmed?.length ?? 0)}</Fact>
           {(r.returned?.length ?? 0) > 0 && <Fact name="Back">{exact(r.returned?.length ?? 0)} of {exact(Math.max(touched(r), r.returned?.length ?? 0))}</Fact>}
           {r.from > 0 && r.to > 0 && r.strategy !== "restart" && <Fact name="Difference"><a href={diffHref(r.group, r.from, r.to)}>Compare {r.from} and {r.to}</a></Fact>}
