@@ -33,7 +33,8 @@ const (
 	// AttrProcess keeps the sender's own service.instance.id, one per process,
 	// and is part of each stream's identity.
 	AttrProcess = "binnacle.process"
-	// AttrPrefix is reserved: unmanaged senders may not use it.
+	// AttrPrefix is reserved: unmanaged senders may use it only to explain a request,
+	// as with binnacle.reason.
 	AttrPrefix = "binnacle."
 )
 

@@ -595,6 +595,7 @@ func TestReservedItems(t *testing.T) {
 	}
 	td := sampleTraces(3)
 	td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(1).Attributes().PutStr("binnacle.revision", "3")
+	td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(2).Attributes().PutStr("binnacle.reason", "dns") // of a standalone gateway
 	spans, err := wire.TracesFromPdata(td)
 	if err != nil {
 		t.Fatal(err)

@@ -81,8 +81,12 @@ func (c *checker) attribute(kv []byte) (key string, err error) {
 	return c.keyValue(kv, 0)
 }
 
-// reserved says whether a key is in Binnacle's own namespace.
-func reserved(key string) bool { return strings.HasPrefix(key, binnacle.AttrPrefix) }
+// reserved says whether a key is for enrolled nodes only. The keys that explain a request
+// say nothing about their sender, and standalone gateways send them too.
+func reserved(key string) bool {
+	name, ours := strings.CutPrefix(key, binnacle.AttrPrefix)
+	return ours && name != "reason" && name != "error" && name != "backend" && name != "slow"
+}
 
 // plainParts takes a short KeyValue message apart. pdata writes the value
 // first.
