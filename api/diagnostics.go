@@ -77,9 +77,17 @@ type Diagnostics struct {
 	Rejected ClientRanking `json:"rejected,omitzero"`
 }
 
+// DiagnosticsReceipt is the response to Diagnostics.
+type DiagnosticsReceipt struct {
+	// Clients is how long the node's next rankings should be. It falls as the cluster grows.
+	Clients int `json:"clients"`
+}
+
 // PostDiagnostics sends the node's diagnostics. An older manager responds with 404.
-func (c *NodeClient) PostDiagnostics(ctx context.Context, id binnacle.NodeID, d Diagnostics) error {
-	return c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(string(id))+"/diagnostics", nil, d, nil)
+func (c *NodeClient) PostDiagnostics(ctx context.Context, id binnacle.NodeID, d Diagnostics) (DiagnosticsReceipt, error) {
+	var out DiagnosticsReceipt
+	err := c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(string(id))+"/diagnostics", nil, d, &out)
+	return out, err
 }
 
 // NodeLogs calls GET /v1/nodes/{id}/logs. A zero time leaves that end of the range open.

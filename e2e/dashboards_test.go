@@ -97,7 +97,7 @@ func checkDashboards(t *testing.T, c *cluster) {
 	// The first events of a group are counted and marked, and links know where the page is.
 	for _, expr := range []string{
 		`min_over_time(binnacle_events_total{kind="node.joined",group="default"}[1h]) == 0`,
-		`max_over_time(binnacle_event_timestamp_seconds{kind="node.joined",text=~".*gw-1.*"}[1h])`,
+		fmt.Sprintf(`max_over_time(binnacle_event_timestamp_seconds{kind="node.joined",text="%s joined"}[1h])`, c.nodes[0].name),
 		fmt.Sprintf(`binnacle_page_info{url=%q}`, c.base),
 	} {
 		if n, err := promScalar(c, "count("+expr+")"); err != nil || n == 0 {

@@ -24,8 +24,9 @@ const (
 	diagnosticsInterval = 10 * time.Second
 	// olderManagerPause is the pause after a manager has turned out not to know diagnostics.
 	olderManagerPause = 10 * time.Minute
-	// keptClients and sentClients are the lengths of a ranking in the agent and on the wire.
-	keptClients, sentClients = 512, 64
+	// keptClients is the length of a ranking in the agent. It sends as many as the manager
+	// asks for, but at least minSentClients.
+	keptClients, minSentClients = 512, 32
 )
 
 // diagnostics gathers the log lines and top clients of the node's processes for the
@@ -38,11 +39,12 @@ type diagnostics struct {
 	log               nodelog.Buffer
 	sent              []api.LogLine // as the manager has them
 	busiest, rejected api.ClientRanking
+	wantedClients     int // by the manager
 	pausedUntil       time.Time
 }
 
 func newDiagnostics(r *redactor) *diagnostics {
-	return &diagnostics{redactor: r, own: nodelog.NewCapture(nodelog.Agent)}
+	return &diagnostics{redactor: r, own: nodelog.NewCapture(nodelog.Agent), wantedClients: keptClients}
 }
 
 // add takes what a process has gathered, and masks its lines.
@@ -106,20 +108,22 @@ func (d *diagnostics) resend() {
 
 // send passes what is new to post. Lines are repeated after a failure. Rankings are not,
 // because the manager may have counted them.
-func (d *diagnostics) send(post func(api.Diagnostics) error) error {
+func (d *diagnostics) send(post func(api.Diagnostics) (api.DiagnosticsReceipt, error)) error {
 	d.add(api.Diagnostics{Logs: d.own.Take()})
 	out := d.take()
 	if len(out.Logs) == 0 && out.Busiest.Total == 0 && out.Rejected.Total == 0 {
 		return nil
 	}
-	err := post(out)
-	if err != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.sent = nil
-		if api.RefusedWith(err) == http.StatusNotFound {
-			d.pausedUntil = time.Now().Add(olderManagerPause)
-		}
+	receipt, err := post(out)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err == nil {
+		d.wantedClients = receipt.Clients
+		return nil
+	}
+	d.sent = nil
+	if api.RefusedWith(err) == http.StatusNotFound {
+		d.pausedUntil = time.Now().Add(olderManagerPause)
 	}
 	return err
 }
@@ -128,7 +132,8 @@ func (d *diagnostics) send(post func(api.Diagnostics) error) error {
 func (d *diagnostics) take() api.Diagnostics {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := api.Diagnostics{Busiest: topclients.Merge(sentClients, d.busiest), Rejected: topclients.Merge(sentClients, d.rejected)}
+	limit := max(d.wantedClients, minSentClients)
+	out := api.Diagnostics{Busiest: topclients.Merge(limit, d.busiest), Rejected: topclients.Merge(limit, d.rejected)}
 	d.busiest, d.rejected = api.ClientRanking{}, api.ClientRanking{}
 	if time.Now().Before(d.pausedUntil) {
 		return api.Diagnostics{}
@@ -150,10 +155,10 @@ func (a *Agent) sendDiagnostics(ctx context.Context) {
 func (a *Agent) sendDiagnosticsOnce(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := a.diagnostics.send(func(d api.Diagnostics) error {
+	err := a.diagnostics.send(func(d api.Diagnostics) (api.DiagnosticsReceipt, error) {
 		id := a.identity.Load()
 		if id == nil {
-			return errors.New("the node is not enrolled")
+			return api.DiagnosticsReceipt{}, errors.New("the node is not enrolled")
 		}
 		return a.managers.clientOf(a.managers.current().addr).PostDiagnostics(ctx, id.NodeID, d)
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,12 +26,12 @@ func TestDiagnosticsAreSentOnce(t *testing.T) {
 		f := func(response error, want string) {
 			t.Helper()
 			got := ""
-			d.send(func(out api.Diagnostics) error {
+			d.send(func(out api.Diagnostics) (api.DiagnosticsReceipt, error) {
 				got = fmt.Sprint(out.Busiest.Total, " requests")
 				for _, l := range out.Logs {
 					got += fmt.Sprintf(", %d %s", l.Count, l.Message)
 				}
-				return response
+				return api.DiagnosticsReceipt{}, response
 			})
 			if got != want {
 				t.Errorf("sent %q; want %q", got, want)
@@ -55,4 +56,24 @@ func TestDiagnosticsAreSentOnce(t *testing.T) {
 		time.Sleep(olderManagerPause)
 		f(nil, "0 requests, "+a+", 2 b")
 	})
+}
+
+func TestManagerSetsTheLengthOfRankings(t *testing.T) {
+	d := newDiagnostics(new(redactor))
+	var many api.ClientRanking
+	for i := range byte(200) {
+		many.Total++
+		many.Items = append(many.Items, api.ClientCount{Address: netip.AddrFrom4([4]byte{192, 0, 2, i}), Count: 1})
+	}
+	var got []int
+	for _, wanted := range []int{100, -1, 0} {
+		d.add(api.Diagnostics{Busiest: many})
+		d.send(func(out api.Diagnostics) (api.DiagnosticsReceipt, error) {
+			got = append(got, len(out.Busiest.Items))
+			return api.DiagnosticsReceipt{Clients: wanted}, nil
+		})
+	}
+	if want := []int{200, 100, minSentClients}; !slices.Equal(got, want) {
+		t.Errorf("sent %v clients; want %v", got, want)
+	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // rankedClients is the length of the rankings that the agent gets.
-const rankedClients = 128
+const rankedClients = 256
 
 // diagnostics gathers the worker's log lines and top clients until the agent takes them.
 type diagnostics struct {

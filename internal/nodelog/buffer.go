@@ -64,9 +64,9 @@ func (b *Buffer) Fold(lines []api.LogLine) {
 	b.Trim(MaxBytes)
 }
 
-// incidental matches what differs between repetitions: times, and the local port of a
-// connection.
-var incidental = regexp.MustCompile(`\d{4}[-/]\d\d[-/]\d\d|\d\d:\d\d:\d\d(?:[.,]\d+)?|:\d+->`)
+// incidental matches what differs between repetitions: times, the local port of a
+// connection, and numbers and UUIDs in a path.
+var incidental = regexp.MustCompile(`\d{4}[-/]\d\d[-/]\d\d|\d\d:\d\d:\d\d(?:[.,]\d+)?|:\d+->|(?:/(?:\d+|[0-9a-f-]{36}))+(?:[/?"\s]|$)`)
 
 // Merge adds lines from another copy of the Buffer, and trims it to maxBytes. Of two versions
 // of a line it keeps the one with the higher count. The lines need not be trusted.

@@ -111,6 +111,9 @@ func TestFold(t *testing.T) {
 		lineAt(time.Second, "10:00:01.7 read tcp 10.0.0.1:40001->10.0.0.3:80: reset"),
 		lineAt(time.Minute, "10:01:00.2 read tcp 10.0.0.1:40002->10.0.0.2:80: reset"),
 		lineAt(time.Hour, "11:00:00.3 read tcp 10.0.0.1:40003->10.0.0.2:80: reset"),
+		lineAt(time.Hour, `Get "http://10.0.0.2/users/7"`),
+		lineAt(time.Hour, `Get "http://10.0.0.2/users/81"`),
+		lineAt(time.Hour, `Get "http://11.0.0.2/users/81"`),
 		lineAt(2*time.Hour, "a\x1b[2J\nb\u202e\xff"),
 	} {
 		b.Fold([]api.LogLine{l})
@@ -119,6 +122,8 @@ func TestFold(t *testing.T) {
 		"1 warning 10:00:01.7 read tcp 10.0.0.1:40001->10.0.0.3:80: reset",
 		"2 warning 10:00:00.1 read tcp 10.0.0.1:40001->10.0.0.2:80: reset",
 		"1 warning 11:00:00.3 read tcp 10.0.0.1:40003->10.0.0.2:80: reset",
+		`2 warning Get "http://10.0.0.2/users/7"`,
+		`1 warning Get "http://11.0.0.2/users/81"`,
 		`1 warning a\u001b[2J\nb\u202e\xff`,
 	}
 	if got := summary(b.Lines()); !slices.Equal(got, want) {
@@ -130,10 +135,10 @@ func TestFloodSparesOtherLines(t *testing.T) {
 	var b Buffer
 	b.Fold([]api.LogLine{lineAt(0, "the disk is full")})
 	for i := range 1000 {
-		b.Fold([]api.LogLine{lineAt(time.Duration(i+1), fmt.Sprintf("[ENDPOINT: /users/{id}] Get http://users/%d: EOF", i))})
+		b.Fold([]api.LogLine{lineAt(time.Duration(i+1), fmt.Sprintf("[ENDPOINT: /users/{id}] Get http://users/u%d: EOF", i))})
 	}
 	lines := b.Lines()
-	if lines[0].Message != "the disk is full" || !strings.Contains(lines[len(lines)-1].Message, "/999") || len(lines) > MaxBytes/lineOverhead {
+	if lines[0].Message != "the disk is full" || !strings.Contains(lines[len(lines)-1].Message, "/u999") || len(lines) > MaxBytes/lineOverhead {
 		t.Errorf("got %d lines, from %q to %q; want the first and the newest", len(lines), lines[0].Message, lines[len(lines)-1].Message)
 	}
 }

@@ -137,6 +137,6 @@ func BenchmarkTake(b *testing.B) {
 		for i := range counter.shards {
 			counter.shards[i].table = full.shards[i].table
 		}
-		counter.Take(128)
+		counter.Take(256)
 	}
 }

@@ -38,7 +38,7 @@ type Options struct {
 	Refusals  *audit.Refusals
 	Group     *peering.Group
 	// Diagnostics takes the log lines and top clients of a node.
-	Diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics)
+	Diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt
 
 	// MaxPolls is how many polls are held at once. Few file descriptors lower it.
 	MaxPolls int
@@ -59,8 +59,8 @@ type API struct {
 	receiver    *otlp.Receiver
 	audit       *audit.Log
 	refusals    *audit.Refusals
-	group       *peering.Group                                         // may be nil
-	diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) // may be nil
+	group       *peering.Group                                                                // may be nil
+	diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt // may be nil
 	log         *slog.Logger
 	set         *metrics.Set
 

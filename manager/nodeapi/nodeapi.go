@@ -218,9 +218,7 @@ func (a *API) handleDiagnostics(w http.ResponseWriter, r *http.Request, n member
 	if err != nil {
 		return err
 	}
-	a.diagnostics(n.ID, n.Group, d)
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return httpkit.WriteJSON(w, a.diagnostics(n.ID, n.Group, d))
 }
 
 // handleNodeConfig gives a configuration to a node of its group only: the hash

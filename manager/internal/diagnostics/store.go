@@ -60,7 +60,7 @@ func shareOf(nodes int) share {
 }
 
 // Add stores what a node has sent.
-func (s *store) Add(id binnacle.NodeID, group binnacle.Group, d api.Diagnostics) {
+func (s *store) Add(id binnacle.NodeID, group binnacle.Group, d api.Diagnostics) api.DiagnosticsReceipt {
 	start := time.Now().Truncate(time.Minute)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,6 +78,7 @@ func (s *store) Add(id binnacle.NodeID, group binnacle.Group, d api.Diagnostics)
 	}
 	m.busiest = topclients.Merge(s.share.clients, m.busiest, d.Busiest)
 	m.rejected = topclients.Merge(s.share.clients, m.rejected, d.Rejected)
+	return api.DiagnosticsReceipt{Clients: s.share.clients}
 }
 
 // divideLocked trims all nodes if their share has changed.
