@@ -77,6 +77,9 @@ func checkDashboards(t *testing.T, c *cluster) {
 					continue
 				}
 				queries++
+				if strings.Contains(q.Expr, "_failures_total") { // the last failure may be minutes old
+					q.Expr = strings.ReplaceAll(q.Expr, "$__rate_interval", "1h")
+				}
 				var out struct {
 					Data struct {
 						Result []any `json:"result"`
