@@ -66,7 +66,7 @@ func progress(ro api.Rollout) string {
 		line += fmt.Sprintf(", step %d of %d (%s) %s", ro.Step+1, len(ro.Steps), stepSize(s.NewStep), s.State)
 		if v := s.Verdict; v != nil && s.State != api.StepRolling {
 			line += ", gate " + string(v.Result)
-			if v.Result == api.VerdictFail {
+			if v.Result == api.VerdictFail && ro.State != api.RolloutRollingBack { // then the rollout's reason has it
 				line += ": " + v.Reason
 			}
 		}

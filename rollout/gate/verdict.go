@@ -40,6 +40,9 @@ func (g *State) conclude(all []api.Comparison, l Look) (api.VerdictResult, strin
 	switch {
 	case len(failed) > 0:
 		worst := strongest(failed)
+		if specific := slices.DeleteFunc(slices.Clone(failed), func(c api.Comparison) bool { return c.What == whatHarmed }); len(specific) > 0 {
+			worst = strongest(specific) // it says how requests fail
+		}
 		reason := describe(worst)
 		if len(failed) > 1 {
 			reason += "; worse by " + comparisons(len(failed)-1, "more ")
