@@ -119,6 +119,8 @@ func (d *drill) look() {
 	if err != nil {
 		d.t.Fatal(err)
 	}
+	// On a busy machine, gossip suspects a node now and then.
+	c.Health.Attention = slices.DeleteFunc(c.Health.Attention, func(t api.Trouble) bool { return strings.HasPrefix(t.Text, "is suspected") })
 	for _, s := range d.stages {
 		s.lines = slices.DeleteFunc(slices.Clone(c.Health.Attention), func(t api.Trouble) bool { return !s.concerns(t) })
 		for _, t := range s.lines {

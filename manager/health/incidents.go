@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // activityWindow is how long errors stay in the activity of nodes and backends.
@@ -39,10 +40,12 @@ func takenBack(r *api.Rollout, now time.Time) bool {
 	return r.State == api.RolloutRollingBack || r.State == api.RolloutFailed && now.Sub(r.Ended) <= blamed
 }
 
-// harmOf returns the cause of the incident that a rollout began, in parentheses, or "".
+// harmOf returns the cause of the incident that a rollout began, in parentheses. It returns "" if
+// there is none, or the rollout names it already.
 func harmOf(r *api.Rollout, incidents []api.Incident) string {
 	for _, in := range incidents {
-		if in.Rollout == r.ID && in.Kind != api.IncidentNoTraffic && (in.Until.IsZero() || in.Until.After(r.Started)) {
+		said := in.Reason != "" && strings.Contains(r.Reason, reason.Reason(in.Reason).Describe().Text)
+		if in.Rollout == r.ID && in.Kind != api.IncidentNoTraffic && !said {
 			return " (cause: " + in.Cause + ")"
 		}
 	}

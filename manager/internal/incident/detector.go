@@ -120,7 +120,7 @@ func (t *tracker) alarm(s subject) (alarm, bool) {
 		}
 	case v.On:
 		a.kind, a.onset, a.until = api.IncidentNoTraffic, v.Onset, t.at
-		a.rate, a.requests = v.rate(), v.rate()*windowLength.Seconds()
+		a.rate, a.requests = v.Rate, v.Rate*windowLength.Seconds()
 		a.trickles, a.settled, a.unrouted = v.trickle.Requests > 0, v.Last.Sub(v.First) >= established, v.Unrouted
 	}
 	return a, a.kind != ""
@@ -213,12 +213,12 @@ func (d *detector) test(sub subject, t *tracker, s step) {
 	}
 	s.troubled = s.troubled || t.Latency.looksSlow() || !t.Latency.Onset.IsZero() && t.Volume.trickle.Requests > 0
 	if g := d.trackers[sub.group()]; g != nil {
-		s.groupRate = g.Volume.rate()
+		s.groupRate = g.Volume.Rate
 	}
 	if u := d.unmatched[sub.Group]; u != nil {
 		s.unmatched = unmatched{total: u.window.total, recent: u.window.requests}
 		if u.window.requests > 0 {
-			s.unmatched.rate = u.Volume.rate()
+			s.unmatched.rate = u.Volume.Rate
 		}
 	}
 	t.Volume.observe(s)

@@ -23,6 +23,7 @@ type latency struct {
 	On       bool      `json:"on,omitempty"`
 
 	slowRequests float64   // requests in a row whose windows had a slow median
+	slowMedian   float64   // the highest of those medians
 	slowTail     time.Time // since when the p95 has been slow
 	lastBad      time.Time
 
@@ -33,7 +34,11 @@ type latency struct {
 // limits returns the median and the p95 that count as slow.
 func (l *latency) limits() (median, tail float64) {
 	u := l.Usual
-	return max(3*u.P50, 1.5*u.P95, u.P50+0.1), max(3*u.P95, 1.5*u.P99, u.P95+0.25)
+	median = max(3*u.P50, u.P50+0.1)
+	if l.Requests >= 10*enough { // the p95 of fewer requests may be that of a cold start
+		median = max(median, 1.5*u.P95) // a cache's hits and misses take turns as the median
+	}
+	return median, max(3*u.P95, 1.5*u.P99, u.P95+0.25)
 }
 
 // looksSlow reports whether the last window was slow, be it enough for an alarm or not.
@@ -63,16 +68,17 @@ func (l *latency) observe(s step) {
 
 	mark(&l.Onset, got.P99 > min(median, tail), s.now)
 	mark(&l.slowTail, got.P95 > tail && s.window.requests >= enough, s.now)
-	l.slowRequests += s.fresh
-	if got.P50 <= median {
-		l.slowRequests = 0
+	if got.P50 > median {
+		l.slowRequests, l.slowMedian = l.slowRequests+s.fresh, max(l.slowMedian, got.P50)
+	} else {
+		l.Usual.P99, l.slowRequests, l.slowMedian = max(l.Usual.P99, l.slowMedian), 0, 0
 	}
 	if l.looksSlow() {
 		l.lastBad = s.now
 	}
 	fewer := s.window.requests <= 0.7*s.rate.Requests*windowLength.Seconds()
 	switch {
-	case l.slowRequests >= 5, !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+reportDelay):
+	case l.medianJumped(got.P50), !l.slowTail.IsZero() && (fewer || s.now.Sub(l.slowTail) > windowLength+reportDelay):
 		l.On = true
 		if earliest := s.now.Add(-windowLength - reportDelay); s.window.requests >= enough && l.Onset.Before(earliest) {
 			l.Onset = earliest // the p99 was high for another reason
@@ -84,6 +90,12 @@ func (l *latency) observe(s step) {
 		kept := *got // got is part of a snapshot of all subjects
 		l.waiting, l.waitingSince = window{requests: s.window.requests, latency: &kept}, s.now
 	}
+}
+
+// medianJumped reports whether the median has been slow for enough requests. The closer it is to
+// latencies that are usual, the more it takes.
+func (l *latency) medianJumped(median float64) bool {
+	return l.slowRequests >= 5*enough || l.slowRequests >= enough && median > 1.5*l.Usual.P95 || l.slowRequests >= 8 && median > 2*l.Usual.P99
 }
 
 // learn adds the latency of some requests to the usual one, which has aged by elapsed.

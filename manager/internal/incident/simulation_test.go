@@ -142,6 +142,14 @@ func TestIncidentsAreNamed(t *testing.T) {
 			a, b := f.route("/a", 10), f.route("/b", 10)
 			return func() { a.latency, b.latency = time.Second, time.Second }
 		}, `^Requests to GET /a and GET /b have been slow since 10:00: backend orders:80 is slow, and the median is .*s instead of \d\d ms\.`},
+		{"a slow backend after a cold start", 0, time.Minute+exportInterval, func(f *fleet) func() {
+			r := f.route("/a", 3)
+			r.latency = time.Second
+			f.run(time.Second)
+			r.latency = 20 * time.Millisecond
+			f.run(20 * time.Second)
+			return func() { r.latency = time.Second }
+		}, `^Requests to GET /a have been slow`},
 		{"latency that holds clients back", long, promise, func(f *fleet) func() {
 			r := f.route("/a", 10)
 			return func() { r.rate, r.latency = 1.5, time.Second }
@@ -236,6 +244,14 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 					r.fail = f.share(1, refused)
 				}
 			}
+		}},
+		{"hits and misses of a cache", 30 * time.Minute, func(f *fleet) func(time.Duration) {
+			for _, rate := range []float64{0.03, 0.2, 1} {
+				path := fmt.Sprint("/at/", rate)
+				f.route(path, 0.6*rate)
+				f.route(path, 0.4*rate).latency = 400 * time.Millisecond
+			}
+			return nil
 		}},
 		{"telemetry is missing", 5 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.route("/a", 10)

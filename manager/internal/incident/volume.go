@@ -18,6 +18,9 @@ type volume struct {
 	// Sum and Seconds are decaying sums over about a minute, or ten requests.
 	Sum     ratio   `json:"sum,omitzero"`
 	Seconds float64 `json:"seconds,omitempty"`
+	// Rate is the requests per second up to Last. It leaves out the latest report if that was lower,
+	// because the traffic may have stopped within it.
+	Rate float64 `json:"rate,omitempty"`
 	// First and Last are the times of the first and the latest report with the current traffic.
 	// Onset is the tick that saw Last.
 	First time.Time `json:"first,omitzero"`
@@ -39,8 +42,6 @@ type unmatched struct {
 	recent      float64 // in the window
 }
 
-func (v *volume) rate() float64 { return v.perSecond().Requests }
-
 // perSecond returns the rates of requests and failures, or zero until they cover an export interval.
 func (v *volume) perSecond() ratio {
 	if v.Seconds < (exportInterval - time.Second).Seconds() {
@@ -51,7 +52,7 @@ func (v *volume) perSecond() ratio {
 
 // gaps returns the time that n requests usually take to arrive, within the given bounds.
 func (v *volume) gaps(n float64, least, most time.Duration) time.Duration {
-	return max(least, time.Duration(min(n/v.rate(), most.Seconds())*float64(time.Second)))
+	return max(least, time.Duration(min(n/v.Rate, most.Seconds())*float64(time.Second)))
 }
 
 // count adds a step's requests. It reports whether they are more than a trickle, which is 5 % of
@@ -62,15 +63,16 @@ func (v *volume) count(s step) bool {
 	gap := s.window.reported.Sub(v.Last)
 	span := v.gaps(10, time.Minute, established)
 	switch {
-	case s.fresh == 0 || gap <= span && v.trickle.Requests < v.rate()*0.05*max(gap, exportInterval).Seconds():
+	case s.fresh == 0 || gap <= span && v.trickle.Requests < v.Rate*0.05*max(gap, exportInterval).Seconds():
 		v.silence = max(v.silence, gap)
 		return false
 	case gap > span:
 		v.resume(s)
 	default:
-		left := decay(gap, span)
+		left, earlier := decay(gap, span), v.perSecond().Requests
 		v.Sum = v.Sum.times(left).plus(v.trickle)
 		v.Seconds = v.Seconds*left + max(0, gap.Seconds())
+		v.Rate = max(earlier, v.perSecond().Requests)
 		v.pause = max(time.Duration(float64(v.pause)*decay(gap, 2*memory)), v.silence)
 		v.Last, v.Onset, v.trickle, v.silence, v.unmatched = s.window.reported, s.now, ratio{}, 0, s.unmatched
 	}
@@ -99,9 +101,9 @@ func (v *volume) observe(s step) {
 	if v.silence < exportInterval-time.Second || s.now.Sub(v.Onset) < reportDelay+tick || v.silence < 2*v.pause {
 		return
 	}
-	missing := v.rate() * v.silence.Seconds()
+	missing := v.Rate * v.silence.Seconds()
 	unrouted := s.unmatched.total - v.unmatched.total - v.unmatched.rate*v.silence.Seconds()
-	matters := v.rate() >= minRate && (v.Last.Sub(v.First) >= established || v.rate() >= s.groupRate/10)
+	matters := v.Rate >= minRate && (v.Last.Sub(v.First) >= established || v.Rate >= s.groupRate/10)
 	v.Unrouted = missing >= 10 && unrouted >= missing/2
 	v.On = v.Unrouted || missing >= 20 && matters
 }
@@ -109,7 +111,7 @@ func (v *volume) observe(s step) {
 // follow ends the alarm when a fifth of the traffic is back. If it stays away, the alarm lasts as
 // long as the traffic did, or until clients stop asking for a removed route.
 func (v *volume) follow(s step) {
-	usual := v.rate() * windowLength.Seconds()
+	usual := v.Rate * windowLength.Seconds()
 	v.trickle.Requests += s.fresh
 	over := s.now.Sub(v.Onset) > min(max(v.Last.Sub(v.First), established/2), acceptAfter)
 	if v.Unrouted {
