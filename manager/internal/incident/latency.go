@@ -53,6 +53,9 @@ func (l *latency) observe(s step) {
 		return
 	}
 	if l.Requests < enough/2 {
+		if s.window.requests >= enough/2 { // this window alone says more
+			l.Requests = 0
+		}
 		l.learn(*got, s.fresh, 0)
 		return
 	}
@@ -95,7 +98,8 @@ func (l *latency) observe(s step) {
 // medianJumped reports whether the median has been slow for enough requests. The closer it is to
 // latencies that are usual, the more it takes.
 func (l *latency) medianJumped(median float64) bool {
-	return l.slowRequests >= 5*enough || l.slowRequests >= enough && median > 1.5*l.Usual.P95 || l.slowRequests >= 8 && median > 2*l.Usual.P99
+	return l.slowRequests >= 5*enough || l.slowRequests >= enough && median > 1.5*l.Usual.P95 ||
+		l.slowRequests >= 8 && l.Requests >= enough && median > 2*l.Usual.P99
 }
 
 // learn adds the latency of some requests to the usual one, which has aged by elapsed.

@@ -371,8 +371,8 @@ func TestOnlyTheLeaderRecords(t *testing.T) {
 
 func TestWarningBecomesUsualAfterADay(t *testing.T) {
 	f := newFleet(t, 1, 1)
-	r := f.route("/a", 0.5)
-	f.hold(0, 5*time.Minute)
+	r := f.route("/a", 5)
+	f.hold(0, time.Minute)
 	r.latency = time.Second
 	f.await(1, time.Minute)
 	f.now = f.now.Add(acceptAfter - 5*time.Minute)
