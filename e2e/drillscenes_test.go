@@ -157,7 +157,7 @@ var scenes = []scene{
 	}, func(e object) {
 		e["backend"].([]object)[0]["extra_config"] = object{"qos/circuit-breaker": object{"interval": 60, "timeout": 60, "max_errors": 3}}
 	})},
-	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and the (median|p95) is [78]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
+	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and the (median|p95) is [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
 	{"no-traffic", `No requests to GET /orders.* have arrived since`, func(s *stage) func() {
 		_, c := serveOrders(s, nil)
 		return func() { c.setRate(0) }

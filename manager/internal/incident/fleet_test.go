@@ -295,6 +295,10 @@ func (f *fleet) BackendEndpoints(id binnacle.BackendID) (paths []string) {
 	return paths
 }
 
+func (f *fleet) BackendNodes(binnacle.BackendID, time.Duration) []api.ActivityRow {
+	return []api.ActivityRow{{Node: f.nodes[0].id}}
+}
+
 func (f *fleet) Unmanaged() []activity.Sender { return nil }
 
 // query answers incompleteQuery.

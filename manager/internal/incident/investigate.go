@@ -50,7 +50,7 @@ func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (f
 		case a.kind == api.IncidentFailing:
 			failing[a.subject.Group] = append(failing[a.subject.Group], a)
 		case a.kind == api.IncidentSlow:
-			findings = append(findings, finding{alarm: a, endpoint: a.subject, cause: cause{backends: slow.backends[a.subject.Route]}, nodes: slow.nodes[a.subject.Group]})
+			findings = append(findings, finding{alarm: a, endpoint: a.subject, cause: cause{backends: slow.backends[subject{Group: a.subject.Group, Route: a.subject.Route}]}, nodes: slow.nodes[a.subject.Group]})
 		default:
 			f := finding{alarm: a}
 			if a.subject.isEndpoint() {
@@ -201,7 +201,7 @@ func byEndpoint(list api.TrafficList, g binnacle.Group) map[subject]api.TrafficR
 
 // slowParts says what is slow besides endpoints.
 type slowParts struct {
-	backends map[string][]binnacle.BackendID      // by the routes that call them
+	backends map[subject][]binnacle.BackendID     // by the groups and routes that call them
 	nodes    map[binnacle.Group][]binnacle.NodeID // if most nodes of the group are not slow
 }
 
@@ -209,13 +209,13 @@ func (w *Watcher) slowParts(alarms []alarm) (slow slowParts) {
 	if !slices.ContainsFunc(alarms, func(a alarm) bool { return a.kind == api.IncidentSlow }) {
 		return slow
 	}
-	slow = slowParts{map[string][]binnacle.BackendID{}, map[binnacle.Group][]binnacle.NodeID{}}
+	slow = slowParts{map[subject][]binnacle.BackendID{}, map[binnacle.Group][]binnacle.NodeID{}}
 	fast := map[binnacle.Group]int{}
 	for sub, t := range w.detector.trackers {
 		switch {
 		case sub.Backend != "" && t.Latency.looksSlow():
-			for _, route := range w.o.Activity.BackendEndpoints(sub.Backend) {
-				slow.backends[route] = append(slow.backends[route], sub.Backend)
+			for _, caller := range w.callers(sub.Backend) {
+				slow.backends[caller] = append(slow.backends[caller], sub.Backend)
 			}
 		case sub.Node != "" && t.Latency.looksSlow():
 			slow.nodes[sub.Group] = append(slow.nodes[sub.Group], sub.Node)
@@ -228,6 +228,21 @@ func (w *Watcher) slowParts(alarms []alarm) (slow slowParts) {
 	}
 	maps.DeleteFunc(slow.nodes, func(g binnacle.Group, nodes []binnacle.NodeID) bool { return len(nodes) > fast[g] })
 	return slow
+}
+
+// callers returns the groups and routes that call a backend.
+func (w *Watcher) callers(id binnacle.BackendID) (list []subject) {
+	groups := map[binnacle.Group]bool{}
+	for _, row := range w.o.Activity.BackendNodes(id, time.Minute) { // the summary reads this window too
+		n, _ := w.o.Node(row.Node) // an unmanaged gateway has no group
+		groups[n.Group] = true
+	}
+	for _, route := range w.o.Activity.BackendEndpoints(id) {
+		for g := range groups {
+			list = append(list, subject{Group: g, Route: route})
+		}
+	}
+	return list
 }
 
 // countRequests adds the requests that were affected since each incident's last count. It reads

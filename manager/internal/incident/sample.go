@@ -95,6 +95,7 @@ type Activity interface {
 	Endpoints(time.Duration) map[activity.Endpoint]*api.Activity
 	Nodes(time.Duration) map[binnacle.NodeID]*api.Activity
 	Backends(time.Duration) map[binnacle.BackendID]*api.Activity
+	BackendNodes(binnacle.BackendID, time.Duration) []api.ActivityRow
 	BackendEndpoints(binnacle.BackendID) []string
 	Unmanaged() []activity.Sender
 }

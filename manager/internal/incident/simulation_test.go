@@ -142,7 +142,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			a, b := f.route("/a", 10), f.route("/b", 10)
 			return func() { a.latency, b.latency = time.Second, time.Second }
 		}, `^Requests to GET /a and GET /b have been slow since 10:00: backend orders:80 is slow, and the median is .*s instead of \d\d ms\.`},
-		{"a slow backend after a cold start", 0, time.Minute+exportInterval, func(f *fleet) func() {
+		{"a slow backend after a cold start", 0, time.Minute + exportInterval, func(f *fleet) func() {
 			r := f.route("/a", 3)
 			r.latency = time.Second
 			f.run(time.Second)
