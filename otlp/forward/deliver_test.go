@@ -20,14 +20,14 @@ func TestOneBadSenderCostsTheOthersNothing(t *testing.T) {
 	for _, bad := range []string{"malformed", "poison"} {
 		synctest.Test(t, func(t *testing.T) {
 			e, set := newEngine(), metrics.NewSet()
-			f, stop := start(t, Options{URL: "http://engine/otlp", Dir: t.TempDir(), Metrics: set}, e.wire)
+			f, stop := start(t, Options{URL: "http://engine/otlp", Signals: "metrics,traces,logs", Dir: t.TempDir(), Metrics: set}, e.wire)
 			defer stop()
-			for _, forward := range []func(*testing.T, *Forwarder, ...string){forwardPoints, forwardSpans} {
+			for _, forward := range []func(*testing.T, *Forwarder, ...string){forwardPoints, forwardSpans, forwardLogs} {
 				forward(t, f, "a", "b", bad, "c", "d")
 				time.Sleep(10 * time.Minute)
 			}
 			got := slices.DeleteFunc(e.got(), func(name string) bool { return name == probeName })
-			if strings.Join(got, "") != "abcdabcd" {
+			if strings.Join(got, "") != "abcdabcdabcd" {
 				t.Errorf("%s: got %v; want all others, once and in order", bad, got)
 			}
 			for s := range numSignals {

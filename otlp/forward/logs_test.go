@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"math"
-	"net/http"
 	"os"
 	"slices"
 	"testing"
@@ -39,9 +38,8 @@ func TestForwardLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, set := newEngine(), metrics.NewSet()
 		o := Options{LogsTo: Target{URL: "http://engine/otlp"}, Dir: t.TempDir(), Metrics: set}
-		connect := func(f *Forwarder) { f.lanes[logsSignal].remote.client = &http.Client{Transport: e} }
 		e.gone = context.DeadlineExceeded
-		f, stop := start(t, o, connect)
+		f, stop := start(t, o, e.wire)
 		forwardLogs(t, f, "a", "poison", "b")
 		time.Sleep(time.Second)
 		if queued := f.LogsStatus().Items; queued != 3 {
@@ -50,7 +48,7 @@ func TestForwardLogs(t *testing.T) {
 		stop()
 
 		e.gone = nil
-		_, stop = start(t, o, connect)
+		_, stop = start(t, o, e.wire)
 		defer stop()
 		time.Sleep(time.Hour)
 		got := slices.DeleteFunc(e.got(), func(name string) bool { return name == probeName })
