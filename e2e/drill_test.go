@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -148,7 +147,7 @@ func (d *drill) watch(length time.Duration, each func()) {
 // concerns reports whether a line is about the stage's group, nodes or backends.
 func (s *stage) concerns(t api.Trouble) bool {
 	if t.Incident != nil {
-		return slices.Contains(t.Incident.Groups, binnacle.Group(s.name))
+		return slices.Contains(t.Incident.Groups, s.group)
 	}
 	return strings.HasSuffix(t.Subject, " to "+s.name) || slices.Contains(s.hosts, t.Subject) ||
 		slices.ContainsFunc(s.nodes, func(n *node) bool { return n.name == t.Subject })
@@ -234,7 +233,7 @@ func TestDrillIncidents(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range d.stages {
-		records := slices.DeleteFunc(slices.Clone(history), func(in api.Incident) bool { return !slices.Contains(in.Groups, binnacle.Group(s.name)) })
+		records := slices.DeleteFunc(slices.Clone(history), func(in api.Incident) bool { return !slices.Contains(in.Groups, s.group) })
 		switch {
 		case s.want == "" && (s.sentence != "" || len(records) > 0):
 			t.Errorf("%s is not quiet: %s %+v", s.name, s.sentence, records)
@@ -278,7 +277,7 @@ func (d *drill) report(s *stage) {
 		t.Errorf("%s: named after %v; want at most %v", s.name, took.Round(time.Second), drillPromise)
 	case len(lines) != 1:
 		t.Errorf("%s: want one line; got %q", s.name, lines)
-	case s.lines[0].Incident != nil && s.lines[0].Incident.Kind == api.IncidentFailing:
+	case s.lines[0].Incident != nil && s.lines[0].Incident.Kind == api.IncidentFailing && s.group != "": // the stand-in sends no spans
 		if err := d.checkExamples(s.lines[0].Incident); err != nil {
 			t.Errorf("%s: %v", s.name, err)
 		}

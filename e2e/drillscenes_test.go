@@ -162,6 +162,12 @@ var scenes = []scene{
 		_, c := serveOrders(s, nil)
 		return func() { c.setRate(0) }
 	}},
+	{"stock-krakend", `GET /orders.* failed since .*: status 500; the gateway does not report the reason`, func(s *stage) func() {
+		b := s.backend()
+		s.stockGateway(drillConfig(drillEndpoint("/orders", b.URL)))
+		s.client("/orders", usualRate)
+		return b.refuse
+	}},
 	{"removed-route", `GET /orders.* rejected since .*: no route\. Revision 1 was rolled out`, func(s *stage) func() {
 		b := s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", b.URL), drillEndpoint("/cart", b.URL)))

@@ -13,14 +13,17 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/krakendtest"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
@@ -30,6 +33,7 @@ type object = map[string]any
 type stage struct {
 	scene
 	c       *cluster
+	group   binnacle.Group
 	nodes   []*node
 	hosts   []string // of its backends
 	clients []*drillClient
@@ -46,7 +50,7 @@ func newStage(c *cluster, sc scene) *stage {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	s := &stage{scene: sc, c: c}
+	s := &stage{scene: sc, c: c, group: token.Group}
 	s.write("join.token", []byte(token.Secret))
 	return s
 }
@@ -75,6 +79,21 @@ func drillConfig(endpoints ...object) object { return object{"version": 3, "endp
 func (s *stage) node(conf object) {
 	name := fmt.Sprintf("%s-%d", s.name, len(s.nodes)+1)
 	s.nodes = append(s.nodes, s.c.addNodeWith(name, conf, func(block object) { block["token_file"] = s.path("join.token") }))
+}
+
+// stockGateway starts a stand-in for KrakenD that only sends its telemetry. It is in no group.
+func (s *stage) stockGateway(conf object) {
+	t, port := s.c.t, testkit.FreePorts(s.c.t, 1)[0]
+	manager := netip.MustParseAddrPort(strings.TrimPrefix(s.c.otlp, "http://"))
+	conf["listen_ip"], conf["port"], conf["extra_config"] = "127.0.0.1", port, object{"telemetry/opentelemetry": object{
+		"metric_reporting_period": 10, "exporters": object{"otlp": []object{{"host": manager.Addr(), "port": manager.Port()}}},
+	}}
+	writeJSON(t, s.path("krakend.json"), conf)
+	if err := krakendtest.Install(s.path("krakend")); err != nil {
+		t.Fatal(err)
+	}
+	p := startCommand(t, s.name, s.path("krakend"), "run", "-c", s.path("krakend.json"))
+	s.group, s.nodes = "", append(s.nodes, &node{process: p, name: s.name, addr: fmt.Sprint("127.0.0.1:", port)})
 }
 
 // rollOut pushes a revision and does not wait for its rollout.

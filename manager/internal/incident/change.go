@@ -14,6 +14,8 @@ const (
 	// rolloutsWithin and nodeChangesWithin are how long before an incident a change is named.
 	rolloutsWithin    = time.Hour
 	nodeChangesWithin = 5 * time.Minute
+	// nodeEventPrefix begins the kinds of nodeChanges.
+	nodeEventPrefix = "node."
 )
 
 // nodeChanges are the events that can begin an incident on a node, or take its traffic away.

@@ -214,7 +214,7 @@ func (w *Watcher) names() names {
 func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, seen time.Time) change {
 	ctx = context.WithoutCancel(ctx)
 	rollouts, _ := w.o.Rollouts(ctx)
-	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: "node.", Limit: 1000})
+	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: 1000})
 	return changeBefore(in, seen, rollouts, nodeEvents)
 }
 

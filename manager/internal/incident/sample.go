@@ -21,6 +21,8 @@ const (
 	exportInterval = 10 * time.Second
 	// reportDelay is how long before a tick the requests may lie that it sees first.
 	reportDelay = exportInterval + tick
+	// gatewayPrefix begins the stored metrics of our gateway.
+	gatewayPrefix = "binnacle_gateway_"
 )
 
 // A subject is an endpoint, a node, a backend, or a group if only Group is set.
@@ -154,5 +156,5 @@ func incompleteQuery(length time.Duration) string {
 		return fmt.Sprintf("sum by (group, http_request_method, http_route) (%[1]s - (%[1]s offset %[2]ds or min_over_time(%[1]s[%[2]ds])) > 0)", series, int(length.Seconds()))
 	}
 	return rise(reason.SeriesRequests+`{http_response_status_code=~"[23].."}`) +
-		" or " + rise("binnacle_gateway_response_incomplete_total")
+		" or " + rise(gatewayPrefix+"response_incomplete_total")
 }

@@ -1,4 +1,5 @@
-// Package words writes counts and lists for the sentences of the summary.
+// Package words writes counts and lists for the sentences of the summary. What they say is left to
+// the packages health and incident, which both import it.
 package words
 
 import (
