@@ -32,7 +32,7 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 
 	window := fmt.Sprintf("?from=%d&to=%d", began.Add(-time.Minute).Unix(), time.Now().Unix())
 	p.open(c.base + "/" + window)
-	p.wait("the past has its incident and its figures", shows("incidents", cause)+" && "+shows("endpoint-row-"+endpoint, cause))
+	p.wait("the past has its incident and its figures", shows("past-sentence", cause)+" && "+shows("incidents", cause)+" && "+shows("endpoint-row-"+endpoint, cause))
 	p.do(chromedp.Click(chromedp.CSS(testid("endpoint-row-"+endpoint) + " a")))
 	p.wait("the endpoint's page keeps the window", shows("reasons", cause)+fmt.Sprintf(" && location.search.endsWith(%q)", "&"+window[1:]))
 	p.calm("the way to the cause")

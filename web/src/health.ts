@@ -59,6 +59,12 @@ export const failingCells = (b: Pick<Backend, "nodes">): ActivityRow[] => (b.nod
 export const affects = (i: Incident, e: { method?: string; route?: string; group?: string }): boolean =>
   (i.endpoints ?? []).some((x) => x.route === e.route && (!e.method || x.method === e.method) && (!e.group || x.group === e.group));
 
+const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
+
+/** The most severe incident, and among equals the one that affected the most requests. */
+export const worstOf = (all: readonly Incident[]): Incident | undefined =>
+  [...all].sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) || (b.requests ?? 0) - (a.requests ?? 0))[0];
+
 /** "since 02:41", or "for over 23 h" where the beginning is older than what is known. */
 export function sinceWords(t: Pick<Trouble, "since" | "longer">, now: number): string {
   const since = parseTime(t.since);

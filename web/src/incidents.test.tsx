@@ -80,6 +80,12 @@ describe("a past window", () => {
     expect(html).toContain('href="/requests?reason=unknown_key&amp;from=1795300940&amp;to=1795301360" title="Find these requests">1,234<');
     expect(html).not.toContain("It is broken.");
   });
+  test("is summed up by its worst incident", () => {
+    const other = (severity: Incident["severity"], requests: number): Incident => ({ ...incident, severity, requests, summary: [{ text: "Minor." }] });
+    const items = [other("warning", 9999), other("critical", 5), { ...incident, summary: [{ text: "Major." }] }];
+    const html = page(`/?${PAST}`, o, NOW, admin, { [read(`/alerts?${PAST}`, admin)[1] ?? ""]: { items } });
+    expect(html).toMatch(/data-testid="past-sentence"><span>Major\.<\/span>.*?has 2 more/);
+  });
   test("stays in the tabs", () => expect(draw(`/?${PAST}`)).toContain(`href="/requests?${PAST.replace("&", "&amp;")}"`));
 });
 

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import type { Incident, Phrase } from "../api";
 import { exact, NONE, parseTime, span, when } from "../format";
-import { TONES } from "../health";
+import { TONES, worstOf } from "../health";
 import { examplePath, HISTORY_S, incidentsPath } from "../resources";
 import { aroundHref, requestHref, windowLabel } from "../routes";
 import { managerNow, type Store, useData, useStore, useWindow } from "../store";
@@ -53,6 +53,20 @@ export function Concerns({ store, keep }: { store: Store; keep: (i: Incident) =>
         </div>
       ))}
     </>
+  );
+}
+
+/** Sums up a fixed window by its worst incident. It takes the place of the summary, so that a zoom hardly moves the charts. */
+export function PastSentence({ store }: { store: Store }) {
+  const got = useData(store, incidentsPath(useWindow(store)));
+  const all = got.body?.items ?? [];
+  const worst = worstOf(all);
+  const now = managerNow(store.state, Date.now());
+  return (
+    <p class="sentence" data-testid="past-sentence">
+      {worst ? <Phrases phrases={sentenceOf(worst)} now={now} /> : got.body ? "No incident was recorded in this window." : "\u00a0"}
+      {all.length > 1 && <> <a href="#incidents-title">The history</a> has {exact(all.length - 1)} more.</>}
+    </p>
   );
 }
 

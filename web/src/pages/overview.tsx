@@ -6,7 +6,7 @@ import type { Overview, Trouble } from "../api";
 import { Charts } from "../components/charts";
 import { EndpointsTable } from "../components/endpoints";
 import { BackendsTable, NodesTable } from "../components/fleet";
-import { Example, IncidentHistory, Phrases } from "../components/incidents";
+import { Example, IncidentHistory, PastSentence, Phrases } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
 import { WindowName, WindowPicker } from "../components/window";
@@ -34,11 +34,10 @@ export function OverviewPage({ store }: { store: Store }) {
   return (
     <>
       <section class="headline" aria-label="Summary">
-        <header class="bar"><h1>Overview</h1><WindowPicker store={store} /></header>
-        {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <Meanwhile troubles={troubles} />}
+        <header class="bar"><h1>Overview</h1>{w.kind === "fixed" && <Meanwhile troubles={troubles} />}<WindowPicker store={store} /></header>
+        {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <PastSentence store={store} />}
         <Tiles store={store} overview={overview} />
       </section>
-      {w.kind === "fixed" && <IncidentHistory store={store} />}
       <div class="upper">
         <Charts store={store} />
         <div class={w.kind === "live" ? "side" : "side alone"}>
@@ -46,7 +45,7 @@ export function OverviewPage({ store }: { store: Store }) {
           <Latest store={store} />
         </div>
       </div>
-      {w.kind === "live" && !isNow(w) && <IncidentHistory store={store} />}
+      {!isNow(w) && <IncidentHistory store={store} />}
       {table("Endpoints", "/endpoints", <EndpointsTable store={store} whole={false} />)}
       <div class="pairs wall">
         {table("Backends", "/backends", <BackendsTable store={store} whole={false} />)}
@@ -91,7 +90,7 @@ function Sentence({ store, overview }: { store: Store; overview: Overview }) {
 /** A view of the past must not hide what is wrong now. */
 function Meanwhile({ troubles }: { troubles: readonly Trouble[] }) {
   const words = attentionWords(troubles);
-  return words ? <p class="note" data-sets-window>This view shows a fixed window. <a href="/">{words} now</a>.</p> : null;
+  return words ? <a class="tone-warn linkish" href="/" data-sets-window>{words} now</a> : null;
 }
 
 function Tiles({ store, overview }: { store: Store; overview: Overview }) {
