@@ -17,7 +17,7 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	must(defaultClient.Do(quoted)).Body.Close()
 
 	const example = `[...document.querySelectorAll('[data-testid="example"]')].find(a => a.textContent.includes('/gone/'))`
-	p.wait("the summary names the cause", shows("sentence", cause)+" && "+example)
+	p.wait("the overview names the cause", fmt.Sprintf("document.querySelector('.headline').textContent.includes(%q) && %s", cause, example))
 	if below := eval[float64](p, example+`.getBoundingClientRect().bottom - innerHeight`); below > 0 {
 		p.t.Errorf("the example is %.0f px below the first screen", below)
 	}

@@ -19,7 +19,7 @@ const incident: Incident = {
   link: ENDPOINT, examples: "/requests?reason=unknown_key",
 };
 const troubles = [{ key: "k", severity: "critical" as const, subject: "s", text: "t", link: ENDPOINT, incident }];
-const summary = [{ text: "It is broken.", link: "/requests?reason=unknown_key" }];
+const summary = [{ text: "It is broken." }];
 const o = overview([node("n-1")], [backend("b:1")], { health: { summary, attention: troubles } });
 const request: KeptRequest = {
   time: iso(NOW), trace_id: "t1", span_id: "s1", duration: 0.1, method: "GET", path: evil, route: "/account", status: 401,
@@ -55,7 +55,12 @@ describe("during an incident", () => {
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
   ])("%s links each reason to its requests", (path, search) => expect(draw(path)).toContain(`href="/requests?${search}&amp;reason=unknown_key"`));
-  test("the overview's example is above the charts", () => expect(draw("/")).toMatch(/data-testid="example".*class="charts"/));
+  test("the overview shows it above the charts once, whether or not the summary names it", () => {
+    expect(draw("/")).toMatch(/data-testid="concern".*data-testid="example".*class="charts"/);
+    const html = page("/", overview([node("n-1")], [], { health: { summary: incident.summary ?? [], attention: troubles } }), NOW, admin);
+    expect(html).toMatch(/data-testid="examples".*class="charts"/);
+    expect(html).not.toContain('data-testid="concern"');
+  });
   test("a trace leads with its reason", () => {
     const html = draw("/traces/t1");
     expect(html.slice(0, html.indexOf('data-testid="waterfall"'))).toContain("got 401: <strong>unknown signing key</strong>");

@@ -269,7 +269,7 @@ export interface NeedsOf {
 const FAST = 2000;
 const SLOW = 10_000;
 /** So many incidents, the worst, get an example request. */
-const MOST_EXAMPLES = 4;
+const MOST_EXAMPLES = 5;
 
 /** Lists what a view needs read now. What it depends on itself is read first. */
 export function needs(s: NeedsOf): Need[] {

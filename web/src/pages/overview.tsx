@@ -6,7 +6,7 @@ import type { Overview, Trouble } from "../api";
 import { Charts } from "../components/charts";
 import { EndpointsTable } from "../components/endpoints";
 import { BackendsTable, NodesTable } from "../components/fleet";
-import { Example, IncidentHistory, PastSentence, Phrases } from "../components/incidents";
+import { Concerns, Example, IncidentHistory, PastSentence, Phrases } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
 import { WindowName, WindowPicker } from "../components/window";
@@ -74,14 +74,20 @@ const attentionWords = (troubles: readonly Trouble[]): string => {
   return count === 0 ? "" : `${plural(count, "thing needs", "things need")} attention`;
 };
 
+/** So many critical incidents that the summary leaves out are shown below it. */
+const MOST_UNNAMED = 3;
+
 /** The manager's summary, with an example request of each incident that it names. */
 function Sentence({ store, overview }: { store: Store; overview: Overview }) {
   const { summary = [], attention = [] } = overview.cluster.health ?? {};
-  const named = attention.flatMap((t) => t.incident ?? []).filter((i) => i.examples && summary.some((p) => p.link === i.examples));
+  const incidents = attention.flatMap((t) => t.incident ?? []);
+  const named = incidents.filter((i) => (i.summary ?? []).every((p) => summary.some((s) => s.text === p.text && s.link === p.link)));
+  const unnamed = incidents.filter((i) => i.severity === "critical" && !named.includes(i)).slice(0, MOST_UNNAMED);
   return (
     <>
       <p class="sentence" data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
       {named.map((i) => <Example key={i.key} store={store} incident={i} />)}
+      <Concerns store={store} keep={(i) => unnamed.includes(i)} />
       <p class="sr" role="status">{attentionWords(attention) || "Nothing needs attention"}</p>
     </>
   );
