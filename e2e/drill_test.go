@@ -207,7 +207,7 @@ func TestDrillIncidents(t *testing.T) {
 		names = ".*"
 	}
 	d := startDrill(t, names)
-	t.Logf("%d scenes on %d nodes; this takes about three minutes", len(d.stages), len(d.nodes))
+	t.Logf("%d scenes; this takes about three minutes", len(d.stages))
 	d.watch(drillHistory, func() {})
 	d.play()
 	d.watch(drillLength, func() {})

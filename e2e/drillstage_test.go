@@ -35,7 +35,7 @@ type stage struct {
 	c       *cluster
 	group   binnacle.Group
 	nodes   []*node
-	hosts   []string // of its backends
+	hosts   []string // what else the summary can name, such as its backends
 	clients []*drillClient
 	begin   func()
 	serving atomic.Pointer[[]*node] // the nodes that clients use
@@ -93,6 +93,7 @@ func (s *stage) stockGateway(conf object) {
 		t.Fatal(err)
 	}
 	p := startCommand(t, s.name, s.path("krakend"), "run", "-c", s.path("krakend.json"))
+	s.hosts = append(s.hosts, "unknown_service@127.0.0.1") // its name in the summary
 	s.group, s.nodes = "", append(s.nodes, &node{process: p, name: s.name, addr: fmt.Sprint("127.0.0.1:", port)})
 }
 

@@ -109,6 +109,8 @@ func (t *tracker) alarm(s subject) (alarm, bool) {
 		if f := &t.Failures[c]; f.on() && (a.kind == "" || a.harmless && !f.Harmless || a.harmless == f.Harmless && f.Share > a.share) {
 			a.kind, a.onset, a.until = api.IncidentFailing, f.Onset, f.lastBad.Add(-windowLength)
 			a.class, a.share, a.harmless = class(c), f.Share, f.Harmless
+			// A load balancer can shift a node's successes, so losing only some proves nothing.
+			a.harmless = a.harmless || s.Node != "" && a.class == clientErrors && a.share < 0.95
 		}
 	}
 	switch v := &t.Volume; {

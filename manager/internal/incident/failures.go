@@ -32,6 +32,7 @@ func (r ratio) share() float64 {
 	return min(1, max(0, r.Failed/r.Requests))
 }
 
+func (r ratio) served() float64       { return r.Requests - r.Failed }
 func (r ratio) plus(o ratio) ratio    { return ratio{r.Requests + o.Requests, r.Failed + o.Failed} }
 func (r ratio) times(f float64) ratio { return ratio{r.Requests * f, r.Failed * f} }
 
@@ -113,7 +114,13 @@ func (f *failures) observe(c class, s step) {
 		// Unusual failures from before the last tick were found harmless already.
 		earlier := s.previous.failed[c] - f.Usual.share()*s.previous.requests
 		*f = failures{Usual: f.Usual, Onset: s.now, atOnset: max(0, now.Failed-usual-max(0, earlier)), before: s.rate, lastBad: f.lastBad}
-		f.leaving = ratio{s.previous.requests, s.previous.failed[c]}.share()
+		previous := ratio{s.previous.requests, s.previous.failed[c]}
+		f.leaving = previous.share()
+		if f.before.Requests == 0 {
+			// There was one report at most. Its successes and those of this one are lower bounds.
+			served := max(previous.served(), now.served()-previous.served())
+			f.before = ratio{served + previous.Failed, previous.Failed}.times(1 / exportInterval.Seconds())
+		}
 		return
 	}
 
@@ -146,10 +153,10 @@ func (f *failures) observe(c class, s step) {
 // chance explains. A scanner only adds failures, and a quiet night only removes successes.
 func (f *failures) displaces(age time.Duration) bool {
 	expected := f.before.times(age.Seconds())
-	served := expected.Requests - expected.Failed
-	lost, added := served-(f.after.Requests-f.after.Failed), f.after.Failed-expected.Failed
-	if expected.Requests == 0 { // the rate is not known yet
-		return true
+	served := expected.served()
+	lost, added := served-f.after.served(), f.after.Failed-expected.Failed
+	if f.after.Requests >= enough/4 && f.after.served() < 1 && f.Usual.share() < 0.5 {
+		return true // nothing succeeds, whatever the rate was
 	}
 	replaced := added >= max(lost/2, 3*math.Sqrt(expected.Failed+1)) && lost >= min(added, served)/2
 	return lost >= 3*math.Sqrt(served) && (replaced || lost >= 0.95*served)

@@ -103,6 +103,12 @@ func TestIncidentsAreNamed(t *testing.T) {
 		{"a partial failure", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.2, refused))
 		}, `^About [123]\d % of requests to GET /e0 have failed`},
+		{"half of the tokens have expired", short, promise + exportInterval, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
+		}, `^About [456]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
+		{"all tokens are missing", short, promise, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 5), f.share(1, tokenMissing))
+		}, `^All requests to GET /e0 have been rejected since 10:00: token missing`},
 		{"incomplete responses", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 10), f.share(1, failure{reason: reason.Incomplete, status: 200, backend: true}))
 		}, `^All requests to GET /e0 have been incomplete since 10:00: connection refused \(backend orders:80\)\.`},
@@ -213,6 +219,16 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 				paths.rate, login.rate = 0, 0
 				if age%(5*time.Minute) > 4*time.Minute {
 					paths.rate, login.rate = 30, 10
+				}
+			}
+		}},
+		{"a scanner soon after the start", 2 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 2)
+			login := f.route("/a", 0)
+			login.fail = f.share(1, tokenMissing)
+			return func(age time.Duration) {
+				if age == 15*time.Second {
+					login.rate = 3
 				}
 			}
 		}},
