@@ -116,11 +116,22 @@ func (n *node) holdRequest(more string) (finish func() error) {
 	}))
 	n.t.Cleanup(n.backend.Close)
 	n.m.applied(n.m.push(1, []byte(strings.Replace(string(n.configAt(n.port, "slow", more)), `"1m"`, `"1h"`, 1))))
-	go func() {
-		_, err := n.get("/which")
-		result <- err
-	}()
-	<-arrived
+	// If the revision needs a new worker, the old one may accept the request while it stops.
+	testkit.WaitFor(n.t, "a request reaches the revision's backend", func() bool {
+		go func() {
+			_, err := n.get("/which")
+			result <- err
+		}()
+		select {
+		case <-arrived:
+			return true
+		case err := <-result:
+			if err != nil {
+				n.t.Fatal(err)
+			}
+			return false
+		}
+	})
 	return func() error {
 		close(release)
 		return <-result

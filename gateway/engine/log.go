@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/luraproject/lura/v2/logging"
+
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 )
 
 // luraLog is Lura's logger over slog. Lura calls "error" what one request went
@@ -35,7 +37,9 @@ type fatal struct{ message string }
 
 func (l *luraLog) emit(level slog.Level, as func(logging.Logger, string), v []any) {
 	if s := l.sink.Load(); s != nil && !s.failed.Load() {
-		s.put(logLine{as, text(v)})
+		line := text(v)
+		s.put(logLine{as, line})
+		nodelog.Note(l.log, level, line)
 		return
 	}
 	if l.log.Enabled(context.Background(), level) {

@@ -99,6 +99,13 @@ func (c *Capture) Tee(log *slog.Logger) *slog.Logger {
 	return slog.New(teeHandler{Handler: log.Handler(), capture: c})
 }
 
+// Note captures a line that goes to another log, if log is from Tee. It writes nothing.
+func Note(log *slog.Logger, level slog.Level, message string) {
+	if h, ok := log.Handler().(teeHandler); ok {
+		h.note(slog.NewRecord(time.Now(), level, message, 0))
+	}
+}
+
 type teeHandler struct {
 	slog.Handler
 	capture *Capture
@@ -107,6 +114,11 @@ type teeHandler struct {
 
 // Handle implements slog.Handler.
 func (h teeHandler) Handle(ctx context.Context, r slog.Record) error {
+	h.note(r)
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h teeHandler) note(r slog.Record) {
 	if r.Level >= slog.LevelWarn {
 		level := api.LogWarning
 		if r.Level >= slog.LevelError {
@@ -118,7 +130,6 @@ func (h teeHandler) Handle(ctx context.Context, r slog.Record) error {
 		}
 		h.capture.add(r.Time, level, string(append(text, h.attrs...)))
 	}
-	return h.Handler.Handle(ctx, r)
 }
 
 // WithAttrs implements slog.Handler.

@@ -65,7 +65,8 @@ func TestTee(t *testing.T) {
 	log.Warn("away", "err", errors.New(`dial "x": refused`), "try", 1)
 	log.Warn("away", "err", errors.New(`dial "x": refused`), "try", 1)
 	log.Error("gave up")
-	want := []string{`2 warning away err="dial "x": refused" try=1 host=b`, `1 error gave up host=b`}
+	Note(log, slog.LevelError, "gave up")
+	want := []string{`2 warning away err="dial "x": refused" try=1 host=b`, `2 error gave up host=b`}
 	if got := summary(c.Take()); !slices.Equal(got, want) {
 		t.Errorf("got %q; want %q", got, want)
 	}
