@@ -103,7 +103,8 @@ function Tiles({ store, overview }: { store: Store; overview: Overview }) {
   const w = useWindow(store);
   const row = useData(store, trafficPath(w, { by: "cluster" })).body?.rows?.[0];
   const a = isNow(w) ? overview.cluster.activity : activityOf(row);
-  const failed = row && failureShare(row.failures, row);
+  // The stream is some seconds ahead of the stored traffic, and each of its errors is a failure too.
+  const failed = row && Math.max(failureShare(row.failures, row), a ? failureShare(a.errors, a) : 0);
   const window = windowLabel(w, managerNow(store.state, Date.now()));
   return (
     <dl class="facts">
