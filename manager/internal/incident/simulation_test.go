@@ -103,7 +103,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 		{"a partial failure", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.2, refused))
 		}, `^About [123]\d % of requests to GET /e0 have failed`},
-		{"half of the tokens have expired", short, promise + exportInterval, func(f *fleet) func() {
+		{"half of the tokens have expired", windowLength, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
 		}, `^About [456]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
 		{"all tokens are missing", short, promise, func(f *fleet) func() {
