@@ -25,7 +25,8 @@ export const restartNode = (id: string): Action => post(`restart/${id}`, `/v1/no
 export const forgetNode = (id: string): Action => ({ key: `forget/${id}`, role: "admin", method: "DELETE", path: `/v1/nodes/${esc(id)}` });
 export const revokeNode = (id: string): Action => ({ ...post(`forget/${id}`, `/v1/nodes/${esc(id)}/revoke`), role: "admin" });
 export const restartGroup = (group: string): Action => change(group, `restart-group/${group}`, `/v1/groups/${esc(group)}/restart`);
-export const rollBack = (group: string): Action => change(group, `rollback/${group}`, `/v1/groups/${esc(group)}/rollback`);
+/** The manager refuses it if the group has left the revision `from`. */
+export const rollBack = (group: string, from: number): Action => change(group, `rollback/${group}`, `/v1/groups/${esc(group)}/rollback?from=${from}`);
 export const startRollout = (group: string, r: NewRollout): Action => change(group, `rollout/${group}`, `/v1/groups/${esc(group)}/rollouts`, r);
 export const steerRollout = ({ id, group }: Pick<Rollout, "id" | "group">, verb: "pause" | "resume" | "promote" | "abort"): Action => change(group, `steer/${id}`, `/v1/rollouts/${esc(id)}/${verb}`);
 export const pushRevision = (group: string, text: string, message: string, dryRun: boolean, format = ""): Action => {

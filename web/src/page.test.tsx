@@ -177,6 +177,15 @@ describe("roles", () => {
     expect(buttons("/config/eu", "eu")).toEqual(["rollback", "restart-group"]);
     expect([...buttons("/rollouts/r1", "shop"), ...buttons("/config/eu", "shop")]).toEqual([]);
   });
+  test("a rollout offers the rollback only while its group runs its revision", () => {
+    const rollout = { id: "r1", group: "eu", from: 5, to: 6, strategy: "all", state: "completed", started: iso(NOW), confirmed: ["n-1"], pending: [] };
+    const on = (desired: number, back: number): string => {
+      const group = { name: "eu", format: "krakend", desired, revisions: 6, nodes: 1, rollback_to: back, activity: null };
+      return page("/rollouts/r1", o, NOW, me("operator"), { "/v1/rollouts/r1": rollout, "/v1/groups": { items: [group] } });
+    };
+    expect(on(6, 5)).toContain("from 6 to 5");
+    expect(on(5, 6)).not.toContain("Roll back");
+  });
   test("a view behind a role says which, and the way in", () => {
     const html = page("/tokens", o, NOW, me("viewer", "anonymous"));
     expect(html).toContain("needs the role admin");

@@ -348,7 +348,7 @@ export function needs(s: NeedsOf): Need[] {
       const v = r?.steps?.[r ? shownStep(r, query) : 0]?.verdict;
       const e = evidencePaths(v);
       const charts = e ? [e.canary, ...(e.control ? [e.control] : [])].flatMap((p) => [once(p.errors), once(p.p99)]) : [];
-      return [each(rolloutPath(id), FAST), ...(r ? [once(revisionsPath(r.group))] : []), ...charts];
+      return [each(rolloutPath(id), FAST), ...(r ? [once(revisionsPath(r.group))] : []), ...(r?.state === "completed" ? [each(groupsPath, 5000)] : []), ...charts];
     }
     case "traces": {
       const service = query.get("service") ?? "";

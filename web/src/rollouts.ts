@@ -117,6 +117,11 @@ const QUESTIONS: Record<string, string> = {
   slower_than_p50: "slower than the control's median",
   slower_than_p99: "slower than the control's p99",
   client_errors: "4xx answers",
+  incomplete: "incomplete responses",
+  empty: "empty responses",
+  redirects: "redirects",
+  failed_calls: "failed backend calls",
+  harmed: "failed requests, over all steps",
 };
 
 /** Failing ones first, then undecided ones, then by how close they are to failing. */

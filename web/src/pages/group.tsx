@@ -59,7 +59,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
             {!g.git && <a class="button" href={uploadHref(id)} data-testid="upload">Upload a revision</a>}
             {back !== undefined && (
               <Act
-                store={store} action={rollBack(id)} label={`Roll back to ${back}`} danger testid="rollback"
+                store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
                 effect={<p><strong>{plural(alive, "node")}</strong> of {id} {alive === 1 ? "goes" : "go"} back from revision {g.desired} to <strong>{back}</strong>, the last that worked; {rate(g.activity?.requests_per_second)} go on.</p>}
                 after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
               />
@@ -70,7 +70,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
               after={(d) => d.state === "done" && (d.body as Rollout | undefined)?.id && navigate(store, rolloutHref((d.body as Rollout).id))}
             />
           </div>
-          <Progress store={store} of={rollBack(id).key} />
+          <Progress store={store} of={rollBack(id, g.desired).key} />
           <Progress store={store} of={restartGroup(id).key} />
         </div>
         {running && (

@@ -13,7 +13,7 @@ import { type Line, Plot } from "../components/plot";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
 import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
 import { navigate } from "../navigate";
-import { evidencePaths, type Loaded, loaded, type Path, type PromAnswer, revisionsPath, rolloutPath, shownStep } from "../resources";
+import { evidencePaths, groupsPath, type Loaded, loaded, type Path, type PromAnswer, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
 import { byBadness, evalue, nextWords, promoteLabel, question, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
 import { type Matrix, needsLog, extent, onGrid, type Range } from "../series";
@@ -86,7 +86,9 @@ const sentenceOf = (text: string): string => `${(text[0] ?? "").toUpperCase()}${
 function Steer({ store, r }: { store: Store; r: Rollout }) {
   const me = useStore(store, (s) => s.me);
   const overview = useStore(store, (s) => s.overview);
+  const now = useData(store, groupsPath).body?.items?.find((g) => g.name === r.group);
   if (!may(me, "operator", "", r.group)) return null;
+  const back = now?.desired === r.to ? now.rollback_to : undefined;
   const group = (overview?.nodes ?? []).filter((n) => n.managed && n.group === r.group && n.state !== "left");
   const traffic = rate(group.reduce((sum, n) => sum + (n.activity?.requests_per_second ?? 0), 0));
   const key = steerRollout(r, "abort").key;
@@ -118,10 +120,10 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
             effect={r.strategy === "restart" ? <p>Nodes that were not restarted yet stay as they are.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> {count === 1 ? "goes" : "go"} back to {revisionName(r.from)}. The group serves {traffic}.</p>}
           />
         )}
-        {r.state === "completed" && r.strategy !== "restart" && r.from > 0 && (
+        {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
           <Act
-            store={store} action={rollBack(r.group)} label={`Roll back ${plural(group.length, "node")} from ${r.to}`} danger
-            effect={<p><strong>{plural(group.length, "node")}</strong> go back to the last revision before {r.to} that worked. The group serves {traffic}.</p>}
+            store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "node")} from ${r.to} to ${back}`} danger testid="rollback"
+            effect={<p><strong>{plural(group.length, "node")}</strong> go back to revision {back}, the last other one that worked. The group serves {traffic}.</p>}
             after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
           />
         )}
@@ -129,7 +131,7 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
         {(r.state === "failed" || r.state === "aborted" || r.state === "superseded") && r.strategy !== "restart" && <a class="button button-plain" href={`${groupHref(r.group)}?rollout=${r.to}`}>Try revision {r.to} again…</a>}
       </div>
       <Progress store={store} of={key} />
-      <Progress store={store} of={rollBack(r.group).key} />
+      <Progress store={store} of={rollBack(r.group, r.to).key} />
       {underWay(r.state) && <Progress store={store} of={startRollout(r.group, { revision: r.to, strategy: "" }).key} done={() => "Started."} />}
     </div>
   );
