@@ -11,11 +11,9 @@ type Health struct {
 	// Summary is what a person reads first: how many nodes serve, what fails and
 	// since when. Its phrases follow each other without anything between.
 	Summary []Phrase `json:"summary"`
-	// Attention lists what needs a person, the worst first.
+	// Attention lists what needs a person, the worst first. Lines of the severity Info come last
+	// and need nobody.
 	Attention []Trouble `json:"attention"`
-	// Notices lists what needs nobody, such as a running rollout or a drained node. All have
-	// the severity Info. Older managers list them in Attention.
-	Notices []Trouble `json:"notices,omitempty"`
 }
 
 // Phrase is a piece of a text: words, or a moment that each reader writes in the

@@ -119,7 +119,7 @@ func (d *drill) look() {
 		d.t.Fatal(err)
 	}
 	// On a busy machine, gossip suspects a node now and then.
-	c.Health.Attention = slices.DeleteFunc(c.Health.Attention, func(t api.Trouble) bool { return strings.HasPrefix(t.Text, "is suspected") })
+	c.Health.Attention = slices.DeleteFunc(c.Health.Attention, func(t api.Trouble) bool { return t.Severity == api.Info || strings.HasPrefix(t.Text, "is suspected") })
 	for _, s := range d.stages {
 		s.lines = slices.DeleteFunc(slices.Clone(c.Health.Attention), func(t api.Trouble) bool { return !s.concerns(t) })
 		for _, t := range s.lines {

@@ -60,6 +60,16 @@ func TestSummaryNamesAChangeOnce(t *testing.T) {
 	}
 }
 
+func TestNewestOutageComesFirst(t *testing.T) {
+	older, newer := failingIncident("Older requests", "a"), failingIncident("Newer requests", "b")
+	older.Since = older.Since.Add(-time.Hour)
+	down := node("b", func(n *api.Node) { n.State, n.StateSince = api.Down, now.Add(-2*time.Hour) })
+	want := []string{"critical: Newer requests have failed: b", "critical: Older requests have failed: a", "critical: b is down"}
+	if _, got := say(Seen{Nodes: []api.Node{node("a"), down}, Incidents: []api.Incident{older, newer}}); !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
 func TestFailedRolloutTakesItsIncident(t *testing.T) {
 	in := failingIncident("All requests to GET /price", "script error")
 	in.Rollout = "r2"
@@ -80,7 +90,7 @@ func TestRunningRolloutNeedsNoAttention(t *testing.T) {
 		Rollouts: []api.Rollout{{ID: "r2", Group: "eu", To: 2, State: api.RolloutRunning, Steps: make([]api.RolloutStep, 3)}},
 	})
 	want := "1 node serves, 1 is drained. Rollout of revision 2 to eu is running, step 1 of 3. Nothing needs attention."
-	if got := h.Sentence(nil); err != nil || got != want || len(h.Attention) != 0 || len(h.Notices) != 2 {
-		t.Errorf("got %q, %+v and %v; want %q and only two notices", got, h, err, want)
+	if got := h.Sentence(nil); err != nil || got != want || len(h.Attention) != 2 {
+		t.Errorf("got %q, %+v and %v; want %q and two lines for information", got, h, err, want)
 	}
 }

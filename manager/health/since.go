@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -43,11 +42,7 @@ func (j *Judge) Of(ctx context.Context, store Store, s *Seen) (*api.Health, erro
 	troubles := Troubles(s)
 	err := j.date(ctx, store, troubles, s.Now)
 	order(troubles) // what has a date now may be older than the rest
-	h := &api.Health{Summary: Summary(s, troubles), Attention: troubles}
-	if i := slices.IndexFunc(troubles, func(t api.Trouble) bool { return t.Severity == api.Info }); i >= 0 {
-		h.Attention, h.Notices = troubles[:i:i], troubles[i:]
-	}
-	return h, err
+	return &api.Health{Summary: Summary(s, troubles), Attention: troubles}, err
 }
 
 const (

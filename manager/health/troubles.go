@@ -44,7 +44,7 @@ type Seen struct {
 }
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
-// much of the rest follows from them, then what is oldest.
+// much of the rest follows from them, then outages, then what is oldest.
 func Troubles(s *Seen) []api.Trouble {
 	names := map[binnacle.NodeID]string{}
 	for i := range s.Nodes {
@@ -74,20 +74,29 @@ func Troubles(s *Seen) []api.Trouble {
 
 func order(troubles []api.Trouble) {
 	slices.SortFunc(troubles, func(a, b api.Trouble) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), compareSince(a.Since, b.Since), strings.Compare(a.Key, b.Key))
+		since := compareSince(a.Since, b.Since)
+		if rank(a) == rankOutage { // the summary names only two, and a new outage must be among them
+			since = -since
+		}
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), since, strings.Compare(a.Key, b.Key))
 	})
 }
+
+// rankOutage is the rank of critical incidents in the traffic.
+const rankOutage = 1
 
 func rank(t api.Trouble) int {
 	switch {
 	case t.Severity == api.Critical && strings.HasPrefix(t.Key, rolloutKey):
 		return 0
+	case t.Severity == api.Critical && t.Incident != nil:
+		return rankOutage
 	case t.Severity == api.Critical:
-		return 1
-	case t.Severity == api.Warning:
 		return 2
+	case t.Severity == api.Warning:
+		return 3
 	}
-	return 3
+	return 4
 }
 
 // compareSince puts what has no known beginning last.
@@ -171,7 +180,7 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 		}
 		add(c.Kind, w.severity, c.Since, w.words, cause)
 	}
-	if l := n.Ledger; l != nil && n.State == api.Alive && l.Desired != nil && (l.Applied == nil || l.Applied.SHA256 != l.Desired.SHA256) {
+	if l := n.Ledger; l != nil && n.State == api.Alive && l.Desired != nil && (l.Applied == nil || l.Applied.SHA256 != l.Desired.SHA256 || l.Applied.Number == 0 && l.Desired.Number != 0) {
 		switch {
 		case l.Attempted != nil && l.Attempted.Error != "" && l.Attempted.SHA256 == l.Desired.SHA256:
 			add("revision", api.Critical, l.Attempted.Time, fmt.Sprintf("refused revision %d", l.Desired.Number), l.Attempted.Error)

@@ -806,8 +806,6 @@ export interface Health {
   summary: Phrase[];
   /** The worst first. */
   attention: Trouble[];
-  /** What needs nobody, such as a running rollout. */
-  notices?: Trouble[];
 }
 
 /** One event of GET /v1/activity/stream. */

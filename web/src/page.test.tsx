@@ -19,8 +19,10 @@ describe("overview", () => {
     {
       health: {
         summary: [{ text: "1 of 2 nodes", severity: "critical", link: "/nodes" }, { text: " serve. Node gw-2 is down since " }, { time: iso(NOW) }, { text: "." }],
-        attention: [{ key: "node/n-2/state", severity: "critical", subject: "gw-2", text: "is down", link: "/nodes/n-2", since: iso(NOW) }],
-        notices: [{ key: "node/n-1/draining", severity: "info", subject: "gw-1", text: "is drained", link: "/nodes/n-1" }],
+        attention: [
+          { key: "node/n-2/state", severity: "critical", subject: "gw-2", text: "is down", link: "/nodes/n-2", since: iso(NOW) },
+          { key: "node/n-1/draining", severity: "info", subject: "gw-1", text: "is drained", link: "/nodes/n-1" },
+        ],
       },
     },
   );

@@ -1,7 +1,7 @@
 package jaegerapi
 
 import (
-	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -77,7 +77,7 @@ func (a *api) one(r *http.Request, start, end time.Time) (ptrace.Traces, error) 
 		return ptrace.Traces{}, err
 	}
 	if len(found.Traces) == 0 {
-		return ptrace.Traces{}, &queryError{http.StatusNotFound, errors.New("trace not found. " + NotKept)}
+		return ptrace.Traces{}, &queryError{http.StatusNotFound, fmt.Errorf("trace not found. %s", NotKept)}
 	}
 	return found.Traces[0], nil
 }

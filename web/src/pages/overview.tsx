@@ -41,7 +41,7 @@ export function OverviewPage({ store }: { store: Store }) {
       <div class="upper">
         <Charts store={store} />
         <div class={w.kind === "live" ? "side" : "side alone"}>
-          {w.kind === "live" && <Attention store={store} troubles={troubles} notices={overview.cluster.health?.notices ?? []} />}
+          {w.kind === "live" && <Attention store={store} troubles={troubles.filter((t) => t.severity !== "info")} notices={troubles.filter((t) => t.severity === "info")} />}
           <Latest store={store} />
         </div>
       </div>

@@ -67,7 +67,7 @@ func Of(err error) reason.Reason {
 func ofNetwork(err error) reason.Reason {
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
-	case has[*net.DNSError](err):
+	case has[*net.DNSError](err), has[*net.AddrError](err): // the name has no usable address
 		return reason.DNS
 	case isTimeout(err):
 		return reason.BackendTimeout
