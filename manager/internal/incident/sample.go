@@ -125,6 +125,7 @@ func (w *Watcher) takeSample(ctx context.Context, end time.Time, length time.Dur
 			s.windows[subject{Group: n.Group, Node: id}] = windowOf(a)
 		}
 	}
+	s.excuseUnmatched()
 	for id, a := range w.o.Activity.Backends(length) {
 		s.windows[subject{Backend: id}] = windowOf(a)
 	}
@@ -146,6 +147,18 @@ func (w *Watcher) takeSample(ctx context.Context, end time.Time, length time.Dur
 		}
 	}
 	return s, nil
+}
+
+// excuseUnmatched takes the requests without a route out of the client errors of nodes. Their
+// number is known only for the group, so each node gets a part in proportion to its client errors.
+func (s sample) excuseUnmatched() {
+	for sub, w := range s.windows {
+		if unmatched := s.unmatched[sub.Group].failed[clientErrors]; sub.Node != "" && unmatched > 0 {
+			routed := s.windows[sub.group()].failed[clientErrors]
+			w.failed[clientErrors] *= routed / (routed + unmatched)
+			s.windows[sub] = w
+		}
+	}
 }
 
 // incompleteQuery counts the failures with a successful status, which the live activity takes

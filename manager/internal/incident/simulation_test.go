@@ -324,6 +324,22 @@ func TestOutageIsRecordedOnce(t *testing.T) {
 	})
 }
 
+func TestIncidentEndsBesideAScanner(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		f.route("/ok", 10).fail = f.share(0.05, tokenMissing)
+		limited := f.route("/limited", 1)
+		f.hold(0, 40*time.Second)
+		f.route("", 4).fail = f.share(1, noRoute)
+		f.hold(0, 30*time.Second)
+		limited.rate, limited.fail = 20, f.share(0.85, failure{reason: reason.RateLimit, status: 429})
+		f.await(1, 30*time.Second)
+		f.run(20 * time.Second)
+		limited.rate, limited.fail = 1, nil
+		f.await(0, time.Minute)
+		f.hold(0, 3*time.Minute)
+	})
+}
+
 func TestStoppedTrafficOutlastsARestart(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		r := f.route("/a", 3)
