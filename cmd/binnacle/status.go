@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,7 @@ func newStatus(conn *connection) *cobra.Command {
 					if sentence := cl.Health.Sentence(clock); sentence != "" {
 						printf(w, "%s\n\n", sentence)
 					}
+					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
 					printf(w, "activity\t%s, %s errors, p99 %s\t%s requests in all\n", rate(cl.Activity), ratio(cl.Activity), p99(cl.Activity), total(cl.Activity))
@@ -37,6 +39,25 @@ func newStatus(conn *connection) *cobra.Command {
 			})
 		},
 	})
+}
+
+// printAttention lists what needs attention, if that is more than the summary names.
+func printAttention(w io.Writer, h *api.Health) {
+	const named, most = 2, 20
+	if h == nil {
+		return
+	}
+	troubles := slices.DeleteFunc(slices.Clone(h.Attention), func(t api.Trouble) bool { return t.Severity == api.Info })
+	if len(troubles) <= named {
+		return
+	}
+	for _, t := range troubles[:min(len(troubles), most)] {
+		printf(w, "%s: %s %s\n", t.Severity, t.Subject, t.Text)
+	}
+	if len(troubles) > most {
+		printf(w, "and %d more, which `-o json` lists\n", len(troubles)-most)
+	}
+	printf(w, "\n")
 }
 
 // printExemptions warns of nodes that could not be replaced. The summary may leave them

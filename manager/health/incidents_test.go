@@ -78,6 +78,10 @@ func TestFailedRolloutTakesItsIncident(t *testing.T) {
 	if _, got := say(Seen{Rollouts: []api.Rollout{rollout}, Incidents: []api.Incident{in}}); !slices.Equal(got, []string{line}) {
 		t.Errorf("got %q; want %q", got, line)
 	}
+	next := api.Rollout{ID: "r3", Group: "eu", To: 3, State: api.RolloutCompleted, Ended: now}
+	if _, got := say(Seen{Rollouts: []api.Rollout{rollout, next}, Incidents: []api.Incident{in}}); !slices.Equal(got, []string{line}) {
+		t.Errorf("after another rollout: got %q; want %q", got, line)
+	}
 	rollout.Ended = now.Add(-3 * time.Minute)
 	if _, got := say(Seen{Rollouts: []api.Rollout{rollout}, Incidents: []api.Incident{in}}); len(got) != 2 {
 		t.Errorf("when going back did not help: got %q; want the rollout and the incident", got)

@@ -255,7 +255,9 @@ func latestRollouts(s *Seen) (out []api.Rollout) {
 	}
 	for i := range s.Rollouts {
 		r := &s.Rollouts[i]
-		if !r.State.Ended() || r.State == api.RolloutFailed && newest[r.Group] == r.ID && s.Now.Sub(r.Ended) < failedFor {
+		// An incident shows for some time after its rollback, also if another rollout has followed.
+		explains := takenBack(r, s.Now) && slices.ContainsFunc(s.Incidents, func(in api.Incident) bool { return in.Rollout == r.ID && in.Until.IsZero() })
+		if !r.State.Ended() || explains || r.State == api.RolloutFailed && newest[r.Group] == r.ID && s.Now.Sub(r.Ended) < failedFor {
 			out = append(out, *r)
 		}
 	}
