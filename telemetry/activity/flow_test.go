@@ -206,7 +206,8 @@ func drawnByDashboards(t *testing.T) (out []drawn) {
 				continue
 			}
 			for _, q := range p.Targets {
-				if !strings.Contains(q.Expr, ":http_") || strings.Contains(q.Expr, "client_error") {
+				readsNodes := strings.Contains(q.Expr, "job!=") // these tests store only roll-ups
+				if !strings.Contains(q.Expr, ":http_") || readsNodes || strings.Contains(q.Expr, "client_error") {
 					continue
 				}
 				for step, rate := range map[time.Duration]string{10 * time.Second: "40s", 15 * time.Second: "1m"} {
