@@ -11,6 +11,7 @@ import (
 	gologging "github.com/krakend/krakend-gologging/v2"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
@@ -28,7 +29,7 @@ func (b *builder) logAccess(r *gin.Engine) {
 	if w == nil || b.router.DisableAccessLog {
 		return
 	}
-	if _, ok := b.log.Handler().(*slog.JSONHandler); asJSON || ok && w == b.accessLog {
+	if _, ok := nodelog.Output(b.log).(*slog.JSONHandler); asJSON || ok && w == b.accessLog {
 		r.Use(b.jsonAccessLog(w))
 		return
 	}

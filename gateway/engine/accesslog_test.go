@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/nodelog"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
@@ -20,7 +21,7 @@ func TestAccessLog(t *testing.T) {
 		}
 		for router, lines := range map[string]int{`{}`: 2, `{"disable_access_log": true}`: 0, `{"logger_skip_paths": ["/a"]}`: 1} {
 			var out bytes.Buffer
-			e := New(Options{Log: slog.New(log), AccessLog: &out})
+			e := New(Options{Log: nodelog.NewCapture(nodelog.Worker).Tee(slog.New(log)), AccessLog: &out}) // as on a node
 			raw := `{"version": 3, "timeout": "1m", "extra_config": {"router": ` + router + `}, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["` + backend.URL + `"], "url_pattern": "/a"}]}]}`
 			if err := e.Apply(t.Context(), []byte(raw), ref(1)); err != nil {
 				t.Fatal(err)

@@ -99,6 +99,14 @@ func (c *Capture) Tee(log *slog.Logger) *slog.Logger {
 	return slog.New(teeHandler{Handler: log.Handler(), capture: c})
 }
 
+// Output returns the handler that writes the lines of log, which may be from Tee.
+func Output(log *slog.Logger) slog.Handler {
+	if h, ok := log.Handler().(teeHandler); ok {
+		return h.Handler
+	}
+	return log.Handler()
+}
+
 // Note captures a line that goes to another log, if log is from Tee. It writes nothing.
 func Note(log *slog.Logger, level slog.Level, message string) {
 	if h, ok := log.Handler().(teeHandler); ok {
