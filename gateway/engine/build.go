@@ -64,6 +64,11 @@ type buildOptions struct {
 	// dry builds for a check: nothing is looked up on the network. Files are
 	// looked at if the configuration is to run here.
 	dry, here bool
+	// candidate builds the candidate of a preview, which answers copies of requests and must
+	// have no side effects. It opens no listener, probes no host, dials no WebSocket, and
+	// keeps no limit, breaker or cache, shared or local. The client of each backend is
+	// already isolated.
+	candidate bool
 	// file is the configuration to build.
 	file *krakendfile.File
 }
