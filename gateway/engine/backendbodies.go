@@ -133,30 +133,3 @@ func refusalIn(err error) *budget.Error {
 	refusal, _ := errors.AsType[*budget.Error](err)
 	return refusal
 }
-
-// ownFailure carries an error through a circuit breaker, as the body of a response.
-type ownFailure struct{ err error }
-
-// Read implements io.Reader.
-func (f ownFailure) Read([]byte) (int, error) { return 0, f.err }
-
-// sparing puts a circuit breaker around p, and hides from it the failures that are not
-// the backend's. Otherwise a few large uploads would open it for everybody.
-func sparing(breaker proxy.Middleware, p proxy.Proxy) proxy.Proxy {
-	guarded := breaker(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		resp, err := p(ctx, r)
-		if err != nil && (errors.Is(err, budget.ErrExhausted) || uploadOf(ctx).refusal() != nil) {
-			return &proxy.Response{Io: ownFailure{err}}, nil
-		}
-		return resp, err
-	})
-	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		resp, err := guarded(ctx, r)
-		if resp != nil {
-			if f, ok := resp.Io.(ownFailure); ok {
-				return nil, f.err
-			}
-		}
-		return resp, err
-	}
-}

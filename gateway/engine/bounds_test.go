@@ -291,7 +291,8 @@ func TestSilentConnectionsEnd(t *testing.T) {
 
 func TestClientBucketsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := bucketQuota{max: 10}
+		var q bucketQuota
+		q.max.Store(10)
 		flooded, other := q.newStore(1e-6, 1, time.Hour), q.newStore(1e-6, 1, time.Hour)
 		flooded.of("busy").Allow()
 		other.of("quiet").Allow()

@@ -86,9 +86,10 @@ type sharedResources struct {
 	*lookups
 }
 
-// lookups holds what outside services have answered, so that it stays known while they are down.
-// It also outlives an engine; see Options.Previous.
+// lookups holds what outside services have answered, so that it stays known while they are down,
+// and the state of blocks. It also outlives an engine; see Options.Previous.
 type lookups struct {
+	states        shared[any] // see keep
 	srvNames      shared[*dnsSubscriber]
 	lastAddresses dnswatch.Fallback
 	keys          shared[*jwks.Cache]
@@ -107,7 +108,6 @@ type builder struct {
 	fast             fastPath
 	scope            *telemetry.Scope // nil when telemetry is off
 	serviceTelemetry TelemetrySettings
-	buckets          bucketQuota
 	scriptResponses  *budget.Rule
 	rejecter         *revokerconfig.Rejecter
 	userAgent        string // empty is our own
@@ -116,6 +116,7 @@ type builder struct {
 	backendPaths  map[*config.Backend]string
 	endpointOf    map[*config.Backend]*config.EndpointConfig
 	conditions    map[*config.EndpointConfig]*condition.Set
+	identities    map[string]int // how often keep has seen each
 
 	lookups   srvLookups
 	addresses *dnswatch.Watcher
@@ -172,7 +173,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	}
 	cfg := o.file.Config
 	b := &builder{
-		buildOptions: o, cfg: cfg, gen: newGeneration(), faults: o.file.Faults,
+		buildOptions: o, cfg: cfg, gen: newGeneration(), faults: o.file.Faults, identities: map[string]int{},
 		lura: &luraLog{log: o.log.With("source", "lura"), building: true},
 	}
 	b.gen.lura, b.gen.warnings = b.lura, survey.ignored
@@ -255,7 +256,7 @@ func (b *builder) settings() {
 	if b.router, err = checkRouter(b.cfg.ExtraConfig); err != nil {
 		b.fault("/extra_config/router", "%v", err)
 	}
-	b.gen.limits, b.buckets.max, b.scriptResponses = b.router.Limits, b.router.Limits.rateLimitClients(), b.responseRule(budget.Bytes)
+	b.gen.limits, b.scriptResponses = b.router.Limits, b.responseRule(budget.Bytes)
 	b.gen.ref = b.ref
 	b.gen.settings = settingsOf(b.cfg)
 	if _, err := b.gen.settings.tlsConfig(); err != nil && (!b.dry || b.here) { // else the files are the node's

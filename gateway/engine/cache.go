@@ -23,9 +23,11 @@ func (b *builder) cached(remote *config.Backend, next http.RoundTripper) http.Ro
 	if all := &b.gen.sharedCache; c.Shared {
 		all.MaxSize, all.MaxItems = max(all.MaxSize, c.MaxSize), max(all.MaxItems, c.MaxItems)
 	} else {
-		cache = b.memory.caches.NewCache()
-		c.applyTo(cache)
-		b.gen.onRelease(func() { cache.Resize(0, 0) })
+		cache = keep(b, func() (*httpcache.Cache, func()) {
+			cache := b.memory.caches.NewCache()
+			return cache, func() { cache.Resize(0, 0) }
+		}, b.backendPlace(remote), b.requestSettings(remote))
+		b.gen.onServe(func() { c.applyTo(cache) })
 	}
 	credentials, _ := json.Marshal(remote.ExtraConfig[byName["auth/client-credentials"].key()]) // it was read from JSON
 	return &httpcache.Transport{Cache: cache, Next: next, Identity: string(credentials)}

@@ -10,18 +10,16 @@ import (
 	ratelimit "github.com/krakend/krakend-ratelimit/v3"
 )
 
-// bucketQuota bounds the clients that the rate limits of one generation remember.
+// bucketQuota bounds the clients that the rate limits of all generations remember.
 type bucketQuota struct {
-	max    int64
-	stores int64 // fixed once the generation is built
-	used   atomic.Int64
+	max, stores, used atomic.Int64
 }
 
 // allows reports whether a store with n clients may add one. Each store can always have
 // its share, so that a flood at one endpoint resets no limit of another. The total
 // therefore stays below twice max.
 func (q *bucketQuota) allows(n int) bool {
-	return q.used.Load() < q.max || int64(n) < max(1, q.max/q.stores)
+	return q.used.Load() < q.max.Load() || int64(n) < max(1, q.max.Load()/q.stores.Load())
 }
 
 // clientBuckets holds the token buckets of one endpoint's clients. When it is full, it
@@ -46,8 +44,16 @@ type clientBucket struct {
 }
 
 func (q *bucketQuota) newStore(rate float64, capacity uint64, ttl time.Duration) *clientBuckets {
-	q.stores++
+	q.stores.Add(1)
 	return &clientBuckets{quota: q, rate: rate, capacity: capacity, ttl: ttl, seed: maphash.MakeSeed(), byHash: map[uint64]*list.Element{}}
+}
+
+// close returns the store's part of the quota. The store must not be used afterwards.
+func (s *clientBuckets) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.quota.used.Add(-int64(len(s.byHash)))
+	s.quota.stores.Add(-1)
 }
 
 // of returns the bucket of a client.

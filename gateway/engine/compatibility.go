@@ -83,11 +83,11 @@ var namespaces = []namespace{
 	// Quality of service.
 	{name: "qos/ratelimit/router", module: limitrouter.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/router"},
 		levels: atEndpoint, shape: routerLimitShape{}, exact: true,
-		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. A swap resets the buckets. As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause. The number of clients is bounded, and `num_shards`, `cleanup_period` and `cleanup_threads` are not needed"},
+		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. Buckets [survive a swap](#what-a-swap-keeps). As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause. The number of clients is bounded, and `num_shards`, `cleanup_period` and `cleanup_threads` are not needed"},
 	{name: "qos/ratelimit/proxy", module: limitproxy.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/proxy"},
-		levels: atBackend, shape: proxyLimitShape{}, exact: true, note: "a swap resets the buckets"},
+		levels: atBackend, shape: proxyLimitShape{}, exact: true, note: "the bucket [survives a swap](#what-a-swap-keeps)"},
 	{name: "qos/circuit-breaker", module: gobreaker.Namespace, levels: atBackend, shape: breakerShape{}, exact: true,
-		note: "a swap closes the breakers"},
+		note: "its state [survives a swap](#what-a-swap-keeps)"},
 	{name: "qos/http-cache", module: "github.com/devopsfaith/krakend-httpcache", levels: atBackend, shape: cacheShape{},
 		note: "follows the rules of RFC 9111 for shared caches, so it stores no private or truncated responses, unlike in KrakenD. `max_size` (64 MiB by default) and `max_items` each work alone"},
 

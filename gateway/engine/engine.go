@@ -45,7 +45,8 @@ type Options struct {
 	AccessLog io.Writer
 	// BuildTimeout bounds the build of one configuration; 0 is 30 s.
 	BuildTimeout time.Duration
-	// Previous is the engine that this one replaces, or nil. Its key sets and DNS answers are kept.
+	// Previous is the engine that this one replaces, or nil. Unchanged blocks keep their
+	// state, as they do over a swap.
 	Previous *Engine
 }
 
@@ -94,7 +95,7 @@ func New(o Options) *Engine {
 	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), log: o.Log.With("component", "engine")}
 	e.shared.lookups = new(lookups)
 	if o.Previous != nil {
-		e.shared.lookups, e.opts.Previous = o.Previous.shared.lookups, nil
+		e.shared.lookups, e.memory, e.opts.Previous = o.Previous.shared.lookups, o.Previous.memory, nil
 	}
 	e.handler = http.HandlerFunc(e.serve)
 	e.applied = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="ok"}`)

@@ -44,6 +44,7 @@ type generation struct {
 	end    context.CancelFunc
 
 	refs     atomic.Int64 // begins at 1, for whoever built it; 0 is final
+	starters []func()     // run first to last
 	closers  []func()     // run last to first
 	released chan struct{}
 }
@@ -57,6 +58,10 @@ func newGeneration() *generation {
 
 // onRelease registers the cleanup of a resource that the build acquired.
 func (g *generation) onRelease(f func()) { g.closers = append(g.closers, f) }
+
+// onServe registers what happens just before the first request. It does not run if the
+// build fails.
+func (g *generation) onServe(f func()) { g.starters = append(g.starters, f) }
 
 // acquire counts one more user; false when g is already released.
 func (g *generation) acquire() bool {
@@ -81,8 +86,13 @@ func (g *generation) handler(l *limiter) http.Handler {
 	return g.outer(h)
 }
 
-// begin starts the agents, once. Each is a user until it has finished.
+// begin runs what onServe has registered and starts the agents, once. Each agent is a user
+// until it has finished.
 func (g *generation) begin() {
+	for _, f := range g.starters {
+		f()
+	}
+	g.starters = nil
 	for _, a := range g.agents {
 		g.acquire()
 		go func() {

@@ -1,100 +1,118 @@
 package engine
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
-func withTelemetryBlock(block string) []byte {
-	return []byte(`{"version": 3, "extra_config": {"telemetry/opentelemetry": {` + block + `}}, "endpoints": []}`)
+// statusOf sends a request to e in process.
+func statusOf(e *Engine, method, path, body string) int {
+	w := httptest.NewRecorder()
+	e.Handler().ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+	return w.Code
 }
 
-func TestKeptRequestsFollowTheConfiguration(t *testing.T) {
-	const requests = 15
-	for block, wantKept := range map[string]int{
-		``:                       requests,
-		`"@keep_rate": 0.001`:    1,
-		`"@keep_rate": 0`:        0,
-		`"trace_sample_rate": 0`: 0,
-		`"layers": {"global": {"disable_traces": true}}`: 0,
-		`"skip_paths": ["/none"]`:                        0,
-	} {
-		s := newSink(t)
-		tel := newTelemetry(t, s, neverSampled)
-		e := newEngineWith(t, withTelemetryBlock(block), tel)
-		for range requests {
-			callEngine(e, "GET", "/none", "")
+func TestBlocksKeepTheirState(t *testing.T) {
+	var calls atomic.Int64
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		calls.Add(1)
+		w.Header().Set("Cache-Control", "max-age=3600")
+		if r.URL.Path == "/fails" {
+			w.WriteHeader(http.StatusInternalServerError)
 		}
-		flush(t, tel)
-		if got := len(s.spans()); got != wantKept {
-			t.Errorf("{%s}: kept %d; want %d", block, got, wantKept)
-		}
-		var want []string
-		if wantKept == 1 {
-			want = []string{"no_route 14"}
-		}
-		if got := s.counted("binnacle_gateway_traces_dropped_total", func(a map[string]string) string { return a["reason"] }); !slices.Equal(got, want) {
-			t.Errorf("{%s}: dropped %q; want %q", block, got, want)
-		}
-	}
-	if _, err := TelemetrySettingsOf(withTelemetryBlock(`"@keep_rate": -1`)); err == nil || !strings.Contains(err.Error(), "@keep_rate") {
-		t.Errorf("a negative rate: got %v; want an error that names the key", err)
-	}
-}
-
-func TestFailureOfAnUnsampledCallerIsKept(t *testing.T) {
-	const traceID, parent = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
-	s := newSink(t)
-	tel := newTelemetry(t, s, 1)
-	callEngine(newEngineWith(t, conf(), tel), "GET", "/none", "", "Traceparent", "00-"+traceID+"-"+parent+"-00")
-	flush(t, tel)
-	if spans := s.spans(); len(spans) != 1 || spans[0].TraceID().String() != traceID || spans[0].ParentSpanID().String() != parent {
-		t.Errorf("got %d spans; want one below the caller's", len(spans))
-	}
-}
-
-func TestFailuresAreCountedOverSwaps(t *testing.T) {
-	s := newSink(t)
-	tel := newTelemetry(t, s, 0)
-	e := newEngineWith(t, conf(), tel)
-	callEngine(e, "GET", "/none", "")
-	swapTo(t, e, conf())
-	callEngine(e, "GET", "/none", "")
-	flush(t, tel)
-	if got, want := s.counted(reason.MetricRequests, byStatusAndReason), []string{"404 no_route 2"}; !slices.Equal(got, want) {
-		t.Errorf("got %q; want %q", got, want)
-	}
-}
-
-func TestSlowRequestIsKept(t *testing.T) {
-	s := newSink(t)
-	tel := newTelemetry(t, s, neverSampled)
-	scope := tel.NewScope(telemetry.ScopeOptions{})
-	route := scope.NewRoute("GET", "/{took}", telemetry.StaticAttributes{})
-	h := scope.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route.Enter(w)
-		took, _ := time.ParseDuration(r.URL.Path[1:])
-		time.Sleep(took)
-	}))
-	synctest.Test(t, func(*testing.T) {
-		for _, path := range append(slices.Repeat([]string{"/1s"}, 20), "/2s", "/5s") {
-			h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", path, nil))
-		}
+		fmt.Fprint(w, `{"ok":true}`)
 	})
-	flush(t, tel)
-	spans := s.spans()
-	if len(spans) != 1 || spans[0].Kind() != ptrace.SpanKindServer {
-		t.Fatalf("got %d spans; want one server span", len(spans))
+	backend, other := httptest.NewServer(handler), httptest.NewServer(handler)
+	defer backend.Close()
+	defer other.Close()
+
+	// With each of these, only the first request of an endpoint reaches the backend.
+	for name, c := range map[string]struct{ endpoint, pattern, backend, from, to string }{
+		"endpoint limit": {endpoint: `"qos/ratelimit/router":{"max_rate":1,"every":"24h"}`, from: "24h", to: "25h"},
+		"client limit":   {endpoint: `"qos/ratelimit/router":{"client_max_rate":1,"every":"24h","strategy":"ip"}`, from: "24h", to: "25h"},
+		"backend limit":  {backend: `"qos/ratelimit/proxy":{"max_rate":1,"every":"24h"}`, from: "24h", to: "25h"},
+		"breaker":        {backend: `"qos/circuit-breaker":{"max_errors":0,"timeout":3600}`, pattern: "fails", from: backend.URL, to: other.URL},
+		"cache":          {backend: `"qos/http-cache":{}`, from: `"qos/`, to: `"modifier/martian":{"header.Modifier":{"scope":["request"],"name":"Tenant","value":"b"}},"qos/`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			endpoint := func(path string) string {
+				return fmt.Sprintf(`{"endpoint":%q,"extra_config":{%s},"backend":[{"host":[%q],"url_pattern":"/%s","extra_config":{%s}}]}`,
+					path, c.endpoint, backend.URL, c.pattern, c.backend)
+			}
+			a, b := endpoint("/a"), endpoint("/b")
+			e := newEngine(t, conf(a))
+			apply := func(endpoints ...string) {
+				t.Helper()
+				if err := e.Apply(t.Context(), conf(endpoints...), ref(2)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			expect := func(when, path string, want int64) {
+				t.Helper()
+				calls.Store(0)
+				statusOf(e, http.MethodGet, path, "")
+				statusOf(e, http.MethodGet, path, "")
+				if got := calls.Load(); got != want {
+					t.Errorf("%s: %d requests for %s reached the backend; want %d", when, got, path, want)
+				}
+			}
+			expect("at first", "/a", 1)
+			apply(b, a)
+			expect("after another endpoint was put before it", "/a", 0)
+			expect("with an equal block", "/b", 1)
+
+			changed := strings.Replace(a, c.from, c.to, 1)
+			if e.Apply(t.Context(), conf(changed, b, b), ref(3)) == nil {
+				t.Fatal("two endpoints with one path were accepted")
+			}
+			expect("after a failed build", "/a", 0)
+			expect("after a failed build", "/b", 0)
+
+			previous := e
+			e = New(Options{Previous: previous})
+			defer e.Close(t.Context())
+			apply(a, b)
+			if err := previous.Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			expect("in the next engine", "/a", 0)
+
+			apply(changed, b)
+			expect("after a change", "/a", 1)
+			expect("after a change of another endpoint", "/b", 0)
+			apply()
+			if states, clients := len(e.shared.states.items), e.memory.buckets.used.Load(); states != 0 || clients != 0 {
+				t.Errorf("without endpoints, %d states and %d clients are left", states, clients)
+			}
+		})
 	}
-	want(t, "span", attrs(spans[0].Attributes()), map[string]string{"url.path": "/5s", "binnacle.slow": "true", reason.Attribute: ""})
+}
+
+func TestBackendsKeepTheirOwnLimits(t *testing.T) {
+	docs := map[string]string{"/": `{"ok":true}`}
+	one, two := newBackend(t, docs).URL, newBackend(t, docs).URL
+	backend := func(group string, hosts ...string) string {
+		return fmt.Sprintf(`{"group":%q,"host":["%s"],"url_pattern":"/","extra_config":{"qos/ratelimit/proxy":{"max_rate":1,"every":"24h"}}}`, group, strings.Join(hosts, `","`))
+	}
+	endpoints := func(scaled string, twins ...string) []byte {
+		return conf(`{"endpoint":"/scaled","backend":[`+scaled+`]}`, `{"endpoint":"/twins","backend":[`+strings.Join(twins, ",")+`]}`)
+	}
+	e := newEngine(t, endpoints(backend("a", one), backend("a", one), backend("b", one)))
+	_, url := serve(t, e, ServerSettings{})
+	get(t, url+"/scaled")
+	_, _, body := get(t, url+"/twins")
+	sameJSON(t, body, `{"a":{"ok":true},"b":{"ok":true}}`)
+
+	if err := e.Apply(t.Context(), endpoints(backend("a", one, two), backend("c", two), backend("a", one), backend("b", one)), ref(2)); err != nil {
+		t.Fatal(err)
+	}
+	if status, _, _ := get(t, url+"/scaled"); status == http.StatusOK {
+		t.Error("another host refilled the backend's limit")
+	}
+	_, _, body = get(t, url+"/twins")
+	sameJSON(t, body, `{"c":{"ok":true}}`)
 }

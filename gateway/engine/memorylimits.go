@@ -61,6 +61,7 @@ type memory struct {
 	bodies      budget.Pool
 	caches      httpcache.Store
 	sharedCache *httpcache.Cache
+	buckets     bucketQuota
 	connections atomic.Int64 // the most that a server keeps open
 }
 
@@ -76,6 +77,7 @@ func (m *memory) resize(l memoryLimits, sharedCache cacheShape) {
 	soft := softLimit()
 	m.bodies.Resize(limitOr(l.BodyMemory, soft/2))
 	m.caches.Resize(limitOr(l.CacheMemory, soft/8))
+	m.buckets.max.Store(l.rateLimitClients())
 	m.connections.Store(limitOr(l.Connections, soft>>15))
 	sharedCache.applyTo(m.sharedCache)
 }

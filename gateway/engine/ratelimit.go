@@ -1,10 +1,10 @@
 package engine
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/gin-gonic/gin"
-	breaker "github.com/krakend/krakend-circuitbreaker/v3/gobreaker/proxy"
 	ratelimit "github.com/krakend/krakend-ratelimit/v3"
 	limitproxy "github.com/krakend/krakend-ratelimit/v3/proxy"
 	limitrouter "github.com/krakend/krakend-ratelimit/v3/router"
@@ -15,8 +15,8 @@ import (
 )
 
 // routerLimit wraps next in the rate limits of endpoints. It does what the
-// module's handler factory does, with bounded stores that end with their
-// generation. A strategy that does not exist is a fault; the
+// module's handler factory does, with bounded stores that last while their
+// settings do. A strategy that does not exist is a fault; the
 // module skips the limit.
 func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
@@ -28,7 +28,10 @@ func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.Ha
 		path := b.blockPath(at, byName["qos/ratelimit/router"])
 		b.every(path, e.ExtraConfig[limitrouter.Namespace])
 		if c.MaxRate > 0 {
-			h = limitgin.NewEndpointRateLimiterMw(ratelimit.NewTokenBucket(c.MaxRate, capacity(c.Capacity, c.MaxRate)))(h)
+			size := capacity(c.Capacity, c.MaxRate)
+			h = limitgin.NewEndpointRateLimiterMw(keep(b, func() (*ratelimit.TokenBucket, func()) {
+				return ratelimit.NewTokenBucket(c.MaxRate, size), nil
+			}, endpointPlace(e), c.MaxRate, size))(h)
 		}
 		if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
 			return h
@@ -38,7 +41,11 @@ func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.Ha
 			b.fault(path, "strategy %q is not known; use ip, header or param", c.Strategy)
 			return h
 		}
-		store := b.buckets.newStore(c.ClientMaxRate, capacity(c.ClientCapacity, c.ClientMaxRate), c.TTL)
+		size := capacity(c.ClientCapacity, c.ClientMaxRate)
+		store := keep(b, func() (*clientBuckets, func()) {
+			store := b.memory.buckets.newStore(c.ClientMaxRate, size, c.TTL)
+			return store, store.close
+		}, endpointPlace(e), c.ClientMaxRate, size, c.Strategy, c.Key)
 		return limitgin.NewTokenLimiterMw(extract, store.of)(h)
 	}
 }
@@ -67,13 +74,15 @@ func (b *builder) every(path string, block any) {
 // backendLimits wraps next in the rate limit and, around it, the circuit
 // breaker of a backend.
 func (b *builder) backendLimits(next proxy.BackendFactory) proxy.BackendFactory {
-	next = limitproxy.BackendFactory(b.lura, next)
 	return func(remote *config.Backend) proxy.Proxy {
 		path := b.blockPath(b.backendPaths[remote], byName["qos/ratelimit/proxy"])
 		b.every(path, remote.ExtraConfig[limitproxy.Namespace])
-		if !hasBlock(remote.ExtraConfig, "qos/circuit-breaker") {
-			return next(remote)
+		p := next(remote)
+		if c, err := limitproxy.ConfigGetter(remote.ExtraConfig); err == nil { // its shape is checked
+			p = keep(b, func() (proxy.Middleware, func()) {
+				return limitproxy.NewMiddleware(b.lura, remote), nil
+			}, b.backendPlace(remote), fmt.Sprint(c))(p)
 		}
-		return sparing(breaker.NewMiddleware(remote, b.lura), next(remote))
+		return b.withBreaker(remote, p)
 	}
 }

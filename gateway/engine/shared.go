@@ -29,7 +29,7 @@ func sharedKey(settings ...any) string {
 }
 
 // acquire returns the value for key and a function that releases it once. open makes it
-// when nobody has it; it runs under the lock and must not wait.
+// when nobody has it; it runs under the lock and must not wait. close may be nil.
 func (s *shared[T]) acquire(key string, open func() (value T, close func())) (T, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +54,7 @@ func (s *shared[T]) release(key string, item *sharedItem[T]) {
 		delete(s.items, key)
 	}
 	s.mu.Unlock()
-	if last {
+	if last && item.close != nil {
 		item.close()
 	}
 }
