@@ -40,6 +40,9 @@ type fleet struct {
 	rollouts []api.Rollout
 	storeErr error
 	reads    int
+	// wholeReads counts the reads of all nodes. Each takes readTime, which adds up in spent.
+	wholeReads      int
+	readTime, spent time.Duration
 
 	watcher *Watcher
 	started time.Time
@@ -109,6 +112,7 @@ func (f *fleet) restart() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	w.clock = func() time.Time { return f.start.Add(f.spent) }
 	f.watcher, f.started = w, f.now
 }
 
@@ -326,10 +330,19 @@ func (f *fleet) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, 
 	return f.ReadFresh(ctx, q)
 }
 
-func (f *fleet) ReadFresh(_ context.Context, q api.TrafficQuery) (list api.TrafficList, _ error) {
+func (f *fleet) ReadFresh(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	f.wholeReads++
+	f.spent += f.readTime
+	return f.ReadNodes(ctx, q, nil)
+}
+
+func (f *fleet) ReadNodes(_ context.Context, q api.TrafficQuery, nodes []binnacle.NodeID) (list api.TrafficList, _ error) {
 	f.reads++
 	rows := map[subject]*api.TrafficRow{}
 	f.each(q.Since, q.Until, func(node binnacle.NodeID, r request) {
+		if nodes != nil && !slices.Contains(nodes, node) {
+			return
+		}
 		s := r.endpoint()
 		if q.By == api.ByBackend {
 			s = subject{Backend: r.route.backend}

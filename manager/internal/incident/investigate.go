@@ -20,9 +20,6 @@ const (
 	watchNoiseFor = 3 * time.Minute
 	// longestRead bounds the ranges that are read.
 	longestRead = 15 * time.Minute
-	// maxFresh is the number of nodes times endpoints up to which a group is read from the nodes'
-	// own series. Larger groups are read from the roll-ups, which are up to ten seconds older.
-	maxFresh = 2000
 	// maxNodeAlarms bounds the nodes of a group that are diagnosed one by one.
 	maxNodeAlarms = 20
 )
@@ -31,6 +28,7 @@ const (
 type Traffic interface {
 	Read(context.Context, api.TrafficQuery) (api.TrafficList, error)
 	ReadFresh(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	ReadNodes(context.Context, api.TrafficQuery, []binnacle.NodeID) (api.TrafficList, error)
 }
 
 // An investigation holds what is known of the failing alarms of one group.
@@ -38,6 +36,7 @@ type investigation struct {
 	cases  map[subject]*diagnosis
 	before map[subject]api.TrafficRow
 	read   time.Time
+	pacer  pacer
 }
 
 // explain returns the findings of all alarms, and has the detector accept those that are noise.
@@ -91,18 +90,24 @@ func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigat
 		}
 	}
 	since := now.Add(-windowLength)
-	if len(due) == 0 && now.Sub(in.read) >= refreshEvery {
+	if len(due) == 0 && now.Sub(in.read) >= refreshEvery && in.pacer.due(now) {
 		due = alarms
 	}
+	whole := false // a sample can miss the failures of a quiet endpoint, so its second attempt reads all
 	for _, a := range due {
-		if len(in.cases[a.subject].findings) == 0 && a.since().Before(since) {
+		d := in.cases[a.subject]
+		if len(d.findings) == 0 && a.since().Before(since) {
 			since = a.since()
 		}
+		whole = whole || a.subject.isEndpoint() && len(d.findings) == 0 && d.attempts == 1
 	}
 	if len(due) > 0 && ctx.Err() == nil {
 		var e *evidence
 		in.read = now
-		if e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now); err == nil || ctx.Err() == nil {
+		began := w.clock()
+		e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now, whole)
+		in.pacer.spent(now, w.clock().Sub(began))
+		if err == nil || ctx.Err() == nil {
 			for _, a := range due {
 				in.cases[a.subject].revise(a, e, now)
 			}
@@ -132,26 +137,25 @@ func worthDiagnosing(alarms []alarm) []alarm {
 	})
 }
 
-// gather reads the evidence on the alarms of one group.
-func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm, since, now time.Time) (*evidence, error) {
+// gather reads the evidence on the alarms of one group. whole forbids a sample of its nodes.
+func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm, since, now time.Time, whole bool) (*evidence, error) {
 	g := alarms[0].subject.Group
-	e := &evidence{backends: map[binnacle.BackendID]api.TrafficRow{}}
-	endpoints := 0
-	for sub, t := range w.detector.trackers {
-		switch {
-		case sub.Group != g || t.window.requests == 0:
-		case sub.isEndpoint():
-			endpoints++
-		case sub.Node != "":
-			e.nodes++
-			if !t.suspect() {
-				e.calmNodes++
+	c := w.detector.census(g)
+	e := &evidence{backends: map[binnacle.BackendID]api.TrafficRow{}, nodes: len(c.nodes), calmNodes: c.calm}
+	read, readBefore := w.o.Traffic.ReadFresh, w.o.Traffic.Read
+	if c.large() {
+		read = w.o.Traffic.Read
+	}
+	if sample := c.sample(); sample != nil && !whole {
+		for _, a := range alarms {
+			if a.subject.Node != "" {
+				sample = append(sample, a.subject.Node)
 			}
 		}
-	}
-	read := w.o.Traffic.Read
-	if e.nodes*endpoints <= maxFresh {
-		read = w.o.Traffic.ReadFresh
+		read = func(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+			return w.o.Traffic.ReadNodes(ctx, q, sample)
+		}
+		readBefore, e.calmNodes = read, 0 // a sample cannot show that only its nodes fail
 	}
 	q := api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: since, Until: now}
 	recent, err := read(ctx, q)
@@ -163,7 +167,7 @@ func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm,
 	if in.before == nil {
 		first := slices.MinFunc(alarms, func(a, b alarm) int { return a.onset.Compare(b.onset) })
 		until := first.since().Truncate(exportInterval)
-		before, err := w.o.Traffic.Read(ctx, api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: until.Add(-longestRead), Until: until})
+		before, err := readBefore(ctx, api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: until.Add(-longestRead), Until: until})
 		if err != nil {
 			return nil, err
 		}
@@ -248,7 +252,13 @@ func (w *Watcher) callers(id binnacle.BackendID) (list []subject) {
 // countRequests adds the requests that were affected since each incident's last count. It reads
 // whole steps of the roll-ups, so the ranges add up. Incidents of one group share their reads.
 func (w *Watcher) countRequests(ctx context.Context, now time.Time) error {
-	reads := map[api.TrafficQuery]map[subject]api.TrafficRow{}
+	justClosed := func(in *incident) bool { return in.closed.Equal(now) } // the history is about to take its count
+	if !w.counting.due(now) && !slices.ContainsFunc(w.incidents, justClosed) {
+		return nil
+	}
+	began := w.clock()
+	defer func() { w.counting.spent(now, w.clock().Sub(began)) }()
+	reads := map[api.TrafficQuery]tally{}
 	for _, in := range w.incidents {
 		ends := []time.Time{now.Add(-tick), in.Counted.Add(longestRead)}
 		if in.Kind != api.IncidentFailing { // all requests count, so the range must not pass the end
@@ -263,14 +273,15 @@ func (w *Watcher) countRequests(ctx context.Context, now time.Time) error {
 		var sum uint64
 		for _, g := range in.Groups {
 			q := api.TrafficQuery{By: api.ByEndpoint, Group: g, Since: since, Until: until}
-			if reads[q] == nil && in.Kind != api.IncidentNoTraffic {
-				list, err := w.o.Traffic.Read(ctx, q)
-				if err != nil {
+			t, ok := reads[q]
+			if !ok && in.Kind != api.IncidentNoTraffic {
+				var err error
+				if t, err = w.readTally(ctx, q); err != nil {
 					return err
 				}
-				reads[q] = byEndpoint(list, g)
+				reads[q] = t
 			}
-			sum += in.affected(reads[q])
+			sum += uint64(t.scale * float64(in.affected(t.rows)))
 		}
 		if in.Kind == api.IncidentNoTraffic {
 			sum = uint64(in.missingRate * until.Sub(since).Seconds())

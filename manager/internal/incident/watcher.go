@@ -66,6 +66,8 @@ type Watcher struct {
 	investigations map[binnacle.Group]*investigation
 	incidents      []*incident
 	groups         int // in the last sample
+	counting       pacer
+	clock          func() time.Time // times the reads
 
 	// Only keep uses these.
 	history   *history
@@ -78,7 +80,7 @@ func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, t
 func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
-		o: o, detector: newDetector(), investigations: map[binnacle.Group]*investigation{},
+		o: o, clock: time.Now, detector: newDetector(), investigations: map[binnacle.Group]*investigation{},
 		history: newHistory(o.Events), linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
 	if err := w.history.catchUp(ctx); err != nil {

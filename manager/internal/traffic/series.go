@@ -117,7 +117,7 @@ var knownMethods = []string{"", "GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT
 
 // rollup returns the roll-up that has the labels which the query needs, or "" if none does.
 func (r *reading) rollup() string {
-	needsNode := r.By == api.ByNode || r.Node != ""
+	needsNode := r.By == api.ByNode || r.Node != "" || r.nodes != nil
 	needsEndpoint := r.By == api.ByEndpoint || r.Route != "" || r.Method != ""
 	switch {
 	case r.side() == client && r.Route == "":
@@ -138,6 +138,9 @@ func (r *reading) selector(s side, metric string, matchers ...string) string {
 	}
 	if r.Node != "" {
 		matchers = append(matchers, equal(binnacle.LabelInstance, string(r.Node)))
+	}
+	if r.nodes != nil {
+		matchers = append(matchers, oneOf(binnacle.LabelInstance, r.nodes))
 	}
 	if r.Route != "" && s == server {
 		matchers = append(matchers, oneOf(labelRoute, route.Forms(r.Route)))
@@ -195,10 +198,10 @@ func addressOf(id binnacle.BackendID) string {
 
 func equal(label, value string) string { return fmt.Sprintf("%s=%+q", label, value) }
 
-func oneOf(label string, values []string) string {
+func oneOf[S ~string](label string, values []S) string {
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = regexp.QuoteMeta(v)
+		quoted[i] = regexp.QuoteMeta(string(v))
 	}
 	slices.Sort(quoted)
 	return fmt.Sprintf("%s=~%+q", label, strings.Join(slices.Compact(quoted), "|"))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
@@ -44,17 +45,22 @@ type Reader struct {
 // roll-ups. So a request counts 1 to 21 seconds after it ended, and adjacent ranges add up.
 func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
 	q.Since, q.Until = align(q.Since, q.Until, time.Now())
-	return r.read(ctx, q, false)
+	return r.read(ctx, q, false, nil)
 }
 
 // ReadFresh is like Read, but counts from the gateways' own series and does not align the
 // range. So a request counts as soon as its node has exported it, within ten seconds. Its cost
 // grows with nodes times endpoints, while that of Read grows with the series that have failures.
 func (r Reader) ReadFresh(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	return r.ReadNodes(ctx, q, nil)
+}
+
+// ReadNodes is like ReadFresh, but reads only some nodes. Nil stands for all.
+func (r Reader) ReadNodes(ctx context.Context, q api.TrafficQuery, nodes []binnacle.NodeID) (api.TrafficList, error) {
 	if q.Until.IsZero() {
 		q.Until = time.Now()
 	}
-	return r.read(ctx, q, true)
+	return r.read(ctx, q, true, nodes)
 }
 
 // align returns the range of whole steps that stands for since to until. A range that reaches
@@ -83,15 +89,16 @@ type reading struct {
 	// instant evaluates in one store, because stores agree on increases but not on counts.
 	instant func(ctx context.Context, expr string, at time.Time) (promql.Vector, error)
 	fresh   bool
+	nodes   []binnacle.NodeID // nil selects all
 	rows    map[key]*row
 }
 
-func (r Reader) read(ctx context.Context, q api.TrafficQuery, fresh bool) (api.TrafficList, error) {
+func (r Reader) read(ctx context.Context, q api.TrafficQuery, fresh bool, nodes []binnacle.NodeID) (api.TrafficList, error) {
 	q.By = cmp.Or(q.By, api.ByCluster)
 	if err := check(q); err != nil {
 		return api.TrafficList{}, err
 	}
-	rd := &reading{TrafficQuery: q, metrics: r.Metrics, instant: r.Metrics.Query, fresh: fresh, rows: map[key]*row{}}
+	rd := &reading{TrafficQuery: q, metrics: r.Metrics, instant: r.Metrics.Query, fresh: fresh, nodes: nodes, rows: map[key]*row{}}
 	if several, ok := r.Metrics.(measure.Sources); ok {
 		rd.instant = several.Source(q.Since)
 	}
