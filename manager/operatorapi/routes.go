@@ -127,6 +127,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/tokens", access.Admin, "", wholeCluster, a.handleTokens},
 		{"POST /v1/tokens", access.Admin, "", wholeCluster, a.handleCreateToken},
 		{"DELETE /v1/tokens/{id}", access.Admin, "", wholeCluster, a.handleRevokeToken},
+		{"GET /debug/pprof/", access.Admin, "", wholeCluster, handleProfiles},
 		{"GET /v1/sessions", access.Admin, "", wholeCluster, a.handleSessions},
 		{"DELETE /v1/sessions/{id}", access.Admin, "", wholeCluster, a.handleEndSession},
 		{"DELETE /v1/nodes/{id}", access.Admin, "", wholeCluster, a.handleForget},
