@@ -38,6 +38,7 @@ type Aggregator struct {
 	bakes     map[binnacle.Group]bool
 	chart     chart
 	endpoints callers
+	demands   demands
 	in        ingest // the work space of WriteMetrics
 	reading   work
 	started   time.Time

@@ -62,8 +62,11 @@ func (m metric) by(scope string) metric {
 type place struct {
 	client  bool
 	outcome binnacle.Outcome
+	// rejected says that the status is one of rejectsClient.
+	rejected bool
+	method   string
 	// of a server stream
-	method, route string
+	route string
 	// of a client stream
 	address string
 	port    int
@@ -81,8 +84,8 @@ func placeOf(m metric, attrs wire.PointAttrs) place {
 	p := place{client: m.client}
 	status := intAttr(attrs, "http.response.status_code", "http.status_code")
 	p.outcome = binnacle.OutcomeOf(status, strAttr(attrs, "error.type"))
+	p.rejected, p.method = rejectsClient(status), method(strAttr(attrs, "http.request.method", "http.method"))
 	if !m.client {
-		p.method = method(strAttr(attrs, "http.request.method", "http.method"))
 		p.route = route.Template(strAttr(attrs, "http.route"))
 		return p
 	}

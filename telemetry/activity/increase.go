@@ -105,7 +105,7 @@ func (a *Aggregator) advanced(st *stream, sum float64, zero uint64, inc *increas
 	in.newest = max(in.newest, in.cur.t)
 	a.markFed(st.target)
 	if inc.count > 0 {
-		a.increase(st.target, inc, from)
+		a.increase(st, inc, from)
 	}
 }
 
@@ -174,7 +174,7 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 	}
 	in.newest = max(in.newest, in.cur.t)
 	if inc.count > 0 {
-		a.increase(st.target, &inc, from)
+		a.increase(st, &inc, from)
 	}
 }
 

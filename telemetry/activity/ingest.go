@@ -49,6 +49,9 @@ func (a *Aggregator) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.
 func (a *Aggregator) resource(rm *wire.Resource) {
 	attrs := rm.Attrs
 	service := strAttr(attrs, "service.name")
+	if service != binnacle.ServiceAgent {
+		a.demands.noteExport(a.in.origin, a.in.wall)
+	}
 	if service == binnacle.ServiceAgent || service == binnacle.ServiceManager || !hasDuration(rm) {
 		return
 	}

@@ -27,8 +27,8 @@ func (a *Aggregator) markFed(t *target) {
 
 // increase records the requests between from and in.cur.t. After a gap, they count
 // only toward totals.
-func (a *Aggregator) increase(t *target, inc *increase, from int64) {
-	in := &a.in
+func (a *Aggregator) increase(st *stream, inc *increase, from int64) {
+	in, t := &a.in, st.target
 	limit := in.process.limit(in.sender.managed)
 	if in.cur.t-from > limit || from == 0 {
 		a.self.gapRequests.Add(int(inc.count))
@@ -37,6 +37,7 @@ func (a *Aggregator) increase(t *target, inc *increase, from int64) {
 		}
 		return
 	}
+	a.demands.add(in.sender, st.place, inc.count, from, in.cur.t)
 	as := timing{
 		from: from,
 		at:   in.cur.t,

@@ -243,6 +243,7 @@ func (a *Aggregator) sweep(now time.Time) {
 	}
 	a.flows = slices.DeleteFunc(a.flows, func(r *rollup) bool { return a.rollups[r.id] != r })
 	a.forgetPlaces()
+	a.demands.forgetOld(now)
 	a.countPairsLocked(now)
 	if gone { // targets hold pointers to what was dropped
 		for _, s := range a.senders {
