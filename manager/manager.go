@@ -31,6 +31,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/shares"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
@@ -276,9 +277,10 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 
 	m.diagnostics = diagnostics.New(m.group)
+	limitShares := shares.New(shares.Options{Nodes: m.registry.AliveInGroup, Demand: m.activity.Demand, Managers: m.group})
 	m.nodeAPI = nodeapi.New(nodeapi.Options{
 		Authority: m.authority, Registry: m.registry, Keeper: m.keeper, Rollout: m.rollout, Receiver: m.receiver, Audit: m.audit, Refusals: m.refusals,
-		Diagnostics: m.diagnostics.Add, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
+		Diagnostics: m.diagnostics.Add, Shares: limitShares, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
 	})
 
 	if err := m.openAlerts(); err != nil {
@@ -299,7 +301,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics,
+		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,

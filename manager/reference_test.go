@@ -108,8 +108,9 @@ var apiWords = map[string][2]string{
 	"DELETE /v1/sessions/{id}": {"log one out", "login end SESSION"},
 	"POST /v1/login-codes":     {"a one-time code for `/login?code=`, with the caller's role", "login"},
 
-	"GET /v1/nodes/{id}/logs": {"a node's recent warnings and errors, oldest first; `?since=`, `&until=`", "logs NODE"},
-	"GET /v1/clients":         {"the busiest and the most rejected clients of the last five minutes; `?group=`, `&node=`, `&limit=`", "clients"},
+	"GET /v1/nodes/{id}/logs":       {"a node's recent warnings and errors, oldest first; `?since=`, `&until=`", "logs NODE"},
+	"GET /v1/groups/{group}/shares": {"each node's share of the rate limits that are declared for the group", "shares"},
+	"GET /v1/clients":               {"the busiest and the most rejected clients of the last five minutes; `?group=`, `&node=`, `&limit=`", "clients"},
 
 	"GET /jaeger/api/":         {"the Jaeger query API: `/api/…` as Grafana asks for it, `/api/v3/…` as the newest page of Jaeger does", "traces"},
 	"GET /api/traces":          {"searches of Grafana versions that drop the path of their data source's URL", "–"},

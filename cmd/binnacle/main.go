@@ -121,7 +121,7 @@ than completed; 5 no manager answered.`,
 	}
 	group("see", "See the cluster:",
 		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
-		newClients(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
+		newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Steer it:",
 		newConfig(&conn), newEndpoint(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Keep a node up but let its traffic move to the others"),

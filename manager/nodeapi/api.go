@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/shares"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
@@ -27,7 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// Options of New. All but Group, Diagnostics and MemoryInUse are needed.
+// Options of New. All but Group, Diagnostics, Shares and MemoryInUse are needed.
 type Options struct {
 	Authority *pki.Authority
 	Registry  *membership.Registry
@@ -39,6 +40,8 @@ type Options struct {
 	Group     *peering.Group
 	// Diagnostics takes the log lines and top clients of a node.
 	Diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt
+	// Shares divides the rate limits of groups.
+	Shares *shares.Service
 
 	// MaxPolls is how many polls are held at once. Few file descriptors lower it.
 	MaxPolls int
@@ -61,6 +64,7 @@ type API struct {
 	refusals    *audit.Refusals
 	group       *peering.Group                                                                // may be nil
 	diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt // may be nil
+	shares      *shares.Service                                                               // may be nil
 	log         *slog.Logger
 	set         *metrics.Set
 
@@ -81,7 +85,7 @@ func New(o Options) *API {
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,
-		group: o.Group, diagnostics: o.Diagnostics, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
+		group: o.Group, diagnostics: o.Diagnostics, shares: o.Shares, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
 		leases: newLeases(), polls: newPolls(mostPolls, o.MemoryInUse, o.Metrics), maxConns: mostConns,
 	}
 }

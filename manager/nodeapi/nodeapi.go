@@ -39,6 +39,9 @@ func (a *API) handler() http.Handler {
 	if a.diagnostics != nil {
 		handle("POST /v1/nodes/{id}/diagnostics", a.node(a.handleDiagnostics))
 	}
+	if a.shares != nil {
+		handle("POST /v1/nodes/{id}/shares", a.node(a.handleShares))
+	}
 	otlpHandler := a.receiver.HTTPHandler(a.identifyNode)
 	for _, signal := range []string{"metrics", "traces", "logs"} {
 		mux.Handle("POST /v1/"+signal, otlpHandler)

@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/shares"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -48,6 +49,8 @@ type Options struct {
 	Telemetry rollout.Telemetry
 	// Diagnostics has the log lines and top clients of nodes.
 	Diagnostics *diagnostics.Service
+	// Shares has each node's part of its group's rate limits.
+	Shares *shares.Service
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
 	// Incidents is the source of incidents; nil means that there are none.

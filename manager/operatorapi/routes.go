@@ -83,6 +83,7 @@ func (a *API) Routes() []Route {
 		{"POST /v1/groups/{group}/rollouts", access.Operator, "", ofGroup, a.handleStartRollout},
 		{"POST /v1/groups/{group}/rollback", access.Operator, "", ofGroup, a.handleRollback},
 		{"POST /v1/groups/{group}/restart", access.Operator, "", ofGroup, a.handleRestartGroup},
+		{"GET /v1/groups/{group}/shares", access.Operator, "", ofGroup, a.handleShares},
 		{"GET /v1/rollouts", access.Operator, "", anyGroup, a.handleRollouts},
 		{"GET /v1/rollouts/{id}", access.Operator, "", ofRollout, a.handleRollout},
 		{"POST /v1/rollouts/{id}/abort", access.Operator, "", ofRollout, a.steerRollout(a.Rollout.Abort)},

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -13,32 +12,23 @@ import (
 	"github.com/binnacle-project/binnacle/internal/nodelog"
 	"github.com/binnacle-project/binnacle/internal/topclients"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/manager/internal/peers"
 )
 
 const (
 	pathLogs    = "/peer/v1/logs"
 	pathClients = "/peer/v1/clients"
-	// peerTimeout bounds the wait for other managers.
-	peerTimeout = 3 * time.Second
 )
-
-// Group is the manager group, as *peering.Group implements it.
-type Group interface {
-	Peers() []peering.Peer
-	Handle(pattern string, h http.Handler)
-	Get(ctx context.Context, addr, path string, out any) error
-}
 
 // Service stores diagnostics and answers queries for the whole manager group. It is safe
 // for concurrent use.
 type Service struct {
 	store
-	group Group
+	group peers.Group
 }
 
 // New returns an empty Service, and serves it to the other managers of group.
-func New(group Group) *Service {
+func New(group peers.Group) *Service {
 	s := &Service{store: store{started: time.Now(), nodes: map[binnacle.NodeID]*node{}}, group: group}
 	serve := func(path string, answer func(url.Values) any) {
 		group.Handle("GET "+path, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -58,7 +48,7 @@ func New(group Group) *Service {
 
 // Logs returns the lines of a node that overlap a time range. A zero time is an open end.
 func (s *Service) Logs(ctx context.Context, id binnacle.NodeID, since, until time.Time) api.NodeLogs {
-	others, unreachable := askPeers[[]api.LogLine](ctx, s.group, pathLogs, url.Values{"node": {string(id)}})
+	others, unreachable := peers.Ask[[]api.LogLine](ctx, s.group, pathLogs, url.Values{"node": {string(id)}})
 	var all nodelog.Buffer
 	all.Merge(slices.Concat(append(others, s.logs(id))...), nodelog.MaxBytes)
 	lines := slices.DeleteFunc(all.Lines(), func(l api.LogLine) bool {
@@ -73,7 +63,7 @@ func (s *Service) Clients(ctx context.Context, f Filter, limit int) api.Clients 
 	for _, g := range f.Groups {
 		q.Add("group", string(g))
 	}
-	others, unreachable := askPeers[api.Clients](ctx, s.group, pathClients, q)
+	others, unreachable := peers.Ask[api.Clients](ctx, s.group, pathClients, q)
 	out := api.Clients{Unreachable: unreachable}
 	var busiest, rejected []api.ClientRanking
 	for _, c := range append(others, s.clients(f)) {
@@ -84,29 +74,4 @@ func (s *Service) Clients(ctx context.Context, f Filter, limit int) api.Clients 
 	}
 	out.Busiest, out.Rejected = topclients.Merge(limit, busiest...), topclients.Merge(limit, rejected...)
 	return out
-}
-
-// askPeers queries all other managers at once, and names those that fail. That includes
-// managers of an older version, whose nodes are indeed missing.
-func askPeers[T any](ctx context.Context, group Group, path string, q url.Values) (answers []T, unreachable []string) {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, p := range group.Peers() {
-		wg.Go(func() {
-			var answer T
-			err := group.Get(ctx, p.Addr, path+"?"+q.Encode(), &answer)
-			mu.Lock()
-			defer mu.Unlock()
-			if err == nil {
-				answers = append(answers, answer)
-			} else {
-				unreachable = append(unreachable, p.Name)
-			}
-		})
-	}
-	wg.Wait()
-	slices.Sort(unreachable)
-	return answers, unreachable
 }
