@@ -55,7 +55,8 @@ func MakeBackendID(address string, port int) BackendID {
 type Outcome uint8
 
 // The outcomes. A 4xx is a client error and is counted apart from errors; a
-// 429 of the fallback rate is limited: neither an error nor evidence.
+// request over the fallback rate, or over a node's share of a rate limit, is
+// limited: neither an error nor evidence.
 const (
 	OK Outcome = iota
 	ClientError

@@ -38,7 +38,8 @@ const (
 	AttrPrefix = "binnacle."
 )
 
-// ErrorTypeLimit is the error.type of an answer refused by the fallback rate.
+// ErrorTypeLimit is the error.type of an answer refused by the fallback rate, or by
+// a node's share of its group's rate limit.
 const ErrorTypeLimit = "binnacle.limit"
 
 // service.name values of the project's own processes, which stay out of

@@ -40,6 +40,7 @@ type Agent struct {
 	relay       *relay.Relay
 	reporter    *reporter
 	diagnostics *diagnostics
+	shares      *shares
 	gossip      *gossiper
 	supervisor  *supervisor
 	peer        *peer
@@ -104,6 +105,7 @@ func New(o Options) (_ *Agent, err error) {
 		Metrics: o.Metrics, Log: a.log,
 	})
 	a.reporter = newReporter(a)
+	a.shares = newShares(a)
 	a.gossip = newGossiper(a)
 	a.peer = &peer{a: a, wake: make(chan struct{}, 1)}
 	a.supervisor = newSupervisor(a)
@@ -200,6 +202,7 @@ func (a *Agent) loadState() error {
 func (a *Agent) setIdentity(id *identity) {
 	a.managers.use(transport(id.tls)) // first, because an identity implies a link
 	a.identity.Store(id)
+	a.shares.setGroup(id.Cluster, id.Group)
 }
 
 // Run serves until ctx ends, then drains and leaves the cluster. It returns an error
@@ -239,6 +242,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}()
 	wg.Go(func() { a.exportOwnMetrics(bg) })
 	wg.Go(func() { a.sendDiagnostics(bg) })
+	wg.Go(func() { a.shares.run(bg) })
 	wg.Go(func() { a.gossip.run(bg) })
 	wg.Go(func() { a.lease.run(bg) })
 	wg.Go(func() { a.peer.run(bg) })

@@ -216,6 +216,7 @@ func (s *supervisor) recordApplied(next *prepared) {
 	now := time.Now()
 	next.applied = now
 	s.run = next
+	s.a.shares.follow(s.worker)
 	s.healthy, s.unhealthy = true, 0
 	s.ledger.recordApplied(next.ref, now.UTC())
 	if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !s.ledger.failureIsFinal() {

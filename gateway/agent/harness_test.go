@@ -115,6 +115,7 @@ func (m *fakeManager) start() {
 	mux.HandleFunc("GET /v1/nodes/{id}/plan", m.getPlan)
 	mux.HandleFunc("PUT /v1/nodes/{id}/status", m.putStatus)
 	mux.HandleFunc("GET /v1/configs/{sha}", m.getConfig)
+	mux.HandleFunc("POST /v1/nodes/{id}/shares", m.getShares)
 	mux.HandleFunc("POST /v1/metrics", m.otlp)
 	mux.HandleFunc("POST /v1/traces", m.otlp)
 	srv := &http.Server{Handler: mux, TLSConfig: tc, ErrorLog: log.New(io.Discard, "", 0)}

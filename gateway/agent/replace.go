@@ -37,6 +37,7 @@ func (s *supervisor) replace(ctx context.Context, next *prepared) error {
 		return err
 	}
 	s.worker, s.ordered = p, o
+	s.a.shares.follow(p)
 	s.healthy, s.unhealthy = true, 0
 	if old != nil && !old.Stopping() {
 		s.retire(old)
@@ -84,6 +85,7 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *pre
 			o.limit = nil // so that sendLimit retries
 		}
 	}
+	s.a.shares.send(ctx, p) // before it serves
 	// A worker accepts connections just before it confirms. A stop at that moment must
 	// drain it rather than kill it, so the confirmation gets a little longer.
 	confirm, cancel := context.WithCancelCause(context.WithoutCancel(ctx))

@@ -45,6 +45,7 @@ const (
 	filePeers    = "peers.json"
 	fileExempt   = "free.json"
 	fileBundle   = "bootstrap.json"
+	fileShares   = "shares.json"
 	dirConfigs   = "configs"
 	// socketAgent answers the status command.
 	socketAgent = "agent.sock"

@@ -24,6 +24,9 @@ const (
 	MethodDrain = "drain"
 	// MethodLimit takes a Limit, also before the first apply.
 	MethodLimit = "limit"
+	// MethodGroup takes a Group, also before the first apply. It answers with the
+	// api.ShareRequest of the configuration that serves.
+	MethodGroup = "group"
 	// MethodStop takes a Stop: close the listening sockets, finish what is in
 	// flight, flush, exit.
 	MethodStop = "stop"
@@ -104,6 +107,13 @@ type Drain struct {
 type Limit struct {
 	// Rate is in requests per second; null is no limit.
 	Rate *float64 `json:"rate"`
+}
+
+// Group is what a worker needs to enforce the rate limits of its group.
+type Group struct {
+	// Name is unique among clusters and groups. It is empty until the node has enrolled.
+	Name   string     `json:"name"`
+	Shares api.Shares `json:"shares"`
 }
 
 // Stop ends the worker within the given time.

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/VictoriaMetrics/metrics"
 	"github.com/gin-gonic/gin"
 	revokerconfig "github.com/krakend/bloomfilter/v2/krakend"
 	"github.com/luraproject/lura/v2/config"
@@ -83,6 +84,7 @@ type sharedResources struct {
 	subscriptions shared[*broker.Subscription]
 	subscribers   shared[*pubsub.Subscriber]
 	tokens        shared[*tokenSource]
+	redisFailures *metrics.Counter
 	*lookups
 }
 
@@ -90,6 +92,7 @@ type sharedResources struct {
 // and the state of blocks. It also outlives an engine; see Options.Previous.
 type lookups struct {
 	states        shared[any] // see keep
+	group         nodeGroup
 	srvNames      shared[*dnsSubscriber]
 	lastAddresses dnswatch.Fallback
 	keys          shared[*jwks.Cache]
@@ -108,6 +111,7 @@ type builder struct {
 	fast             fastPath
 	scope            *telemetry.Scope // nil when telemetry is off
 	serviceTelemetry TelemetrySettings
+	limits           buildLimits
 	scriptResponses  *budget.Rule
 	rejecter         *revokerconfig.Rejecter
 	userAgent        string // empty is our own
@@ -196,13 +200,14 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.settings()
 	cfg.ClientTLS = nil // Lura would open its files
 	b.transport = newTransport(cfg, b.lura)
-	b.transport.TLSClientConfig = b.clientTLS()
+	b.transport.TLSClientConfig = b.clientTLS("/client_tls", "backends", b.cfg.ClientTLS)
 	b.gen.onRelease(b.transport.CloseIdleConnections)
 	if !b.dry {
 		b.transport.DialContext = refusals.Wrap(b.shared.lastAddresses.Wrap(b.transport.DialContext))
 	}
 	b.addresses = dnswatch.New(b.transport)
 	b.chooseFastPath()
+	readServiceLimits(b)
 	b.gen.router, b.gen.outer = b.newRouter(), b.outer()
 	b.lookups.first.Wait()
 	go b.addresses.Run(b.ctx, b.dnsTTL())

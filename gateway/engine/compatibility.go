@@ -23,6 +23,7 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/client/graphql"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
 	"github.com/binnacle-project/binnacle/gateway/engine/lambda"
 	"github.com/binnacle-project/binnacle/gateway/engine/pubsub"
 )
@@ -82,10 +83,18 @@ var namespaces = []namespace{
 
 	// Quality of service.
 	{name: "qos/ratelimit/router", module: limitrouter.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/router"},
-		levels: atEndpoint, shape: routerLimitShape{}, exact: true,
-		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. Buckets [survive a swap](#what-a-swap-keeps). As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause. The number of clients is bounded, and `num_shards`, `cleanup_period` and `cleanup_threads` are not needed"},
+		levels: atEndpoint, shape: endpointLimitShape{}, exact: true,
+		note: "`client_capacity` defaults to `client_max_rate`, as KrakenD documents. Buckets [survive a swap](#what-a-swap-keeps). As in KrakenD, a bucket is refilled only when it is empty, so a client can burst to twice its capacity after a pause. The number of clients is bounded, and `num_shards`, `cleanup_period` and `cleanup_threads` are not needed. `@scope` makes `max_rate` [the rate of the whole group](rate-limits.md#shares-of-a-groups-rate)"},
 	{name: "qos/ratelimit/proxy", module: limitproxy.Namespace, aliases: []string{"github.com/devopsfaith/krakend-ratelimit/juju/proxy"},
-		levels: atBackend, shape: proxyLimitShape{}, exact: true, note: "the bucket [survives a swap](#what-a-swap-keeps)"},
+		levels: atBackend, shape: proxyLimitShape{}, exact: true, note: "the bucket [survives a swap](#what-a-swap-keeps). `@scope` works as in `qos/ratelimit/router`"},
+	{name: nsServiceLimit, levels: atService, shape: routerLimitShape{}, exact: true,
+		note: "as in KrakenD Enterprise: the keys of `qos/ratelimit/router`, for all endpoints of one node together"},
+	{name: nsRouterRedis, levels: atEndpoint, shape: redisLimitShape{}, faultUnlessStored: true,
+		note: "as in KrakenD Enterprise: [exact limits for all nodes](rate-limits.md#exact-limits-on-redis)"},
+	{name: nsServiceRedis, levels: atService, shape: redisLimitShape{}, faultUnlessStored: true,
+		note: "like `qos/ratelimit/router/redis`, for all endpoints together"},
+	{name: nsRedis, levels: atService, shape: redislimit.Config{}, faultUnlessStored: true,
+		note: "as in KrakenD Enterprise: [pools and clusters](rate-limits.md#connections) for rate limits. `opentelemetry` is ignored"},
 	{name: "qos/circuit-breaker", module: gobreaker.Namespace, levels: atBackend, shape: breakerShape{}, exact: true,
 		note: "its state [survives a swap](#what-a-swap-keeps)"},
 	{name: "qos/http-cache", module: "github.com/devopsfaith/krakend-httpcache", levels: atBackend, shape: cacheShape{},
@@ -142,10 +151,7 @@ var namespaces = []namespace{
 	{name: "auth/aws-sigv4", levels: atBackend, support: refused, enterprise: true, note: "backends would be called without credentials"},
 	{name: "security/policies", levels: atEndpoint | atBackend, support: refused, enterprise: true, note: "policies would not be enforced"},
 	{name: "validation/response-json-schema", levels: atEndpoint | atBackend, support: refused, enterprise: true, note: "responses would pass unchecked"},
-	{name: "qos/ratelimit/service", levels: atService, support: refused, enterprise: true, note: "requests would pass without a limit"},
 	{name: "qos/ratelimit/tiered", levels: atService | atEndpoint, support: refused, enterprise: true, note: "requests would pass without a limit"},
-	{name: "qos/ratelimit/service/redis", levels: atService, support: refused, enterprise: true, faultUnlessStored: true, note: "requests would pass without a limit"},
-	{name: "qos/ratelimit/router/redis", levels: atEndpoint, support: refused, enterprise: true, faultUnlessStored: true, note: "requests would pass without a limit"},
 	{name: "qos/circuit-breaker/http", levels: atBackend, support: refused, enterprise: true, faultUnlessStored: true, note: "failing backends would still be called"},
 	{name: "governance/quota", levels: atService | atEndpoint | atBackend, support: refused, enterprise: true, note: "requests would pass without a quota"},
 	{name: "governance/processors", levels: atService, support: refused, enterprise: true, note: "requests would pass without a quota"},
@@ -171,7 +177,6 @@ var namespaces = []namespace{
 	{name: "grpc", levels: atService, support: refused, enterprise: true, note: "there would be no gRPC server"},
 	{name: "websocket", levels: atEndpoint, support: refused, enterprise: true, note: "there would be no backend"},
 	{name: "workflow", levels: atEndpoint | atBackend, support: refused, enterprise: true, note: "the workflow would not run"},
-	{name: "redis", levels: atService, support: ignored, enterprise: true, note: "the features that use it are refused"},
 	{name: "telemetry/opentelemetry-security", levels: atService, support: ignored, enterprise: true, note: "set the headers of exporters in OTEL_EXPORTER_OTLP_HEADERS"},
 	{name: "telemetry/newrelic", levels: atService, support: ignored, enterprise: true, note: "the gateway exports its telemetry over OTLP instead"},
 	{name: "telemetry/moesif", levels: atService, support: ignored, enterprise: true, note: "the gateway exports its telemetry over OTLP instead"},
@@ -251,7 +256,12 @@ type (
 		CleanupPeriod  string  `json:"cleanup_period"`
 		CleanupThreads uint64  `json:"cleanup_threads"`
 	}
+	endpointLimitShape struct {
+		routerLimitShape
+		Scope any `json:"@scope"` // see scopePitfalls
+	}
 	proxyLimitShape struct {
+		Scope    any     `json:"@scope"`
 		MaxRate  float64 `json:"max_rate"`
 		Capacity uint64  `json:"capacity"`
 		Every    string  `json:"every"`

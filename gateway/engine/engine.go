@@ -101,6 +101,7 @@ func New(o Options) *Engine {
 	e.applied = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="ok"}`)
 	e.refused = o.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`)
 	e.limited = o.Metrics.GetOrCreateCounter("binnacle_gateway_limited_total")
+	e.shared.redisFailures = o.Metrics.GetOrCreateCounter("binnacle_gateway_redis_failures_total")
 	o.Metrics.GetOrCreateGauge(`binnacle_gateway_retired_generations`, func() float64 { return float64(e.retired.Load()) })
 	return e
 }

@@ -36,7 +36,7 @@ var (
 	}
 	fastNamespaces = []string{
 		"auth/validator", "auth/client-credentials", "backend/http", "backend/http/client", "qos/circuit-breaker",
-		"qos/ratelimit/proxy", "qos/ratelimit/router", "security/bot-detector", "validation/json-schema", nsTelemetry,
+		"qos/ratelimit/proxy", "qos/ratelimit/router", nsRouterRedis, "security/bot-detector", "validation/json-schema", nsTelemetry,
 	}
 	// fastEncodings are those of backends; fastRenders has those of endpoints.
 	fastEncodings = []string{"", encoding.JSON, "fast-json", encoding.SAFE_JSON}

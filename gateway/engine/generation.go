@@ -35,6 +35,8 @@ type generation struct {
 	outer  func(http.Handler) http.Handler
 	// health holds the paths of the health page.
 	health []string
+	// groupLimits are the limits that need a share.
+	groupLimits []api.GroupLimit
 	// revoker is nil without auth/revoker.
 	revoker *revoker
 	// agents work from the swap on until the next, by name.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
+	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/transport/http/server"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
@@ -59,37 +60,36 @@ func (b *builder) mayNameKeys(path, keys, authority string) bool {
 	return b.mayName(path+"/jwk_local_ca", authority) && ok
 }
 
-// clientTLS returns the TLS settings for backends, or nil if there are none. A check for
-// other machines reads no certificates.
-func (b *builder) clientTLS() *tls.Config {
-	c := b.cfg.ClientTLS
+// clientTLS returns the TLS settings of c, which stands at path, or nil if c is. peer says whom
+// they are for. A check for other machines reads no certificates.
+func (b *builder) clientTLS(path string, peer krakendfile.Known, c *config.ClientTLS) *tls.Config {
 	if c == nil {
 		return nil
 	}
 	withoutFiles := *c
 	withoutFiles.CaCerts, withoutFiles.ClientCerts = nil, nil
 	conf := server.ParseClientTLSConfigWithLogger(&withoutFiles, b.lura)
-	b.luraErrors("/client_tls")
-	const unreadable = "the certificates for backends cannot be loaded: %v"
+	b.luraErrors(path)
+	const unreadable = "the certificates for %s cannot be loaded: %v"
 	files, elsewhere := b.leave.access(), b.dry && !b.here
 	for i, file := range c.CaCerts {
-		if !b.mayName(fmt.Sprintf("/client_tls/ca_certs/%d", i), file) || elsewhere {
+		if !b.mayName(fmt.Sprintf("%s/ca_certs/%d", path, i), file) || elsewhere {
 			continue
 		}
 		if ca, err := files.ReadFile(file); err != nil {
-			b.fault("/client_tls", unreadable, err)
+			b.fault(path, unreadable, peer, err)
 		} else {
 			conf.RootCAs.AppendCertsFromPEM(ca)
 		}
 	}
 	for i, cert := range c.ClientCerts {
-		at := fmt.Sprintf("/client_tls/client_certs/%d", i)
+		at := fmt.Sprintf("%s/client_certs/%d", path, i)
 		ok := b.mayName(at+"/certificate", cert.Certificate)
 		if !b.mayName(at+"/private_key", cert.PrivateKey) || !ok || elsewhere {
 			continue
 		}
 		if pair, err := files.KeyPair(cert.Certificate, cert.PrivateKey); err != nil {
-			b.fault("/client_tls", unreadable, err)
+			b.fault(path, unreadable, peer, err)
 		} else {
 			conf.Certificates = append(conf.Certificates, pair)
 		}

@@ -236,6 +236,8 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 			s.ignore(path, name, "this extra_config is turned off and is ignored: found %q", name)
 		case n == nil:
 			s.unknown(path, name)
+		case n.name == nsRedis && !s.usesRedis():
+			s.ignore(path, n.name, "extra_config \"redis\" is ignored, because no rate limit uses it")
 		case n.support == ignored:
 			s.ignore(path, n.name, "extra_config %q is ignored: %s", krakendfile.Known(n.name), krakendfile.Known(n.note))
 		case n.support == refused && n.faultUnlessStored && s.stored:

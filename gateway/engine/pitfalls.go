@@ -15,8 +15,8 @@ func (s *survey) pitfalls(path string, l level, n *namespace, block any) {
 	switch n.name {
 	case "auth/validator":
 		s.validatorPitfalls(path, l, block)
-	case "qos/ratelimit/router":
-		s.limitPitfalls(path, block)
+	case nsRouterLimit, nsProxyLimit, nsServiceLimit, nsRouterRedis, nsServiceRedis:
+		s.limitPitfalls(path, n.name, block)
 	case "router":
 		s.payloadPitfalls(path, l, block)
 	case "proxy":
@@ -58,19 +58,6 @@ func (s *survey) validatorPitfalls(path string, l level, block any) {
 	}
 	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
 		s.file.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")
-	}
-}
-
-func (s *survey) limitPitfalls(path string, block any) {
-	var c routerLimitShape
-	if remarshal(block, &c) != nil || c.ClientMaxRate <= 0 {
-		return
-	}
-	switch strategy := strings.ToLower(c.Strategy); {
-	case strategy == "":
-		s.file.Warn(path+"/client_max_rate", "client_max_rate limits nobody without a strategy, as in KrakenD; set strategy to ip, header or param")
-	case c.Key == "" && (strategy == "header" || strategy == "param"):
-		s.file.Warn(path+"/strategy", "this strategy cannot identify any client without a key; set key to the name of the header or parameter")
 	}
 }
 

@@ -2,6 +2,9 @@ package engine
 
 import (
 	"fmt"
+	"math"
+	"net/http"
+	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -12,42 +15,111 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
 )
 
-// routerLimit wraps next in the rate limits of endpoints. It does what the
-// module's handler factory does, with bounded stores that last while their
-// settings do. A strategy that does not exist is a fault; the
-// module skips the limit.
+const (
+	nsRouterLimit  = "qos/ratelimit/router"
+	nsProxyLimit   = "qos/ratelimit/proxy"
+	nsServiceLimit = "qos/ratelimit/service"
+	// servicePlace names the service as the owner of a limit. No endpoint has this place.
+	servicePlace = "service"
+)
+
+// limitStep reports whether a request is within one limit. If not, it has responded.
+type limitStep func(*gin.Context) bool
+
+// refuse responds to a request over a limit, and returns false.
+func refuse(c *gin.Context, status int, err error) bool {
+	if r := failure.Of(err); r != "" {
+		fail(c, r, err)
+	}
+	_ = c.AbortWithError(status, err) // returns err
+	return false
+}
+
+// limitSteps are the limits of an endpoint or of the service. Each may be nil.
+type limitSteps struct{ client, redis, total limitStep }
+
+// buildLimits holds what the rate limits of one build share.
+type buildLimits struct {
+	service limitSteps
+	redis   map[string]*redislimit.Conn // by Server.Path
+}
+
+// readServiceLimits builds the limits that all endpoints share.
+func readServiceLimits(b *builder) {
+	b.limits.redis = map[string]*redislimit.Conn{}
+	b.limits.service = localLimits(b, b.blockPath("", byName[nsServiceLimit]), nil, b.cfg.ExtraConfig[nsServiceLimit])
+	b.limits.service.redis = redisStep(b, "", nsServiceRedis, servicePlace, b.cfg.ExtraConfig)
+}
+
+// routerLimit wraps next in the rate limits of an endpoint and of the service. Limits per client
+// come first, so that a client over its own limit uses up none of the totals.
 func (b *builder) routerLimit(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
 		h := next(e, p)
-		c, err := limitrouter.ConfigGetter(e.ExtraConfig)
-		if err != nil { // none; its shape is checked
+		own, service := localLimits(b, b.blockPath(at, byName[nsRouterLimit]), e, e.ExtraConfig[limitrouter.Namespace]), b.limits.service
+		own.redis = redisStep(b, at, nsRouterRedis, endpointPlace(e), e.ExtraConfig)
+		steps := slices.DeleteFunc([]limitStep{own.client, service.client, own.redis, service.redis, own.total, service.total},
+			func(s limitStep) bool { return s == nil })
+		if len(steps) == 0 || b.candidate {
 			return h
 		}
-		path := b.blockPath(at, byName["qos/ratelimit/router"])
-		b.every(path, e.ExtraConfig[limitrouter.Namespace])
-		if c.MaxRate > 0 {
-			size := capacity(c.Capacity, c.MaxRate)
-			h = limitgin.NewEndpointRateLimiterMw(keep(b, func() (*ratelimit.TokenBucket, func()) {
-				return ratelimit.NewTokenBucket(c.MaxRate, size), nil
-			}, endpointPlace(e), c.MaxRate, size))(h)
+		return func(c *gin.Context) {
+			for _, allows := range steps {
+				if !allows(c) {
+					return
+				}
+			}
+			h(c)
 		}
-		if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
-			return h
-		}
-		extract, err := limitgin.TokenExtractorFromCfg(c)
-		if err != nil {
-			b.fault(path, "strategy %q is not known; use ip, header or param", c.Strategy)
-			return h
-		}
-		size := capacity(c.ClientCapacity, c.ClientMaxRate)
-		store := keep(b, func() (*clientBuckets, func()) {
-			store := b.memory.buckets.newStore(c.ClientMaxRate, size, c.TTL)
-			return store, store.close
-		}, endpointPlace(e), c.ClientMaxRate, size, c.Strategy, c.Key)
-		return limitgin.NewTokenLimiterMw(extract, store.of)(h)
 	}
+}
+
+// localLimits builds the limits in the node's memory, of e or, if that is nil, of the service.
+// They do what the module's handlers do, with bounded stores that last while their settings do.
+// A strategy that does not exist is a fault; the module skips the limit.
+func localLimits(b *builder, path string, e *config.EndpointConfig, block any) (steps limitSteps) {
+	c, err := limitrouter.ConfigGetter(config.ExtraConfig{limitrouter.Namespace: block})
+	if err != nil { // none; its shape is checked
+		return steps
+	}
+	b.every(path, block)
+	place := servicePlace
+	if e != nil {
+		place = endpointPlace(e)
+	}
+	switch size := capacity(c.Capacity, c.MaxRate); {
+	case c.MaxRate <= 0:
+	case e != nil && isGroupLimit(block):
+		steps.total = endpointShare(b, path, e, c.MaxRate, size)
+	default:
+		bucket := keep(b, func() (*ratelimit.TokenBucket, func()) { return ratelimit.NewTokenBucket(c.MaxRate, size), nil }, place, c.MaxRate, size)
+		steps.total = func(c *gin.Context) bool {
+			return bucket.Allow() || refuse(c, http.StatusServiceUnavailable, ratelimit.ErrLimited)
+		}
+	}
+	if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
+		return steps
+	}
+	extract, err := limitgin.TokenExtractorFromCfg(c)
+	if err != nil {
+		b.fault(path, "strategy %q is not known; use ip, header or param", c.Strategy)
+		return steps
+	}
+	size := capacity(c.ClientCapacity, c.ClientMaxRate)
+	store := keep(b, func() (*clientBuckets, func()) {
+		store := b.memory.buckets.newStore(c.ClientMaxRate, size, c.TTL)
+		return store, store.close
+	}, place, c.ClientMaxRate, size, c.Strategy, c.Key)
+	steps.client = func(c *gin.Context) bool {
+		client := extract(c)
+		return client != "" && store.of(client).Allow() || refuse(c, http.StatusTooManyRequests, ratelimit.ErrLimited)
+	}
+	return steps
 }
 
 // capacity returns a bucket's capacity: the configured value, or else the requests of
@@ -71,14 +143,18 @@ func (b *builder) every(path string, block any) {
 	}
 }
 
-// backendLimits wraps next in the rate limit and, around it, the circuit
-// breaker of a backend.
+// backendLimits wraps next in the rate limit and the circuit breaker of a backend. As in KrakenD,
+// the breaker counts the calls that a limit per node refuses. It does not see those over a share.
 func (b *builder) backendLimits(next proxy.BackendFactory) proxy.BackendFactory {
 	return func(remote *config.Backend) proxy.Proxy {
-		path := b.blockPath(b.backendPaths[remote], byName["qos/ratelimit/proxy"])
-		b.every(path, remote.ExtraConfig[limitproxy.Namespace])
+		path, block := b.blockPath(b.backendPaths[remote], byName[nsProxyLimit]), remote.ExtraConfig[limitproxy.Namespace]
+		b.every(path, block)
 		p := next(remote)
-		if c, err := limitproxy.ConfigGetter(remote.ExtraConfig); err == nil { // its shape is checked
+		switch c, err := limitproxy.ConfigGetter(remote.ExtraConfig); {
+		case err != nil || c.MaxRate <= 0 || b.candidate: // its shape is checked
+		case isGroupLimit(block) && !math.IsInf(c.MaxRate, 0): // every has a fault
+			return backendShare(b, path, remote, c, b.withBreaker(remote, p))
+		default:
 			p = keep(b, func() (proxy.Middleware, func()) {
 				return limitproxy.NewMiddleware(b.lura, remote), nil
 			}, b.backendPlace(remote), fmt.Sprint(c))(p)

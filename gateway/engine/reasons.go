@@ -143,7 +143,7 @@ func (t *transfer) missingPart(err error) *failure.Failure {
 	switch {
 	case cause == nil || cause.Reason == reason.Denied:
 		return nil
-	case cause.Reason == reason.ClientGaveUp:
+	case cause.Reason == reason.ClientGaveUp, cause.Reason == reason.RateLimitShare:
 		return cause
 	}
 	return &failure.Failure{Reason: reason.Incomplete, Backend: cause.Backend, Err: fmt.Errorf("%s: %w", cause.Reason.Describe().Text, cause.Err)}

@@ -77,6 +77,7 @@ func tokenWith(t *testing.T, kid, secret string, claims jwt.MapClaims) string {
 
 func reasonCases(t *testing.T) []reasonCase {
 	const noop, short = `"output_encoding": "no-op"`, `"timeout": "50ms"`
+	const share = `{"max_rate": 1, "every": "24h", "@scope": "group"}`
 	ok, dead := at("$api", "/ok"), at("$dead", "/ok?key=s3cret")
 	validator := func(keys, more string) string {
 		return extra("auth/validator", `{"alg": "HS256", "cache": true, "disable_jwk_security": true, "jwk_url": "`+keys+`/keys"`+more+`}`)
@@ -161,6 +162,11 @@ func reasonCases(t *testing.T) []reasonCase {
 		{name: "endpoint rate", endpoint: extra("qos/ratelimit/router", `{"max_rate": 1, "capacity": 1, "every": "24h"}`), backends: ok, twice: true, status: 503, reason: reason.RateLimit},
 		{name: "client rate", endpoint: extra("qos/ratelimit/router", `{"client_max_rate": 1, "client_capacity": 1, "every": "24h", "strategy": "ip"}`), backends: ok, twice: true, status: 429, reason: reason.RateLimit},
 		{name: "backend rate", backends: at("$api", "/ok", extra("qos/ratelimit/proxy", `{"max_rate": 1, "capacity": 1, "every": "24h"}`)), twice: true, status: 500, reason: reason.RateLimit},
+		{name: "endpoint share", endpoint: extra("qos/ratelimit/router", share), backends: ok, twice: true, status: 503, reason: reason.RateLimitShare},
+		{name: "backend share", backends: at("$api", "/ok", extra("qos/ratelimit/proxy", share)), twice: true, status: 500, reason: reason.RateLimitShare},
+		{name: "share of a part", backends: ok + "," + at("$api", "/ok", extra("qos/ratelimit/proxy", share)), twice: true, status: 200, reason: reason.RateLimitShare},
+		{name: "no Redis", service: redisAt("$deadAddr", `, "password": "s3cret"`), endpoint: extra(nsRouterRedis, `{"connection_name": "r", "max_rate": 1}`),
+			backends: ok, status: 503, reason: reason.RedisUnavailable, text: "could not use Redis"},
 		{name: "fallback rate", backends: ok, twice: true, status: 429, reason: reason.RateLimit, text: "lease", before: func(_ *testing.T, e *Engine) { e.SetLimit(new(1e-6)) }},
 
 		{name: "service script", service: `"modifier/lua-endpoint": {"pre": "none.call()"}`, backends: ok, status: 500, reason: reason.ScriptError, text: "attempt to index"},

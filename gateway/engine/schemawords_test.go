@@ -29,8 +29,19 @@ var keyWords = map[string]map[string]string{
 		"every":           "The period of both rates, such as 1m. The default is a second.",
 		"capacity":        "How many requests of all clients may come at once.",
 		"client_capacity": "How many requests of one client may come at once.",
+		"@scope":          scopeWords,
 		"strategy":        "What tells clients apart: ip, header or param.",
 		"key":             "The header or the parameter of the path that names the client.",
+	},
+	"endpoint_extra qos/ratelimit/router/redis": redisLimitWords,
+	"service_extra qos/ratelimit/service/redis": redisLimitWords,
+	"service_extra qos/ratelimit/service": {
+		"max_rate":        "Requests to all endpoints that one node takes in a period. Others get 503.",
+		"client_max_rate": "Requests of one client to all endpoints that one node takes in a period. Others get 429.",
+	},
+	"backend_extra qos/ratelimit/proxy": {
+		"max_rate": "Calls to this backend that one node makes in a period.",
+		"@scope":   scopeWords,
 	},
 	"endpoint_extra auth/validator": {
 		"alg":                  "The algorithm that tokens are signed with, such as RS256.",
@@ -51,6 +62,15 @@ var keyWords = map[string]map[string]string{
 		"max_size":  "The most bytes that the cache holds.",
 		"shared":    "Uses one cache with the other backends that set this.",
 	},
+}
+
+const scopeWords = `"group" makes max_rate and capacity those of the whole group, divided among its nodes by demand. The default is "node".`
+
+var redisLimitWords = map[string]string{
+	"connection_name":  "The name of a pool or cluster in the service's redis block.",
+	"max_rate":         "Requests of all clients that all nodes together take in a period. Others get 503.",
+	"client_max_rate":  "Requests of one client that all nodes together take in a period. Others get 429.",
+	"on_failure_allow": "Lets requests pass while Redis fails. By default they get 503.",
 }
 
 // describeKeys puts keyWords into the definitions of the schema.

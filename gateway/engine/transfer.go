@@ -10,6 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
@@ -84,8 +85,11 @@ func (b *builder) transferring(c *gin.Context) {
 	c.Next()
 	if f := t.conclusion(c); f.Reason != "" {
 		telemetry.SetFailure(t, f)
-		if f.Reason == reason.ClientGaveUp {
+		switch f.Reason {
+		case reason.ClientGaveUp:
 			t.countAbandoned(b.scope)
+		case reason.RateLimitShare: // the manager chose the share, so gates must not count it as an error
+			telemetry.SetErrorType(t, binnacle.ErrorTypeLimit)
 		}
 	}
 	if t.truncated {

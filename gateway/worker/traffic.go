@@ -60,6 +60,7 @@ type Traffic struct {
 	interval time.Duration
 	draining bool
 	limit    *float64 // the fallback rate; nil is none
+	group    control.Group
 	stopping bool
 	broken   error // why accepting ended, if it did by itself
 	wg       sync.WaitGroup
@@ -182,6 +183,7 @@ func (t *Traffic) start(ctx context.Context, conf *engine.Config, ref api.Revisi
 	}
 	eng.SetDraining(t.draining)
 	eng.SetLimit(t.limit)
+	eng.SetGroup(t.group.Name, t.group.Shares)
 	t.engine, t.server, t.tel, t.settings, t.resource = eng, srv, tel, settings, resource
 	for _, ln := range t.listeners {
 		t.wg.Go(func() { t.accept(srv, ln) })
@@ -364,6 +366,18 @@ func (t *Traffic) SetLimit(rate *float64) {
 	if t.engine != nil {
 		t.engine.SetLimit(rate)
 	}
+}
+
+// setGroup applies g from the next request on, and returns the limits that need a share.
+func (t *Traffic) setGroup(g control.Group) api.ShareRequest {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.group = g
+	if t.engine == nil {
+		return api.ShareRequest{}
+	}
+	t.engine.SetGroup(g.Name, g.Shares)
+	return api.ShareRequest{Limits: t.engine.GroupLimits()}
 }
 
 // Stop closes the listeners, finishes what is in flight, exports what is left

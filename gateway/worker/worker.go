@@ -287,6 +287,12 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		}
 		w.traffic.SetLimit(l.Rate)
 		return w.status(), nil, nil
+	case control.MethodGroup:
+		var g control.Group
+		if err := unmarshal(method, body, &g); err != nil {
+			return nil, nil, err
+		}
+		return w.traffic.setGroup(g), nil, nil
 	case control.MethodStop:
 		var s control.Stop
 		if err := unmarshal(method, body, &s); err != nil {

@@ -38,6 +38,7 @@ const (
 	BreakerOpen            Reason = "breaker_open"
 	KeysUnavailable        Reason = "keys_unavailable"
 	CredentialsUnavailable Reason = "credentials_unavailable"
+	RedisUnavailable       Reason = "redis_unavailable"
 	ScriptError            Reason = "script_error"
 	Overloaded             Reason = "overloaded"
 	Internal               Reason = "internal"
@@ -48,6 +49,7 @@ const (
 	Role                   Reason = "role"
 	Denied                 Reason = "denied"
 	RateLimit              Reason = "rate_limit"
+	RateLimitShare         Reason = "rate_limit_share"
 	Schema                 Reason = "schema"
 	RequestTooLarge        Reason = "request_too_large"
 	BadRequest             Reason = "bad_request"
@@ -98,6 +100,7 @@ var All = []Description{
 	{BreakerOpen, Failed, "circuit breaker open"},
 	{KeysUnavailable, Failed, "signing keys unavailable"},
 	{CredentialsUnavailable, Failed, "no access token for the backend"},
+	{RedisUnavailable, Failed, "Redis unavailable"},
 	{ScriptError, Failed, "script error"},
 	{Overloaded, Failed, "gateway overloaded"},
 	{Internal, Failed, "internal error"},
@@ -108,6 +111,7 @@ var All = []Description{
 	{Role, Rejected, "missing role or scope"},
 	{Denied, Rejected, "denied by a rule"},
 	{RateLimit, Rejected, "rate limit"},
+	{RateLimitShare, Rejected, "rate limit of the group"},
 	{Schema, Rejected, "schema violation"},
 	{RequestTooLarge, Rejected, "request too large"},
 	{BadRequest, Rejected, "malformed request"},

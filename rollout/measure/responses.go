@@ -91,7 +91,7 @@ func (all responsesByEndpoint) of(endpoint string) *responses {
 }
 
 func (t *responses) addFailures(status string, why reason.Reason, n float64, in Intent) {
-	if n == 0 || status == "" {
+	if n == 0 || status == "" || why == reason.RateLimitShare { // a node's share is not the revision's doing
 		return
 	}
 	unexpected := 0.0

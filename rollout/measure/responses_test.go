@@ -35,6 +35,9 @@ func (f flood) Query(_ context.Context, expr string, at time.Time) (out promql.V
 	add(reason.SeriesRequests, 10, labelStatus, "401", reason.Label, string(reason.TokenMissing))
 	add(reason.SeriesRequests, 5, labelStatus, "500", reason.Label, string(reason.ScriptError))
 	add(reason.SeriesRequests, 45, labelStatus, "503", reason.Label, string(reason.RateLimit))
+	for _, status := range []string{"200", "503"} { // these never count
+		add(reason.SeriesRequests, 20, labelStatus, status, reason.Label, string(reason.RateLimitShare))
+	}
 	return out, nil
 }
 

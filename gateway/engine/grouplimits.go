@@ -1,0 +1,102 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/gin-gonic/gin"
+	ratelimit "github.com/krakend/krakend-ratelimit/v3"
+	limitproxy "github.com/krakend/krakend-ratelimit/v3/proxy"
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/grouplimit"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+// keyScope stands beside max_rate. With scopeGroup the rate is that of the whole group. A
+// gateway that does not know the key applies the rate on each node.
+const (
+	keyScope   = "@scope"
+	scopeNode  = "node"
+	scopeGroup = "group"
+)
+
+// errOverShare has the text of other limits. It does not wrap their error, which has another reason.
+var errOverShare = failure.Mark(reason.RateLimitShare, errors.New(ratelimit.ErrLimited.Error()))
+
+// nodeGroup is what an engine knows of its node's group.
+type nodeGroup struct {
+	name   atomic.Pointer[string] // nil outside a group
+	shares grouplimit.Table
+}
+
+// SetGroup names the node's group, and sets its shares of GroupLimits. The name separates groups
+// that use the same Redis. Both take effect with the next request, and stay over swaps. Without
+// a call, the node has the whole rate of each limit.
+func (e *Engine) SetGroup(name string, shares api.Shares) {
+	if name != "" {
+		e.shared.group.name.Store(&name)
+	}
+	e.shared.group.shares.Set(shares)
+}
+
+// GroupLimits returns the limits that the current configuration declares for the whole group.
+func (e *Engine) GroupLimits() []api.GroupLimit {
+	if g := e.current.Load(); g != nil {
+		return slices.Clone(g.groupLimits)
+	}
+	return nil
+}
+
+func isGroupLimit(block any) bool {
+	m, _ := block.(map[string]any)
+	return m[keyScope] == scopeGroup
+}
+
+// groupBucket returns the node's bucket of a limit of the group. One request to the endpoint takes
+// cost tokens.
+func groupBucket(b *builder, path string, id api.LimitID, rate float64, size uint64, cost int) *grouplimit.Bucket {
+	if len(b.gen.groupLimits) == api.MaxGroupLimits {
+		b.fault(path+"/"+keyScope, "more than %d limits are declared for the group; keep some per node, or use Redis", api.MaxGroupLimits)
+	}
+	b.gen.groupLimits = append(b.gen.groupLimits, api.GroupLimit{LimitID: id, Rate: rate / float64(cost)})
+	table := new(grouplimit.Table)
+	if !b.dry {
+		table = &b.shared.group.shares
+	}
+	return keep(b, func() (*grouplimit.Bucket, func()) { return table.Open(id, rate, size) }, id, rate, size)
+}
+
+// endpointShare refuses the requests to e that exceed the node's share.
+func endpointShare(b *builder, path string, e *config.EndpointConfig, rate float64, size uint64) limitStep {
+	bucket := groupBucket(b, path, api.LimitID{Method: strings.ToUpper(e.Method), Path: template(e.Endpoint)}, rate, size, 1)
+	return func(c *gin.Context) bool {
+		return bucket.Allow() || refuse(c, http.StatusServiceUnavailable, errOverShare)
+	}
+}
+
+// backendShare refuses the calls to a backend that exceed the node's share.
+func backendShare(b *builder, path string, remote *config.Backend, c limitproxy.Config, next proxy.Proxy) proxy.Proxy {
+	id := api.LimitID{Method: strings.ToUpper(remote.ParentEndpointMethod), Path: template(remote.ParentEndpoint), Backend: backendNumber(b.backendPaths[remote])}
+	bucket := groupBucket(b, path, id, c.MaxRate, capacity(c.Capacity, c.MaxRate), max(remote.ConcurrentCalls, 1))
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		if !bucket.Allow() {
+			return nil, errOverShare
+		}
+		return next(ctx, r)
+	}
+}
+
+// backendNumber returns the position, from 1, of the backend at a JSON pointer.
+func backendNumber(pointer string) int {
+	index, _ := strconv.Atoi(pointer[strings.LastIndexByte(pointer, '/')+1:]) // the builder has written it
+	return index + 1
+}

@@ -1,0 +1,189 @@
+package redislimit
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+func daily(n uint64) Bucket { return Bucket{Rate: float64(n) / 86400, Capacity: n} }
+
+// serverAt has a timeout that a busy machine does not reach.
+func serverAt(addresses ...string) Server {
+	return Server{Addresses: addresses, Settings: Settings{Timeout: Duration(testkit.Timeout)}}
+}
+
+func open(t *testing.T, s Server) *Conn {
+	c := Open(s, nil, testkit.Log(t))
+	t.Cleanup(c.Close)
+	return c
+}
+
+func expect(t *testing.T, l *Limiter, namespace, client string, want ...Verdict) {
+	t.Helper()
+	for i, w := range want {
+		if got, err := l.Take(namespace, client); err != nil || got != w {
+			t.Fatalf("request %d of %s to %s in %s: got %v, %v; want %v", i+1, client, l.name, namespace, got, err, w)
+		}
+	}
+}
+
+func TestNodesTakeExactlyTheLimit(t *testing.T) {
+	t.Parallel()
+	server := serverAt(testkit.StartRedis(t).Addr)
+	var allowed atomic.Int64
+	var wg sync.WaitGroup
+	for range 3 {
+		l := open(t, server).Limiter("GET /a", daily(100), Bucket{})
+		for range 10 {
+			wg.Go(func() {
+				for range 10 {
+					if v, err := l.Take("shop", ""); err != nil {
+						t.Error(err)
+					} else if v == Allowed {
+						allowed.Add(1)
+					}
+				}
+			})
+		}
+	}
+	if wg.Wait(); allowed.Load() != 100 {
+		t.Errorf("%d of 300 requests were allowed; want 100", allowed.Load())
+	}
+}
+
+func TestBuckets(t *testing.T) {
+	t.Parallel()
+	c := open(t, serverAt(testkit.StartRedis(t).Addr))
+	l := c.Limiter("GET /a", daily(3), daily(2))
+	expect(t, l, "shop", "secret-1", Allowed, Allowed, OverClientRate, OverClientRate)
+	expect(t, l, "shop", "secret-2", Allowed, OverTotalRate, OverTotalRate)
+	expect(t, c.Limiter("GET /a", Bucket{}, daily(2)), "shop", "secret-2", Allowed, OverClientRate) // refusals took no token
+	expect(t, l, "other", "secret-1", Allowed, Allowed, OverClientRate)
+	expect(t, c.Limiter("POST /a", daily(3), daily(2)), "shop", "secret-1", Allowed, Allowed, OverClientRate)
+
+	keys := c.client.Keys(t.Context(), "*").Val()
+	if len(keys) != 7 {
+		t.Errorf("got the keys %q; want 7", keys)
+	}
+	for _, key := range keys {
+		if ttl := c.client.PTTL(t.Context(), key).Val(); ttl <= 0 || ttl > 25*time.Hour || strings.Contains(key, "secret") {
+			t.Errorf("key %s expires in %v; want a hash that expires within a day", key, ttl)
+		}
+	}
+
+	quick := c.Limiter("GET /quick", Bucket{Rate: 20, Capacity: 1000}, Bucket{})
+	key := "binnacle:ratelimit:{" + digest("shop", quick.name) + "}"
+	anHourAgo := c.client.Time(t.Context()).Val().Add(-time.Hour).UnixMicro()
+	c.client.Set(t.Context(), key, fmt.Sprint("0.5 ", anHourAgo), 0)
+	expect(t, c.Limiter(quick.name, daily(60), Bucket{}), "shop", "", Allowed, Allowed, Allowed, OverTotalRate) // 2.5 tokens an hour
+	testkit.WaitFor(t, "a raised rate refills the bucket", func() bool {
+		v, err := quick.Take("shop", "")
+		return err == nil && v == Allowed
+	})
+}
+
+func TestFailureAndRecovery(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string][2]func(*testkit.Redis){
+		"killed":  {(*testkit.Redis).Kill, (*testkit.Redis).Start},
+		"hanging": {(*testkit.Redis).Hang, (*testkit.Redis).Resume},
+	} {
+		for _, cluster := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " cluster=", cluster), func(t *testing.T) {
+				t.Parallel()
+				var r *testkit.Redis
+				if cluster {
+					r = startCluster(t, 1)[0]
+				} else {
+					r = testkit.StartRedis(t)
+				}
+				l := open(t, Server{Addresses: []string{r.Addr}, IsCluster: cluster}).Limiter("GET /a", daily(1000), Bucket{})
+				works := func() error {
+					_, err := l.Take("shop", "")
+					return err
+				}
+				testkit.Eventually(t, testkit.Timeout, "Redis works", works)
+				fault[0](r)
+				testkit.WaitFor(t, "requests no longer wait for Redis", func() bool {
+					start := time.Now()
+					err := works()
+					testkit.Target(t, "a request without Redis", time.Since(start), 2*defaultTimeout)
+					return errors.Is(err, errPaused)
+				})
+				fault[1](r)
+				testkit.Eventually(t, testkit.Timeout, "Redis works again", works)
+			})
+		}
+	}
+}
+
+func TestUserAndDatabase(t *testing.T) {
+	t.Parallel()
+	server := serverAt(testkit.StartRedis(t, "--user", "default", "off",
+		"--user", "gateway", "on", ">right", "~binnacle:ratelimit:*", "+eval", "+evalsha", "+get", "+set", "+time", "+select").Addr)
+	server.UserName, server.Password = "gateway", "wrong-secret"
+	if _, err := open(t, server).Limiter("GET /a", daily(1), Bucket{}).Take("shop", ""); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("with a wrong password: got %v; want an error without it", err)
+	}
+	for server.Password = "right"; server.DB < 2; server.DB++ {
+		expect(t, open(t, server).Limiter("GET /a", daily(1), Bucket{}), "shop", "", Allowed, OverTotalRate)
+	}
+}
+
+func TestCluster(t *testing.T) {
+	t.Parallel()
+	shards := startCluster(t, 2)
+	server := serverAt(shards[0].Addr)
+	server.IsCluster = true
+	c := open(t, server)
+	for i := range 20 {
+		expect(t, c.Limiter(fmt.Sprint("GET /", i), daily(3), daily(1)), "shop", "client", Allowed, OverClientRate)
+	}
+	if n := open(t, serverAt(shards[1].Addr)).client.DBSize(t.Context()).Val(); n == 0 {
+		t.Error("the second shard has no keys")
+	}
+}
+
+func startCluster(t *testing.T, size int) (shards []*testkit.Redis) {
+	const slots = 16384
+	var clients []*redis.Client
+	for i := range size {
+		bus := fmt.Sprint(testkit.FreePort(t))
+		r := testkit.StartRedis(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-announce-ip", "127.0.0.1")
+		c := redis.NewClient(&redis.Options{Addr: r.Addr})
+		defer c.Close()
+		err := c.Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", i*slots/size, (i+1)*slots/size-1).Err()
+		if host, port, _ := net.SplitHostPort(r.Addr); i > 0 {
+			err = errors.Join(err, clients[0].Do(t.Context(), "CLUSTER", "MEET", host, port, bus).Err())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		shards, clients = append(shards, r), append(clients, c)
+	}
+	for _, c := range clients {
+		testkit.WaitFor(t, "the cluster is ready", func() bool { return strings.Contains(c.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
+	}
+	return shards
+}
+
+func TestHasAddresses(t *testing.T) {
+	for address, want := range map[string]bool{
+		"redis:6379": true, "redis": true, "[::1]:7000": true, "::1": true,
+		"": false, ":6379": false, "redis://redis:6379": false, "user:secret@redis:6379": false,
+	} {
+		if got := serverAt(address).HasAddresses(); got != want {
+			t.Errorf("%q: got %v; want %v", address, got, want)
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package engine
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	ratelimit "github.com/krakend/krakend-ratelimit/v3"
+	limitrouter "github.com/krakend/krakend-ratelimit/v3/router"
+	limitgin "github.com/krakend/krakend-ratelimit/v3/router/gin"
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
+	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+const (
+	nsRedis        = "redis"
+	nsRouterRedis  = "qos/ratelimit/router/redis"
+	nsServiceRedis = "qos/ratelimit/service/redis"
+)
+
+// redisLimitShape is the block of a limit on Redis.
+type redisLimitShape struct {
+	ConnectionName string              `json:"connection_name"`
+	ConnectionPool string              `json:"connection_pool"` // the former key
+	MaxRate        float64             `json:"max_rate"`
+	Capacity       uint64              `json:"capacity"`
+	ClientMaxRate  float64             `json:"client_max_rate"`
+	ClientCapacity uint64              `json:"client_capacity"`
+	Strategy       string              `json:"strategy"`
+	Key            string              `json:"key"`
+	Every          redislimit.Duration `json:"every"`
+	OnFailureAllow bool                `json:"on_failure_allow"`
+}
+
+func (c redisLimitShape) bucket(maxRate float64, size uint64) redislimit.Bucket {
+	rate := maxRate / cmp.Or(time.Duration(c.Every), time.Second).Seconds()
+	return redislimit.Bucket{Rate: rate, Capacity: capacity(size, rate)}
+}
+
+// errNoRedis is for clients, who must not learn the address of Redis.
+var errNoRedis = errors.New("the rate limit cannot be checked")
+
+// redisLimit is a valid limit on Redis.
+type redisLimit struct {
+	redisLimitShape
+	server redislimit.Server
+	client limitgin.TokenExtractor // nil without client_max_rate
+}
+
+// readRedisLimit reads a limit and finds its connection. An error says what is wrong at key.
+func readRedisLimit(block any, service config.ExtraConfig) (l redisLimit, key string, err error) {
+	var servers redislimit.Config
+	if err := errors.Join(remarshal(block, &l.redisLimitShape), remarshal(service[nsRedis], &servers)); err != nil {
+		return l, "", krakendfile.Known("this block or the service's redis block has a value of the wrong type")
+	}
+	name := cmp.Or(l.ConnectionName, l.ConnectionPool)
+	found := servers.Find(name)
+	switch {
+	case name == "":
+		return l, "", krakendfile.Known("connection_name is missing; set it to the name of a pool or cluster in the service's redis block")
+	case len(found) == 0:
+		return l, "/connection_name", krakendfile.Known("the service's redis block has no pool or cluster with this name")
+	case len(found) > 1:
+		return l, "/connection_name", krakendfile.Known("the service's redis block has several pools or clusters with this name")
+	case l.MaxRate < 0 || l.ClientMaxRate < 0:
+		return l, "", krakendfile.Known("max_rate and client_max_rate must not be negative; use 0 for no limit")
+	case l.Every < 0:
+		return l, "/every", krakendfile.Known("want a positive duration such as 1s, 1m or 24h")
+	}
+	if l.server = found[0]; l.ClientMaxRate > 0 {
+		if l.client, err = limitgin.TokenExtractorFromCfg(limitrouter.Config{Strategy: l.Strategy, Key: l.Key}); err != nil {
+			return l, "/strategy", krakendfile.Known("client_max_rate needs a strategy; use ip, header or param")
+		}
+	}
+	return l, "", nil
+}
+
+// redisStep returns the limit in the block called name, or nil. at points at the block's owner,
+// and place names the owner in Redis.
+func redisStep(b *builder, at, name, place string, extra config.ExtraConfig) limitStep {
+	if extra[name] == nil || turnedOff(extra[name]) {
+		return nil
+	}
+	l, key, err := readRedisLimit(extra[name], b.cfg.ExtraConfig)
+	switch {
+	case err != nil && b.ref.Number != 0: // earlier versions ignored the block, and their revisions keep running
+		b.gen.warnings = append(b.gen.warnings, name)
+		return nil
+	case err != nil:
+		b.fault(b.blockPath(at, byName[name])+key, "%v", err)
+		return nil
+	}
+	conn := connectRedis(b, l.server)
+	if conn == nil || l.MaxRate == 0 && l.ClientMaxRate == 0 {
+		return nil
+	}
+	limiter := conn.Limiter(place, l.bucket(l.MaxRate, l.Capacity), l.bucket(l.ClientMaxRate, l.ClientCapacity))
+	group, standalone, failures := &b.shared.group, "standalone/"+b.cfg.Name, b.shared.redisFailures
+	return func(c *gin.Context) bool {
+		var client string
+		if l.client != nil {
+			if client = l.client(c); client == "" {
+				return refuse(c, http.StatusTooManyRequests, ratelimit.ErrLimited)
+			}
+		}
+		verdict, err := limiter.Take(cmp.Or(l.server.Namespace, *cmp.Or(group.name.Load(), &standalone)), client)
+		switch {
+		case err != nil:
+			if failures.Inc(); l.OnFailureAllow {
+				return true
+			}
+			c.Header("Retry-After", "1")
+			refuse(c, http.StatusServiceUnavailable, errNoRedis)
+			fail(c, reason.RedisUnavailable, err)
+			return false
+		case verdict == redislimit.OverClientRate:
+			return refuse(c, http.StatusTooManyRequests, ratelimit.ErrLimited)
+		case verdict == redislimit.OverTotalRate:
+			return refuse(c, http.StatusServiceUnavailable, ratelimit.ErrLimited)
+		}
+		return true
+	}
+}
+
+// connectRedis checks s and returns its pool. It returns nil after a fault, in a check and in
+// a candidate.
+func connectRedis(b *builder, s redislimit.Server) *redislimit.Conn {
+	conn, ok := b.limits.redis[s.Path]
+	if ok {
+		return conn
+	}
+	path := b.blockPath("", byName[nsRedis]) + s.Path
+	faults := len(b.faults)
+	if !s.HasAddresses() {
+		b.fault(path, "want the address of Redis as host:port, without a scheme or credentials")
+	}
+	var conf *tls.Config
+	var certificates [][][]byte // a renewed one takes a new pool
+	if s.TLS != nil {
+		conf = b.clientTLS(path+"/tls", "Redis", luraTLS(s.TLS))
+		for _, c := range conf.Certificates {
+			certificates = append(certificates, c.Certificate)
+		}
+	}
+	if len(b.faults) == faults && !b.dry && !b.candidate {
+		conn = share(b, func() (*redislimit.Conn, func()) {
+			conn := redislimit.Open(s, conf, b.log)
+			return conn, conn.Close
+		}, s, certificates)
+	}
+	b.limits.redis[s.Path] = conn
+	return conn
+}
+
+func luraTLS(t *redislimit.TLS) *config.ClientTLS {
+	c := &config.ClientTLS{
+		AllowInsecureConnections: t.AllowInsecureConnections, CaCerts: t.CaCerts, DisableSystemCaPool: t.DisableSystemCaPool,
+		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CurvePreferences: t.CurvePreferences, CipherSuites: t.CipherSuites,
+	}
+	for _, cert := range t.ClientCerts {
+		c.ClientCerts = append(c.ClientCerts, config.ClientTLSCert(cert))
+	}
+	return c
+}
