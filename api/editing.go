@@ -104,7 +104,8 @@ type Endpoint struct {
 	Backends []EndpointBackend `json:"backends"`
 	// Timeout is as written, such as "3s".
 	Timeout string `json:"timeout,omitempty"`
-	// RateLimit is for people, such as "100/s, 5/s per client". It holds for each node.
+	// RateLimit is for people, such as "100/s, 5/s per client". It holds for each node,
+	// unless it says "for the group" or "in Redis".
 	RateLimit string `json:"rate_limit,omitempty"`
 	// Access is for people: "anyone" without a token check, else such as "token,
 	// roles admin".

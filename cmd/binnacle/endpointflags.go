@@ -35,6 +35,7 @@ var endpointSettings = []endpointSetting{
 	{"query-strings", "query strings that go to the backends (`LIST`)", nil, "input_query_strings", asList, nil},
 	{"rate-limit", "requests that each node takes in a period (`NUMBER`)", &endpoints.RateLimit, "max_rate", asNumber, nil},
 	{"client-rate-limit", "the same for each client, by its address (`NUMBER`)", &endpoints.RateLimit, "client_max_rate", asNumber, object{"strategy": "ip"}},
+	{"rate-limit-scope", "whether --rate-limit holds for each node or for the whole group (`node|group`)", &endpoints.RateLimit, "@scope", asText, nil},
 	{"every", "the period of both limits, a second unless set (`DURATION`)", &endpoints.RateLimit, "every", asText, nil},
 	{"jwk-url", "check tokens with the keys at this `URL`, by RS256 unless set", &endpoints.Validator, "jwk_url", asText, object{"alg": "RS256", "cache": true}},
 	{"roles", "roles of which a token needs one (`LIST`)", &endpoints.Validator, "roles", asList, object{"roles_key": "roles"}},

@@ -44,7 +44,7 @@ func Summaries(config []byte) ([]api.Endpoint, error) {
 			Method: name.Method, Path: name.Path,
 			Backends:  backends(service, e),
 			Timeout:   cmp.Or(text(e, "timeout"), text(service, "timeout")),
-			RateLimit: rateLimit(extra[RateLimit.In(extra)]),
+			RateLimit: rateLimits(e),
 			Access:    access(extra[Validator.In(extra)]),
 		})
 	}
@@ -63,19 +63,38 @@ func backends(service, endpoint any) []api.EndpointBackend {
 	return out
 }
 
-// rateLimit returns words such as "100/s, 5/s per client".
-func rateLimit(block any) string {
+// backendRateLimit is the limit on the calls to one backend.
+var backendRateLimit = Namespace{"qos/ratelimit/proxy", "github.com/devopsfaith/krakend-ratelimit/juju/proxy"}
+
+// rateLimits returns words such as "100/s for the group, 5/s per client".
+func rateLimits(endpoint any) string {
+	extra, _ := field(endpoint, "extra_config").(map[string]any)
+	parts := slices.Concat(rates(extra[RateLimit.In(extra)], ""), rates(extra["qos/ratelimit/router/redis"], " in Redis"))
+	for i, b := range list(field(endpoint, "backend")) {
+		extra, _ := field(b, "extra_config").(map[string]any)
+		for _, rate := range rates(extra[backendRateLimit.In(extra)], "") {
+			parts = append(parts, "backend "+strconv.Itoa(i+1)+": "+rate)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// rates describes the rates of one block, each with suffix.
+func rates(block any, suffix string) (parts []string) {
 	every := cmp.Or(text(block, "every"), "1s")
 	if slices.Contains([]string{"1s", "1m", "1h"}, every) {
 		every = every[1:]
 	}
-	var parts []string
-	for _, limit := range [][2]string{{"max_rate", ""}, {"client_max_rate", " per client"}} {
-		if rate := text(block, limit[0]); rate != "" && rate != "0" {
-			parts = append(parts, rate+"/"+every+limit[1])
+	scope := ""
+	if suffix == "" && text(block, "@scope") == "group" {
+		scope = " for the group"
+	}
+	for _, limit := range [][2]string{{"max_rate", scope}, {"client_max_rate", " per client"}} {
+		if rate := text(block, limit[0]); rate != "" && rate != "0" && rate[0] != '-' {
+			parts = append(parts, rate+"/"+every+limit[1]+suffix)
 		}
 	}
-	return strings.Join(parts, ", ")
+	return parts
 }
 
 // access returns words such as "token, roles admin ops".

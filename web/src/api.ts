@@ -634,6 +634,25 @@ export interface Clients {
   unreachable?: string[];
 }
 
+export interface NodeShare {
+  method: string;
+  path: string;
+  /** Counts from 1; absent for the endpoint's own limit. */
+  backend?: number;
+  /** The limit for the whole group, per second. */
+  rate: number;
+  node: string;
+  name: string;
+  fraction: number;
+  demand: number | null;
+  time: string;
+}
+
+export interface GroupShares {
+  items: NodeShare[] | null;
+  unreachable?: string[];
+}
+
 /** Answers of Jaeger's query API. Times and durations are microseconds. */
 export interface JaegerList<T> {
   data: T[] | null;

@@ -5,7 +5,7 @@
 import type { Session } from "./access";
 import { lacks, may, mayReadRequests } from "./access";
 import type {
-  ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, Incident, JaegerList, JaegerTrace,
+  ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, GroupShares, Incident, JaegerList, JaegerTrace,
   License, List, ManagerGroup, Me, Node, NodeLogs, Reason, RequestList, Revision, Rollout, Token, TrafficList, Trouble, Verdict,
 } from "./api";
 import { parseTime } from "./format";
@@ -50,6 +50,7 @@ export const groupPath = (group: string): string => `/v1/groups/${esc(group)}`;
 export const endpointsPath = (group: string): Path<EndpointList> => `${groupPath(group)}/endpoints`;
 /** A path with ".." in it is escaped as a whole, so that it cannot lead to another route. */
 export const endpointPath = (group: string, method: string, path: string): string => `${endpointsPath(group)}/${esc(method.replaceAll(".", ""))}/${path.split("/").includes("..") ? esc(path) : path.replace(/^\//, "").split("/").map(esc).join("/")}`;
+export const sharesPath = (group: string): Path<GroupShares> => `${groupPath(group)}/shares`;
 export const revisionsPath = (group: string): Path<List<Revision>> => `/v1/groups/${esc(group)}/revisions`;
 export const rolloutPath = (id: string): Path<Rollout> => `/v1/rollouts/${esc(id)}`;
 /** from and to of 0 are what the group should run and its newest revision. */
@@ -331,7 +332,7 @@ export function needs(s: NeedsOf): Need[] {
         ...past(traffic({ by: "group", group: id })), ...events,
       ];
     case "groupEndpoints":
-      return [each(groupsPath, 5000), each(endpointsPath(id), 5000), each(revisionsPath(id))];
+      return [each(groupsPath, 5000), each(endpointsPath(id), 5000), each(sharesPath(id), 5000), each(revisionsPath(id))];
     case "edit":
     case "editEndpoint":
       return [each(groupsPath, FAST)]; // the editor reads the revision that is named here

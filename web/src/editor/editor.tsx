@@ -10,10 +10,12 @@ import { exact, plural } from "../format";
 import { navigate } from "../navigate";
 import { groupPath } from "../resources";
 import { editHref, endpointsHref, groupHref } from "../routes";
-import type { Store } from "../store";
+import { type Store, useStore } from "../store";
 import { Code } from "./code";
 import { type Finding, kindOf, schemaFor } from "./findings";
 import { EndpointForm } from "./form";
+import { parsed } from "./jsontext";
+import { configSums } from "./limits";
 import { firstConflict, resolve } from "./merge";
 import { Newer, Review } from "./review";
 import { changedFiles, Session, type SessionState } from "./session";
@@ -67,6 +69,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
   const file = names.includes(chosen) ? chosen : (names[0] ?? "");
   const [text, kind] = [s.files[file] ?? "", kindOf(base, file)];
   const schema = useMemo(() => schemaFor(kind, s.schema), [kind, s.schema]);
+  const nodes = useStore(store, (state) => state.overview?.nodes?.filter((n) => n.group === group.name && n.state !== "down" && n.state !== "left").length) ?? group.nodes;
   const edit = (t: string): void => session.edit(file, t);
   const goTo = (at: NonNullable<Finding["at"]>): void => {
     choose(at.file);
@@ -75,7 +78,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
   return (
     <section class="form" aria-label="Editor">
       <div class={endpoint ? "workbench beside" : "workbench"}>
-        {endpoint && <EndpointForm text={text} readOnly={readOnly || s.saving} onChange={edit} />}
+        {endpoint && <EndpointForm text={text} nodes={nodes} readOnly={readOnly || s.saving} onChange={edit} />}
         <Code key={`${file} ${kind}`} base={base.etag} file={file} text={text} json={kind !== "text"} schema={schema} readOnly={readOnly || s.saving} findings={s.findings} reveal={reveal?.file === file ? reveal : undefined} onChange={edit}>
           {names.length > 1 && <select aria-label="File" value={file} onChange={(e) => choose(e.currentTarget.value)} data-testid="file">{names.map((n) => <option key={n} value={n}>{n}{changed.includes(n) ? " (changed)" : ""}</option>)}</select>}
           {base.about && <span class="aside" data-testid="base">Revision {base.revision}{base.about.author && ` by ${base.about.author}`}</span>}
@@ -97,6 +100,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
           {endpoint && base.etag && <Remove store={store} group={group.name} endpoint={endpoint} etag={base.etag} />}
         </div>
       )}
+      {!endpoint && kind !== "text" && text.includes("ratelimit") && <LimitSums text={text} nodes={nodes} />}
       {s.problem && <p class="problem" role="alert">Not done: {s.problem}. Your draft is kept.</p>}
       {s.unstored && <p class="problem" role="alert">The browser has no room for this draft. It is lost if you leave this view before you keep it as a revision.</p>}
       {s.findings.length > 0 && (
@@ -110,6 +114,18 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
         </ul>
       )}
     </section>
+  );
+}
+
+/** It reads the text only while it is open, since that can be large. */
+function LimitSums({ text, nodes }: { text: string; nodes: number }) {
+  const [open, setOpen] = useState(false);
+  const places = useMemo(() => (open ? configSums(parsed(text), nodes) : []), [open, text, nodes]);
+  return (
+    <details onToggle={(e) => setOpen(e.currentTarget.open)} data-testid="limit-sums">
+      <summary>What the rate limits add up to</summary>
+      <ul class="editfindings">{places.map((p, i) => <li key={i}><strong>{p.place}</strong> {p.sums.join(" ")}</li>)}</ul>
+    </details>
   );
 }
 

@@ -24,6 +24,7 @@ export const endpointName = (text: string): ReturnType<typeof nameOf> => nameOf(
 /** Blocks of extra_config, with their names in KrakenD 1. */
 const OLD_NAMES = {
   "qos/ratelimit/router": "github.com/devopsfaith/krakend-ratelimit/juju/router",
+  "qos/ratelimit/proxy": "github.com/devopsfaith/krakend-ratelimit/juju/proxy",
   "auth/validator": "github.com/devopsfaith/krakend-jose/validator",
   "qos/http-cache": "github.com/devopsfaith/krakend-httpcache",
 };

@@ -5,6 +5,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { blockPath, nameOf } from "./endpoint";
 import { isObject, parsed, type Path, valueAt, withValue } from "./jsontext";
+import { endpointSums } from "./limits";
 
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "HS256", "HS384", "HS512", "EdDSA"];
@@ -15,7 +16,7 @@ const asList: Read = (typed) => typed.split(",").map((s) => s.trim()).filter(Boo
 /** What is no number stays text, and is pointed out there. */
 const asNumber: Read = (typed) => (Number.isFinite(Number(typed)) ? Number(typed) : typed);
 
-export function EndpointForm({ text, readOnly, onChange }: { text: string; readOnly: boolean; onChange: (text: string) => void }) {
+export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string; nodes: number; readOnly: boolean; onChange: (text: string) => void }) {
   const endpoint = parsed(text);
   const get = (path: Path): unknown => valueAt(endpoint, path);
   const set = (path: Path, value: unknown): void => onChange(withValue(text, path, value));
@@ -38,6 +39,7 @@ export function EndpointForm({ text, readOnly, onChange }: { text: string; readO
   );
   const backends = [get(["backend"]) ?? []].flat();
   const limit = blockPath(endpoint, "qos/ratelimit/router");
+  const scope = [...limit, "@scope"];
   const token = blockPath(endpoint, "auth/validator");
   return (
     <fieldset class="panel endpointform" disabled={readOnly || !isObject(endpoint)}>
@@ -57,10 +59,16 @@ export function EndpointForm({ text, readOnly, onChange }: { text: string; readO
         </Part>
       ))}
       {!readOnly && <p><button type="button" class="linkish" onClick={() => set(["backend", backends.length], { host: [], url_pattern: "/" })}>Add a backend</button></p>}
-      <Part name="Rate limit, on each node">
+      <Part name="Rate limit">
         {field("All requests", [...limit, "max_rate"], "100", asNumber)}
         {field("For each client", [...limit, "client_max_rate"], "5", asNumber, { strategy: "ip" })}
         {field("Period, a second unless set", [...limit, "every"], "1m")}
+        {get([...limit, "max_rate"]) !== undefined && (
+          <label class="whole">
+            <input type="checkbox" checked={get(scope) === "group"} onChange={(e) => set(scope, e.currentTarget.checked ? "group" : undefined)} data-testid="toggle-scope" /> The limit on all requests is for the whole group
+          </label>
+        )}
+        {endpointSums(endpoint, nodes).map((sum) => <p key={sum} class="aside whole" data-testid="limit-sum">{sum}</p>)}
       </Part>
       <Part name="Who may call">
         {toggle("Only with a valid token (JWT)", token, { alg: "RS256", cache: true })}

@@ -10,6 +10,7 @@ import { endpointsPath, groupsPath, revisionsPath, takesForms } from "../resourc
 import { revisionName } from "../rollouts";
 import { editEndpointHref, editHref, groupHref, withKey } from "../routes";
 import { type Store, useData, useStore } from "../store";
+import { Shares } from "./shares";
 
 const hosts = (e: Endpoint): string[] => [...new Set((e.backends ?? []).flatMap((b) => b.hosts ?? []).map((h) => h.replace(/^https?:\/\//, "")))];
 const nameOf = (e: Endpoint): string => `${e.method} ${e.path}`;
@@ -22,7 +23,7 @@ const COLUMNS: readonly Column<Endpoint>[] = [
   { key: "ratio", label: "Error ratio", num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
-  { key: "limit", label: "Rate limit", title: "on each node", sort: (e) => e.rate_limit, cell: (e) => e.rate_limit ?? NONE },
+  { key: "limit", label: "Rate limit", title: "on each node, unless it says otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
   { key: "access", label: "Who may call", title: "by the endpoint's token check", sort: (e) => e.access, cell: (e) => cut(e.access) },
 ];
 
@@ -59,6 +60,7 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
           filter={query.get("q") ?? ""} onFilter={change("q")} sort={query.get("sort") ?? ""} onSort={change("sort")}
         />
       </Pending>
+      <Shares store={store} group={id} />
     </section>
   );
 }
