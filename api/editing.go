@@ -95,6 +95,8 @@ type Edited struct {
 	Diff *Diff `json:"diff,omitempty"`
 	// Rollout brings the edit to the nodes, together with others of the same time.
 	Rollout *Rollout `json:"rollout,omitempty"`
+	// Preview is the one that a dry run with preview=true has started.
+	Preview *Preview `json:"preview,omitempty"`
 }
 
 // Endpoint summarizes one endpoint of a configuration.

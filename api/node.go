@@ -149,6 +149,8 @@ type Status struct {
 	// Exemption says why the node's allow block would refuse the running revision, if
 	// that runs only because it is older than the rule.
 	Exemption string `json:"exemption,omitempty"`
+	// Previews says whether the node can take part in previews.
+	Previews string `json:"previews,omitempty"`
 }
 
 // RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by

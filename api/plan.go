@@ -74,6 +74,8 @@ type Plan struct {
 	// Managers are the node addresses, as host:port, of all managers of a manager
 	// group. A single manager leaves it empty.
 	Managers []string `json:"managers,omitempty"`
+	// Preview is nil unless the node takes part in one.
+	Preview *PreviewOrder `json:"preview,omitempty"`
 }
 
 // Headers of the node API that matter in a manager group.

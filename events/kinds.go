@@ -69,6 +69,9 @@ const (
 	// RevisionRefused: a configuration was refused; the data list the faults.
 	RevisionRefused = "revision.refused"
 
+	// PreviewEnded: a preview of a configuration ended; the message has its verdict.
+	PreviewEnded = "preview.ended"
+
 	// RolloutStarted: a group began to move to another revision.
 	RolloutStarted = "rollout.started"
 	// RolloutNodeRefused: a node could not apply the revision and kept its own.

@@ -27,6 +27,8 @@ type Edit struct {
 	// SkipQueue changes the revision that the group runs instead of the current one, so that
 	// nothing else that is unproven goes with it. Its Rollout replaces all that run or wait.
 	SkipQueue bool
+	// Preview, unless nil, starts a preview of the result of a dry run.
+	Preview *api.PreviewOptions
 }
 
 // editor applies edits one at a time, each to the result of the previous one.
@@ -35,6 +37,7 @@ type editor struct {
 	revisions  *revisionStore
 	differ     *differ
 	controller *controller
+	previewer  *previewer
 
 	mu sync.Mutex // held for a whole edit; locked before db.writeMu
 }
@@ -82,6 +85,14 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 			return out, err
 		}
 		out.Diff = &diff
+	}
+	if e.Preview != nil {
+		d.Author = e.Author // also of a draft that changes nothing
+		p, err := ed.previewer.start(ctx, d, *e.Preview)
+		if err != nil {
+			return out, err
+		}
+		out.Preview = &p
 	}
 	if out.Revision = d.Revision; !e.DryRun {
 		err = ed.storeEdit(ctx, current, d, e, asked, &out)

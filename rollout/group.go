@@ -16,6 +16,8 @@ type groupState struct {
 	stepsVersion   int64                    // version of the steps record; 0: none
 	ahead          map[binnacle.NodeID]bool // the nodes of steps
 	revisions      []*storedRevision        // by number
+	preview        previewRecord
+	previewVersion int64 // version of the preview record; 0: none
 }
 
 type storedRevision struct {

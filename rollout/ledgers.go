@@ -70,6 +70,7 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		Serving:     st.Serving,
 		Draining:    st.Draining,
 		Restarts:    st.Restarts,
+		Previews:    st.Previews[:min(len(st.Previews), 64)],
 		OutOfMemory: outOfMemory,
 		RequestsCut: cut,
 	}

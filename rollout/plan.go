@@ -76,6 +76,7 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 		Epoch:     pl.db.kv.Epoch(),
 		Serial:    uint64(max(from.common, from.desired, from.steps, from.orders)),
 		Drain:     n.order.Drain,
+		Preview:   n.order.Preview,
 		Gossip:    pl.db.common.gossip,
 		Managers:  pl.db.common.record.Managers,
 		Telemetry: api.TelemetryPlan{Interval: exportInterval},

@@ -272,7 +272,7 @@ func (rs *revisionStore) blobInUse(ref blob.Ref) bool {
 	rs.db.mu.Lock()
 	defer rs.db.mu.Unlock()
 	for _, grp := range rs.db.groups {
-		if slices.ContainsFunc(grp.revisions, func(r *storedRevision) bool { return r.Blob == ref || r.SourceBlob == ref }) {
+		if grp.preview.Blob == ref || slices.ContainsFunc(grp.revisions, func(r *storedRevision) bool { return r.Blob == ref || r.SourceBlob == ref }) {
 			return true
 		}
 	}

@@ -22,6 +22,7 @@ import (
 //	rollout/steps/<group>            stepsRecord, while a rollout in steps is under way
 //	rollout/revisions/<group>/<n>    revisionRecord
 //	rollout/rollouts/<n>             rolloutRecord
+//	rollout/previews/<group>         previewRecord
 //	rollout/orders/<node>            orderRecord
 //	rollout/ledgers/<node>           ledgerRecord
 const (
@@ -32,6 +33,7 @@ const (
 	keySteps     = "rollout/steps/"
 	keyRevisions = "rollout/revisions/"
 	keyRollouts  = "rollout/rollouts/"
+	keyPreviews  = "rollout/previews/"
 	keyOrders    = "rollout/orders/"
 	keyLedgers   = "rollout/ledgers/"
 )
@@ -41,6 +43,8 @@ func groupKey(g binnacle.Group) string { return keyGroups + string(g) }
 func desiredKey(g binnacle.Group) string { return keyDesired + string(g) }
 
 func stepsKey(g binnacle.Group) string { return keySteps + string(g) }
+
+func previewKey(g binnacle.Group) string { return keyPreviews + string(g) }
 
 func orderKey(id binnacle.NodeID) string { return keyOrders + string(id) }
 
@@ -205,6 +209,8 @@ type orderRecord struct {
 	Retries int `json:"retries,omitempty"`
 	// GivenUp is the revision that the node gave up while its group kept it.
 	GivenUp *givenUp `json:"given_up,omitempty"`
+	// Preview is set while the node takes part in one.
+	Preview *api.PreviewOrder `json:"preview,omitempty"`
 }
 
 // givenUp records a revision that a node gave up, and its replacement. It applies until
@@ -229,6 +235,7 @@ type ledgerRecord struct {
 	Serving     bool             `json:"serving,omitempty"`
 	Draining    bool             `json:"draining,omitempty"`
 	Restarts    bool             `json:"restarts,omitempty"`
+	Previews    string           `json:"previews,omitempty"`
 	OutOfMemory occurrence       `json:"out_of_memory,omitzero"`
 	RequestsCut occurrence       `json:"requests_cut,omitzero"`
 }

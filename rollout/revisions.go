@@ -142,22 +142,21 @@ func (rs *revisionStore) document(ctx context.Context, g binnacle.Group, n binna
 
 // gzipped implements [Service.Config].
 func (rs *revisionStore) gzipped(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
-	var found *storedRevision
+	var found blob.Ref
 	rs.db.mu.Lock()
 	for _, g := range sortedKeys(rs.db.groups) {
-		for _, r := range rs.db.groups[g].revisions {
-			if r.SHA256 == sha {
-				found = r
-				groups = append(groups, g)
-				break
-			}
+		grp := rs.db.groups[g]
+		if i := slices.IndexFunc(grp.revisions, func(r *storedRevision) bool { return r.SHA256 == sha }); i >= 0 {
+			found, groups = grp.revisions[i].Blob, append(groups, g)
+		} else if grp.preview.running() && grp.preview.SHA256 == sha {
+			found, groups = grp.preview.Blob, append(groups, g)
 		}
 	}
 	rs.db.mu.Unlock()
-	if found == nil {
+	if len(groups) == 0 {
 		return nil, nil, notFound("no revision has the hash %.80q", sha)
 	}
-	gzipped, err = rs.blobs.Gzipped(ctx, found.Blob)
+	gzipped, err = rs.blobs.Gzipped(ctx, found)
 	if err != nil {
 		return nil, nil, fmt.Errorf("configuration %.12s: %w", sha, err)
 	}

@@ -23,6 +23,7 @@ type Service struct {
 	revisions  *revisionStore
 	differ     *differ
 	editor     *editor
+	previewer  *previewer
 	planner    *planner
 	ledgers    *ledgerKeeper
 	controller *controller
@@ -54,7 +55,8 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s.planner = newPlanner(db, o, log)
 	s.ledgers = newLedgerKeeper(db, s.fleet, s.planner, o.Metrics)
 	s.controller = newController(db, s.fleet, s.ledgers, s.differ, o.Telemetry, log)
-	s.editor = &editor{db: db, revisions: s.revisions, differ: s.differ, controller: s.controller}
+	s.previewer = newPreviewer(db, s.fleet, s.revisions, log)
+	s.editor = &editor{previewer: s.previewer, db: db, revisions: s.revisions, differ: s.differ, controller: s.controller}
 	s.repairer = &repairer{db: db, fleet: s.fleet, log: log}
 	s.bakes = &bakeNotifier{db: db, target: o.Bakes, baking: make(map[binnacle.Group]bool)}
 	s.evaluator = &evaluator{db: db, fleet: s.fleet, differ: s.differ, strategyOf: s.controller.strategyOf, telemetry: o.Telemetry, log: log}
@@ -133,6 +135,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.controller.reconcile(ctx)
 			s.repairer.withdrawGivenUp(ctx, now())
 			s.repairer.retryDrifted(ctx, now())
+			s.previewer.endDue(ctx)
 			if err := s.ledgers.flush(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("could not store the node ledgers; retrying", "err", err)
 			}

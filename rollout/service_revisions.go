@@ -26,6 +26,9 @@ func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edite
 	if e.SkipQueue && e.Rollout == nil {
 		return api.Edited{}, invalid("an edit that skips the queue needs a rollout")
 	}
+	if e.Preview != nil && !e.DryRun {
+		return api.Edited{}, invalid("only a dry run of an edit can start a preview")
+	}
 	var asked *rolloutRecord
 	if e.Rollout != nil {
 		rec, err := s.controller.checkRollout(g, *e.Rollout, e.Author)
@@ -70,8 +73,8 @@ func (s *Service) Document(ctx context.Context, g binnacle.Group, n binnacle.Rev
 }
 
 // Config returns the gzip-compressed bytes of a configuration by its hash, and the
-// groups that have it as a revision. Nodes of other groups must not get it. Callers must
-// not modify the bytes. An unknown hash is an *api.Problem.
+// groups that have it as a revision or preview it. Nodes of other groups must not get it.
+// Callers must not modify the bytes. An unknown hash is an *api.Problem.
 func (s *Service) Config(ctx context.Context, sha string) (gzipped []byte, groups []binnacle.Group, err error) {
 	return s.revisions.gzipped(ctx, sha)
 }

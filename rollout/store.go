@@ -192,6 +192,9 @@ func (m *memory) applyLocked(c state.Change) error {
 			grp.setSteps(r, v)
 			m.wakeGroupLocked(g)
 		})
+	case kind == keyPreviews:
+		grp := m.groupLocked(g)
+		return ifNewer(c, grp.previewVersion, func(r previewRecord, v int64) { grp.preview, grp.previewVersion = r, v })
 	case kind == keyRevisions:
 		return m.applyRevisionLocked(name, c)
 	case kind == keyRollouts:

@@ -22,15 +22,16 @@ import (
 
 func newConfig(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and look at their history"}
-	cmd.AddCommand(newConfigPush(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigGit(conn),
+	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigGit(conn),
 		newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigSchema())
 	return cmd
 }
 
 func newConfigPush(conn *connection) *cobra.Command {
 	var group, message, format, commit, commitURL string
-	var dryRun, noWait, wait, noSources bool
+	var dryRun, noWait, wait, noSources, preview bool
 	var flags rolloutFlags
+	var previews previewFlags
 	cmd := &cobra.Command{
 		Use:   "push FILE",
 		Short: "Validate a configuration and make it a revision; with --rollout, bring it to the nodes",
@@ -45,7 +46,11 @@ environment variables that were read. The group's operators can read and edit th
 Without --rollout no node is touched. With --rollout=all every node of the group gets the
 revision at once. With --rollout=steps a few nodes get it first, and gates compare them with the
 others before the next ones follow; a revision that is worse is taken back. Push follows the
-rollout to its end, and ends with 4 when it did not complete.`,
+rollout to its end, and ends with 4 when it did not complete.
+
+With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
+Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), until
+--accept accepts them.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			conf, sources, err := readConfig(cmd.InOrStdin(), args[0])
@@ -60,6 +65,16 @@ rollout to its end, and ends with 4 when it did not complete.`,
 			client, err := conn.client()
 			if err != nil {
 				return err
+			}
+			for _, name := range []string{"preview-duration", "preview-samples", "live-calls", "accept"} {
+				if !preview && cmd.Flags().Changed(name) {
+					return usageError{fmt.Errorf("--%s goes with --preview", name)}
+				}
+			}
+			if preview {
+				if err := previews.beforePush(cmd, client, binnacle.Group(group), conf, sources != nil); err != nil {
+					return err
+				}
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
 			defer cancel()
@@ -128,6 +143,8 @@ rollout to its end, and ends with 4 when it did not complete.`,
 	f.BoolVar(&dryRun, "dry-run", false, "validate and compare only, store nothing")
 	f.BoolVar(&wait, "wait", true, "follow the rollout to its end")
 	f.BoolVar(&noWait, "no-wait", false, "the same as --wait=false")
+	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop at lost fields or new failures")
+	previews.register(f, "preview-")
 	flags.register(f)
 	return cmd
 }

@@ -29,6 +29,9 @@ const (
 	exitRefused = 3 // the manager refused: a faulty configuration, no right, a full cluster
 	exitRollout = 4 // a rollout ended otherwise than completed: it failed and was rolled back, or was aborted
 	exitAway    = 5 // no manager answered
+
+	exitBreaking     = 6 // a preview found breaking differences
+	exitInconclusive = 7 // a preview has no evidence
 )
 
 func main() {
@@ -70,6 +73,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, errRollout):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitRollout
+	case errors.Is(err, errBreaking):
+		printf(stderr, "binnacle: %v\n", err)
+		return exitBreaking
+	case errors.Is(err, errInconclusive):
+		printf(stderr, "binnacle: %v\n", err)
+		return exitInconclusive
 	}
 	printf(stderr, "binnacle: %v\n", document(err.Error()))
 	return exitFailed
@@ -104,7 +113,8 @@ everything else needs one (--token-file).
 
 Exit codes: 0 done; 1 it could not be done; 2 flags or arguments are wrong; 3 the manager refused:
 a faulty configuration, no right, an endpoint with traffic would go; 4 a rollout ended otherwise
-than completed; 5 no manager answered.`,
+than completed; 5 no manager answered; 6 a preview found breaking differences; 7 a preview has no
+evidence.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}

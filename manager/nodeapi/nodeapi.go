@@ -35,6 +35,7 @@ func (a *API) handler() http.Handler {
 	handle("GET /v1/nodes/{id}/plan", a.node(a.handlePlan))
 	handle("PUT /v1/nodes/{id}/status", a.node(a.handleStatus))
 	handle("GET /v1/configs/{sha256}", a.node(a.handleNodeConfig))
+	handle(routePreviewReport, a.node(a.previewReports()))
 	handle("GET /v1/bootstrap", a.node(a.handleBootstrap))
 	if a.diagnostics != nil {
 		handle("POST /v1/nodes/{id}/diagnostics", a.node(a.handleDiagnostics))

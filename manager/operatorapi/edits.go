@@ -141,6 +141,9 @@ func (a *API) edit(w http.ResponseWriter, r *http.Request, message string, chang
 	}
 	if e.DryRun || out.Unchanged {
 		callOf(r.Context()).unchanged = out.Rollout == nil
+		if out.Preview != nil {
+			auditPreview(r, *out.Preview)
+		}
 		return httpkit.WriteJSON(w, out)
 	}
 	changed(r.Context(), "revision", out.Parent.String(), out.Number.String())
@@ -162,6 +165,11 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 			e.DryRun, err = strconv.ParseBool(value)
 		case "diff":
 			e.Diff, err = strconv.ParseBool(value)
+		case "preview":
+			var on bool
+			if on, err = strconv.ParseBool(value); on {
+				e.Preview = &api.PreviewOptions{}
+			}
 		case "rollout":
 			ro.Strategy = value
 		case "expect":
@@ -173,7 +181,7 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 				return e, httpkit.Fail(http.StatusBadRequest, "steps: %v", err)
 			}
 		default:
-			return e, httpkit.Fail(http.StatusBadRequest, "an edit takes message, dry_run, diff, rollout, steps, expect and skip_queue, but not %.40q", key)
+			return e, httpkit.Fail(http.StatusBadRequest, "an edit takes message, dry_run, diff, preview, rollout, steps, expect and skip_queue, but not %.40q", key)
 		}
 		if err != nil {
 			return e, httpkit.Fail(http.StatusBadRequest, "%s must be true or false", key)

@@ -1,0 +1,144 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+// predicates continue "3 of 50 responses" or "3 of 50 calls to /users". NAME is the difference's name.
+var predicates = map[string]string{
+	api.DiffFieldLost:       "lose NAME",
+	api.DiffFieldAdded:      "gain NAME",
+	api.DiffFieldType:       "have another type in NAME",
+	api.DiffFieldValue:      "have another value in NAME",
+	api.DiffBody:            "have another body",
+	api.DiffHeaderLost:      "lose the header NAME",
+	api.DiffHeaderAdded:     "gain the header NAME",
+	api.DiffHeaderValue:     "have another value in the header NAME",
+	api.DiffCallLost:        "are no longer made",
+	api.DiffCallAdded:       "are new",
+	api.DiffCallMethod:      "change their method to NAME",
+	api.DiffCallHost:        "go to another host",
+	api.DiffCallTLS:         "have other TLS settings",
+	api.DiffCallPath:        "have another path",
+	api.DiffCallBody:        "have another body",
+	api.DiffCallQueryLost:   "lose the query parameter NAME",
+	api.DiffCallQueryAdded:  "gain the query parameter NAME",
+	api.DiffCallQueryValue:  "have another value in the query parameter NAME",
+	api.DiffCallHeaderLost:  "lose the header NAME",
+	api.DiffCallHeaderAdded: "gain the header NAME",
+	api.DiffCallHeaderValue: "have another value in the header NAME",
+}
+
+func describe(d api.PreviewDifference, compared int) string {
+	share := fmt.Sprintf("%d of %d", d.Count, compared)
+	if d.Kind == api.DiffStatus {
+		return describeStatus(d) + " in " + share + " responses"
+	}
+	subject := "responses"
+	if d.Backend != "" {
+		subject = "calls to " + d.Backend
+	}
+	predicate := cmp.Or(predicates[d.Kind], "differ in "+d.Kind+" NAME") // from a newer node
+	text := share + " " + subject + " " + strings.Replace(predicate, "NAME", "`"+d.Name+"`", 1)
+	if d.Unsent {
+		text += " (not sent)"
+	}
+	return text
+}
+
+func describeStatus(d api.PreviewDifference) string {
+	var why []string
+	if d.Reason != "" {
+		why = append(why, reason.Reason(d.Reason).Describe().Text)
+	}
+	if d.Detail != "" {
+		why = append(why, d.Detail)
+	}
+	cause := strings.Join(why, ": ")
+	switch {
+	case d.From == d.To && cause == "":
+		return fmt.Sprintf("%d no longer has a failure", d.From)
+	case d.From == d.To:
+		return fmt.Sprintf("%d gets a failure (%s)", d.From, cause)
+	case cause == "":
+		return fmt.Sprintf("%d becomes %d", d.From, d.To)
+	}
+	return fmt.Sprintf("%d becomes %d (%s)", d.From, d.To, cause)
+}
+
+func notes(e api.PreviewEndpoint) (out []string) {
+	if e.NotPreviewed != "" {
+		out = append(out, "not previewed: "+e.NotPreviewed)
+	}
+	for _, cause := range slices.Sorted(maps.Keys(e.Skipped)) {
+		out = append(out, count(e.Skipped[cause], "request was", "requests were")+" not previewed: "+cause)
+	}
+	if len(e.Untested) > 0 {
+		out = append(out, "a preview cannot try the change of "+strings.Join(e.Untested, ", "))
+	}
+	if e.Outcome == api.OutcomeNoTraffic && e.Change != "" && e.Change != api.PreviewAffected {
+		out = append(out, e.Change+", and had no traffic")
+	}
+	return out
+}
+
+func summary(p *api.Preview) string {
+	var sentences []string
+	if n := countNodes(p, api.PreviewNodeFailed); n > 0 {
+		sentences = append(sentences, "The candidate failed on "+count(n, "node", "nodes")+".")
+	}
+	switch unable := countNodes(p, api.PreviewNodeUnable); {
+	case len(p.Nodes) == 0:
+		sentences = append(sentences, "The group has no live node.")
+	case unable == len(p.Nodes):
+		sentences = append(sentences, "No node of the group can preview.")
+	}
+	if s := countOutcomes(p.Endpoints); s != "" {
+		sentences = append(sentences, s)
+	}
+	if p.Omitted > 0 {
+		sentences = append(sentences, count(p.Omitted, "more endpoint is", "more endpoints are")+" not listed.")
+	}
+	if len(p.Untested) > 0 {
+		sentences = append(sentences, "A preview cannot try the change of "+strings.Join(p.Untested, ", ")+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// countOutcomes returns a sentence such as "12 endpoints are identical, and 2 had no traffic."
+func countOutcomes(endpoints []api.PreviewEndpoint) string {
+	counts := map[string]int{}
+	for _, e := range endpoints {
+		if isEvidence(e) || len(e.Differences) > 0 {
+			counts[e.Outcome]++
+		}
+	}
+	var parts []string
+	one, many := "endpoint ", "endpoints "
+	for _, o := range []struct{ outcome, one, many string }{
+		{api.OutcomeBreaking, "has breaking differences", "have breaking differences"},
+		{api.OutcomeDifferent, "has compatible differences", "have compatible differences"},
+		{api.OutcomeIdentical, "is identical", "are identical"},
+		{api.OutcomeNotPreviewed, "was not previewed", "were not previewed"},
+		{api.OutcomeNoTraffic, "had no traffic", "had no traffic"},
+	} {
+		if n := counts[o.outcome]; n > 0 {
+			parts = append(parts, count(n, one+o.one, many+o.many))
+			one, many = "", ""
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	if last := len(parts) - 1; last > 0 {
+		parts[last] = "and " + parts[last]
+	}
+	return strings.Join(parts, ", ") + "."
+}
