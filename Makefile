@@ -116,6 +116,10 @@ load-supervise: ## Five supervised gateways behind HAProxy under 200 strict clie
 drill-incidents: ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 	@scripts/load ./e2e TestDrillIncidents
 
+.PHONY: drill-service
+drill-service: ## Show that three nodes behind HAProxy behave as one service. SCENES=regexp chooses some, such as DeadHost.
+	@scripts/load ./e2e 'TestDrillService($(or $(SCENES),.*))'
+
 .PHONY: bench-node
 bench-node: ## CPU per request of a whole gateway process by telemetry, beside a plain reverse proxy and krakend-otel.
 	@mkdir -p $(BIN)
