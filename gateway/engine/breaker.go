@@ -12,6 +12,7 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 )
 
 // breaker is the circuit breaker of one backend. It is also the logger of the module's
@@ -27,7 +28,7 @@ func (br *breaker) Warning(v ...any) { br.log.Load().Warning(v...) }
 
 // withBreaker wraps p in the backend's circuit breaker, if it has one.
 func (b *builder) withBreaker(remote *config.Backend, p proxy.Proxy) proxy.Proxy {
-	if !hasBlock(remote.ExtraConfig, "qos/circuit-breaker") {
+	if b.candidate || !hasBlock(remote.ExtraConfig, "qos/circuit-breaker") {
 		return p
 	}
 	br := keep(b, func() (*breaker, func()) {
@@ -37,31 +38,32 @@ func (b *builder) withBreaker(remote *config.Backend, p proxy.Proxy) proxy.Proxy
 		return br, nil
 	}, b.backendPlace(remote), breakerconfig.ConfigGetter(remote.ExtraConfig), b.requestSettings(remote), remote.Encoding, remote.IsCollection, remote.Timeout)
 	b.gen.onServe(func() { br.log.Store(b.lura) })
-	return sparing(br.guard, p)
+	return sparing(br.guard, p, b.gen.pools[remote])
 }
 
-// ownFailure carries an error through a circuit breaker, as the body of a response.
-type ownFailure struct{ err error }
+// sparedError carries an error through the module's breaker, which does not count canceled calls.
+type sparedError struct{ error }
 
-// Read implements io.Reader.
-func (f ownFailure) Read([]byte) (int, error) { return 0, f.err }
+// Is makes the error look like a cancellation.
+func (sparedError) Is(target error) bool { return target == context.Canceled }
 
-// sparing puts a circuit breaker around p, and hides from it the failures that are not
-// the backend's. Otherwise a few large uploads would open it for everybody.
-func sparing(breaker proxy.Middleware, p proxy.Proxy) proxy.Proxy {
-	guarded := breaker(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+// sparing puts a circuit breaker around p, and hides from it the failures that are not those of
+// the whole backend. Otherwise a few large uploads, or one failing host, would open it for
+// everybody. pool may be nil.
+func sparing(guard proxy.Middleware, p proxy.Proxy, pool *hostpool.Pool) proxy.Proxy {
+	guarded := guard(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		host := r.URL
 		resp, err := p(ctx, r)
-		if err != nil && (errors.Is(err, budget.ErrExhausted) || uploadOf(ctx).refusal() != nil) {
-			return &proxy.Response{Io: ownFailure{err}}, nil
+		own := err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, budget.ErrExhausted) || uploadOf(ctx).refusal() != nil)
+		if own || pool != nil && pool.Outlier(host, err != nil) {
+			return nil, sparedError{err}
 		}
 		return resp, err
 	})
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		resp, err := guarded(ctx, r)
-		if resp != nil {
-			if f, ok := resp.Io.(ownFailure); ok {
-				return nil, f.err
-			}
+		if spared, ok := err.(sparedError); ok { //nolint:errorlint // it is not wrapped
+			return nil, spared.error
 		}
 		return resp, err
 	}

@@ -16,7 +16,7 @@ const defaultCacheSize = 64 << 20
 func (b *builder) cached(remote *config.Backend, next http.RoundTripper) http.RoundTripper {
 	block, ok := remote.ExtraConfig[byName["qos/http-cache"].key()]
 	var c cacheShape
-	if !ok || remarshal(block, &c) != nil { // noted with its shape
+	if !ok || b.candidate || remarshal(block, &c) != nil { // noted with its shape
 		return next
 	}
 	cache := b.memory.sharedCache

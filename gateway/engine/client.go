@@ -9,14 +9,14 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/server"
 )
 
-// client builds a backend's HTTP client: the cache, then the credentials, then the
-// generation's instrumented transport. KrakenD makes one for each request.
+// client builds a backend's HTTP client: the cache, the credentials, the failover, and
+// then the generation's instrumented transport. KrakenD makes one for each request.
 func (b *builder) client(remote *config.Backend) *http.Client {
 	transport := b.addresses.Follow(remote.Host, remote.Timeout, b.transportOf(remote))
 	if b.scope != nil {
 		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote), b.backendTelemetry(remote).BackendOptions, transport)
 	}
-	return &http.Client{Transport: b.cached(remote, b.authorized(remote, transport))}
+	return &http.Client{Transport: b.cached(remote, b.authorized(remote, b.pooled(remote, transport)))}
 }
 
 // defaultDialTimeout is dialer_timeout unless it is set. A dial outlives its request, and

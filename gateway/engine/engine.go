@@ -178,6 +178,7 @@ func (e *Engine) swap(ctx context.Context, g *generation) {
 	}
 	if t != nil {
 		t.SetRevision(g.ref.Number)
+		t.SetHosts(g.ref.Number, g.hostStates)
 		t.SetSampleRatio(g.sampleRatio)
 	}
 	e.memory.resize(g.limits, g.sharedCache)

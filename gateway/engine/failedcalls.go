@@ -59,7 +59,7 @@ func (b *builder) notingFailures(next proxy.BackendFactory) proxy.BackendFactory
 		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 			resp, err := p(ctx, r)
 			if err != nil || resp != nil && (!resp.IsComplete || resp.Metadata.StatusCode >= http.StatusBadRequest) {
-				w.failed(ctx, r.URL, resp, err)
+				w.failed(ctx, calledURL(ctx, remote, r.URL), resp, err)
 			}
 			return resp, err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 )
 
 // generation is one built configuration. It counts who uses it: the engine
@@ -39,6 +40,8 @@ type generation struct {
 	groupLimits []api.GroupLimit
 	// revoker is nil without auth/revoker.
 	revoker *revoker
+	// pools holds the hosts of the backends that have several, or settings about them.
+	pools map[*config.Backend]*hostpool.Pool
 	// agents work from the swap on until the next, by name.
 	agents map[string]*broker.Agent
 	// active ends, by end, when another generation or process takes over.
@@ -52,7 +55,7 @@ type generation struct {
 }
 
 func newGeneration() *generation {
-	g := &generation{sampleRatio: -1, agents: map[string]*broker.Agent{}, released: make(chan struct{})}
+	g := &generation{sampleRatio: -1, agents: map[string]*broker.Agent{}, pools: map[*config.Backend]*hostpool.Pool{}, released: make(chan struct{})}
 	g.active, g.end = context.WithCancel(context.Background())
 	g.refs.Store(1)
 	return g

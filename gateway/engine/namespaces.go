@@ -232,6 +232,7 @@ func (s *survey) blocks(at string, l level, e map[string]any) {
 		n := byName[name]
 		switch {
 		case isComment(name):
+			s.hostBlock(path, l, name, e[name])
 		case (n == nil || n.support == refused && n.faultUnlessStored) && turnedOff(e[name]):
 			s.ignore(path, name, "this extra_config is turned off and is ignored: found %q", name)
 		case n == nil:

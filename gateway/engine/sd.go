@@ -27,9 +27,12 @@ const (
 // maxDNSHosts bounds the hosts that one name resolves to, weights included.
 const maxDNSHosts = 1000
 
-// subscriber says where a backend's hosts come from. Lura's own DNS subscriber
-// runs for ever; this one ends with its generation.
+// subscriber says where a backend's hosts come from: its pool, once it has one. Lura's own
+// DNS subscriber runs for ever; this one ends with its generation.
 func (b *builder) subscriber(remote *config.Backend) sd.Subscriber {
+	if pool := b.gen.pools[remote]; pool != nil {
+		return pool
+	}
 	if remote.SD != "dns" || len(remote.Host) == 0 {
 		return sd.FixedSubscriber(remote.Host)
 	}

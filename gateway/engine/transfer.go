@@ -44,6 +44,7 @@ type transfer struct {
 
 	failure *failure.Failure // nil while nothing has failed; only handlers use it
 	calls   atomic.Pointer[failedCall]
+	moves   atomic.Pointer[movedCall]
 
 	paced     bool          // no write_timeout is set
 	writeBy   time.Time     // the write deadline that pace has set

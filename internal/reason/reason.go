@@ -20,6 +20,12 @@ const (
 	MetricRequests = "binnacle.gateway.request.failures"
 	// MetricCalls counts failed calls to backends, by server address, port and reason.
 	MetricCalls = "binnacle.gateway.backend.failures"
+	// MetricEjections, MetricFailovers and MetricRetries count what the gateway has done about
+	// failing hosts, with the attributes of MetricCalls. MetricEjected is 1 while a host is ejected.
+	MetricEjections = "binnacle.gateway.backend.ejections"
+	MetricFailovers = "binnacle.gateway.backend.failovers"
+	MetricRetries   = "binnacle.gateway.backend.retries"
+	MetricEjected   = "binnacle.gateway.backend.ejected"
 )
 
 // The reasons. All describes each.

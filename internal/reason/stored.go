@@ -8,4 +8,6 @@ const (
 	SeriesRequests = "binnacle_gateway_request_failures_total"
 	// SeriesCalls is the stored form of MetricCalls.
 	SeriesCalls = "binnacle_gateway_backend_failures_total"
+	// SeriesEjected is the stored form of MetricEjected.
+	SeriesEjected = "binnacle_gateway_backend_ejected"
 )

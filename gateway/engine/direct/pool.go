@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"net"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"time"
@@ -63,11 +64,14 @@ func newPool(dial dialFunc, maxIdle int, idleTimeout time.Duration) *pool {
 	return p
 }
 
-// get returns a connection to addr, which the caller then owns.
-func (p *pool) get(ctx context.Context, addr string) (*conn, error) {
+// get returns a connection to addr, which the caller then owns. trace may be nil.
+func (p *pool) get(ctx context.Context, addr string, trace *httptrace.ClientTrace) (*conn, error) {
 	c, w := p.takeOrQueue(addr)
 	if c != nil {
 		return c, nil
+	}
+	if trace != nil && trace.GetConn != nil {
+		trace.GetConn(addr)
 	}
 	go p.dialFor(w, addr) // may outlast the request, for the benefit of the next
 	select {

@@ -33,7 +33,8 @@ const defaultMaxHeaderBytes = 10 << 20
 
 // Transport is an http.RoundTripper that sends the same bytes, repeats the same
 // requests and returns the same answers and errors as the http.Transport it was
-// made from. It has idle connections of its own, and is safe for concurrent use.
+// made from. It has idle connections of its own, and is safe for concurrent use. It calls
+// the GetConn hook of a trace only if no connection is idle.
 type Transport struct {
 	standard *http.Transport
 	pool     *pool // nil if the settings of standard rule out direct requests
@@ -91,9 +92,13 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		c, err := t.pool.get(ctx, addr)
+		trace := httptrace.ContextClientTrace(ctx)
+		c, err := t.pool.get(ctx, addr, trace)
 		if err != nil {
 			return nil, causeOr(ctx, err)
+		}
+		if trace != nil && trace.GotConn != nil {
+			trace.GotConn(httptrace.GotConnInfo{Conn: c.socket, Reused: !c.idleSince.IsZero()})
 		}
 		resp, err := c.exchange(req, wire, cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
 		if errors.Is(err, errStale) {
@@ -128,7 +133,7 @@ func (t *Transport) takes(req *http.Request) bool {
 	case t.pool == nil, req.Method != http.MethodGet, req.Close, req.TransferEncoding != nil,
 		req.Body != nil && req.Body != http.NoBody, req.ContentLength != 0, req.Trailer != nil,
 		req.URL == nil || req.URL.Scheme != "http" || req.URL.Host == "" || !httpguts.ValidHostHeader(req.URL.Host),
-		httptrace.ContextClientTrace(req.Context()) != nil:
+		!isSimple(httptrace.ContextClientTrace(req.Context())):
 		return false
 	}
 	if t.standard.Proxy == nil {
@@ -136,6 +141,13 @@ func (t *Transport) takes(req *http.Request) bool {
 	}
 	proxy, err := t.standard.Proxy(req)
 	return proxy == nil && err == nil
+}
+
+// isSimple reports whether a trace, which may be nil, has no hooks but GetConn and GotConn.
+func isSimple(t *httptrace.ClientTrace) bool {
+	return t == nil || t.PutIdleConn == nil && t.GotFirstResponseByte == nil && t.Got100Continue == nil && t.Got1xxResponse == nil &&
+		t.DNSStart == nil && t.DNSDone == nil && t.ConnectStart == nil && t.ConnectDone == nil &&
+		t.WroteHeaderField == nil && t.WroteHeaders == nil && t.Wait100Continue == nil && t.WroteRequest == nil
 }
 
 // causeOr returns why ctx has ended, or err if it has not. The end of a request

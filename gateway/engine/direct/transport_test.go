@@ -210,7 +210,7 @@ func TestOtherRequestsGoToStandardTransport(t *testing.T) {
 		"upgrade": func(r *http.Request, _ *http.Transport) { r.Header.Set("Upgrade", "websocket") },
 		"long":    func(r *http.Request, _ *http.Transport) { r.Header.Set("A", strings.Repeat("b", maxRequestBytes)) },
 		"traced": func(r *http.Request, _ *http.Transport) {
-			*r = *r.WithContext(httptrace.WithClientTrace(r.Context(), new(httptrace.ClientTrace)))
+			*r = *r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{WroteHeaders: func() {}}))
 		},
 		"proxy": func(r *http.Request, s *http.Transport) {
 			s.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: r.URL.Host})

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -287,7 +288,9 @@ func (x *exchange) judge() {
 	if x.err == nil {
 		return
 	}
-	if x.canceled(x.err) {
+	if cause := context.Cause(x.ctx); errors.Is(cause, os.ErrDeadlineExceeded) { // of this attempt alone
+		x.err = cause
+	} else if x.canceled(x.err) {
 		// With an answer in hand the status stands; without, nothing is known.
 		x.gaveUp = x.status == 0
 		return

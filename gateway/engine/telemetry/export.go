@@ -74,6 +74,7 @@ func newMeterProvider(res *resource.Resource, producer sdkmetric.Producer) (*sdk
 func (t *Telemetry) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 	now := time.Now()
 	all := t.failedCalls.appendTo(t.failedRequests.appendTo(t.own.metrics(now)))
+	all = t.hosts.appendTo(all, t.managed, now)
 	for _, in := range []*instrument{t.sent, t.read, t.phases, t.stages} {
 		if in.count() > 0 {
 			all = append(all, in.metric(now))

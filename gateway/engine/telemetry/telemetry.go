@@ -114,6 +114,7 @@ type Telemetry struct {
 	responses      endpointCounters
 	failedRequests *failureCounter[requestFailure]
 	failedCalls    *failureCounter[callFailure]
+	hosts          *hostMetrics
 	keeper         *keeper
 	canceled       metric.Int64Counter
 	own            *ownCounters
@@ -168,6 +169,7 @@ func New(o Options) (*Telemetry, error) {
 	t.stages = newInstrument(metricStage, "Duration of the stages of traced requests.", "server", t.log).coarse("s")
 	t.failedRequests = newFailureCounter[requestFailure](reason.MetricRequests, "Requests that were not served in full, by reason.")
 	t.failedCalls = newFailureCounter[callFailure](reason.MetricCalls, "Failed calls to backends, by reason.")
+	t.hosts = newHostMetrics()
 	t.keeper = newKeeper(o.Metrics)
 	t.own = &ownCounters{set: o.Metrics, start: time.Now()}
 	if t.first {

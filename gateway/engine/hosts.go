@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// hostBlocks are the keys about failing hosts. They stand in the extra_config of a backend, or
+// in that of the service for all backends. See docs/backend-hosts.md.
+var hostBlocks = map[string]func() hostpool.Block{
+	"@failover":     func() hostpool.Block { return new(hostpool.FailoverBlock) },
+	"@retry":        func() hostpool.Block { return new(hostpool.RetryBlock) },
+	"@health_check": func() hostpool.Block { return new(hostpool.HealthCheckBlock) },
+}
+
+// applyHostBlock changes s as the value of one of hostBlocks says, and reports whether that is valid.
+func applyHostBlock(s *hostpool.Settings, name string, value any, fault func(key, want string)) (valid bool) {
+	block := hostBlocks[name]()
+	if value == false {
+		block.Disable(s)
+		return true
+	}
+	if value != true && (value == nil || remarshal(value, block) != nil) {
+		return false
+	}
+	next, valid := *s, true
+	block.Apply(&next, func(key, want string) {
+		valid = false
+		fault(key, want)
+	})
+	if valid {
+		*s = next
+	}
+	return valid
+}
+
+// hostBlock checks a key of an extra_config if it is one of hostBlocks. Earlier versions took
+// them for comments.
+func (s *survey) hostBlock(path string, l level, name string, value any) {
+	if hostBlocks[name] == nil {
+		return
+	}
+	if l != atService && l != atBackend {
+		s.file.Warn(path, "%s is ignored here; move it to the extra_config of a backend or of the service", krakendfile.Known(name))
+		return
+	}
+	if _, isBool := value.(bool); !isBool && !s.stored {
+		krakendfile.Fit{Report: &s.file.Report, Stage: krakendfile.StageSchema}.Value(path, value, reflect.TypeOf(hostBlocks[name]()))
+	}
+	applyHostBlock(new(hostpool.Settings), name, value, func(key, want string) {
+		if block, _ := value.(map[string]any); !isReference(block[key]) {
+			s.faultUnlessStored(path+"/"+key, "%s of %s must be %s", krakendfile.Known(strings.Split(key, "/")[0]), krakendfile.Known(name), krakendfile.Known(want))
+		}
+	})
+}
+
+func isReference(value any) bool {
+	text, _ := value.(string)
+	return krakendfile.StandsForReference(text)
+}
+
+// hostSettings returns the settings of a backend. Each of its blocks replaces that of the service.
+func hostSettings(service, backend config.ExtraConfig) hostpool.Settings {
+	s := hostpool.DefaultSettings()
+	for name := range hostBlocks {
+		for _, extra := range []config.ExtraConfig{service, backend} {
+			if value, ok := extra[name]; ok {
+				applyHostBlock(&s, name, value, func(string, string) {}) // the survey reports faults
+			}
+		}
+	}
+	return s
+}
+
+// pooled sends the calls of a backend to its healthy hosts. It returns next itself for a
+// backend with one host and no settings.
+func (b *builder) pooled(remote *config.Backend, next http.RoundTripper) http.RoundTripper {
+	s := hostSettings(b.cfg.ExtraConfig, remote.ExtraConfig)
+	several := remote.SD == "dns" || slices.ContainsFunc(remote.Host, func(h string) bool { return h != remote.Host[0] })
+	if b.dry || b.candidate || (!several || s.Failover.Off) && s.Retry.Max == 0 && s.HealthCheck.Path == "" {
+		return next
+	}
+	states := &b.shared.states
+	o := hostpool.Options{
+		Settings: s, Source: b.subscriber(remote).Hosts, Observer: hostObserver{b.log, b.scope},
+		Health: func(host *url.URL) (*hostpool.Health, func()) {
+			return acquireState(states, func() (*hostpool.Health, func()) { return new(hostpool.Health), nil }, host.Scheme, host.Host)
+		},
+	}
+	if s.Retry.Max > 0 {
+		o.Budget = keep(b, func() (*hostpool.Budget, func()) { return new(hostpool.Budget), nil }, b.backendPlace(remote))
+	}
+	if transport, clientTLS := b.transport, b.cfg.ClientTLS; s.HealthCheck.Path != "" {
+		o.Checker = func(host *url.URL) (*hostpool.Checker, func()) {
+			return acquireState(states, func() (*hostpool.Checker, func()) {
+				return hostpool.NewChecker(host, s.HealthCheck, transport.Clone())
+			}, host.String(), s.HealthCheck, clientTLS)
+		}
+	}
+	pool, g := hostpool.New(o), b.gen
+	g.pools[remote] = pool
+	g.onRelease(pool.Close)
+	if o.Checker != nil {
+		g.onServe(func() { go pool.Check(g.active.Done()) })
+	}
+	return &hostpool.Transport{Pool: pool, Next: next, Moved: func(ctx context.Context, to *url.URL) {
+		if t, ok := ctx.Value(transferKey{}).(*transfer); ok {
+			t.noteMove(remote, to)
+		}
+	}}
+}
+
+// hostStates returns the hosts of g's pools.
+func (g *generation) hostStates() []telemetry.HostState {
+	states := map[url.URL]telemetry.HostState{}
+	for _, pool := range g.pools {
+		pool.Each(func(host *url.URL, ejected bool) {
+			key := url.URL{Scheme: host.Scheme, Host: host.Host}
+			states[key] = telemetry.HostState{URL: &key, Ejected: ejected || states[key].Ejected}
+		})
+	}
+	return slices.Collect(maps.Values(states))
+}
+
+// hostObserver logs and counts what happens to hosts.
+type hostObserver struct {
+	log   *slog.Logger
+	scope *telemetry.Scope // nil when telemetry is off
+}
+
+// Ejected implements hostpool.Observer.
+func (o hostObserver) Ejected(host *url.URL, why reason.Reason) {
+	o.log.Warn("a backend host is ejected", "host", telemetry.BackendName(host), "reason", why)
+	o.scope.CountEjection(host, why)
+}
+
+// Returned implements hostpool.Observer.
+func (o hostObserver) Returned(host *url.URL) {
+	o.log.Info("a backend host is back", "host", telemetry.BackendName(host))
+}
+
+// Repeated implements hostpool.Observer.
+func (o hostObserver) Repeated(host *url.URL, why reason.Reason, sent bool) {
+	o.scope.CountRepeatedCall(host, why, sent)
+}
+
+// movedCall says that a call has gone to another host than the balancer chose.
+type movedCall struct {
+	remote  *config.Backend
+	to      *url.URL
+	earlier *movedCall
+}
+
+func (t *transfer) noteMove(remote *config.Backend, to *url.URL) {
+	for m := (&movedCall{remote: remote, to: to}); ; {
+		if m.earlier = t.moves.Load(); t.moves.CompareAndSwap(m.earlier, m) {
+			return
+		}
+	}
+}
+
+// calledURL returns where a backend's call to chosen has ended up.
+func calledURL(ctx context.Context, remote *config.Backend, chosen *url.URL) *url.URL {
+	if t, ok := ctx.Value(transferKey{}).(*transfer); ok {
+		for m := t.moves.Load(); m != nil; m = m.earlier {
+			if m.remote == remote {
+				return m.to
+			}
+		}
+	}
+	return chosen
+}

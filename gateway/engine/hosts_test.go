@@ -1,0 +1,215 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+// countingHost responds with status, and counts the requests and health checks that it gets.
+type countingHost struct {
+	*httptest.Server
+	status, calls, checks atomic.Int64
+}
+
+func newCountingHost(t *testing.T, status int) *countingHost {
+	h := new(countingHost)
+	h.status.Store(int64(status))
+	h.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/health" {
+			h.checks.Add(1)
+		} else {
+			h.calls.Add(1)
+		}
+		if r.Host != h.Listener.Addr().String() || r.Method != http.MethodGet && string(body) != "payload" {
+			t.Errorf("%s got Host %s and the body %q", h.URL, r.Host, body)
+		}
+		w.WriteHeader(int(h.status.Load()))
+		fmt.Fprint(w, `{"ok":true}`)
+	}))
+	t.Cleanup(h.Close)
+	return h
+}
+
+// refusingHost has a port that stays taken, and refuses connections.
+func refusingHost(t *testing.T) string {
+	conn, err := net.Dial("tcp", newCountingHost(t, http.StatusOK).Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	return "http://" + conn.LocalAddr().String()
+}
+
+// silentHost accepts connections, and never completes a TLS handshake.
+func silentHost(t *testing.T) string {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	return "https://" + ln.Addr().String()
+}
+
+func hostsEndpoint(method, extra string, hosts ...string) string {
+	return fmt.Sprintf(`{"endpoint":"/","method":%q,"backend":[{"url_pattern":"/","host":["%s"],"extra_config":{%s}}]}`, method, strings.Join(hosts, `","`), extra)
+}
+
+// failuresOf sends n requests, and returns how many fail.
+func failuresOf(t *testing.T, e *Engine, method string, n int) (failed int) {
+	for range n {
+		var body io.Reader = http.NoBody
+		if method != http.MethodGet {
+			body = strings.NewReader("payload")
+		}
+		w := httptest.NewRecorder()
+		e.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "/", body))
+		if w.Code != http.StatusOK {
+			failed++
+		}
+	}
+	return failed
+}
+
+func ejectedHosts(e *Engine) (urls []string) {
+	for _, h := range e.current.Load().hostStates() {
+		if h.Ejected {
+			urls = append(urls, h.URL.String())
+		}
+	}
+	return urls
+}
+
+func TestADeadHostCostsNoRequest(t *testing.T) {
+	for _, fast := range []bool{true, false} {
+		for _, method := range []string{http.MethodGet, http.MethodPost} {
+			for kind, dead := range map[string]string{"refusing": refusingHost(t), "silent": silentHost(t)} {
+				t.Run(fmt.Sprintf("%s %s fast=%v", kind, method, fast), func(t *testing.T) {
+					live := newCountingHost(t, http.StatusOK)
+					raw := fmt.Appendf(nil, `{"version":3,"timeout":"1m","extra_config":{"router":{"@fast_path":%v},"@failover":{"connect_timeout":"50ms"}},"endpoints":[%s]}`,
+						fast, hostsEndpoint(method, `"qos/circuit-breaker":{"max_errors":0,"timeout":3600}`, dead, live.URL))
+					e := newEngine(t, raw)
+					if failed := failuresOf(t, e, method, 40); failed != 0 || live.calls.Load() != 40 {
+						t.Errorf("of 40 requests, %d failed and %d arrived", failed, live.calls.Load())
+					}
+					if err := e.Apply(t.Context(), raw, ref(2)); err != nil {
+						t.Fatal(err)
+					}
+					if got := ejectedHosts(e); len(got) != 1 || got[0] != dead {
+						t.Errorf("ejected after a swap: %v; want %s", got, dead)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestFailoverAmongSRVHosts(t *testing.T) {
+	live := newCountingHost(t, http.StatusOK)
+	var records []*net.SRV
+	for _, host := range []string{refusingHost(t), live.URL} {
+		addr, _ := net.ResolveTCPAddr("tcp", strings.TrimPrefix(host, "http://"))
+		records = append(records, &net.SRV{Target: "127.0.0.1.", Port: uint16(addr.Port)})
+	}
+	e := newEngine(t, conf())
+	_, release := e.shared.srvNames.acquire("http://orders.invalid", func() (*dnsSubscriber, func()) {
+		return &dnsSubscriber{scheme: "http", log: discard, lookup: func(context.Context, string, string, string) (string, []*net.SRV, error) {
+			return "", records, nil
+		}}, nil
+	})
+	defer release()
+	if err := e.Apply(t.Context(), conf(`{"endpoint":"/","method":"POST","backend":[{"url_pattern":"/","sd":"dns","host":["orders.invalid"]}]}`), ref(2)); err != nil {
+		t.Fatal(err)
+	}
+	if failed := failuresOf(t, e, http.MethodPost, 40); failed != 0 || len(ejectedHosts(e)) != 1 {
+		t.Errorf("%d requests failed, and %v are ejected", failed, ejectedHosts(e))
+	}
+}
+
+func TestBreakerOpensOnlyForTheWholeBackend(t *testing.T) {
+	a, b, c := newCountingHost(t, http.StatusOK), newCountingHost(t, http.StatusOK), newCountingHost(t, http.StatusInternalServerError)
+	e := newEngine(t, conf(hostsEndpoint("GET", `"qos/circuit-breaker":{"max_errors":0,"timeout":3600}`, a.URL, b.URL, c.URL)))
+	if failed := failuresOf(t, e, http.MethodGet, 150); int64(failed) != c.calls.Load() || len(ejectedHosts(e)) != 1 {
+		t.Errorf("%d requests failed, %d of them at the failing host, and %v are ejected", failed, c.calls.Load(), ejectedHosts(e))
+	}
+	a.status.Store(http.StatusNotFound)
+	b.status.Store(http.StatusNotFound)
+	failuresOf(t, e, http.MethodGet, 60)
+	before := a.calls.Load() + b.calls.Load()
+	if failuresOf(t, e, http.MethodGet, 10); a.calls.Load()+b.calls.Load() != before {
+		t.Error("the breaker stays closed while all hosts fail")
+	}
+}
+
+func TestRetriesAreForIdempotentCalls(t *testing.T) {
+	for method, retried := range map[string]bool{http.MethodGet: true, http.MethodPut: true, http.MethodPost: false} {
+		good, bad := newCountingHost(t, http.StatusOK), newCountingHost(t, http.StatusServiceUnavailable)
+		e := newEngine(t, conf(hostsEndpoint(method, `"@retry":{"budget":1}`, good.URL, bad.URL)))
+		failed, want := failuresOf(t, e, method, 40), int(bad.calls.Load())
+		if retried {
+			want = 0
+		}
+		if failed != want || bad.calls.Load() == 0 || int(good.calls.Load()) != 40-want {
+			t.Errorf("%s: %d requests failed; the good host got %d and the bad one %d", method, failed, good.calls.Load(), bad.calls.Load())
+		}
+	}
+}
+
+func TestHealthChecksFollowTheConfiguration(t *testing.T) {
+	good, bad := newCountingHost(t, http.StatusOK), newCountingHost(t, http.StatusServiceUnavailable)
+	checked := hostsEndpoint("GET", `"@health_check":{"path":"/health","interval":"100ms","timeout":"1m","unhealthy_after":1,"healthy_after":1}`, good.URL, bad.URL)
+	e := newEngine(t, conf())
+	if e.Apply(t.Context(), conf(checked, checked), ref(2)) == nil || len(Check(t.Context(), conf(checked))) != 0 {
+		t.Fatal("want a failed build and a good check")
+	}
+	if n := good.checks.Load(); n != 0 {
+		t.Errorf("a failed build and a check sent %d health checks", n)
+	}
+	if err := e.Apply(t.Context(), conf(checked), ref(2)); err != nil {
+		t.Fatal(err)
+	}
+	testkit.WaitFor(t, "the ejection", func() bool { return len(ejectedHosts(e)) == 1 })
+	if err := e.Apply(t.Context(), conf(checked), ref(3)); err != nil {
+		t.Fatal(err)
+	}
+	if failed := failuresOf(t, e, http.MethodGet, 40); failed != 0 {
+		t.Errorf("%d requests failed after a swap", failed)
+	}
+	bad.status.Store(http.StatusOK)
+	testkit.WaitFor(t, "the return", func() bool { return len(ejectedHosts(e)) == 0 })
+	if err := e.Apply(t.Context(), conf(), ref(4)); err != nil {
+		t.Fatal(err)
+	}
+	testkit.WaitFor(t, "the end of the checks", func() bool {
+		e.shared.states.mu.Lock()
+		defer e.shared.states.mu.Unlock()
+		return len(e.shared.states.items) == 0
+	})
+}
+
+func TestHostBlocksAreChecked(t *testing.T) {
+	for extra, want := range map[string]string{
+		`"@retry":true,"@failover":false`:              "",
+		`"@retry":{"max_retries":11}`:                  "max_retries of @retry must be a number from 0 to 10",
+		`"@retry":{"statuses":[200]}`:                  "statuses of @retry must be a status from 400 to 599",
+		`"@retry":{"budget":20}`:                       "budget of @retry must be a share",
+		`"@retry":3`:                                   "an object",
+		`"@failover":{"connect_timeout":"1"}`:          "connect_timeout of @failover must be a duration",
+		`"@health_check":{}`:                           "path of @health_check must be a path",
+		`"@health_check":{"path":"/","interval":"0s"}`: "interval of @health_check must be a duration of at least 100ms",
+	} {
+		faults := Check(t.Context(), conf(hostsEndpoint("GET", extra, "http://a", "http://b")))
+		if want == "" && len(faults) != 0 || want != "" && (len(faults) != 1 || !strings.Contains(faults[0].Message, want)) {
+			t.Errorf("%s: got %v; want %q", extra, faults, want)
+		}
+	}
+}
