@@ -134,23 +134,32 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, er
 	if stored, err := s.load(ref); err == nil {
 		return stored, nil
 	}
-	c := s.a.managers.client()
-	if c == nil {
-		return config{}, errors.New("the node is no member of a cluster yet")
-	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	raw, err := c.Config(ctx, ref.SHA256)
+	raw, err := s.a.download(ctx, ref.SHA256)
 	if err != nil {
 		return config{}, err
-	}
-	if got := hashOf(raw); got != ref.SHA256 {
-		return config{}, fmt.Errorf("the manager sent %d bytes with hash %s for configuration %s", len(raw), got, ref.SHA256)
 	}
 	if err := s.a.state.saveConfig(ref.SHA256, raw); err != nil {
 		s.log.Error("could not save a configuration; after a restart, the node will need a manager to fetch it again", "err", err)
 	}
 	return config{ref, raw}, nil
+}
+
+// download returns the configuration with the given hash from the manager.
+func (a *Agent) download(ctx context.Context, sha string) ([]byte, error) {
+	c := a.managers.client()
+	if c == nil {
+		return nil, errors.New("the node is no member of a cluster yet")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	raw, err := c.Config(ctx, sha)
+	if err != nil {
+		return nil, err
+	}
+	if got := hashOf(raw); got != sha {
+		return nil, fmt.Errorf("the manager sent %d bytes with hash %s for configuration %s", len(raw), got, sha)
+	}
+	return raw, nil
 }
 
 // apply makes c serve. It swaps inside the running process if it can, and starts a new

@@ -44,6 +44,8 @@ type supervisor struct {
 	lastCut     atomic.Pointer[time.Time] // when one of them last aborted requests
 	outOfMemory []time.Time               // the last ends for lack of memory
 
+	previews previews
+
 	triedFromPeer bool
 	drainOrdered  bool // by the last plan that was followed
 }
@@ -68,6 +70,7 @@ func (s *supervisor) wakeUp() { signal(s.wake) }
 func (s *supervisor) loop(ctx context.Context) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
+	defer s.previews.wg.Wait() // they end with ctx
 	for {
 		s.reconcile(ctx)
 		s.report()
@@ -144,6 +147,9 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	}
 	s.drainOrdered = p.Drain
 	s.sendInterval(ctx)
+	if s.worker != nil {
+		s.reconcilePreview(ctx, p.Preview)
+	}
 }
 
 func (s *supervisor) saveLedger() {
@@ -164,7 +170,7 @@ func (s *supervisor) report() {
 		Draining: s.ordered.draining || s.restarting, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
 		Attempted: s.ledger.Attempted, Applied: s.ledger.Applied, LastGood: s.ledger.lastGood(),
 		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(), NotReady: s.notReady(),
-		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(),
+		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(),
 	}
 	if s.run != nil {
 		st.Overridden = s.run.overridden

@@ -36,6 +36,9 @@ const (
 	// MethodDiagnostics answers with the api.Diagnostics since the last such call. Its
 	// lines are not masked yet. A log relay (see Launch.Output) has only this method.
 	MethodDiagnostics = "diagnostics"
+	// MethodSample answers with one file: a socket from which a candidate (see Launch.Candidate)
+	// gets samples of requests. Sampling ends when it is closed.
+	MethodSample = "sample"
 )
 
 // OutputSocket returns the name of the control socket of a program's log relay.
@@ -54,6 +57,13 @@ type Apply struct {
 	// Leave limits what a pushed configuration may access on this machine. It is nil
 	// for the node's own file, which has no limits.
 	Leave *Leave `json:"leave,omitempty"`
+}
+
+// Preview is the job of a candidate; see Launch.Candidate.
+type Preview struct {
+	Order     api.PreviewOrder `json:"order"`
+	Running   Apply            `json:"running"`
+	Candidate Apply            `json:"candidate"`
 }
 
 // Leave is engine.Leave on the wire.
@@ -154,6 +164,10 @@ type Launch struct {
 	// standard input to standard error, and finally saves the last lines in this
 	// file. It opens Socket itself.
 	Output string `json:"output,omitempty"`
+	// Candidate makes the process the candidate of a preview instead of a worker. It reads a
+	// Preview from standard input, and ends when that is closed. Descriptor 3 is the socket from
+	// MethodSample. To descriptor 4 it writes a series of api.PreviewReport.
+	Candidate bool `json:"candidate,omitempty"`
 	// LogFormat is text or json, LogLevel as slog.Level prints it.
 	LogFormat string `json:"log_format"`
 	LogLevel  string `json:"log_level"`

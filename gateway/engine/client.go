@@ -16,7 +16,7 @@ func (b *builder) client(remote *config.Backend) *http.Client {
 	if b.scope != nil {
 		transport = b.scope.NewBackend(b.backendRoute(remote), backendTemplate(remote), b.backendTelemetry(remote).BackendOptions, transport)
 	}
-	return &http.Client{Transport: b.cached(remote, b.authorized(remote, b.pooled(remote, transport)))}
+	return &http.Client{Transport: b.observable(remote, b.cached(remote, b.authorized(remote, b.pooled(remote, transport))))}
 }
 
 // defaultDialTimeout is dialer_timeout unless it is set. A dial outlives its request, and

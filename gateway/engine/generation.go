@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/broker"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 )
 
 // generation is one built configuration. It counts who uses it: the engine
@@ -38,6 +39,9 @@ type generation struct {
 	health []string
 	// groupLimits are the limits that need a share.
 	groupLimits []api.GroupLimit
+	// sampler is nil unless a preview runs; Engine.entry guards it. observed says the same to requests.
+	sampler  *preview.Sampler
+	observed atomic.Bool
 	// revoker is nil without auth/revoker.
 	revoker *revoker
 	// pools holds the hosts of the backends that have several, or settings about them.
@@ -88,7 +92,7 @@ func (g *generation) handler(l *limiter) http.Handler {
 	if l != nil {
 		h = l.handler(g.health, h)
 	}
-	return g.outer(h)
+	return sampled(g.sampler, g.outer(h))
 }
 
 // begin runs what onServe has registered and starts the agents, once. Each agent is a user

@@ -99,5 +99,5 @@ func (b *builder) clientTLS(path string, peer krakendfile.Known, c *config.Clien
 
 // scripts are the limits of the configuration's Lua scripts.
 func (b *builder) scripts() script.Limits {
-	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs, Output: b.accessLog, Responses: b.scriptResponses}
+	return script.Limits{Libs: b.leave == nil || b.leave.LuaLibs, Output: b.accessLog, Responses: b.scriptResponses, Preview: b.candidate}
 }

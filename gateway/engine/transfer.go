@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
@@ -84,7 +85,11 @@ func (b *builder) transferring(c *gin.Context) {
 	// Any later, a client could name the headers that the gateway adds, such as claims.
 	hopbyhop.RemoveNamed(c.Request.Header)
 	c.Next()
-	if f := t.conclusion(c); f.Reason != "" {
+	f := t.conclusion(c)
+	if b.gen.observed.Load() {
+		preview.Conclude(c.Request.Context(), outcomeOf(t.Status(), f))
+	}
+	if f.Reason != "" {
 		telemetry.SetFailure(t, f)
 		switch f.Reason {
 		case reason.ClientGaveUp:

@@ -71,6 +71,10 @@ func Main() int {
 		defer serveLines(l.Socket, lines)()
 		return passOn(os.Stdin, out, l.Output, lines)
 	}
+	if l.Candidate {
+		return runCandidate(ctx)
+	}
+	engine.InterceptScriptCalls(false)
 	set := metrics.NewSet()
 	out := logqueue.New(os.Stdout, set) // standard error is a pipe that ends with the agent
 	defer out.Close()
@@ -302,6 +306,12 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		return w.status(), nil, nil
 	case control.MethodDiagnostics:
 		return w.diagnostics.take(), nil, nil
+	case control.MethodSample:
+		socket, err := w.traffic.sample()
+		if err != nil {
+			return nil, nil, err
+		}
+		return nil, []*os.File{socket}, nil
 	case control.MethodAdopt:
 		files, err := w.traffic.files()
 		return w.status(), files, err

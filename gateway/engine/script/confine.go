@@ -15,20 +15,20 @@ var (
 )
 
 // confine takes from a state, before its first instruction, what reaches files,
-// processes and the environment. What is called in its place says so.
-func confine(state *lua.LState) {
+// processes and the environment. What is called in its place calls reached and fails.
+func confine(state *lua.LState, reached func()) {
 	globals := state.G.Global
 	for _, name := range loaders {
-		globals.RawSetString(name, missing(state, name))
+		globals.RawSetString(name, missing(state, name, reached))
 	}
 	for _, name := range withheldLibs {
-		withhold(state, name, nil)
+		withhold(state, name, nil, reached)
 	}
-	withhold(state, lua.OsLibName, harmlessOS)
+	withhold(state, lua.OsLibName, harmlessOS, reached)
 }
 
 // withhold leaves nothing of a library but the functions to keep.
-func withhold(state *lua.LState, name string, keep []string) {
+func withhold(state *lua.LState, name string, keep []string, reached func()) {
 	lib, ok := state.G.Global.RawGetString(name).(*lua.LTable)
 	if !ok {
 		return
@@ -39,14 +39,15 @@ func withhold(state *lua.LState, name string, keep []string) {
 		if slices.Contains(keep, f) {
 			rest.RawSet(k, v)
 		} else if v.Type() == lua.LTFunction {
-			rest.RawSet(k, missing(state, name+"."+f))
+			rest.RawSet(k, missing(state, name+"."+f, reached))
 		}
 	})
 	state.G.Global.RawSetString(name, rest)
 }
 
-func missing(state *lua.LState, name string) *lua.LFunction {
+func missing(state *lua.LState, name string, reached func()) *lua.LFunction {
 	return state.NewFunction(func(state *lua.LState) int {
+		reached()
 		state.RaiseError("%s is not there for this configuration: the node's owner has not allowed scripts to reach files and processes (lua_libs in its allow block)", name)
 		return 0
 	})

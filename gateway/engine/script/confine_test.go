@@ -24,7 +24,7 @@ table.concat table.getn table.insert table.maxn table.remove table.sort`
 func TestConfine(t *testing.T) {
 	state := lua.NewState()
 	defer state.Close()
-	confine(state)
+	confine(state, func() {})
 	want := strings.Fields(harmless)
 	var found []string
 	works := func(f *lua.LFunction) bool {

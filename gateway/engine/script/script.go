@@ -19,6 +19,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 )
 
 // Limits are those of the scripts of one configuration.
@@ -30,6 +31,8 @@ type Limits struct {
 	Output io.Writer
 	// Responses bounds the responses to the scripts' own calls; nil is no bound.
 	Responses *budget.Rule
+	// Preview confines scripts even with Libs. A request whose script needs them is not previewed.
+	Preview bool
 }
 
 // scope is the context of the scripts of one request.
@@ -139,7 +142,9 @@ func (u *unbound) Done() <-chan struct{} {
 		printTo(u.state, s.limits.Output)
 	}
 	if !s.limits.Libs {
-		confine(u.state)
+		confine(u.state, func() {})
+	} else if s.limits.Preview {
+		confine(u.state, func() { preview.Skip(s, "a script reaches files or processes") })
 	}
 	return s.done
 }

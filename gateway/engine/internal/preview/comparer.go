@@ -1,0 +1,229 @@
+package preview
+
+import (
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+const (
+	// parallelSamples lets other samples go on while one waits for its recorded latency.
+	parallelSamples = 8
+	// samplesPerSecond and liveCallsPerSecond are the rates of one node.
+	samplesPerSecond, liveCallsPerSecond = 100, 10
+	// reportInterval grows by reportTimePerEndpoint, so that reports cost little at any size.
+	reportInterval, reportTimePerEndpoint = 500 * time.Millisecond, time.Millisecond
+)
+
+// Side is an isolated configuration.
+type Side struct {
+	Handler      http.Handler
+	WriteTimeout time.Duration
+}
+
+// Budget limits the CPU time of a Comparer.
+type Budget interface {
+	// Begin waits until a sample of that many bytes may be compared. It returns false if ctx ends first.
+	Begin(ctx context.Context, bytes int) (end func(), ok bool)
+}
+
+// Comparer replays the samples of a Sampler.
+type Comparer struct {
+	Running, Candidate Side
+	// Endpoints are those of both sides, with what is known of them in advance.
+	Endpoints []api.PreviewEndpoint
+	// Untested is api.PreviewFindings.Untested.
+	Untested  []string
+	Names     Names
+	Samples   int
+	LiveCalls bool
+	Duration  time.Duration
+	Budget    Budget
+
+	live *rate.Limiter // nil without LiveCalls
+}
+
+// Run compares until Duration has passed, ctx ends or the Sampler closes conn. It calls report at
+// the start, at intervals and at the end. It closes conn.
+func (c *Comparer) Run(ctx context.Context, conn io.ReadWriteCloser, report func(api.PreviewFindings)) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Duration)
+	defer cancel()
+	defer conn.Close()
+	context.AfterFunc(ctx, func() { conn.Close() })
+	encoder := gob.NewEncoder(conn)
+	if err := encoder.Encode(c.plan()); err != nil {
+		return fmt.Errorf("send the plan to the worker: %w", err)
+	}
+	if c.LiveCalls {
+		c.live = rate.NewLimiter(liveCallsPerSecond, liveCallsPerSecond)
+	}
+	results, samples := newTally(c.Endpoints, c.Untested), make(chan *sample)
+	pace := rate.NewLimiter(samplesPerSecond, maxSlots)
+	var wg sync.WaitGroup
+	var acks sync.Mutex
+	for range parallelSamples {
+		wg.Go(func() {
+			for s := range samples {
+				if r, ok := c.compareWithin(ctx, pace, s); ok {
+					results.add(s.Endpoint, r)
+					acks.Lock()
+					_ = encoder.Encode(ack{s.Endpoint, r.skipped == ""}) // reading fails too then
+					acks.Unlock()
+				}
+			}
+		})
+	}
+	wg.Go(func() {
+		report(results.findings())
+		for sleep(ctx, reportInterval+time.Duration(len(c.Endpoints))*reportTimePerEndpoint) == nil {
+			report(results.findings())
+		}
+	})
+	err := receive(conn, samples)
+	if ctx.Err() != nil {
+		err = nil
+	}
+	cancel()
+	wg.Wait()
+	report(results.findings())
+	return err
+}
+
+// errSamplerGone means that the worker stopped sampling before the time was up.
+var errSamplerGone = errors.New("its worker or its configuration was replaced")
+
+// receive passes samples on until conn ends, and then closes the channel.
+func receive(conn io.Reader, samples chan<- *sample) error {
+	defer close(samples)
+	for decoder := gob.NewDecoder(conn); ; {
+		s := new(sample)
+		if decoder.Decode(s) != nil {
+			return errSamplerGone
+		}
+		samples <- s
+	}
+}
+
+// plan adds the preflight requests of each path to the endpoints.
+func (c *Comparer) plan() plan {
+	p := plan{Samples: c.Samples, Duration: c.Duration + time.Second} // the Comparer ends first
+	byName := map[string]planned{}
+	add := func(name string, e api.PreviewEndpoint) {
+		have := byName[name]
+		byName[name] = planned{Name: name, First: have.First || e.Change != "", Never: have.Never || e.NotPreviewed != ""}
+	}
+	for _, e := range c.Endpoints {
+		add(e.Endpoint, e)
+		if _, path, _ := strings.Cut(e.Endpoint, " "); strings.HasPrefix(path, "/") {
+			add(http.MethodOptions+" "+path, e)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		p.Endpoints = append(p.Endpoints, byName[name])
+	}
+	return p
+}
+
+// compareWithin waits until the limits allow another sample. ok is false if ctx has ended.
+func (c *Comparer) compareWithin(ctx context.Context, pace *rate.Limiter, s *sample) (r result, ok bool) {
+	if sleep(ctx, pace.Reserve().Delay()) != nil {
+		return r, false
+	}
+	if s.Skip != "" {
+		return result{skipped: s.Skip}, true
+	}
+	if c.live != nil && sleep(ctx, c.live.ReserveN(time.Now(), 0).Delay()) != nil {
+		return r, false
+	}
+	bytes := len(s.Body.Data)
+	for _, call := range s.Calls {
+		bytes += len(call.Response.Data)
+	}
+	end, ok := c.Budget.Begin(ctx, bytes)
+	if !ok {
+		return r, false
+	}
+	defer end()
+	r = c.compare(ctx, s)
+	return r, ctx.Err() == nil
+}
+
+// compare runs the three steps that the package's comment describes.
+func (c *Comparer) compare(ctx context.Context, s *sample) result {
+	control := (&replay{sample: s, control: true}).run(ctx, c.Running)
+	if cause := control.deviation(); cause != "" {
+		return result{skipped: cause}
+	}
+	try := func() *replay { return (&replay{sample: s, noise: control.noise, live: c.live}).run(ctx, c.Candidate) }
+	candidate := try()
+	if r := candidate.outcome.Reason; r != control.outcome.Reason && (r == reason.BackendTimeout || r == reason.Incomplete) && !candidate.sentCalls() {
+		candidate = try() // a pause of this process must not count as a timeout
+	}
+	if candidate.skipped != "" {
+		return result{skipped: candidate.skipped}
+	}
+	calls, comparable := candidate.callDifferences()
+	var responses []difference
+	if comparable {
+		responses = diffResponses(control, candidate, c.Names)
+	}
+	if len(calls)+len(responses) == 0 {
+		return result{}
+	}
+	again := (&replay{sample: s, control: true}).run(ctx, c.Running)
+	if cause := again.deviation(); cause != "" {
+		return result{skipped: cause}
+	}
+	return judge(candidate, again.noise.filter(calls), noise(diffResponses(control, again, c.Names)).filter(responses))
+}
+
+// deviation says why a finished control is no basis for a comparison, or returns "".
+func (r *replay) deviation() string {
+	live := r.sample.Outcome
+	calls, _ := r.callDifferences()
+	switch {
+	case r.skipped != "":
+		return r.skipped
+	case len(calls) > 0, live.Status != 0 && (live.Status != r.outcome.Status || live.Reason != r.outcome.Reason):
+		return skipUnstable
+	}
+	return ""
+}
+
+// judge weighs the differences of calls in the light of the response.
+func judge(candidate *replay, calls, responses []difference) (r result) {
+	has := func(kind string) bool {
+		return slices.ContainsFunc(responses, func(d difference) bool { return d.Kind == kind })
+	}
+	otherData := has(api.DiffFieldValue) || has(api.DiffBody)
+	for _, d := range calls {
+		if d.Kind == api.DiffCallLost && has(api.DiffStatus) && candidate.outcome.Status >= http.StatusBadRequest {
+			continue // the failure says it all
+		}
+		d.Breaking = d.Breaking || otherData && replacesInput(d)
+		r.differences = append(r.differences, d)
+	}
+	r.differences = append(r.differences, responses...)
+	served := candidate.outcome.Reason == "" && candidate.outcome.Status < http.StatusBadRequest
+	if served && !slices.ContainsFunc(r.differences, func(d difference) bool { return d.Breaking }) {
+		for _, d := range calls {
+			if d.host != "" && !d.Unsent {
+				r.proven = append(r.proven, d.host)
+			}
+		}
+	}
+	return r
+}

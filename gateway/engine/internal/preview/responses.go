@@ -1,0 +1,241 @@
+package preview
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"encoding/xml"
+	"io"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// maxDifferences bounds the breaking differences of one response or one endpoint, and also the others.
+const maxDifferences = 100
+
+// ignoredHeaders differ by nature, or repeat what the status and the body say.
+var ignoredHeaders = []string{"Age", "Connection", "Content-Length", "Date", "X-Krakend-Completed"}
+
+// diffResponses compares the responses of two finished replays.
+func diffResponses(was, is *replay, known Names) []difference {
+	var out []difference
+	from, to := was.outcome, is.outcome
+	if from.Status != to.Status || from.Status < http.StatusBadRequest && from.Reason != to.Reason {
+		d := differs(api.DiffStatus, "", breaksClients(from, to))
+		d.From, d.To, d.Reason, d.Detail = from.Status, to.Status, string(to.Reason), to.Detail
+		out = append(out, d)
+	}
+	live := is.sentCalls()
+	if from.Status != to.Status || live && to.Status >= http.StatusBadRequest { // errors of other calls have other texts
+		return out
+	}
+	for _, d := range diffNamed(was.header, is.header, api.DiffHeaderLost, api.DiffHeaderAdded, api.DiffHeaderValue) {
+		if slices.Contains(ignoredHeaders, d.Name) || live && d.Kind == api.DiffHeaderValue && isVolatile(d.Name, was.header.Get(d.Name), is.header.Get(d.Name)) {
+			continue
+		}
+		if d.Kind == api.DiffHeaderValue {
+			d.Breaking = d.Name == "Location" && !live || d.Name == "Content-Type" && mediaType(was.header) != mediaType(is.header)
+		}
+		out = append(out, d)
+	}
+	if bytes.Equal(was.body.Bytes(), is.body.Bytes()) {
+		return out
+	}
+	before, wasData := decode(was)
+	after, isData := decode(is)
+	if !wasData || !isData {
+		// Another call may well return other text. The same one must not.
+		return append(out, differs(api.DiffBody, "", was.body.Len() > 0 && (!live || wasData || is.body.Len() == 0)))
+	}
+	f := fieldDiffer{known: known, live: live, seen: map[difference]bool{}}
+	f.compare(fieldPath{}, before, after)
+	return append(out, f.found...)
+}
+
+// breaksClients reports whether a change of the outcome is a new failure, another kind of
+// success, or an end to a refusal.
+func breaksClients(from, to Outcome) bool {
+	switch {
+	case from.Status == to.Status:
+		return from.Reason == ""
+	case from.Status < http.StatusBadRequest:
+		return true
+	case isRefusal(from.Status) && to.Status < http.StatusBadRequest:
+		return true
+	}
+	return from.Status < http.StatusInternalServerError && to.Status >= http.StatusInternalServerError
+}
+
+// decode returns the data of a JSON or XML response.
+func decode(r *replay) (v any, ok bool) {
+	if strings.HasSuffix(mediaType(r.header), "xml") {
+		v, err := decodeElement(xml.NewDecoder(bytes.NewReader(r.body.Bytes())), nil, 0)
+		return v, err == nil
+	}
+	d := json.NewDecoder(bytes.NewReader(r.body.Bytes()))
+	d.UseNumber()
+	if d.Decode(&v) != nil {
+		return nil, false
+	}
+	_, err := d.Token()
+	return v, err == io.EOF
+}
+
+// maxXMLDepth bounds the recursion, as package json does by itself.
+const maxXMLDepth = 1000
+
+// decodeElement returns the text of an element, or its attributes and children by name.
+func decodeElement(d *xml.Decoder, attrs []xml.Attr, depth int) (any, error) {
+	if depth > maxXMLDepth {
+		return nil, xml.UnmarshalError("the document is too deep")
+	}
+	fields, text := map[string]any{}, []byte(nil)
+	for _, a := range attrs {
+		fields["@"+a.Name.Local] = a.Value
+	}
+	for {
+		token, err := d.Token()
+		if err != nil && (err != io.EOF || len(fields) == 0) {
+			return nil, err
+		}
+		switch t := token.(type) {
+		case xml.CharData:
+			text = append(text, bytes.TrimSpace(t)...)
+		case xml.StartElement:
+			child, err := decodeElement(d, t.Attr, depth+1)
+			if err != nil {
+				return nil, err
+			}
+			if earlier, repeated := fields[t.Name.Local]; repeated {
+				list, isList := earlier.([]any)
+				if !isList {
+					list = []any{earlier}
+				}
+				child = append(list, child)
+			}
+			fields[t.Name.Local] = child
+		case xml.EndElement, nil:
+			if len(fields) == 0 {
+				return string(text), nil
+			}
+			if len(text) > 0 {
+				fields["_text"] = string(text)
+			}
+			return fields, nil
+		}
+	}
+}
+
+// fieldDiffer compares decoded bodies.
+type fieldDiffer struct {
+	known Names
+	// live says that the two bodies come from different calls, so times and the like may differ.
+	live  bool
+	found []difference
+	seen  map[difference]bool
+	count [2]int // of other and of breaking differences
+}
+
+// fieldPath names a field as it may be shown, such as items[].price.
+type fieldPath struct {
+	text, last string
+	unsure     bool
+}
+
+const maxPathBytes = 200
+
+func (f *fieldDiffer) add(kind string, at fieldPath, breaking bool) {
+	d := differs(kind, cmp.Or(at.text, "."), breaking)
+	d.unsure = at.unsure
+	count := &f.count[0]
+	if breaking {
+		count = &f.count[1]
+	}
+	if !f.seen[d] && *count < maxDifferences {
+		f.seen[d], f.found = true, append(f.found, d)
+		*count++
+	}
+}
+
+func (f *fieldDiffer) compare(at fieldPath, was, is any) {
+	switch {
+	case was != nil && is == nil:
+		f.add(api.DiffFieldLost, at, true)
+		return
+	case was != nil && reflect.TypeOf(was) != reflect.TypeOf(is):
+		f.add(api.DiffFieldType, at, true)
+		return
+	}
+	switch was := was.(type) {
+	case map[string]any:
+		f.compareObjects(at, was, is.(map[string]any))
+	case []any:
+		f.compareLists(at, was, is.([]any))
+	default:
+		if !sameScalar(was, is) && (!f.live || !isVolatile(at.last, was, is)) {
+			f.add(api.DiffFieldValue, at, false)
+		}
+	}
+}
+
+// sameScalar takes 1.50 for 1.5, because encoders spell numbers differently.
+func sameScalar(was, is any) bool {
+	a, isNumber := was.(json.Number)
+	if !isNumber || was == is || !strings.ContainsAny(string(a)+string(is.(json.Number)), ".eE") {
+		return was == is
+	}
+	x, errX := a.Float64()
+	y, errY := is.(json.Number).Float64()
+	return errX == nil && errY == nil && x == y
+}
+
+func (f *fieldDiffer) compareObjects(at fieldPath, was, is map[string]any) {
+	byData := keyedByData(was) || keyedByData(is)
+	for _, key := range slices.Sorted(maps.Keys(was)) {
+		if v, ok := is[key]; ok {
+			f.compare(f.below(at, key, byData), was[key], v)
+		} else {
+			f.add(api.DiffFieldLost, f.below(at, key, byData), true)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(is)) {
+		if _, ok := was[key]; !ok {
+			f.add(api.DiffFieldAdded, f.below(at, key, byData), false)
+		}
+	}
+}
+
+func (f *fieldDiffer) compareLists(at fieldPath, was, is []any) {
+	element := at
+	if len(at.text) < maxPathBytes {
+		element.text += "[]"
+	}
+	switch {
+	case len(was) > 0 && len(is) == 0:
+		f.add(api.DiffFieldLost, element, true)
+	case len(was) != len(is):
+		f.add(api.DiffFieldValue, at, false)
+	}
+	for i := range min(len(was), len(is)) {
+		f.compare(element, was[i], is[i])
+	}
+}
+
+func (f *fieldDiffer) below(at fieldPath, key string, byData bool) fieldPath {
+	name := key
+	if !f.known[key] {
+		if name = maskName(key); byData {
+			name = masked
+		}
+		at.unsure = at.unsure || name != masked
+	}
+	if at.last = key; len(at.text) < maxPathBytes {
+		at.text = strings.TrimPrefix(at.text+"."+name, ".")
+	}
+	return at
+}

@@ -1,0 +1,87 @@
+package preview
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/findings"
+)
+
+// tally counts the results of samples. It is safe for concurrent use.
+type tally struct {
+	untested []string
+
+	mu        sync.Mutex // guards what follows
+	endpoints map[string]*endpointTally
+	// proven has the hosts whose live responses broke nothing. Calls that are not sent may go there.
+	proven map[string]bool
+}
+
+type endpointTally struct {
+	api.PreviewEndpoint
+	counts map[difference]int
+}
+
+// result is the result of one sample.
+type result struct {
+	skipped     string
+	differences []difference
+	proven      []string
+}
+
+func newTally(endpoints []api.PreviewEndpoint, untested []string) *tally {
+	t := &tally{untested: untested, endpoints: map[string]*endpointTally{}, proven: map[string]bool{}}
+	for _, e := range endpoints {
+		t.endpoints[e.Endpoint] = &endpointTally{PreviewEndpoint: e}
+	}
+	return t
+}
+
+func (t *tally) add(endpoint string, r result) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.endpoints[endpoint]
+	if e == nil {
+		e = &endpointTally{PreviewEndpoint: api.PreviewEndpoint{Endpoint: endpoint}}
+		t.endpoints[endpoint] = e
+	}
+	if e.counts == nil {
+		e.counts, e.Skipped = map[difference]int{}, map[string]int{}
+	}
+	if r.skipped != "" {
+		e.Skipped[r.skipped]++
+		return
+	}
+	if e.Compared++; len(r.differences) > 0 {
+		e.Different++
+	}
+	for i, d := range r.differences {
+		room := len(e.counts) < maxDifferences || d.Breaking && len(e.counts) < 2*maxDifferences
+		if (room || e.counts[d] > 0) && !slices.Contains(r.differences[:i], d) {
+			e.counts[d]++
+		}
+	}
+	for _, host := range r.proven {
+		t.proven[host] = true
+	}
+}
+
+// findings returns what may leave the node.
+func (t *tally) findings() api.PreviewFindings {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := api.PreviewFindings{Untested: t.untested}
+	for _, e := range t.endpoints {
+		out := e.PreviewEndpoint
+		for d, count := range e.counts {
+			if d.unsure && (count < 2 || 2*count < e.Compared) { // the name may belong to one client's data
+				d.Name = masked
+			}
+			d.Count, d.Breaking = count, d.Breaking && !t.proven[d.host]
+			out.Differences = append(out.Differences, d.PreviewDifference)
+		}
+		f.Endpoints = append(f.Endpoints, out)
+	}
+	return findings.Merge(f)
+}

@@ -1,0 +1,112 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"runtime/metrics"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// candidateCPUShare is the part of one core that a candidate may use on average. It can save
+	// up to candidateCPUBurst.
+	candidateCPUShare = 0.03
+	candidateCPUBurst = 200 * time.Millisecond
+	// A candidate that overdraws its CPU time by more than this is taken to loop. Large samples
+	// are allowed more.
+	loopDebt, loopDebtPerMiB = time.Second, time.Second
+	// watchInterval is short enough to stop a script that fills the memory.
+	watchInterval = 50 * time.Millisecond
+)
+
+// candidateBudget paces the samples of a candidate by the CPU time of its whole process, and
+// notices if it loops or takes too much memory. It is safe for concurrent use.
+type candidateBudget struct {
+	maxMemory uint64
+	usage     func() (cpu time.Duration, memory uint64)
+
+	mu       sync.Mutex // guards what follows
+	balance  time.Duration
+	settled  time.Time     // when balance was computed; zero before start
+	used     time.Duration // by then
+	inFlight int           // the bytes of the samples that are being compared
+	// allowance is the debt that large samples have explained so far.
+	allowance time.Duration
+}
+
+func newCandidateBudget(maxMemory uint64) *candidateBudget {
+	return &candidateBudget{maxMemory: maxMemory, usage: processUsage}
+}
+
+func processUsage() (cpu time.Duration, memory uint64) {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for a wrong argument
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), samples[0].Value.Uint64() - samples[1].Value.Uint64()
+}
+
+// start begins to count CPU time. The builds before it have a timeout instead.
+func (b *candidateBudget) start() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used, _ = b.usage()
+	b.balance, b.settled = candidateCPUBurst, time.Now()
+}
+
+// settleLocked updates the balance, and returns the memory in use.
+func (b *candidateBudget) settleLocked() (memory uint64) {
+	used, memory := b.usage()
+	if !b.settled.IsZero() {
+		earned := time.Duration(float64(time.Since(b.settled)) * candidateCPUShare)
+		b.balance = min(b.balance+earned, candidateCPUBurst) - (used - b.used)
+		b.settled, b.used = time.Now(), used
+	}
+	return memory
+}
+
+// Begin implements engine.PreviewBudget.
+func (b *candidateBudget) Begin(ctx context.Context, bytes int) (end func(), ok bool) {
+	for {
+		b.mu.Lock()
+		b.settleLocked()
+		debt := -b.balance
+		if debt <= 0 {
+			b.inFlight += bytes
+			b.allowance = time.Duration(b.inFlight) * loopDebtPerMiB >> 20
+		}
+		b.mu.Unlock()
+		if debt <= 0 {
+			return func() {
+				b.mu.Lock()
+				defer b.mu.Unlock()
+				b.inFlight -= bytes
+			}, true
+		}
+		select {
+		case <-ctx.Done():
+			return nil, false
+		case <-time.After(time.Duration(float64(debt)/candidateCPUShare) + watchInterval):
+		}
+	}
+}
+
+// watch calls kill when a limit is exceeded, and then returns.
+func (b *candidateBudget) watch(kill func(why string)) {
+	for range time.Tick(watchInterval) {
+		b.mu.Lock()
+		memory := b.settleLocked()
+		loops := -b.balance > loopDebt+b.allowance
+		b.mu.Unlock()
+		switch {
+		case memory > b.maxMemory:
+			kill(fmt.Sprintf("the candidate was killed, because it took more than %d MiB of memory", b.maxMemory>>20))
+			return
+		case loops:
+			kill("the candidate was killed, because a request took more than a second of CPU time; does a script loop?")
+			return
+		}
+	}
+}
