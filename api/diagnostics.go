@@ -44,6 +44,9 @@ type ClientCount struct {
 	Address netip.Addr `json:"address"`
 	Count   uint64     `json:"count"`
 	Error   uint64     `json:"error,omitempty"`
+	// Key is the name of the API key that identifies the client. Address is then one of
+	// the addresses that used it.
+	Key string `json:"key,omitempty"`
 }
 
 // ClientRanking lists the clients with the most requests of some kind.

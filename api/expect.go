@@ -2,7 +2,7 @@ package api
 
 // Values of NewRollout.Expect. The reasons of failed requests, such as rate_limit, are values too.
 const (
-	// ExpectAuthentication stands for token_missing, token_expired, token_invalid and role.
+	// ExpectAuthentication stands for the reasons that begin with token_ or api_key_, and role.
 	ExpectAuthentication = "authentication"
 	ExpectEmpty          = "empty"
 	ExpectRedirects      = "redirects"

@@ -151,6 +151,8 @@ type Status struct {
 	Exemption string `json:"exemption,omitempty"`
 	// Previews says whether the node can take part in previews.
 	Previews string `json:"previews,omitempty"`
+	// Credentials is nil from versions that do not know credential lists.
+	Credentials *CredentialStatus `json:"credentials,omitempty"`
 }
 
 // RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by

@@ -76,6 +76,9 @@ type Plan struct {
 	Managers []string `json:"managers,omitempty"`
 	// Preview is nil unless the node takes part in one.
 	Preview *PreviewOrder `json:"preview,omitempty"`
+	// Credentials is the newest position of the group's credential list. It changes the
+	// ETag but not Serial, so a revocation is not a new order.
+	Credentials CredentialPosition `json:"credentials,omitzero"`
 }
 
 // Headers of the node API that matter in a manager group.

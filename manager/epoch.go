@@ -30,6 +30,13 @@ func (m *Manager) shutOut(ctx context.Context) error {
 	if last, err := m.events.List(ctx, events.Filter{Limit: 1}); err == nil && len(last) == 1 {
 		backup = last[0].Time
 	}
+	recovered, err := m.credentials.Recover(ctx)
+	if err != nil {
+		return err
+	}
+	if recovered > 0 {
+		m.log.Info("repeated the changes of revoked JWTs and API keys that were made after the backup", "entries", recovered)
+	}
 	return m.revocations.ShutOut(ctx, backup)
 }
 

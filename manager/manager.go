@@ -29,6 +29,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
@@ -87,6 +88,7 @@ type Manager struct {
 	incidents   *incident.Watcher
 	self        *selfTelemetry
 	diagnostics *diagnostics.Service
+	credentials *credentiallists.Lists
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
 
@@ -172,6 +174,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 
 	// Rights: join tokens, and who may call the API.
 	m.revocations = revocations.Open(revocations.Options{Store: m.store, DataDir: o.DataDir, Cluster: m.authority.Cluster(), Log: o.Log})
+	if m.credentials, err = credentiallists.Open(ctx, credentiallists.Options{
+		Store: m.store, Cluster: m.authority.Cluster(), Key: m.authority.Key(), Dir: filepath.Join(o.DataDir, revocations.Folder, "groups"),
+		Changed: func(g binnacle.Group) { m.rollout.CredentialsChanged(g) }, Log: m.log,
+	}); err != nil {
+		return nil, err
+	}
 	if err := m.shutOut(ctx); err != nil {
 		return nil, err
 	}
@@ -262,7 +270,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.rollout, err = rollout.Open(ctx, rollout.Options{
 		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(),
 		GatewayBinary: o.gatewayBinary(), Nodes: members{m.registry, m.tokens}, Labels: nodeLabels{m.registry},
-		Telemetry: m.evidence(), Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Log: o.Log, Metrics: m.set,
+		Telemetry: m.evidence(), Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Credentials: m.credentials.Position, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the configurations: %w", err)
 	}
@@ -280,7 +288,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	limitShares := shares.New(shares.Options{Nodes: m.registry.AliveInGroup, Demand: m.activity.Demand, Managers: m.group})
 	m.nodeAPI = nodeapi.New(nodeapi.Options{
 		Authority: m.authority, Registry: m.registry, Keeper: m.keeper, Rollout: m.rollout, Receiver: m.receiver, Audit: m.audit, Refusals: m.refusals,
-		Diagnostics: m.diagnostics.Add, Shares: limitShares, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
+		Diagnostics: m.diagnostics.Add, Shares: limitShares, Credentials: m.credentials.Page, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return readMemory().inUse() }, Log: m.log, Metrics: m.set,
 	})
 
 	if err := m.openAlerts(); err != nil {
@@ -301,7 +309,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares,
+		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares, Credentials: m.credentials,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,

@@ -57,6 +57,13 @@ var apiWords = map[string][2]string{
 	"GET /v1/discovery/http_sd": {"ready nodes in Prometheus HTTP SD form; `?group=`", "discovery"},
 	"GET /v1/discovery/traefik": {"ready nodes for Traefik's HTTP provider; `?group=`, `&scheme=`, `&health=`", "discovery --format traefik"},
 
+	"GET /v1/groups/{group}/revocations":      {"the newest revoked JWTs, and the nodes that enforce them; `?claim=`, `&value=`, `&limit=`", "revocation list"},
+	"POST /v1/groups/{group}/revocations":     {"revoke the JWTs with some values of a claim; `?wait=` for the nodes, 2s by default", "revocation add CLAIM VALUE"},
+	"DELETE /v1/groups/{group}/revocations":   {"lift a revocation; `?claim=`, `&value=`, `&wait=`", "revocation lift CLAIM VALUE"},
+	"GET /v1/groups/{group}/api-keys":         {"the API keys of clients, without their values", "apikey list"},
+	"POST /v1/groups/{group}/api-keys":        {"issue an API key, whose value is only in this response; `?wait=`", "apikey create NAME"},
+	"POST /v1/groups/{group}/api-keys/revoke": {"revoke an API key by its name or value; `?wait=`", "apikey revoke NAME"},
+
 	"GET /v1/groups":                             {"configuration lines", "config groups"},
 	"GET /v1/groups/{group}/revisions":           {"the revisions of a group", "config history"},
 	"POST /v1/groups/{group}/revisions":          {"validate the body and make a revision; touches no node; `?message=`, `&dry_run=`, `&format=`, `&commit=`, `&commit_url=`; `&for_rollout=true` refuses an unknown group", "config push FILE"},

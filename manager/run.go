@@ -59,6 +59,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("ghosts", m.forgetGhosts)
 	run("backups", m.backups.Run)
 	run("revocations", m.revocations.Run)
+	run("credential lists", m.credentials.Run)
 	run("audit log", m.followAudit)
 	run("refused calls", func(ctx context.Context) error { m.refusals.Run(ctx); return nil })
 	run("garbage collector", m.tuneGC)

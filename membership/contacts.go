@@ -56,6 +56,10 @@ func (r Report) bounded() *Report {
 			texts = append(texts, &(*e).Error, &(*e).SHA256)
 		}
 	}
+	if st.Credentials != nil {
+		st.Credentials = new(*st.Credentials)
+		texts = append(texts, &st.Credentials.Position.List, &st.Credentials.Unsupported)
+	}
 	for _, text := range texts {
 		if len(*text) > maxReportText {
 			*text = strings.Clone((*text)[:maxReportText])

@@ -42,4 +42,5 @@ type builtPlan struct {
 type planInputs struct {
 	group                          binnacle.Group
 	common, desired, steps, orders int64
+	credentials                    api.CredentialPosition
 }

@@ -77,6 +77,9 @@ type Options struct {
 	Gossip GossipPlans
 	// Managers returns the node addresses of a manager group, for plans. It may be nil.
 	Managers func() []string
+	// Credentials returns the position of a group's credential list, for plans. It may be
+	// nil, and must not call the Service.
+	Credentials func(binnacle.Group) api.CredentialPosition
 	// KeepRevisions is the length of each group's history; 0 means 200. Revisions that are
 	// desired, or that a kept rollout refers to, are never dropped.
 	KeepRevisions int

@@ -34,8 +34,9 @@ const (
 // planner builds the plans of nodes, and maintains the part that all plans share.
 type planner struct {
 	db            *store
-	gossip        GossipPlans     // may be nil
-	managers      func() []string // may be nil
+	gossip        GossipPlans                                 // may be nil
+	managers      func() []string                             // may be nil
+	credentials   func(binnacle.Group) api.CredentialPosition // may be nil
 	gossipChanged chan struct{}
 	log           *slog.Logger
 
@@ -48,6 +49,7 @@ func newPlanner(db *store, o Options, log *slog.Logger) *planner {
 		db:            db,
 		gossip:        o.Gossip,
 		managers:      o.Managers,
+		credentials:   o.Credentials,
 		gossipChanged: make(chan struct{}, 1),
 		log:           log,
 		planBuilds:    o.Metrics.NewCounter(`binnacle_plan_builds_total`),
@@ -68,7 +70,10 @@ func (pl *planner) planFor(id binnacle.NodeID, g binnacle.Group) (p api.Plan, et
 // planLocked returns a node's plan. It rebuilds the plan only if an input has changed.
 func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp *groupState) *builtPlan {
 	want, steps := grp.desiredFor(id, n)
-	from := planInputs{g, pl.db.common.version, grp.desiredVersion, steps, n.orderVersion}
+	from := planInputs{group: g, common: pl.db.common.version, desired: grp.desiredVersion, steps: steps, orders: n.orderVersion}
+	if pl.credentials != nil {
+		from.credentials = pl.credentials(g)
+	}
 	if n.plan.from == from && n.plan.etag != "" {
 		return &n.plan
 	}
@@ -82,6 +87,7 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 		Telemetry: api.TelemetryPlan{Interval: exportInterval},
 		Poll:      api.PollPlan{Phase: Phase(id) / max(pl.db.common.record.Hurry, 1)},
 	}
+	p.Credentials = from.credentials
 	if grp.desired.Fine {
 		p.Telemetry.Interval = fineInterval
 	}

@@ -36,6 +36,13 @@ func (s *Service) GossipChanged() {
 	s.planner.markGossipChanged()
 }
 
+// CredentialsChanged wakes the polls of a group whose credential list has changed.
+func (s *Service) CredentialsChanged(g binnacle.Group) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	s.db.wakeGroupLocked(g)
+}
+
 // Report records a node's status. Its ledger changes in memory at once, and is stored
 // within two seconds. A rollout stores the node's answer together with any decision
 // based on it.

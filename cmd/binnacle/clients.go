@@ -18,7 +18,8 @@ func newClients(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clients",
 		Short: "List the busiest and the most rejected clients of the last five minutes",
-		Long: `Clients ranks client addresses by their requests, and by the requests that the gateway rejected.
+		Long: `Clients ranks clients by their requests, and by the requests that the gateway rejected.
+A client is the name of its API key, or else its address.
 Counts are estimated in bounded memory. A single number is exact, and a range holds the true count.`,
 		Example: `  binnacle clients
   binnacle clients --node gw-1 --limit 50`,
@@ -61,7 +62,11 @@ func printRanking(w io.Writer, title string, r api.ClientRanking) {
 		if c.Error > 0 {
 			count += fmt.Sprintf(" to %d", c.Count+c.Error)
 		}
-		printf(w, "%s\t%s\t%.1f %%\n", c.Address, count, 100*float64(c.Count)/float64(r.Total))
+		client := c.Address.String()
+		if c.Key != "" {
+			client = "key " + c.Key
+		}
+		printf(w, "%s\t%s\t%.1f %%\n", client, count, 100*float64(c.Count)/float64(r.Total))
 	}
 	if r.MaxUnlisted > 0 {
 		printf(w, "any other\tat most %d\n", r.MaxUnlisted)

@@ -136,6 +136,7 @@ evidence.`,
 		newConfig(&conn), newEndpoint(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Keep a node up but let its traffic move to the others"),
 		newDrain(&conn, "undrain", "Let a drained node take traffic again"))
+	group("clients", "Admit and refuse its clients:", newRevocation(&conn), newAPIKey(&conn))
 	group("admin", "Look after it:",
 		newManagers(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn))
 	group("this", "This command and machine:",

@@ -25,11 +25,14 @@ func newToken(conn *connection) *cobra.Command {
 	var expires time.Duration
 	create := &cobra.Command{
 		Use: "create", Short: "Create a token and print it; it is shown this once", Args: noArgs,
-		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --name ci --role operator --group edge",
+		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --name ci --role operator --group edge\n  binnacle token create --name login --right jwt:revoke@edge",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.ExpiresIn = expires.Seconds()
 			if t.Role != "" && !cmd.Flags().Changed("kind") {
 				t.Kind = "api" // nodes have no role
+			}
+			if t.Role == "" && len(t.Rights) > 0 && !cmd.Flags().Changed("kind") {
+				t.Kind, t.Role = "api", "nobody"
 			}
 			t.Group = binnacle.Group(group)
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
@@ -42,10 +45,10 @@ func newToken(conn *connection) *cobra.Command {
 		},
 	}
 	f := create.Flags()
-	f.StringVar(&t.Kind, "kind", "join", "`KIND`: join (enrolls nodes) or api (calls this API; the default with --role)")
+	f.StringVar(&t.Kind, "kind", "join", "`KIND`: join (enrolls nodes) or api (calls this API; the default with --role or --right)")
 	f.StringVar(&t.Name, "name", "", "`NAME` shown in lists and as the author of changes")
 	f.StringVar(&t.Role, "role", "", "`ROLE` of an API token: viewer, operator or admin")
-	f.StringSliceVar(&t.Rights, "right", nil, "single `RIGHT` beside the role: traces:read, otlp:write, or operator@GROUP for one more group")
+	f.StringSliceVar(&t.Rights, "right", nil, "single `RIGHT` beside the role: traces:read, otlp:write, audit:read, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
 	f.StringVar(&group, "group", "", "`GROUP` that nodes enrolled with it belong to; with --role operator the one group that it may change")
 	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until it ends; 0 means never")
 	f.IntVar(&t.UsesMax, "uses", 0, "how many nodes may enroll with it; 0 means any `NUMBER`")

@@ -41,6 +41,7 @@ type Agent struct {
 	reporter    *reporter
 	diagnostics *diagnostics
 	shares      *shares
+	credentials *credentialList
 	gossip      *gossiper
 	supervisor  *supervisor
 	peer        *peer
@@ -106,6 +107,7 @@ func New(o Options) (_ *Agent, err error) {
 	})
 	a.reporter = newReporter(a)
 	a.shares = newShares(a)
+	a.credentials = newCredentialList(a)
 	a.gossip = newGossiper(a)
 	a.peer = &peer{a: a, wake: make(chan struct{}, 1)}
 	a.supervisor = newSupervisor(a)
@@ -138,7 +140,7 @@ func (a *Agent) newWorkerRunner() (runner, []byte, error) {
 	l := &launcher{state: a.state, relay: a.relay, log: a.log, command: o.WorkerCommand,
 		dieWithParent: o.DieWithParent, drainDelay: o.DrainDelay, logFormat: o.LogFormat, logLevel: o.LogLevel, permissions: a.permissionsOf}
 	return &workerRunner{launcher: l, file: o.ConfigFile, readFile: o.ReadFile, allow: o.Allow, redactor: a.redactor,
-		diagnostics: a.diagnostics, log: a.supervisor.log}, own, nil
+		diagnostics: a.diagnostics, credentials: a.credentials, log: a.supervisor.log}, own, nil
 }
 
 // newProgramRunner returns the runner of Options.Program, and the node's own file.
@@ -210,6 +212,16 @@ func (a *Agent) setIdentity(id *identity) {
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.state.Close()
 	defer a.managers.close()
+	// The background tasks outlive ctx until the worker has drained.
+	bg, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	join := sync.OnceFunc(func() {
+		wg.Go(func() { a.runMembership(bg) })
+		wg.Go(func() { a.credentials.run(bg) })
+	})
+	a.awaitCredentials(ctx, join)
 	if err := a.supervisor.boot(ctx); err != nil {
 		err = errors.Join(err, a.supervisor.stop())
 		if ctx.Err() != nil {
@@ -218,11 +230,6 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		return err
 	}
 	a.opts.Notify(PhaseReady)
-	// The background tasks outlive ctx until the worker has drained.
-	bg, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
 	if a.status, err = control.Listen(a.state.dir, socketAgent); err != nil {
 		a.log.Warn("the status command will not work", "err", err)
 	} else {
@@ -233,7 +240,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 			}
 		})
 	}
-	wg.Go(func() { a.runMembership(bg) })
+	join()
 	reportCtx, stopReporter := context.WithCancel(bg)
 	reporterDone := make(chan struct{})
 	go func() {

@@ -15,6 +15,11 @@ func (s *supervisor) boot(ctx context.Context) error {
 		return err
 	}
 	s.worker = inherited
+	for _, p := range replaced { // they serve until another does, and may hold local revocations
+		if c, ok := p.Conductor.(workerConductor); ok {
+			s.a.credentials.attach(c.client)
+		}
+	}
 	var errs []error
 	for _, ref := range s.ledger.bootOrder() {
 		c, err := s.load(ref)

@@ -11,7 +11,7 @@ import (
 // only one configuration from them in each run. Later ones must come from a manager.
 func (a *Agent) needsBootstrap() bool {
 	applied := a.reporter.get().Applied
-	return len(a.opts.BootstrapPeers) > 0 && a.plan.Load() == nil && a.fromPeer.Load() == nil && applied != nil && applied.Number == 0
+	return len(a.opts.BootstrapPeers) > 0 && a.plan.Load() == nil && a.fromPeer.Load() == nil && (applied == nil || applied.Number == 0)
 }
 
 // fetchFromPeers gets the group's configuration and passes it to the supervisor.
@@ -26,6 +26,7 @@ func (a *Agent) fetchFromPeers(ctx context.Context) error {
 	}
 	a.log.Info("no manager answers; starting the group's configuration from a peer",
 		"peer", got.Peer, "group", got.Group, "revision", got.Revision.Number, "as_of", got.Issued)
+	a.credentials.commit(got.Credentials, nil)
 	a.fromPeer.Store(got)
 	a.supervisor.wakeUp()
 	return nil

@@ -51,6 +51,7 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 				err = fmt.Errorf("%w; no peer gave the group's configuration: %w", err, perr)
 			}
 		}
+		a.credentials.settle()
 		a.setJoin(joinWaiting, err.Error())
 		// Repeated errors go to the debug log.
 		if err.Error() != last {

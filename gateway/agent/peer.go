@@ -59,7 +59,7 @@ func (p *peer) run(ctx context.Context) {
 func (p *peer) serve(ctx context.Context) {
 	a := p.a
 	srv := &bootstrap.Server{
-		Credentials: p.credentials, ManagerAnswers: p.managerAnswers, Config: p.config, Log: a.log,
+		Credentials: p.credentials, ManagerAnswers: p.managerAnswers, Config: p.config, CredentialList: a.credentials.list.Entries, Log: a.log,
 		Count: func(result string) { a.metric(`binnacle_agent_bootstraps_total{result="` + result + `"}`).Inc() },
 	}
 	for failures := 0; ; failures++ {

@@ -108,7 +108,11 @@ func (p *poller) follow(ctx context.Context, l *link, first reply) (next string,
 			older = v == planOlder
 		}
 		if v != planNew {
-			if sleep(ctx, time.Until(began.Add(pollSpacing))) != nil {
+			spacing := pollSpacing
+			if ans.Plan != nil && v == planSame { // the credential list has changed, and may again
+				spacing = credentialsSpacing
+			}
+			if sleep(ctx, time.Until(began.Add(spacing))) != nil {
 				return "", context.Cause(ctx)
 			}
 		}
@@ -199,6 +203,7 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 	if p.failures == 0 {
 		a.log.Warn("the manager does not answer polls; keeping the current plan", "manager", l.addr, "err", cause)
 	}
+	a.credentials.settle()
 	a.setJoin(joinAway, cause.Error())
 	a.managers.failed(l, cause)
 	phase := a.phase()
@@ -231,6 +236,9 @@ func (a *Agent) exportPause(n int) time.Duration {
 // acceptPlan judges a plan and passes a new one on.
 func (a *Agent) acceptPlan(p api.Plan) planOrder {
 	v := comparePlans(a.plan.Load(), p)
+	if v != planOlder {
+		a.credentials.want(p.Credentials)
+	}
 	switch v {
 	case planOlder:
 		held := a.plan.Load()

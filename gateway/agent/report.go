@@ -21,9 +21,10 @@ type reporter struct {
 	runID   string // identifies this run of the agent
 	count   uint64 // of reports sent; guarded by sending
 
-	mu     sync.Mutex // guards what follows
-	status api.Status
-	dirty  bool
+	mu          sync.Mutex // guards what follows
+	status      api.Status
+	credentials api.CredentialStatus // as of the last refresh
+	dirty       bool
 }
 
 func newReporter(a *Agent) *reporter {
@@ -56,6 +57,18 @@ func (r *reporter) resend() {
 	r.dirty = true
 	r.mu.Unlock()
 	signal(r.wake)
+}
+
+// refresh sends the status if the node's position in the credential list has changed.
+func (r *reporter) refresh() {
+	r.mu.Lock()
+	st := *r.a.credentials.status()
+	changed := st != r.credentials
+	r.credentials = st
+	r.mu.Unlock()
+	if changed {
+		r.resend()
+	}
 }
 
 // run sends until ctx ends.
@@ -119,6 +132,7 @@ func (r *reporter) send(ctx context.Context) error {
 	}
 	s := r.get()
 	s.LeaseEnded = !r.a.lease.member() // as of now: the status may be older
+	s.Credentials = r.a.credentials.status()
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	r.count++

@@ -46,7 +46,9 @@ const (
 	fileExempt   = "free.json"
 	fileBundle   = "bootstrap.json"
 	fileShares   = "shares.json"
-	dirConfigs   = "configs"
+	// fileCredentials is a credentials.Journal, which has its own checksums.
+	fileCredentials = "credentials.log"
+	dirConfigs      = "configs"
 	// socketAgent answers the status command.
 	socketAgent = "agent.sock"
 )

@@ -136,7 +136,8 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	if p == nil || !s.a.lease.member() {
 		return // without a lease, the plan is ignored
 	}
-	if id := s.a.identity.Load(); id != nil {
+	// A new node takes on its group's routes only once it knows what is revoked.
+	if id := s.a.identity.Load(); id != nil && (s.run.ref.Number != 0 || !s.a.credentials.lacking()) {
 		s.reconcileRevision(ctx, *p, id)
 	}
 	if s.worker == nil {

@@ -25,6 +25,7 @@ type workerRunner struct {
 	allow       krakendfile.AllowList
 	redactor    *redactor
 	diagnostics *diagnostics
+	credentials *credentialList
 	log         *slog.Logger
 
 	listener net.Listener
@@ -141,6 +142,10 @@ func (r *workerRunner) launch(ctx context.Context, next, _ *prepared, _ *process
 		return nil, nil, err
 	}
 	go r.diagnostics.follow(p.Conductor.(workerConductor).client)
+	select {
+	case <-r.credentials.attach(p.Conductor.(workerConductor).client):
+	case <-ctx.Done(): // the apply fails too
+	}
 	return p, finish, nil
 }
 

@@ -33,6 +33,12 @@ const (
 	// MethodAdopt hands copies of the worker's listening sockets to the caller,
 	// as files beside a WorkerStatus, in the order of its Listeners.
 	MethodAdopt = "adopt"
+	// MethodCredentials takes a list of api.Credential and merges it into the worker's
+	// credential list, also before the first apply.
+	MethodCredentials = "credentials"
+	// MethodLocalRevocations waits until revocations have arrived at the port of
+	// auth/revoker, and answers with them as a list of api.Credential.
+	MethodLocalRevocations = "local_revocations"
 	// MethodDiagnostics answers with the api.Diagnostics since the last such call. Its
 	// lines are not masked yet. A log relay (see Launch.Output) has only this method.
 	MethodDiagnostics = "diagnostics"

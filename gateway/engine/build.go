@@ -97,6 +97,7 @@ type lookups struct {
 	lastAddresses dnswatch.Fallback
 	keys          shared[*jwks.Cache]
 	keyRefreshers shared[struct{}]
+	credentials   *Credentials
 }
 
 // builder holds what the parts of one build share.
@@ -114,6 +115,7 @@ type builder struct {
 	limits           buildLimits
 	scriptResponses  *budget.Rule
 	rejecter         *revokerconfig.Rejecter
+	apiKeys          apiKeys
 	userAgent        string // empty is our own
 	// Where endpoints and backends stand in the file.
 	endpointPaths map[*config.EndpointConfig]string
@@ -273,6 +275,7 @@ func (b *builder) settings() {
 	b.readUserAgent()
 	b.gen.logging = b.loggingBlocks()
 	b.rejecter = b.newRejecter()
+	b.apiKeys = readAPIKeys(b)
 
 	ts, _, err := telemetrySettings(b.cfg.ExtraConfig)
 	if err != nil {
@@ -283,6 +286,7 @@ func (b *builder) settings() {
 		b.scope = b.telemetry.NewScope(telemetry.ScopeOptions{
 			Revision: b.ref.Number, SkipPaths: slices.Concat(ts.SkipPaths, b.router.healthPaths()),
 			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.proxies(), KeepRate: ts.KeepRate,
+			SecretHeaders: b.apiKeys.headers, SecretParams: b.apiKeys.params,
 		})
 	}
 }

@@ -70,7 +70,9 @@ var namespaces = []namespace{
 	{name: "auth/signer", module: jose.SignerNamespace, levels: atEndpoint, shape: jose.SignerConfig{},
 		note: "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries"},
 	{name: "auth/revoker", module: revokerconfig.Namespace, levels: atService, shape: revokerconfig.Config{},
-		note: "revocations survive a swap, and are lost with the process. `BloomfilterRPC.Union` is not served: a malformed filter would end the process"},
+		note: "the port listens on `listen_ip`, and its revocations [stay on one node](credentials.md#the-rpc-port). [Revoking for a whole group](credentials.md#revoke-tokens) needs no such block. `BloomfilterRPC.Union` is not served: a malformed filter would end the process"},
+	{name: "auth/api-keys", levels: atService | atEndpoint, shape: apiKeysBlock{}, exact: true,
+		note: "as in KrakenD Enterprise, and keys can be [issued and revoked at run time](credentials.md#api-keys). A key in the query string is never passed to backends"},
 	{name: "auth/client-credentials", module: oauth2client.Namespace, levels: atBackend, shape: clientCredentials{}, exact: true,
 		note: "tokens are fetched with the service's own `client_tls`. Unlike in KrakenD, a token is [replaced after a 401](outside-services.md#access-tokens-for-backends), and follows no redirect to another server"},
 
@@ -144,7 +146,6 @@ var namespaces = []namespace{
 	{name: "documentation/openapi", levels: atService | atEndpoint, support: ignored, note: "only the documentation generator reads it"},
 
 	// KrakenD Enterprise.
-	{name: "auth/api-keys", levels: atService | atEndpoint, support: refused, enterprise: true, note: "requests would pass without a key"},
 	{name: "auth/basic", levels: atService | atEndpoint, support: refused, enterprise: true, note: "requests would pass without a password"},
 	{name: "auth/gcp", levels: atBackend, support: refused, enterprise: true, note: "backends would be called without credentials"},
 	{name: "auth/ntlm", levels: atBackend, support: refused, enterprise: true, note: "backends would be called without credentials"},

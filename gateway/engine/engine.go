@@ -48,6 +48,9 @@ type Options struct {
 	// Previous is the engine that this one replaces, or nil. Unchanged blocks keep their
 	// state, as they do over a swap.
 	Previous *Engine
+	// Credentials holds the revoked tokens and API keys. Nil is an empty list. An engine
+	// with a Previous keeps that one's list instead.
+	Credentials *Credentials
 }
 
 // Engine serves one configuration at a time and swaps to the next without
@@ -93,7 +96,10 @@ func New(o Options) *Engine {
 		o.BuildTimeout = defaultBuildTimeout
 	}
 	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), log: o.Log.With("component", "engine")}
-	e.shared.lookups = new(lookups)
+	if o.Credentials == nil {
+		o.Credentials = NewCredentials()
+	}
+	e.shared.lookups = &lookups{credentials: o.Credentials}
 	if o.Previous != nil {
 		e.shared.lookups, e.memory, e.opts.Previous = o.Previous.shared.lookups, o.Previous.memory, nil
 	}

@@ -30,6 +30,8 @@ const (
 	uncachedKeyAge = time.Minute
 )
 
+var errRevoked = errors.New("the token is revoked")
+
 // validator wraps next in the token validation of endpoints. A block under which no
 // token could pass is a fault.
 func (b *builder) validator(at string, next luragin.HandlerFactory) luragin.HandlerFactory {
@@ -79,6 +81,7 @@ type tokenValidator struct {
 	tokens           auth0.RequestTokenExtractor
 	keyID            jose.TokenIDGetter
 	rejecter         jose.Rejecter
+	credentials      *Credentials
 	leeway, cooldown time.Duration
 	params           []string // the claims that backends use as {JWT.name}
 	log              *luraLog
@@ -87,7 +90,7 @@ type tokenValidator struct {
 
 func (b *builder) newTokenValidator(e *config.EndpointConfig, c *jose.SignatureConfig, keys *keySource, next gin.HandlerFunc) *tokenValidator {
 	v := &tokenValidator{
-		conf: c, endpoint: e, keys: keys, log: b.lura, next: next,
+		conf: c, endpoint: e, keys: keys, log: b.lura, next: next, credentials: credentialsOf(b),
 		keyID: jose.TokenIDGetterFactory(c.KeyIdentifyStrategy), rejecter: b.rejecters().New(b.lura, e),
 		tokens: auth0.FromMultiple(
 			auth0.RequestTokenExtractorFunc(ginjose.FromHeader(c.AuthHeaderName)),
@@ -163,6 +166,9 @@ func (v *tokenValidator) verify(token *jwt.JSONWebToken, key *gojose.JSONWebKey)
 	if err := registered.ValidateWithLeeway(expected, v.leeway); err != nil {
 		return nil, err
 	}
+	if claim := v.credentials.revokedClaim(token, claims); claim != "" {
+		return nil, fmt.Errorf("%w by its claim %s", errRevoked, claim)
+	}
 	if v.rejecter.Reject(claims) {
 		return nil, errors.New("the token is revoked, or fails a condition")
 	}
@@ -220,6 +226,8 @@ func tokenReason(err error) reason.Reason {
 	switch {
 	case errors.Is(err, auth0.ErrTokenNotFound):
 		return reason.TokenMissing
+	case errors.Is(err, errRevoked):
+		return reason.TokenRevoked
 	case errors.Is(err, jwt.ErrExpired):
 		return reason.TokenExpired
 	}

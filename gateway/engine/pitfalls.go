@@ -3,9 +3,11 @@ package engine
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/luraproject/lura/v2/transport/http/client/graphql"
 
+	"github.com/binnacle-project/binnacle/internal/credentials"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -55,6 +57,9 @@ func (s *survey) validatorPitfalls(path string, l level, block any) {
 	}
 	if len(c.Scopes) > 0 && c.ScopesKey == "" {
 		s.file.Warn(path+"/scopes", "scopes are not checked without scopes_key, as in KrakenD; set it to the claim that holds them")
+	}
+	if leeway, _ := time.ParseDuration(c.Leeway); leeway > credentials.Retention {
+		s.file.Warn(path+"/leeway", "with a leeway over 15 minutes, a revoked token can pass after its exp; let revocations last longer by the leeway")
 	}
 	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
 		s.file.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/rpc"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/krakend/bloomfilter/v2/rotate"
 	bloomrpc "github.com/krakend/bloomfilter/v2/rpc"
 
+	"github.com/binnacle-project/binnacle/internal/credentials"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -28,8 +31,23 @@ const maxRevokerBits = 1 << 32
 type revoker struct {
 	log    *slog.Logger
 	filter *rotate.Bloomfilter
+	localRevocations
+	life     time.Duration // of an element in kept
+	warnFull func()
 	// stopServing closes the port. The filter keeps working.
 	stopServing context.CancelFunc
+}
+
+// localRevocations is the exact copy of the filter's elements, which outlives a worker. It is
+// all that a preview's candidate checks, because that must not open the port.
+type localRevocations struct {
+	bloomfilter.Bloomfilter // nil; a rejecter only calls Check
+	kept                    *Credentials
+}
+
+// Check reports whether elem is revoked.
+func (l localRevocations) Check(elem []byte) bool {
+	return l.kept.list.RevokedLocally(elem, time.Now())
 }
 
 // hashMu guards the hashes of all filters: the module's are process-wide and
@@ -39,6 +57,9 @@ var hashMu sync.Mutex
 
 // Add revokes elem.
 func (r *revoker) Add(elem []byte) {
+	if !r.kept.addLocal(elem, r.life) {
+		r.warnFull()
+	}
 	hashMu.Lock()
 	defer hashMu.Unlock()
 	r.filter.Add(elem)
@@ -46,6 +67,9 @@ func (r *revoker) Add(elem []byte) {
 
 // Check reports whether elem is revoked, or, rarely, looks as if it were.
 func (r *revoker) Check(elem []byte) bool {
+	if r.localRevocations.Check(elem) {
+		return true
+	}
 	hashMu.Lock()
 	defer hashMu.Unlock()
 	return r.filter.Check(elem)
@@ -92,8 +116,11 @@ func (b *builder) newRejecter() *revokerconfig.Rejecter {
 	if b.dry {
 		return nil
 	}
-	r, release := b.shared.revokers.acquire(fmt.Sprintf("%+v", c.Config), func() (*revoker, func()) {
-		return openRevoker(c.Config, b.log)
+	if b.candidate {
+		return &revokerconfig.Rejecter{BF: localRevocations{kept: credentialsOf(b)}, TokenKeys: c.TokenKeys}
+	}
+	r, release := b.shared.revokers.acquire(sharedKey(c.Config, b.gen.settings.ListenIP), func() (*revoker, func()) {
+		return openRevoker(c.Config, b.gen.settings.ListenIP, credentialsOf(b), b.log)
 	})
 	b.gen.onRelease(release)
 	b.gen.revoker = r
@@ -101,13 +128,17 @@ func (b *builder) newRejecter() *revokerconfig.Rejecter {
 }
 
 // openRevoker starts the rotation and the RPC; close ends both.
-func openRevoker(c bloomrpc.Config, log *slog.Logger) (*revoker, func()) {
+func openRevoker(c bloomrpc.Config, listenIP string, kept *Credentials, log *slog.Logger) (*revoker, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	serving, stopServing := context.WithCancel(ctx)
 	r := &revoker{log: log, filter: rotate.New(ctx, c.Config), stopServing: stopServing}
+	r.kept, r.life = kept, 2*time.Duration(min(c.TTL, math.MaxInt32))*time.Second // the least that the filter keeps it
+	r.warnFull = sync.OnceFunc(func() {
+		log.Warn("too many revocations have arrived at the port of auth/revoker; further ones will be lost with this worker", "limit", credentials.Limit)
+	})
 	var done sync.WaitGroup
 	if c.Port != 0 {
-		done.Go(func() { r.serve(serving, c.Port) })
+		done.Go(func() { r.serve(serving, listenIP, c.Port) })
 	}
 	return r, func() {
 		cancel()
@@ -117,12 +148,12 @@ func openRevoker(c bloomrpc.Config, log *slog.Logger) (*revoker, func()) {
 
 // serve answers RPC on port until ctx ends. The port may still be taken, by a
 // generation or a process that drains, so it tries until it gets it.
-func (r *revoker) serve(ctx context.Context, port int) {
+func (r *revoker) serve(ctx context.Context, ip string, port int) {
 	var conf net.ListenConfig
 	var ln net.Listener
 	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 		var err error
-		if ln, err = conf.Listen(ctx, "tcp", fmt.Sprintf(":%d", port)); err == nil {
+		if ln, err = conf.Listen(ctx, "tcp", net.JoinHostPort(ip, strconv.Itoa(port))); err == nil {
 			break
 		}
 		r.log.Warn("the port of auth/revoker cannot be opened yet", "port", port, "err", err)

@@ -227,7 +227,7 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 }
 
 // endpointHandlers returns the chain of one endpoint: bots out, then, each
-// around the next, token validation, script, rate limits, and the handler that
+// around the next, API key, token validation, script, rate limits, and the handler that
 // calls the proxy or, for signed answers, its stand-in.
 func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p proxy.Proxy) []gin.HandlerFunc {
 	var chain []gin.HandlerFunc
@@ -253,6 +253,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	factory = b.routerLimit(path, factory)
 	factory = b.luaHandler(path, factory)
 	factory = b.validator(path, factory)
+	factory = requireAPIKey(b, path, factory)
 	if b.other != nil {
 		factory = b.other.Endpoint(factory)
 	}

@@ -27,10 +27,12 @@ func newDiagnostics() *diagnostics {
 	return &diagnostics{nodelog.NewCapture(nodelog.Worker), topclients.NewCounter(), topclients.NewCounter()}
 }
 
-func (d *diagnostics) countClient(client netip.Addr, rejected bool) {
-	d.busiest.Add(client)
+func (d *diagnostics) countClient(client netip.Addr, rejected bool) { d.countKey("", client, rejected) }
+
+func (d *diagnostics) countKey(name string, client netip.Addr, rejected bool) {
+	d.busiest.AddKey(name, client)
 	if rejected {
-		d.rejected.Add(client)
+		d.rejected.AddKey(name, client)
 	}
 }
 

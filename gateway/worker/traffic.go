@@ -45,9 +45,10 @@ type TrafficOptions struct {
 // and its HTTP server, all made by the first configuration that builds. It is
 // safe for concurrent use; applies run one at a time.
 type Traffic struct {
-	opts      TrafficOptions
-	access    *logqueue.Queue // nil is off
-	listeners []net.Listener
+	opts        TrafficOptions
+	access      *logqueue.Queue // nil is off
+	listeners   []net.Listener
+	credentials *engine.Credentials
 
 	applying sync.Mutex // held for a whole apply
 
@@ -72,7 +73,7 @@ func NewTraffic(o TrafficOptions, listeners []net.Listener) *Traffic {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	t := &Traffic{opts: o, listeners: listeners}
+	t := &Traffic{opts: o, listeners: listeners, credentials: engine.NewCredentials()}
 	if o.AccessLog != nil {
 		t.access = logqueue.New(o.AccessLog, o.Metrics)
 	}
@@ -159,6 +160,7 @@ func (t *Traffic) start(ctx context.Context, conf *engine.Config, ref api.Revisi
 		}
 	}
 	o := engine.Options{Log: t.opts.Log, Telemetry: tel, Instrumentation: t.opts.Instrumentation, Metrics: t.opts.Metrics, BuildTimeout: t.opts.BuildTimeout}
+	o.Credentials = t.credentials
 	if t.access != nil {
 		o.AccessLog = t.access
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
@@ -115,7 +116,7 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 		o.Telemetry = &telemetry.Options{
 			Endpoint: l.Relay, InstanceID: l.Instance, Managed: true,
 			Interval: time.Duration(l.IntervalSeconds * float64(time.Second)),
-			Log:      log, Metrics: set, CountClient: w.diagnostics.countClient,
+			Log:      log, Metrics: set, CountClient: w.diagnostics.countClient, CountKey: w.diagnostics.countKey,
 		}
 	}
 	w.traffic = NewTraffic(o, listeners)
@@ -304,6 +305,16 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		}
 		w.askStop(time.Duration(s.Seconds * float64(time.Second)))
 		return w.status(), nil, nil
+	case control.MethodCredentials:
+		var entries []api.Credential
+		if err := unmarshal(method, body, &entries); err != nil {
+			return nil, nil, err
+		}
+		w.traffic.credentials.Update(entries)
+		return nil, nil, nil
+	case control.MethodLocalRevocations:
+		entries, err := w.traffic.credentials.TakeLocal(ctx)
+		return entries, nil, err
 	case control.MethodDiagnostics:
 		return w.diagnostics.take(), nil, nil
 	case control.MethodSample:

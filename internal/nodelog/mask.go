@@ -19,7 +19,8 @@ var secrets = []*regexp.Regexp{
 	// Assignments and JSON members whose name says that they are secret.
 	regexp.MustCompile(`(?i)(` + secretName + `(?:=|": ?)")(?:[^"\\]|\\.)*`),
 	regexp.MustCompile(`(?i)(` + secretName + `=|\bpassword: ?)[^\s"&]+`),
-	// JSON Web Tokens, join tokens and API tokens.
+	// Issued API keys, JSON Web Tokens, join tokens and API tokens.
+	regexp.MustCompile(`(\bbnk_)[a-z0-9]+`),
 	regexp.MustCompile(`()\beyJ[\w-]+\.[\w.-]*`),
 	regexp.MustCompile(`(\b(?:t-)?[a-z0-9]{6,}\.)[\w-]{32,}`),
 	regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*`),

@@ -51,6 +51,9 @@ const (
 	TokenMissing           Reason = "token_missing"
 	TokenExpired           Reason = "token_expired"
 	TokenInvalid           Reason = "token_invalid"
+	TokenRevoked           Reason = "token_revoked"
+	APIKeyMissing          Reason = "api_key_missing"
+	APIKeyInvalid          Reason = "api_key_invalid"
 	UnknownKey             Reason = "unknown_key"
 	Role                   Reason = "role"
 	Denied                 Reason = "denied"
@@ -113,6 +116,9 @@ var All = []Description{
 	{TokenMissing, Rejected, "token missing"},
 	{TokenExpired, Rejected, "token expired"},
 	{TokenInvalid, Rejected, "invalid token"},
+	{TokenRevoked, Rejected, "token revoked"},
+	{APIKeyMissing, Rejected, "API key missing"},
+	{APIKeyInvalid, Rejected, "invalid API key"},
 	{UnknownKey, Rejected, "unknown signing key"},
 	{Role, Rejected, "missing role or scope"},
 	{Denied, Rejected, "denied by a rule"},

@@ -18,13 +18,13 @@ import (
 
 const (
 	// An address hashes to one of the sets of a table, and takes one of its slots. So a
-	// table holds 512 clients in 16 KiB, and a request looks at no more than eight.
+	// table holds 512 clients in 24 KiB, and a request looks at no more than eight.
 	sets, slots = 64, 8
-	// maxShards bounds a Counter at 1 MiB.
+	// maxShards bounds a Counter at 768 KiB.
 	maxShards = 32
 )
 
-// Counter counts requests by client address. It is safe for concurrent use.
+// Counter counts requests by API key, or else by client address. It is safe for concurrent use.
 type Counter struct {
 	seed maphash.Seed // random, so that clients cannot choose their set
 	// A request picks a shard at random. Picking by address would send a flood from one
@@ -42,6 +42,7 @@ type table [sets][slots]slot
 
 // slot is one client. Its true count is between upper-inherited and upper.
 type slot struct {
+	key              string // the name of an API key, or empty
 	address          [16]byte
 	upper, inherited uint64
 }
@@ -51,22 +52,28 @@ func NewCounter() *Counter {
 	return &Counter{seed: maphash.MakeSeed(), shards: make([]shard, min(2*runtime.GOMAXPROCS(0), maxShards))}
 }
 
-// Add counts one request. It does not allocate.
-func (c *Counter) Add(client netip.Addr) {
+// Add counts one request by its address. It does not allocate.
+func (c *Counter) Add(client netip.Addr) { c.AddKey("", client) }
+
+// AddKey counts one request by the name of its API key, if that is not empty.
+func (c *Counter) AddKey(key string, client netip.Addr) {
 	address := client.As16()
 	set := maphash.Comparable(c.seed, address) % sets
+	if key != "" {
+		set = maphash.String(c.seed, key) % sets
+	}
 	s := &c.shards[rand.IntN(len(c.shards))]
 	s.mu.Lock()
-	add(&s.table[set], address)
+	add(&s.table[set], key, address)
 	s.mu.Unlock()
 }
 
-// add counts address in set. A new client replaces the one with the fewest requests.
-func add(set *[slots]slot, address [16]byte) {
+// add counts a client in set. A new client replaces the one with the fewest requests.
+func add(set *[slots]slot, key string, address [16]byte) {
 	least := &set[0]
 	for i := range set {
 		s := &set[i]
-		if s.address == address {
+		if s.key == key && (key != "" || s.address == address) {
 			s.upper++
 			return
 		}
@@ -74,7 +81,7 @@ func add(set *[slots]slot, address [16]byte) {
 			least = s
 		}
 	}
-	*least = slot{address: address, upper: least.upper + 1, inherited: least.upper}
+	*least = slot{key: key, address: address, upper: least.upper + 1, inherited: least.upper}
 }
 
 // Take returns the top clients since the last call, at most limit, and resets the Counter.
@@ -100,7 +107,7 @@ func (t *table) ranking() (r api.ClientRanking) {
 			}
 			r.Total += s.upper
 			r.MaxUnlisted = max(r.MaxUnlisted, s.inherited) // the count of the client that it replaced
-			r.Items = append(r.Items, api.ClientCount{Address: netip.AddrFrom16(s.address), Count: s.upper - s.inherited, Error: s.inherited})
+			r.Items = append(r.Items, api.ClientCount{Key: s.key, Address: netip.AddrFrom16(s.address), Count: s.upper - s.inherited, Error: s.inherited})
 		}
 	}
 	return r

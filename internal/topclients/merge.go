@@ -4,9 +4,19 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
 )
+
+// maxKey bounds the name of an API key, in bytes, whatever a node sends.
+const maxKey = 64
+
+// identity tells clients apart. Only one field is set.
+type identity struct {
+	key     string
+	address netip.Addr
+}
 
 // Merge combines rankings of different requests, and keeps at most limit clients. The
 // bounds of the result hold if those of the rankings do. Its Items are never nil.
@@ -18,14 +28,18 @@ func Merge(limit int, rankings ...api.ClientRanking) api.ClientRanking {
 	}
 	// A client's error is the sum of MaxUnlisted, except for the rankings that list it.
 	var items []api.ClientCount
-	index := map[netip.Addr]int{}
+	index := map[identity]int{}
 	for _, r := range rankings {
 		for _, c := range r.Items {
 			address := c.Address.Unmap().WithZone("")
-			i, ok := index[address]
+			id := identity{address: address}
+			if c.Key != "" {
+				id = identity{key: strings.Clone(c.Key[:min(len(c.Key), maxKey)])}
+			}
+			i, ok := index[id]
 			if !ok {
-				i, index[address] = len(items), len(items)
-				items = append(items, api.ClientCount{Address: address, Error: merged.MaxUnlisted})
+				i, index[id] = len(items), len(items)
+				items = append(items, api.ClientCount{Key: id.key, Address: address, Error: merged.MaxUnlisted})
 			}
 			items[i].Count += c.Count
 			items[i].Error += c.Error - r.MaxUnlisted
@@ -45,5 +59,5 @@ func Merge(limit int, rankings ...api.ClientRanking) api.ClientRanking {
 }
 
 func byCount(a, b api.ClientCount) int {
-	return cmp.Or(cmp.Compare(b.Count, a.Count), a.Address.Compare(b.Address))
+	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key), a.Address.Compare(b.Address))
 }

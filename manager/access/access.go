@@ -189,7 +189,9 @@ func grants(n api.NewToken) (Role, []string, error) {
 		return role, nil, badRequest(err.Error())
 	}
 	rights := slices.Clone(n.Rights)
-	if n.Group != "" {
+	if n.Group != "" && role == Nobody && slices.Equal(rights, []string{RightJWTRevoke}) {
+		rights[0] += "@" + string(n.Group)
+	} else if n.Group != "" {
 		if role != Operator {
 			return role, nil, badRequest("a group goes with the role operator: viewers see all groups, and admins have them all")
 		}

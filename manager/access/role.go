@@ -45,9 +45,12 @@ const (
 	RightTracesRead = "traces:read" // search and read traces
 	RightOTLPWrite  = "otlp:write"  // send telemetry as an unmanaged node
 	RightAuditRead  = "audit:read"  // read who did what
+	// RightJWTRevoke allows revoking the JWTs of clients. With the suffix @GROUP it holds
+	// for that group only.
+	RightJWTRevoke = "jwt:revoke"
 )
 
-var rights = []string{RightTracesRead, RightOTLPWrite, RightAuditRead}
+var rights = []string{RightTracesRead, RightOTLPWrite, RightAuditRead, RightJWTRevoke}
 
 // operatorOf begins the rights to operate one group of nodes, as in operator@edge.
 const operatorOf = "operator@"
@@ -58,11 +61,13 @@ func RightToOperate(g binnacle.Group) string { return operatorOf + string(g) }
 
 // CheckRight says what is wrong with a right.
 func CheckRight(r string) error {
-	if g, ok := strings.CutPrefix(r, operatorOf); ok {
-		return binnacle.CheckName("group", g)
+	for _, prefix := range []string{operatorOf, RightJWTRevoke + "@"} {
+		if g, ok := strings.CutPrefix(r, prefix); ok {
+			return binnacle.CheckName("group", g)
+		}
 	}
 	if !slices.Contains(rights, r) {
-		return fmt.Errorf("right %q: want one of %s, or %sGROUP", r, strings.Join(rights, ", "), operatorOf)
+		return fmt.Errorf("right %q: want one of %s, %s@GROUP, or %sGROUP", r, strings.Join(rights, ", "), RightJWTRevoke, operatorOf)
 	}
 	return nil
 }
@@ -89,6 +94,11 @@ type Principal struct {
 // right is not empty.
 func (p Principal) May(role Role, right string) bool {
 	return p.Role >= role || right != "" && slices.Contains(p.Rights, right)
+}
+
+// HasRightIn reports whether p has a right that is limited to group g.
+func (p Principal) HasRightIn(right string, g binnacle.Group) bool {
+	return slices.Contains(p.Rights, right+"@"+string(g))
 }
 
 // Operates reports whether p may change the nodes of a group and read its

@@ -28,7 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// Options of New. All but Group, Diagnostics, Shares and MemoryInUse are needed.
+// Options of New. All but Group, Diagnostics, Shares, Credentials and MemoryInUse are needed.
 type Options struct {
 	Authority *pki.Authority
 	Registry  *membership.Registry
@@ -42,6 +42,8 @@ type Options struct {
 	Diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt
 	// Shares divides the rate limits of groups.
 	Shares *shares.Service
+	// Credentials returns the changes of a group's credential list after a serial.
+	Credentials func(g binnacle.Group, after uint64) api.CredentialPage
 
 	// MaxPolls is how many polls are held at once. Few file descriptors lower it.
 	MaxPolls int
@@ -65,6 +67,7 @@ type API struct {
 	group       *peering.Group                                                                // may be nil
 	diagnostics func(binnacle.NodeID, binnacle.Group, api.Diagnostics) api.DiagnosticsReceipt // may be nil
 	shares      *shares.Service                                                               // may be nil
+	credentials func(binnacle.Group, uint64) api.CredentialPage                               // may be nil
 	log         *slog.Logger
 	set         *metrics.Set
 
@@ -85,7 +88,7 @@ func New(o Options) *API {
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,
-		group: o.Group, diagnostics: o.Diagnostics, shares: o.Shares, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
+		group: o.Group, diagnostics: o.Diagnostics, shares: o.Shares, credentials: o.Credentials, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
 		leases: newLeases(), polls: newPolls(mostPolls, o.MemoryInUse, o.Metrics), maxConns: mostConns,
 	}
 }

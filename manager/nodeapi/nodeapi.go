@@ -37,6 +37,9 @@ func (a *API) handler() http.Handler {
 	handle("GET /v1/configs/{sha256}", a.node(a.handleNodeConfig))
 	handle(routePreviewReport, a.node(a.previewReports()))
 	handle("GET /v1/bootstrap", a.node(a.handleBootstrap))
+	if a.credentials != nil {
+		handle("GET /v1/credentials", a.node(a.handleCredentials))
+	}
 	if a.diagnostics != nil {
 		handle("POST /v1/nodes/{id}/diagnostics", a.node(a.handleDiagnostics))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -51,6 +52,8 @@ type Options struct {
 	Diagnostics *diagnostics.Service
 	// Shares has each node's part of its group's rate limits.
 	Shares *shares.Service
+	// Credentials has the revoked tokens and the API keys of all groups.
+	Credentials *credentiallists.Lists
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
 	// Incidents is the source of incidents; nil means that there are none.

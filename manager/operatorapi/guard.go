@@ -62,7 +62,7 @@ func (a *API) guard(rt Route) httpkit.HandlerFunc {
 			return err
 		}
 		callOf(r.Context()).caller = p
-		may := p.May(rt.Role, rt.Right)
+		may := p.May(rt.Role, rt.Right) || p.HasRightIn(rt.Right, binnacle.Group(r.PathValue("group")))
 		if !may && rt.Role == access.Operator && p.OperatesSome() {
 			if may, err = rt.Scope(a, r, p); err != nil {
 				return err

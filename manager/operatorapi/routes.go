@@ -119,6 +119,14 @@ func (a *API) Routes() []Route {
 		{"PUT /v1/groups/{group}/git", access.Operator, "", ofGroup, a.handleSetGit},
 		{"DELETE /v1/groups/{group}/git", access.Operator, "", ofGroup, a.handleSetGit},
 
+		// Revoked tokens and API keys.
+		{"GET /v1/groups/{group}/revocations", access.Operator, "", ofGroup, a.onCredentials(a.handleRevocations)},
+		{"POST /v1/groups/{group}/revocations", access.Operator, access.RightJWTRevoke, ofGroup, a.onCredentials(a.handleRevokeJWTs)},
+		{"DELETE /v1/groups/{group}/revocations", access.Operator, "", ofGroup, a.onCredentials(a.handleLiftRevocation)},
+		{"GET /v1/groups/{group}/api-keys", access.Operator, "", ofGroup, a.onCredentials(a.handleAPIKeys)},
+		{"POST /v1/groups/{group}/api-keys", access.Operator, "", ofGroup, a.onCredentials(a.handleCreateAPIKey)},
+		{"POST /v1/groups/{group}/api-keys/revoke", access.Operator, "", ofGroup, a.onCredentials(a.handleRevokeAPIKey)},
+
 		// Who did what.
 		{"GET /v1/audit", access.Admin, access.RightAuditRead, wholeCluster, a.handleAudit},
 		{"GET /v1/audit/export", access.Admin, access.RightAuditRead, wholeCluster, a.handleAuditExport},

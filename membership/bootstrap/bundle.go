@@ -104,4 +104,6 @@ func (s Signed) open(clusterKey ed25519.PublicKey, peerKey any, now time.Time) (
 type offer struct {
 	Signed
 	Config []byte `json:"config"`
+	// Credentials is the peer's copy of the group's credential list.
+	Credentials []api.Credential `json:"credentials,omitempty"`
 }

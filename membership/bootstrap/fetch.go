@@ -21,12 +21,15 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/credentials"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
 const (
 	connectTimeout = 3 * time.Second
 	fetchTimeout   = 20 * time.Second
+	// maxOffer has room for a configuration and a full credential list.
+	maxOffer = api.MaxNodeBody + 112<<20
 	// maxPeers are asked at once, so that one with an old bundle does not decide.
 	maxPeers = 5
 )
@@ -45,6 +48,8 @@ type Request struct {
 type Result struct {
 	Bundle
 	Config []byte
+	// Credentials are the peer's revocations, and the API keys that the cluster key has signed.
+	Credentials []api.Credential
 }
 
 // Fetch asks some of the peers and returns the configuration with the newest bundle.
@@ -164,7 +169,7 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	case b.Revision.Number == 0 || fmt.Sprintf("%x", sha256.Sum256(o.Config)) != b.Revision.SHA256:
 		return nil, errors.New("the configuration is not the one that its bundle names")
 	}
-	return &Result{b, o.Config}, nil
+	return &Result{b, o.Config, credentials.FromPeer(o.Credentials, clusterKey, b.Group)}, nil
 }
 
 // ErrDenied says that a manager answered and gives this node no bundle.
@@ -199,7 +204,7 @@ func get(ctx context.Context, rt http.RoundTripper, addr string) (*http.Response
 		return nil, nil, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, api.MaxNodeBody)) // a longer one fails to decode
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxOffer)) // a longer one fails to decode
 	return resp, body, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -28,7 +29,7 @@ type Credentials struct {
 	Bundle     Signed
 }
 
-// Server is the peer's side. All fields are required, and the functions must be safe
+// Server is the peer's side. All fields but CredentialList are required, and the functions must be safe
 // for concurrent use.
 type Server struct {
 	// Credentials returns nil while the node has no bundle.
@@ -38,6 +39,8 @@ type Server struct {
 	ManagerAnswers func(context.Context) bool
 	// Config returns a revision as it was pushed, without the peer's own values.
 	Config func(api.RevisionRef) ([]byte, error)
+	// CredentialList returns the node's revoked tokens and API keys.
+	CredentialList func() []api.Credential
 	// Count is called for each request with "served" or "refused".
 	Count func(result string)
 	Log   *slog.Logger
@@ -113,5 +116,9 @@ func (s *Server) offerTo(r *http.Request) (offer, error) {
 		return offer{}, fmt.Errorf("this peer has no working copy of revision %d", b.Revision.Number)
 	}
 	s.Log.Info("handed the group's configuration to a new node", "revision", b.Revision.Number, "token", token.ID, "from", r.RemoteAddr)
-	return offer{c.Bundle, config}, nil
+	o := offer{Signed: c.Bundle, Config: config}
+	if s.CredentialList != nil {
+		o.Credentials = slices.DeleteFunc(s.CredentialList(), func(c api.Credential) bool { return c.Kind == api.CredentialLocal })
+	}
+	return o, nil
 }

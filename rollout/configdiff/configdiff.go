@@ -1,5 +1,6 @@
 // Package configdiff compares two gateway configurations: JSON by endpoint and field,
-// and any other text by line. Results are bounded, so that a page can show them.
+// and any other text by line. Results are bounded, so that a page can show them. The values
+// of API keys are masked.
 package configdiff
 
 import (
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/credentials"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -70,7 +72,7 @@ func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 // splitConfig returns the endpoints of a configuration by "GET /users/{id}", and
 // the rest.
 func splitConfig(raw []byte) (rest map[string]any, endpoints map[string]any, err error) {
-	if err := json.Unmarshal(raw, &rest); err != nil {
+	if err := json.Unmarshal([]byte(credentials.MaskKeys(string(raw))), &rest); err != nil {
 		return nil, nil, err
 	}
 	endpoints = make(map[string]any)
@@ -179,7 +181,7 @@ func limitFields(fields []api.FieldDiff) []api.FieldDiff {
 // Lines compares two texts by line. It returns one hunk from the first difference to the
 // last, with three lines of context.
 func Lines(before, after string) string {
-	a, b := strings.Split(before, "\n"), strings.Split(after, "\n")
+	a, b := strings.Split(credentials.MaskKeys(before), "\n"), strings.Split(credentials.MaskKeys(after), "\n")
 	head := 0
 	for head < min(len(a), len(b)) && a[head] == b[head] {
 		head++

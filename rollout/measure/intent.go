@@ -14,7 +14,7 @@ type Intent []string
 
 var (
 	effects        = []string{api.ExpectAuthentication, api.ExpectEmpty, api.ExpectRedirects, api.ExpectSlow, api.ExpectFailedCalls, api.ExpectAnything}
-	authentication = []reason.Reason{reason.TokenMissing, reason.TokenExpired, reason.TokenInvalid, reason.Role}
+	authentication = []reason.Reason{reason.TokenMissing, reason.TokenExpired, reason.TokenInvalid, reason.TokenRevoked, reason.APIKeyMissing, reason.APIKeyInvalid, reason.Role}
 )
 
 // Check returns an error for a value that is neither an effect nor a reason.

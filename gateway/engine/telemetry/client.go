@@ -79,7 +79,7 @@ type BackendOptions struct {
 // end of the answer's body. template is the backend's path template, shown on spans.
 func (s *Scope) NewBackend(route *Route, template string, o BackendOptions, base http.RoundTripper) *Backend {
 	b := &Backend{
-		scope: s, route: route, template: maskTemplate(template), base: base, o: o, headers: newHeaderFilter(o.Headers),
+		scope: s, route: route, template: maskTemplate(template), base: base, o: o, headers: s.newHeaderFilter(o.Headers),
 		span: append(encodeAttributes(o.Static.Traces), s.revision...),
 	}
 	b.targets.Store(&map[string]*target{})

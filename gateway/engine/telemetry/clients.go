@@ -17,8 +17,22 @@ func (s *Scope) countClient(rec *recorder, r *http.Request) {
 		return
 	}
 	client, _ := s.o.Proxies.client(r.Header, peer, "")
-	if address, err := netip.ParseAddr(client); err == nil {
-		s.t.countClient(address, rec.failure.Reason != "" && rec.failure.Reason.Describe().Kind == reason.Rejected)
+	address, err := netip.ParseAddr(client)
+	if err != nil {
+		return
+	}
+	rejected := rec.failure.Reason != "" && rec.failure.Reason.Describe().Kind == reason.Rejected
+	if rec.apiKey != "" && s.t.countKey != nil {
+		s.t.countKey(rec.apiKey, address, rejected)
+	} else {
+		s.t.countClient(address, rejected)
+	}
+}
+
+// SetAPIKey records the name of the API key of the request that w answers.
+func SetAPIKey(w http.ResponseWriter, name string) {
+	if rec := recorderOf(w); rec != nil {
+		rec.apiKey = name
 	}
 }
 

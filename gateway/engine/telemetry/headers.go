@@ -28,15 +28,18 @@ const (
 var secretWords = []string{"auth", "cookie", "token", "secret", "password", "passwd", "-key", "_key", "apikey", "credential", "jwt", "session", "signature", "assertion", "csrf", "xsrf"}
 
 // headerFilter picks the headers for spans. Nil picks none.
-type headerFilter struct{ skip map[string]bool }
+type headerFilter struct {
+	skip         map[string]bool
+	secretParams []string
+}
 
-func newHeaderFilter(o HeaderOptions) *headerFilter {
+func (s *Scope) newHeaderFilter(o HeaderOptions) *headerFilter {
 	if !o.Report {
 		return nil
 	}
 	// The span's own fields already hold the trace context.
-	f := &headerFilter{skip: map[string]bool{"traceparent": true, "tracestate": true, "traceresponse": true}}
-	for _, name := range o.Skip {
+	f := &headerFilter{skip: map[string]bool{"traceparent": true, "tracestate": true, "traceresponse": true}, secretParams: s.o.SecretParams}
+	for _, name := range slices.Concat(o.Skip, s.o.SecretHeaders) {
 		f.skip[strings.ToLower(name)] = true
 	}
 	return f
@@ -72,7 +75,7 @@ func (f *headerFilter) write(w *spanWriter, prefix string, h http.Header) {
 		}
 		values := slices.Clone(h[name])
 		for i, v := range values {
-			values[i] = maskURLs(v) // Referer, Location and others
+			values[i] = maskURLs(maskParams(v, f.secretParams)) // Referer, Location and others
 		}
 		w.texts(prefix+lower, values)
 	}

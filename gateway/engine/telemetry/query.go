@@ -51,6 +51,23 @@ func maskQuery(raw string) string {
 	return b.String()
 }
 
+// parameter matches a parameter at the start of a query, or within a URL.
+var parameter = regexp.MustCompile(`(?:^|[?&;])[^?&;=]+=[^&]*`)
+
+// maskParams masks the values of the named parameters in a query or a URL.
+func maskParams(text string, names []string) string {
+	if len(names) == 0 {
+		return text
+	}
+	return parameter.ReplaceAllStringFunc(text, func(pair string) string {
+		escaped, _, _ := strings.Cut(pair, "=")
+		if name, _ := url.QueryUnescape(strings.TrimLeft(escaped, "?&;")); slices.Contains(names, name) {
+			return escaped + "=" + redacted
+		}
+		return pair
+	})
+}
+
 func secretName(escaped string) bool {
 	name, err := url.QueryUnescape(escaped)
 	name = strings.ToLower(name)

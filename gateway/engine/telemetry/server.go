@@ -52,6 +52,9 @@ type ScopeOptions struct {
 	// KeepRate is how many failed or slow requests a second are kept although they are
 	// not sampled. 0 is 20, and a negative rate keeps none.
 	KeepRate float64
+	// SecretHeaders and SecretParams name headers and query parameters that carry
+	// credentials, beyond those that spans recognize by themselves.
+	SecretHeaders, SecretParams []string
 }
 
 // StaticAttributes are the same for all requests. None of them outweighs an
@@ -61,7 +64,9 @@ type StaticAttributes struct{ Metrics, Traces []attribute.KeyValue }
 // NewScope returns the scope of a generation.
 func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
 	o.Proxies = o.Proxies.canonical()
-	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), headers: newHeaderFilter(o.Headers), keepRate: cmp.Or(o.KeepRate, defaultKeepRate)}
+	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), keepRate: cmp.Or(o.KeepRate, defaultKeepRate)}
+	s.o.Headers.Skip = slices.Concat(o.Headers.Skip, o.SecretHeaders)
+	s.headers = s.newHeaderFilter(o.Headers)
 	if t.managed {
 		var w spanWriter
 		w.text(binnacle.AttrRevision, o.Revision.String())
@@ -264,7 +269,7 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	w.text(keyScheme, scheme)
 	w.text(keyPath, r.URL.Path)
 	if r.URL.RawQuery != "" {
-		w.text(keyQuery, maskQuery(r.URL.RawQuery))
+		w.text(keyQuery, maskQuery(maskParams(r.URL.RawQuery, s.o.SecretParams)))
 	}
 	w.number(keyStatus, o.status)
 	w.text(keyProtocolVersion, protocolVersion(r.ProtoMajor, r.ProtoMinor))
@@ -309,6 +314,7 @@ type recorder struct {
 	status    int
 	written   int64  // bytes of the body
 	errorType string // what the gateway itself says, see SetErrorType
+	apiKey    string // see SetAPIKey
 	timedOut  bool   // see SetTimedOut
 	aborted   bool   // see SetAborted
 	slow      bool

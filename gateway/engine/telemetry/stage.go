@@ -52,7 +52,7 @@ func (s *Scope) NewStage(kind, name string, route *Route, o StageOptions) *Stage
 		w.text(keyRoute, route.Template)
 		attrs = append(attrs, keyRoute.String(route.Template))
 	}
-	return &Stage{t: s.t, name: name, raw: w.b, headers: newHeaderFilter(o.Headers), durations: s.t.stages.of(attribute.NewSet(attrs...))}
+	return &Stage{t: s.t, name: name, raw: w.b, headers: s.newHeaderFilter(o.Headers), durations: s.t.stages.of(attribute.NewSet(attrs...))}
 }
 
 // StageSpan is a stage under way.

@@ -89,6 +89,8 @@ type Options struct {
 	// CountClient, if set, is called for each request with the address that its span
 	// would name, and whether the gateway rejected it. It must be fast.
 	CountClient func(client netip.Addr, rejected bool)
+	// CountKey, if set, is called in place of CountClient for requests with a known API key.
+	CountKey func(name string, client netip.Addr, rejected bool)
 	// Log takes export failures; nil discards them.
 	Log *slog.Logger
 	// Metrics takes counters of exports; nil makes a private set.
@@ -103,7 +105,8 @@ type Telemetry struct {
 	managed bool
 	ratio   float64 // of Options
 
-	countClient func(netip.Addr, bool) // may be nil
+	countClient func(netip.Addr, bool)         // may be nil
+	countKey    func(string, netip.Addr, bool) // may be nil
 
 	sample   atomic.Uint64 // math.Float64bits of the ratio in force
 	revision atomic.Uint64
@@ -159,7 +162,7 @@ func New(o Options) (*Telemetry, error) {
 	if o.SampleRatio < 0 {
 		o.SampleRatio = DefaultSampleRatio
 	}
-	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != "", countClient: o.CountClient}
+	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != "", countClient: o.CountClient, countKey: o.CountKey}
 	t.SetSampleRatio(-1)
 	t.server = newInstrument(binnacle.MetricServerDuration, "Duration of HTTP server requests.", "server", t.log)
 	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the answer's body.", "client", t.log)

@@ -22,7 +22,7 @@ const (
 	MaxClients = 256
 	// logBudget is the memory for the log lines of all nodes.
 	logBudget = 64 << 20
-	// clientBudget is the number of ranked clients of all nodes. Each takes 40 bytes.
+	// clientBudget is the number of ranked clients of all nodes. Each takes 56 bytes, and the name of its key.
 	clientBudget = 1_500_000
 	// mergeBatch is how many rankings are merged at once. It bounds the memory of a query.
 	mergeBatch = 1024

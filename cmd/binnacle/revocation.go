@@ -1,0 +1,280 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const (
+	// confirmWait is how long a change of a credential list waits for the nodes.
+	confirmWait = 5 * time.Second
+	// maxValuesFile has room for a full list of the longest values.
+	maxValuesFile = 64 << 20
+	// batchBytes keeps a request below 1 MiB, even if every byte is escaped.
+	batchBytes = 160 << 10
+
+	confirmHelp = `It waits up to five seconds for the nodes, and names those that have not confirmed. The exit code is
+then 1, but the change is stored, and such nodes get it as soon as they can.`
+)
+
+func newRevocation(conn *connection) *cobra.Command {
+	cmd := &cobra.Command{Use: "revocation", Short: "Revoke the JWTs of clients on all nodes of a group"}
+	group := cmd.PersistentFlags().String("group", string(binnacle.DefaultGroup), "the `GROUP` whose nodes refuse the tokens")
+	cmd.AddCommand(newRevocationAdd(conn, group), newRevocationList(conn, group), &cobra.Command{
+		Use: "lift CLAIM VALUE", Short: "Undo a revocation", Args: exactArgs(2),
+		Long:    "Lift lets the tokens with this value pass again.\n\n" + confirmHelp,
+		Example: "  binnacle revocation lift sub alice",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				change, err := c.LiftRevocation(ctx, binnacle.Group(*group), args[0], args[1], confirmWait)
+				if err != nil {
+					return err
+				}
+				return conn.printChange(cmd, "lifted", change)
+			})
+		},
+	})
+	return cmd
+}
+
+func newRevocationAdd(conn *connection, group *string) *cobra.Command {
+	var valuesFile, jwtFile string
+	var life time.Duration
+	cmd := &cobra.Command{
+		Use: "add CLAIM [VALUE...]", Short: "Revoke all tokens whose claim has one of the values",
+		Long: `Add makes every endpoint with auth/validator refuse the tokens whose CLAIM has one of the values.
+The revocation must last until those tokens have expired: give --expires-in, or --jwt.
+
+` + confirmHelp,
+		Example: `  binnacle revocation add jti 5f0c2a --expires-in 1h
+  binnacle revocation add sub alice --expires-in 24h --group edge
+  binnacle revocation add jti --from-file ids.txt --expires-in 24h
+  binnacle revocation add jti --jwt stolen.jwt`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) == 0 || len(args) == 1 && valuesFile == "" && jwtFile == "" {
+				return usageError{fmt.Errorf("want a claim and its values, --from-file or --jwt (see '%s --help')", cmd.CommandPath())}
+			}
+			r := api.NewRevocations{Claim: args[0], Values: args[1:], ExpiresIn: life.Seconds()}
+			if valuesFile != "" {
+				values, err := readLines(cmd, valuesFile)
+				if err != nil {
+					return err
+				}
+				r.Values = append(r.Values, values...)
+			}
+			if jwtFile != "" {
+				if len(r.Values) > 0 {
+					return usageError{errors.New("--jwt cannot be combined with other values")}
+				}
+				if r, err = revocationOfTokens(cmd, jwtFile, r); err != nil {
+					return err
+				}
+			}
+			if r.ExpiresIn == 0 && r.Expires.IsZero() {
+				return usageError{errors.New("give --expires-in: the time until the last of these tokens expires")}
+			}
+			client, err := conn.client()
+			if err != nil {
+				return err
+			}
+			change, err := revokeInBatches(cmd.Context(), client, binnacle.Group(*group), r)
+			if err != nil {
+				return err
+			}
+			return conn.printChange(cmd, "revoked", change)
+		},
+	}
+	f := cmd.Flags()
+	f.DurationVar(&life, "expires-in", 0, "`DURATION` until the last of the tokens expires")
+	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value a line; - is standard input")
+	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token a line, from which value and expiry are read; - is standard input")
+	return cmd
+}
+
+// readLines returns the lines of a file in UTF-8 or UTF-16, trimmed and without the empty ones.
+func readLines(cmd *cobra.Command, file string) (lines []string, err error) {
+	in := cmd.InOrStdin()
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	text, err := io.ReadAll(io.LimitReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)), maxValuesFile))
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", file, err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	if len(lines) == 0 || len(text) == maxValuesFile {
+		return nil, usageError{fmt.Errorf("%s is empty, or has more than %d MiB", file, maxValuesFile>>20)}
+	}
+	return lines, nil
+}
+
+// revocationOfTokens fills in r from the tokens in a file. It does not verify them.
+func revocationOfTokens(cmd *cobra.Command, file string, r api.NewRevocations) (api.NewRevocations, error) {
+	tokens, err := readLines(cmd, file)
+	for i, token := range tokens {
+		value, expires, err := claimOf(token, r.Claim)
+		if err == nil && expires.IsZero() && r.ExpiresIn == 0 {
+			err = errors.New("it has no exp, so give --expires-in")
+		}
+		if err != nil {
+			return r, usageError{fmt.Errorf("token %d of %s: %w", i+1, file, err)}
+		}
+		if r.Values = append(r.Values, value); r.ExpiresIn == 0 && expires.After(r.Expires) {
+			r.Expires = expires
+		}
+	}
+	return r, err
+}
+
+// claimOf returns a claim and the expiry of a JWT. Its errors do not quote the token.
+func claimOf(token, claim string) (value string, expires time.Time, err error) {
+	parts := strings.Split(strings.TrimPrefix(token, "Bearer "), ".")
+	var claims map[string]json.RawMessage
+	if len(parts) == 3 {
+		payload, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "="))
+		_ = json.Unmarshal(payload, &claims) // claims stays nil
+	}
+	if claims == nil {
+		return "", expires, errors.New("it is not a signed JWT")
+	}
+	var number json.Number
+	if json.Unmarshal(claims[claim], &value) != nil && json.Unmarshal(claims[claim], &number) == nil {
+		value = number.String()
+	}
+	if value == "" {
+		return "", expires, fmt.Errorf("it has no claim %q with a string or a number", claim)
+	}
+	var exp float64
+	if json.Unmarshal(claims["exp"], &exp) == nil && exp > 0 {
+		expires = time.Unix(int64(min(exp+1, 1e11)), 0).UTC() // JSON ends with the year 9999
+	}
+	return value, expires, nil
+}
+
+// revokeInBatches sends r in as many requests as it needs. Nodes apply changes in order, so it
+// waits only for the last one.
+func revokeInBatches(ctx context.Context, c *api.Client, g binnacle.Group, r api.NewRevocations) (api.CredentialChange, error) {
+	send := func(values []string, wait time.Duration) (api.CredentialChange, error) {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		batch := r
+		batch.Values = values
+		return c.RevokeJWTs(ctx, g, batch, wait)
+	}
+	var newest []string // the last batch that changed the list
+	changed := 0
+	for done := 0; ; {
+		end := done
+		for size := 0; end < len(r.Values) && size < batchBytes; end++ {
+			size += len(r.Values[end]) + 1
+		}
+		wait, last := time.Duration(0), end == len(r.Values)
+		if last {
+			wait = confirmWait
+		}
+		change, err := send(r.Values[done:end], wait)
+		if p, ok := errors.AsType[*api.Problem](err); ok && done > 0 {
+			p.Detail = fmt.Sprintf("the first %d of %d values are revoked. Of the next %d: %s", done, len(r.Values), end-done, p.Detail)
+		}
+		if err != nil {
+			return change, err
+		}
+		changed += change.Changed
+		if last && change.Changed == 0 && newest != nil {
+			change, err = send(newest, wait)
+		}
+		if last {
+			change.Changed = changed
+			return change, err
+		}
+		if change.Changed > 0 {
+			newest = r.Values[done:end]
+		}
+		done = end
+	}
+}
+
+// printChange prints on how many nodes a change holds. It fails unless that is all of them.
+func (c *connection) printChange(cmd *cobra.Command, verb string, change api.CredentialChange) error {
+	if change.Warning != "" {
+		printf(cmd.ErrOrStderr(), "warning: %s\n", change.Warning)
+	}
+	if err := c.print(cmd.OutOrStdout(), change, func(w io.Writer) { printCoverage(w, verb, change.Coverage) }); err != nil {
+		return err
+	}
+	if change.Coverage.Confirmed < change.Coverage.Nodes {
+		return errors.New("the change is stored, but not every node has confirmed it")
+	}
+	return nil
+}
+
+func printCoverage(w io.Writer, what string, c api.Coverage) {
+	printf(w, "%s on %v\n", what, c)
+	for _, n := range c.Missing {
+		printf(w, "  not on %s: %s\n", n.Name, n.Cause)
+	}
+	if more := c.Nodes - c.Confirmed - len(c.Missing); more > 0 {
+		printf(w, "  and not on %d more\n", more)
+	}
+}
+
+func newRevocationList(conn *connection, group *string) *cobra.Command {
+	var limit int
+	cmd := &cobra.Command{
+		Use: "list [CLAIM [VALUE]]", Short: "List the newest revocations, and the nodes that lack them", Args: maxArgs(2),
+		Example: "  binnacle revocation list\n  binnacle revocation list sub alice",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			filter := append(args, "", "")
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				list, err := c.Revocations(ctx, binnacle.Group(*group), filter[0], filter[1], limit)
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
+					printf(w, "showing %d of %d revocations; the limit is %d\n", len(list.Items), list.Total, list.Limit)
+					if len(list.Items) == 0 {
+						return
+					}
+					printCoverage(w, "the newest is revoked", list.Coverage)
+					fmt.Fprintln(w, "\nCLAIM\tVALUE\tREVOKED\tEXPIRES\tNODES")
+					for _, r := range list.Items {
+						printf(w, "%s\t%s\t%s\t%s\t%d of %d\n", r.Claim, r.Value, dateTime(r.Revoked), dateTime(r.Expires), r.Confirmed, list.Coverage.Nodes)
+					}
+				})
+			})
+		},
+	}
+	cmd.Flags().IntVar(&limit, "limit", 20, "list at most this `NUMBER`, up to 1000")
+	return conn.watchable(cmd)
+}
+
+// dateTime formats t in local time, or returns a dash for the zero time.
+func dateTime(t time.Time) string {
+	if t.IsZero() {
+		return dash
+	}
+	return t.Local().Format(time.DateTime)
+}

@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/proxy"
+	luragin "github.com/luraproject/lura/v2/router/gin"
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/apikeys"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// apiKeysBlock is auth/api-keys at both levels.
+type apiKeysBlock struct {
+	apikeys.Place
+	// Of the service. credentials.ReadKeys checks Keys, and never quotes them in a fault.
+	Keys          any    `json:"keys"`
+	Hash          string `json:"hash"`
+	Salt          string `json:"salt"`
+	PropagateRole string `json:"propagate_role"`
+	// Of an endpoint.
+	Roles         []string `json:"roles"`
+	ClientMaxRate float64  `json:"client_max_rate"`
+}
+
+// apiKeys is what the endpoints of one build share of auth/api-keys.
+type apiKeys struct {
+	service apiKeysBlock
+	file    credentials.FileKeys
+	// headers and params name all places of keys, which spans must not show.
+	headers, params []string
+}
+
+// readAPIKeys reads the service's block, and notes where each endpoint expects its key.
+func readAPIKeys(b *builder) (k apiKeys) {
+	if block, ok := b.cfg.ExtraConfig[credentials.Namespace]; ok {
+		path := b.blockPath("", byName[credentials.Namespace])
+		k.service = readAPIKeysBlock(b, path, block, "roles", "client_max_rate")
+		if name := k.service.PropagateRole; name != "" && !httpguts.ValidHeaderFieldName(name) {
+			b.fault(path+"/propagate_role", "want the name of a header, found %q", name)
+		}
+		object, _ := block.(map[string]any)
+		var faults []credentials.Fault
+		k.file, faults = credentials.ReadKeys(object, func(key string) bool { return b.dry && krakendfile.StandsForReference(key) })
+		for _, f := range faults {
+			b.fault(path+f.Path, "%s", krakendfile.Known(f.Text))
+		}
+	}
+	for _, e := range b.cfg.Endpoints {
+		var own apikeys.Place
+		if block, ok := e.ExtraConfig[credentials.Namespace]; !ok || remarshal(block, &own) != nil {
+			continue
+		}
+		place, names := own.Or(k.service.Place), &k.headers
+		if place.Strategy == apikeys.QueryString {
+			names = &k.params
+		}
+		if !slices.Contains(*names, place.Identifier) {
+			*names = append(*names, place.Identifier)
+		}
+	}
+	return k
+}
+
+// readAPIKeysBlock decodes a block. misplaced are the keys of the other level. They are faults,
+// because ignoring them would let through requests that the author meant to keep out.
+func readAPIKeysBlock(b *builder, path string, block any, misplaced ...string) (c apiKeysBlock) {
+	if remarshal(block, &c) != nil { // noted with its shape
+		return apiKeysBlock{}
+	}
+	object, _ := block.(map[string]any)
+	for _, key := range misplaced {
+		if object[key] != nil {
+			b.fault(path+"/"+key, "%s has no effect here: keys, hash, salt and propagate_role belong to the service, roles and client_max_rate to an endpoint", krakendfile.Known(key))
+		}
+	}
+	if c.Strategy != "" && c.Strategy != apikeys.Header && c.Strategy != apikeys.QueryString {
+		b.fault(path+"/strategy", "want header or query_string, found %q", c.Strategy)
+	}
+	if c.ClientMaxRate < 0 {
+		b.fault(path+"/client_max_rate", "want requests per second, or 0 for no limit: found %v", c.ClientMaxRate)
+	}
+	return c
+}
+
+// requireAPIKey wraps next in the check of an endpoint's auth/api-keys block.
+func requireAPIKey(b *builder, at string, next luragin.HandlerFactory) luragin.HandlerFactory {
+	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
+		handler, roleHeader := next(e, p), b.apiKeys.service.PropagateRole
+		block, ok := e.ExtraConfig[credentials.Namespace]
+		switch {
+		case !ok && roleHeader == "":
+			return handler
+		case !ok:
+			return func(c *gin.Context) {
+				c.Request.Header.Del(roleHeader) // backends trust it
+				handler(c)
+			}
+		}
+		path := b.blockPath(at, byName[credentials.Namespace])
+		own := readAPIKeysBlock(b, path, block, "keys", "hash", "salt", "propagate_role")
+		place := own.Or(b.apiKeys.service.Place)
+		if place.Strategy == apikeys.Header && !httpguts.ValidHeaderFieldName(place.Identifier) {
+			b.fault(path, "identifier: want the name of a header, found %q", place.Identifier)
+		}
+		if place.Strategy == apikeys.QueryString && slices.Contains(e.QueryString, place.Identifier) {
+			b.file.Warn(at+"/input_query_strings", "the parameter with the API key is never passed to backends: found %q", place.Identifier)
+		}
+		guard := &apikeys.Guard{File: b.apiKeys.file, List: &credentialsOf(b).list, Roles: own.Roles}
+		if own.ClientMaxRate > 0 && !b.candidate {
+			guard.Rates = keep(b, func() (*apikeys.Rates, func()) { return apikeys.NewRates(own.ClientMaxRate), nil }, endpointPlace(e), own.ClientMaxRate)
+		}
+		return guarded(place, guard, roleHeader, handler)
+	}
+}
+
+// guarded calls next for the requests that guard accepts.
+func guarded(place apikeys.Place, guard *apikeys.Guard, roleHeader string, next gin.HandlerFunc) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		var key string
+		key, c.Request = place.Take(c.Request)
+		client, rejected := guard.Check(key, time.Now())
+		telemetry.SetAPIKey(c.Writer, client.Name)
+		if rejected != nil {
+			fail(c, rejected.Reason, rejected.Err)
+			status := http.StatusUnauthorized
+			if rejected.Reason == reason.RateLimit {
+				status = http.StatusTooManyRequests
+			}
+			c.AbortWithStatus(status)
+			return
+		}
+		if roleHeader != "" {
+			c.Request.Header.Set(roleHeader, client.Role)
+		}
+		next(c)
+	}
+}

@@ -1,0 +1,129 @@
+package credentials
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const (
+	// Namespace is the extra_config block of API keys.
+	Namespace = "auth/api-keys"
+	// MaxName is the length of the longest name of a key, in bytes.
+	MaxName = 64
+)
+
+// FileKeys are the keys in a configuration file.
+type FileKeys struct {
+	Scheme Scheme
+	// ByDigest holds the keys by their hash under Scheme.
+	ByDigest map[string]*api.KeyDetails
+	// Unresolved are the keys whose values are references, such as ${env:KEY}.
+	Unresolved []*api.KeyDetails
+}
+
+// Fault is a mistake in the block. Its text never quotes the file.
+type Fault struct{ Path, Text string }
+
+// ReadKeys reads the keys in the service's block, as encoding/json has decoded it. It skips
+// those that have a fault.
+func ReadKeys(block map[string]any, isReference func(key string) bool) (keys FileKeys, faults []Fault) {
+	keys.ByDigest = map[string]*api.KeyDetails{}
+	algorithm, _ := block["hash"].(string)
+	salt, _ := block["salt"].(string)
+	newHash := algorithms[algorithm]
+	switch {
+	case newHash != nil:
+		keys.Scheme = Scheme(algorithm + ":" + salt)
+	case algorithm != "" && algorithm != "plain":
+		return keys, []Fault{{"/hash", "want plain, sha256, sha1 or fnv128"}}
+	}
+	list, ok := block["keys"].([]any)
+	if !ok && block["keys"] != nil {
+		return keys, []Fault{{"/keys", "want a list of objects with key and roles"}}
+	}
+	for i, item := range list {
+		path := fmt.Sprintf("/keys/%d", i)
+		object, _ := item.(map[string]any)
+		key, _ := object["key"].(string)
+		digest := Digest(key)
+		if newHash != nil {
+			digest = strings.ToLower(key)
+		}
+		raw, err := hex.DecodeString(digest)
+		roles, ok := stringsOf(object["roles"])
+		switch {
+		case key == "":
+			faults = append(faults, Fault{path, "want an object whose key is a string and is not empty"})
+		case !ok:
+			faults = append(faults, Fault{path + "/roles", "want a list of strings"})
+		case isReference(key):
+			keys.Unresolved = append(keys.Unresolved, &api.KeyDetails{Name: cmp.Or(nameOf(object, key), key), Roles: roles})
+		case newHash != nil && (err != nil || len(raw) != newHash().Size()):
+			faults = append(faults, Fault{path + "/key", fmt.Sprintf("hash is %s, so want %d hexadecimal digits", algorithm, 2*newHash().Size())})
+		case keys.ByDigest[digest] != nil:
+			faults = append(faults, Fault{path + "/key", "an earlier entry has the same key; list all its roles there"})
+		default:
+			keys.ByDigest[digest] = &api.KeyDetails{Name: cmp.Or(nameOf(object, key), DefaultName(digest)), Roles: roles}
+		}
+	}
+	return keys, faults
+}
+
+func stringsOf(v any) (texts []string, ok bool) {
+	list, ok := v.([]any)
+	for _, item := range list {
+		text, ok := item.(string)
+		if !ok {
+			return nil, false
+		}
+		texts = append(texts, text)
+	}
+	return texts, ok || v == nil
+}
+
+// nameOf returns the name that the file gives a key, unless it would reveal the key.
+func nameOf(object map[string]any, key string) string {
+	for _, field := range []string{"@name", "@description"} {
+		if name, _ := object[field].(string); name != "" && !strings.Contains(name, key) {
+			name = binnacle.Line(name)
+			return strings.ToValidUTF8(name[:min(len(name), MaxName)], "")
+		}
+	}
+	return ""
+}
+
+// DefaultName returns the name of a key that has none. It is the same in every revision.
+func DefaultName(digest string) string { return "key-" + Digest(digest)[:8] }
+
+// jsonToken matches the strings and brackets of JSON.
+var jsonToken = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|[{}\[\]]`)
+
+// MaskKeys replaces the values of API keys in the text of a configuration, which need not be
+// valid JSON. Different keys get different replacements, so that a diff still shows a change.
+func MaskKeys(text string) string {
+	if !strings.Contains(text, "api-keys") {
+		return text
+	}
+	depth, previous := 0, "" // depth counts the open brackets of the block
+	return jsonToken.ReplaceAllStringFunc(text, func(token string) string {
+		after := previous
+		previous = token
+		switch {
+		case token == "{" || token == "[":
+			if depth > 0 || strings.ReplaceAll(after, `\/`, "/") == `"`+Namespace+`"` {
+				depth++
+			}
+		case token == "}" || token == "]":
+			depth = max(depth-1, 0)
+		case depth > 2 && after == `"key"` && !strings.HasPrefix(token, `"${`): // a reference is no secret
+			return `"REDACTED ` + DefaultName(Digest(token[1:len(token)-1])) + `"`
+		}
+		return token
+	})
+}
