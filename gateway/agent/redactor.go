@@ -121,8 +121,8 @@ func (v *redactor) redact(text string) string {
 	return replacer.Replace(text)
 }
 
-// unredactedFields hold addresses, hashes and ids, which a value may equal by chance.
-var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID"}
+// unredactedFields hold addresses, hashes, ids and constants, which a value may equal by chance.
+var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID", "Previews", "State", "Change", "Kind", "Reason"}
 
 // redactAll returns a deep copy of x with its strings redacted.
 func redactAll[T any](v *redactor, x T) T {

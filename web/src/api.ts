@@ -320,6 +320,66 @@ export interface Edited extends Revision {
   unchanged: boolean;
   diff?: Diff;
   rollout?: Rollout;
+  preview?: Preview;
+}
+
+export type PreviewVerdict = "identical" | "compatible" | "partial" | "breaking" | "inconclusive";
+
+/** Compares a candidate with what a group runs, on copies of live requests. */
+export interface Preview {
+  id: string;
+  group: string;
+  sha256: string;
+  author?: string;
+  samples: number;
+  live_calls: boolean;
+  started: string;
+  deadline: string;
+  /** Absent while it runs. */
+  ended?: string;
+  waiting?: string;
+  verdict: PreviewVerdict;
+  summary: string;
+  nodes: PreviewNode[] | null;
+  endpoints: PreviewEndpoint[] | null;
+  omitted?: number;
+  untested?: string[];
+  warnings?: Fault[];
+}
+
+export interface PreviewNode {
+  id: string;
+  name: string;
+  state: string;
+  detail?: string;
+  revision: number;
+}
+
+export interface PreviewEndpoint {
+  endpoint: string;
+  change?: string;
+  compared: number;
+  different: number;
+  skipped?: Record<string, number>;
+  not_previewed?: string;
+  untested?: string[];
+  differences?: PreviewDifference[];
+  outcome?: string;
+  notes?: string[];
+}
+
+export interface PreviewDifference {
+  kind: string;
+  name?: string;
+  backend?: string;
+  from?: number;
+  to?: number;
+  reason?: string;
+  detail?: string;
+  unsent?: boolean;
+  count: number;
+  breaking: boolean;
+  text?: string;
 }
 
 /** What a flexible configuration is rendered from. */

@@ -7,6 +7,7 @@ import { SideBySide, Structure } from "../pages/diff";
 import { revisionName } from "../rollouts";
 import { endpointsHref, groupHref } from "../routes";
 import type { Store } from "../store";
+import { PreviewResult } from "./preview";
 import { changedFiles, type Session } from "./session";
 import type { Files, Snapshot } from "./subject";
 
@@ -25,13 +26,15 @@ function FileChanges({ base, files, name }: { base: Snapshot; files: Files; name
 }
 
 export function Review({ store, group, session, base }: { store: Store; group: string; session: Session; base: Snapshot }) {
-  const { review, files, message, saving } = session.state;
+  const { review, files, message, saving, preview, previewProblem } = session.state;
+  const result = typeof preview === "object" ? preview : undefined;
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     title.current?.focus({ preventScroll: true });
     title.current?.scrollIntoView();
   }, []);
   const save = async (rollOut: boolean): Promise<void> => {
+    if (rollOut && result?.verdict === "breaking" && !confirm("The preview found breaking differences. Accept them and go on?")) return;
     const made = await session.save();
     if (made) navigate(store, rollOut ? `${groupHref(group)}?rollout=${made.number}` : store.state.route.page === "editEndpoint" ? endpointsHref(group) : groupHref(group));
     store.readAgain();
@@ -41,6 +44,14 @@ export function Review({ store, group, session, base }: { store: Store; group: s
       <h2 id="review-title" ref={title} tabIndex={-1}>What changes against {revisionName(review?.diff?.from ?? 0)}, which the group should run now</h2>
       {review?.diff && <Structure d={review.diff} />}
       <FileChanges base={base} files={files} name="Your draft" />
+      <div class="row">
+        {result && !result.ended
+          ? <button type="button" class="button" onClick={() => session.stopPreview()} data-testid="preview">Stop the preview</button>
+          : <button type="button" class="button" disabled={saving || preview === "starting"} onClick={() => void session.preview(group)} data-testid="preview">{preview === "starting" ? "Starting the preview…" : "Preview on live traffic"}</button>}
+        <span class="aside">Nodes try the draft on copies of requests, for up to a minute. Clients notice nothing.</span>
+      </div>
+      {previewProblem && <p class="problem" role="alert">The preview has a problem: {previewProblem}.</p>}
+      {result && <PreviewResult preview={result} />}
       <label class="field">What it changes, and why
         <input type="text" value={message} maxLength={200} placeholder={review?.message} disabled={saving} onInput={(e) => session.describe(e.currentTarget.value)} data-testid="edit-message" />
       </label>

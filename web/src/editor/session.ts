@@ -1,8 +1,9 @@
 // One visit of the editor: the draft, the revision that it builds on, and every
 // call to the manager. Components draw its state and call its methods.
 
-import type { Edited, Fault } from "../api";
+import type { Edited, Fault, Preview } from "../api";
 import { CallError, send } from "../client";
+import { groupPath } from "../resources";
 import { draftOf, DraftSlot, restore, typedLines } from "./drafts";
 import { type Finding, ownFindings, withFaults } from "./findings";
 import { merge } from "./merge";
@@ -13,6 +14,7 @@ import { type Files, mapFiles, type Snapshot, type Subject } from "./subject";
 const PAUSE_MS = 400;
 const LONG_PAUSE_MS = 1200;
 const RETRY_MS = 5000;
+const PREVIEW_POLL_MS = 1000;
 
 export interface SessionState {
   /** Undefined until it is read. */
@@ -27,6 +29,9 @@ export interface SessionState {
   verdict: "unknown" | "checking" | "valid" | "refused";
   /** The answer to review(), until the draft changes. */
   review: Edited | undefined;
+  /** The preview of the reviewed draft, and what went wrong with its last call. */
+  preview: Preview | "starting" | undefined;
+  previewProblem: string;
   saving: boolean;
   /** What went wrong with the last call, other than faults of the draft. */
   problem: string;
@@ -42,8 +47,10 @@ export const changedFiles = ({ base, files }: SessionState): string[] => Object.
 
 const words = (err: unknown): string => (err instanceof Error ? err.message : String(err));
 
+const previewPath = (p: Preview): string => `${groupPath(p.group)}/previews/${encodeURIComponent(p.id)}`;
+
 export class Session {
-  state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, saving: false, problem: "", unstored: false, orphan: "" };
+  state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, preview: undefined, previewProblem: "", saving: false, problem: "", unstored: false, orphan: "" };
   readonly #subject: Subject;
   /** Undefined for a visit that only reads. */
   readonly #slot: DraftSlot | undefined;
@@ -146,6 +153,56 @@ export class Session {
     if (this.#checkHere()) this.#set({ review: await this.#send({ dry_run: "true", diff: "true" }, this.#checking.signal) });
   }
 
+  /** Tries the draft on live traffic, and follows the result. A change of the draft ends the preview. */
+  async preview(group: string): Promise<void> {
+    const { base, files } = this.state;
+    if (!base) return;
+    const { signal } = this.#checking;
+    const call = base.write(files);
+    this.#set({ preview: "starting", previewProblem: "" });
+    let p: Preview | undefined;
+    try {
+      // The start is not aborted, because only its response says which preview to stop.
+      const whole = new AbortController().signal;
+      p = base.revision === 0
+        ? await send<Preview>({ ...call, path: `${groupPath(group)}/previews` }, whole)
+        : (await send<Edited>({ ...call, path: `${call.path}?dry_run=true&preview=true` }, whole)).preview;
+    } catch (err) {
+      if (!signal.aborted) this.#set({ preview: undefined, previewProblem: words(err) });
+    }
+    if (p) await this.#followPreview(p, signal);
+  }
+
+  async #followPreview(started: Preview, signal: AbortSignal): Promise<void> {
+    let p = started;
+    const stop = (): void => void (p.ended || this.#stop(p));
+    if (signal.aborted) return stop();
+    signal.addEventListener("abort", stop);
+    this.#set({ preview: p });
+    while (!p.ended && !signal.aborted) {
+      await new Promise((resolve) => setTimeout(resolve, PREVIEW_POLL_MS));
+      try {
+        p = await send<Preview>({ method: "GET", path: previewPath(p) }, signal);
+        if (!signal.aborted) this.#set({ preview: p, previewProblem: "" });
+      } catch (err) {
+        if (signal.aborted) return;
+        const gone = err instanceof CallError && err.status >= 400 && err.status < 500;
+        this.#set({ previewProblem: words(err), preview: gone ? undefined : p });
+        if (gone) return;
+      }
+    }
+  }
+
+  /** Ends a running preview early. Its result stays. */
+  stopPreview(): void {
+    if (typeof this.state.preview === "object") this.#stop(this.state.preview);
+  }
+
+  #stop(p: Preview): void {
+    // If this fails, the preview ends at its deadline.
+    send({ method: "POST", path: `${previewPath(p)}/stop` }, new AbortController().signal).catch(() => undefined);
+  }
+
   /** Makes the draft a revision. If that fails, the draft stays. */
   async save(): Promise<Edited | undefined> {
     this.#stopChecking();
@@ -177,6 +234,7 @@ export class Session {
     clearTimeout(this.#timer);
     this.#checking.abort();
     this.#checking = new AbortController();
+    this.state = { ...this.state, preview: undefined, previewProblem: "" };
   }
 
   #store(): void {

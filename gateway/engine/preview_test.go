@@ -1,0 +1,298 @@
+package engine
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/findings"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+)
+
+func init() { InterceptScriptCalls(false) }
+
+// previewShop is a backend that counts its calls. Each response has the time in it.
+type previewShop struct {
+	*httptest.Server
+	reads, writes atomic.Int64
+}
+
+const previewSecret = "0123456789abcdef0123456789abcdef"
+
+func newPreviewShop(t *testing.T) *previewShop {
+	s := &previewShop{}
+	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/keys" {
+			fmt.Fprintf(w, `{"keys": [{"kty": "oct", "kid": "k", "alg": "HS256", "k": %q}]}`, base64.RawURLEncoding.EncodeToString([]byte(previewSecret)))
+			return
+		}
+		if _, _ = io.Copy(io.Discard, r.Body); r.Method == http.MethodGet {
+			s.reads.Add(1)
+		} else {
+			s.writes.Add(1)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		switch r.URL.Path {
+		case "/slow":
+			time.Sleep(300 * time.Millisecond) // the latency is the subject
+		case "/large":
+			fmt.Fprintf(w, `{"a": %q}`, strings.Repeat("x", 2<<20))
+			return
+		case "/events":
+			w.Header().Set("Content-Type", "text/event-stream")
+		case "/table":
+			fmt.Fprint(w, `{"ann@secret.example": 1, "secretuser": {"secretone": {"n": 1}, "secrettwo": {"n": 2}}}`)
+			return
+		case "/missing":
+			w.WriteHeader(http.StatusNotFound)
+		}
+		fmt.Fprintf(w, `{"id": %q, "at": %q, "customer": {"name": "secret", "email": "secret"}, "items": [{"price": 1}]}`, r.URL.Path, time.Now().Format(time.RFC3339Nano))
+	}))
+	t.Cleanup(s.Close)
+	return s
+}
+
+func previewToken() string {
+	encode := base64.RawURLEncoding.EncodeToString
+	text := encode([]byte(`{"alg":"HS256","kid":"k"}`)) + "." + encode([]byte(`{"aud":"shop","iss":"us","roles":["user"]}`))
+	mac := hmac.New(sha256.New, []byte(previewSecret))
+	mac.Write([]byte(text))
+	return text + "." + encode(mac.Sum(nil))
+}
+
+type unlimitedBudget struct{}
+
+func (unlimitedBudget) Begin(context.Context, int) (func(), bool) { return func() {}, true }
+
+// runPreview sends a request until the candidate has had three samples. It returns the result and
+// the number of requests.
+func runPreview(t *testing.T, e *Engine, running, candidate, request string, live bool) (result api.Preview, sent int64) {
+	t.Helper()
+	p, err := NewPreview(t.Context(), PreviewConfig{Raw: []byte(running)}, PreviewConfig{Raw: []byte(candidate)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ours, theirs := net.Pipe()
+	ctx, cancel := context.WithCancel(t.Context())
+	var last atomic.Pointer[api.PreviewFindings]
+	var wg sync.WaitGroup
+	var errSample, errRun error
+	wg.Go(func() { errSample = e.Sample(ours) })
+	wg.Go(func() {
+		errRun = p.Run(ctx, theirs, api.PreviewOrder{Seconds: 600, Samples: 3, LiveCalls: live}, unlimitedBudget{}, func(f api.PreviewFindings) { last.Store(&f) })
+	})
+	method, target, _ := strings.Cut(request, " ")
+	testkit.WaitFor(t, "three samples", func() bool {
+		r := httptest.NewRequest(method, target, nil)
+		if method == http.MethodPost {
+			r = httptest.NewRequest(method, target, strings.NewReader(`{"card": "secret"}`))
+		}
+		maps.Copy(r.Header, http.Header{
+			"Authorization": {"Bearer " + previewToken()}, "X-Tenant": {"secret"}, "Origin": {"https://shop.example"}, "Access-Control-Request-Method": {"GET"},
+		})
+		e.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		sent++
+		f := last.Load()
+		return f != nil && slices.ContainsFunc(f.Endpoints, func(e api.PreviewEndpoint) bool {
+			return e.Compared >= 3 || e.Compared == 0 && slices.Max(append(slices.Collect(maps.Values(e.Skipped)), 0)) >= 3 || e.NotPreviewed != ""
+		})
+	})
+	cancel()
+	wg.Wait()
+	if err := errors.Join(errSample, errRun); err != nil {
+		t.Fatal(err)
+	}
+	if g := e.current.Load(); g.sampler != nil || g.observed.Load() {
+		t.Error("the engine still samples after the preview")
+	}
+	result = api.Preview{PreviewFindings: *last.Load(), Nodes: []api.PreviewNode{{State: api.PreviewNodeDone}}}
+	findings.Judge(&result)
+	return result, sent
+}
+
+// TestPreview changes one thing at a time in a configuration, on both request paths.
+func TestPreview(t *testing.T) {
+	t.Parallel()
+	const base = `{"version": 3, "timeout": "60s", "host": ["SHOP"], "extra_config": {"router": {"@fast_path": FAST}, "security/cors": {"allow_origins": ["https://shop.example"]}},
+	"endpoints": [
+		{"endpoint": "/orders/{id}", "input_headers": ["X-Tenant"], "input_query_strings": ["page"], "backend": [{"url_pattern": "/o/{id}"}]},
+		{"endpoint": "/orders", "method": "POST", "backend": [{"url_pattern": "/place"}]},
+		{"endpoint": "/cart", "backend": [{"url_pattern": "/cart"}], "extra_config": {"auth/validator":
+			{"alg": "HS256", "jwk_url": "SHOP/keys", "disable_jwk_security": true, "cache": true, "audience": ["shop"], "issuer": "us", "roles_key": "roles", "roles": ["user"]}}},
+		{"endpoint": "/admin", "backend": [{"url_pattern": "/admin"}], "extra_config": {"auth/validator":
+			{"alg": "HS256", "jwk_url": "SHOP/keys", "disable_jwk_security": true, "cache": true, "roles_key": "roles", "roles": ["admin"]}}},
+		{"endpoint": "/merged", "backend": [{"url_pattern": "/a", "group": "a"}, {"url_pattern": "/b", "allow": ["id"]}]},
+		{"endpoint": "/slow", "backend": [{"url_pattern": "/slow"}]},
+		{"endpoint": "/large", "backend": [{"url_pattern": "/large"}]},
+		{"endpoint": "/table", "backend": [{"url_pattern": "/table"}]},
+		{"endpoint": "/xml", "output_encoding": "xml", "backend": [{"url_pattern": "/xml"}]},
+		{"endpoint": "/events", "output_encoding": "no-op", "backend": [{"url_pattern": "/events"}]},
+		{"endpoint": "/balanced", "backend": [{"url_pattern": "/balanced", "host": ["SHOP", "TWIN"]}]},
+		{"endpoint": "/hedged", "concurrent_calls": 3, "backend": [{"url_pattern": "/hedged"}]},
+		{"endpoint": "/limited", "backend": [{"url_pattern": "/limited"}], "extra_config": {"qos/ratelimit/router": {"max_rate": 1000, "capacity": 1000}}},
+		{"endpoint": "/noisy", "backend": [{"url_pattern": "/noisy", "extra_config": {"modifier/martian": {"header.Id": {"scope": ["request"]}}}}],
+			"extra_config": {"modifier/lua-proxy": {"allow_open_libs": true, "post": "response.load():data():set('n', math.random())"}}},
+		{"endpoint": "/script", "backend": [{"url_pattern": "/script"}],
+			"extra_config": {"modifier/lua-proxy": {"allow_open_libs": true, "pre": "http_response.new('SHOP/audit', 'POST', 'one'):body()"}}}
+	]}`
+	const order = "GET /orders/7?page=2"
+	const breaking, compatible, identical, partial, inconclusive = api.PreviewBreaking, api.PreviewCompatible, api.PreviewIdentical, api.PreviewPartial, api.PreviewInconclusive
+	written := filepath.Join(t.TempDir(), "written")
+	for _, c := range []struct {
+		name, request, old, new string
+		verdict                 api.PreviewVerdict
+		want                    string
+		// sends says that the candidate calls a backend, and offline that it may not.
+		sends, offline bool
+	}{
+		{name: "reformatted", request: order, old: `"version": 3,`, new: `"version":3,"name":"shop",`, verdict: identical},
+		{name: "longer timeout", request: order, old: `"/orders/{id}",`, new: `"/orders/{id}", "timeout": "90s",`, verdict: identical},
+		{name: "renamed parameter", request: order, old: `{id}`, new: `{n}`, verdict: identical},
+		{name: "balanced hosts", request: "GET /balanced", old: `["SHOP", "TWIN"]`, new: `["TWIN", "SHOP"]`, verdict: identical},
+		{name: "concurrent calls", request: "GET /hedged", old: `"concurrent_calls": 3`, new: `"concurrent_calls": 2`, verdict: identical},
+		{name: "noise", request: "GET /noisy", old: `"endpoint": "/noisy",`, new: `"endpoint": "/noisy", "timeout": "90s",`, verdict: identical},
+		{name: "the same write", request: "POST /orders", old: `"method": "POST",`, new: `"method": "POST", "timeout": "90s",`, verdict: identical},
+		{name: "the same write by a script", request: "GET /script", old: `:body()`, new: `:body() `, verdict: identical},
+		{name: "another host", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["TWIN"]`, verdict: compatible, want: "go to another host", sends: true},
+		{name: "added field", request: "GET /merged", old: `["id"]`, new: `["id", "items"]`, verdict: compatible, want: "gain `items`"},
+		{name: "added header", request: "POST /orders", old: `"method": "POST",`, new: `"method": "POST", "input_headers": ["X-Tenant"],`, verdict: compatible, want: "gain the header `X-Tenant` (not sent)"},
+		{name: "added endpoint", request: "GET /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "backend": [{"url_pattern": "/new"}]},`, verdict: compatible, want: "404 becomes 200", sends: true},
+		{name: "limit", request: "GET /limited", old: `"max_rate": 1000, "capacity": 1000`, new: `"max_rate": 1, "capacity": 1`, verdict: partial, want: "cannot try the change of qos/ratelimit/router"},
+
+		{name: "deny", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "deny": ["customer.email"]`, verdict: breaking, want: "GET /orders/{id}: 3 of 3 responses lose `customer.email`"},
+		{name: "mapping", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "mapping": {"items": "lines"}`, verdict: breaking, want: "lose `items`"},
+		{name: "target", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "target": "data"`, verdict: breaking, want: "selects nothing"},
+		{name: "xml", request: "GET /xml", old: `"url_pattern": "/xml"`, new: `"url_pattern": "/xml", "deny": ["customer.email"]`, verdict: breaking, want: "lose `doc.customer.email`"},
+		{name: "keys that are data", request: "GET /table", old: `"url_pattern": "/table"`, new: `"url_pattern": "/table", "group": "g"`, verdict: breaking, want: "lose `*`"},
+		{name: "encoding", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "encoding": "string"`, verdict: breaking, want: "lose `customer`"},
+		{name: "port", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["DEAD"]`, verdict: breaking, want: "200 becomes 500 (connection"},
+		{name: "path", request: order, old: `"/o/{id}"`, new: `"/missing"`, verdict: breaking, want: "status 404", sends: true},
+		{name: "path with other data", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have another path", sends: true},
+		{name: "path without live calls", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have another path (not sent)", offline: true},
+		{name: "part of a merge", request: "GET /merged", old: `"/a"`, new: `"/missing"`, verdict: breaking, want: "200 gets a failure (incomplete response: status 404)", sends: true},
+		{name: "timeout", request: "GET /slow", old: `"endpoint": "/slow",`, new: `"endpoint": "/slow", "timeout": "20ms",`, verdict: breaking, want: "200 becomes 500 (backend timeout)"},
+		{name: "header timeout", request: "GET /slow", old: `"version": 3,`, new: `"version": 3, "response_header_timeout": "20ms",`, verdict: breaking, want: "backend timeout"},
+		{name: "dropped header", request: order, old: `["X-Tenant"]`, new: `["X-Other"]`, verdict: breaking, want: "calls to /o/{id} lose the header `X-Tenant`", sends: true},
+		{name: "dropped query", request: order, old: `["page"]`, new: `[]`, verdict: breaking, want: "lose the query parameter `page`", sends: true},
+		{name: "audience", request: "GET /cart", old: `["shop"]`, new: `["shops"]`, verdict: breaking, want: "200 becomes 401 (invalid token: audience)"},
+		{name: "roles", request: "GET /cart", old: `["user"]`, new: `["users"]`, verdict: breaking, want: "200 becomes 403"},
+		{name: "opened", request: "GET /admin", old: `["admin"]`, new: `["user"]`, verdict: breaking, want: "403 becomes 200", sends: true},
+		{name: "renamed endpoint", request: order, old: `"/orders/{id}"`, new: `"/order/{id}"`, verdict: breaking, want: "200 becomes 404"},
+		{name: "cors", request: order, old: `https://shop.example`, new: `https://shops.example`, verdict: breaking, want: "lose the header `Access-Control-Allow-Origin`"},
+		{name: "preflight", request: "OPTIONS /cart", old: `https://shop.example`, new: `https://shops.example`, verdict: breaking, want: "OPTIONS /cart: 3 of 3 responses lose the header"},
+		{name: "path of a write", request: "POST /orders", old: `"/place"`, new: `"/plaice"`, verdict: breaking, want: "calls to /place have another path (not sent)"},
+		{name: "host of a write", request: "POST /orders", old: `"/place"`, new: `"/place", "host": ["TWIN"]`, verdict: breaking, want: "go to another host (not sent)"},
+		{name: "a read becomes a write", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "method": "DELETE"`, verdict: breaking, want: "change their method to `DELETE` (not sent)"},
+		{name: "a write becomes a read", request: "POST /orders", old: `"/place"`, new: `"/place", "method": "GET"`, verdict: breaking, want: "change their method to `GET` (not sent)"},
+		{name: "another write by a script", request: "GET /script", old: `'one'`, new: `'two'`, verdict: breaking, want: "calls to a script's URL have another body (not sent)"},
+		{name: "credentials", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "extra_config": {"auth/client-credentials": {"client_id": "a", "client_secret": "b", "token_url": "SHOP/token"}}`, verdict: compatible, want: "gain the header `Authorization` (not sent)"},
+		{name: "shadow", request: order, old: `"/o/{id}"}`, new: `"/o/{id}"}, {"url_pattern": "/copy", "extra_config": {"proxy": {"shadow": true}}}`, verdict: identical},
+
+		{name: "large", request: "GET /large", old: `"url_pattern": "/large"`, new: `"url_pattern": "/large", "group": "g"`, verdict: inconclusive, want: "larger than 1 MiB"},
+		{name: "stream", request: "GET /events", old: `"url_pattern": "/events"`, new: `"url_pattern": "/other"`, verdict: inconclusive, want: "they are streams"},
+		{name: "file", request: "GET /script", old: `http_response.new(`, new: `io.open('` + written + `', 'w') http_response.new(`, verdict: inconclusive, want: "a script reaches files"},
+		{name: "broker", request: "POST /orders", old: `"/place"`, new: `"/place", "host": ["amqp://127.0.0.1:1"], "disable_host_sanitize": true, "extra_config": {"backend/amqp/producer": {"exchange": "x"}}`, verdict: inconclusive, want: "backend/amqp/producer cannot be isolated"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			var both sync.WaitGroup // they mostly wait for a report
+			defer both.Wait()
+			for _, fast := range []string{"true", "false"} {
+				both.Go(func() {
+					t.Run("fast="+fast, func(t *testing.T) {
+						shop, twin := newPreviewShop(t), newPreviewShop(t)
+						dead := fmt.Sprintf("http://127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
+						fill := strings.NewReplacer("SHOP", shop.URL, "TWIN", twin.URL, "DEAD", dead, "FAST", fast).Replace
+						if !strings.Contains(base, c.old) {
+							t.Fatalf("the configuration has no %s", c.old)
+						}
+						p, sent := runPreview(t, newEngine(t, []byte(fill(base))), fill(base), fill(strings.ReplaceAll(base, c.old, c.new)), c.request, !c.offline)
+						var text string
+						for _, e := range p.Endpoints {
+							for _, d := range e.Differences {
+								text += e.Endpoint + ": " + d.Text + "\n"
+							}
+							text += strings.Join(e.Notes, "\n")
+						}
+						if p.Verdict != c.verdict || !strings.Contains(text, c.want) {
+							t.Errorf("got %s:\n%s\nwant %s with %q", p.Verdict, text, c.verdict, c.want)
+						}
+						if all, _ := json.Marshal(p); strings.Contains(string(all), "secret") || strings.Contains(string(all), "127.0.0.1") {
+							t.Errorf("a value leaves the node: %s", all)
+						}
+						reads, writes := shop.reads.Load()+twin.reads.Load(), shop.writes.Load()+twin.writes.Load()
+						calls := map[string][2]int64{"POST /orders": {0, 1}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
+						each, listed := calls[c.request]
+						if !listed {
+							each = [2]int64{1, 0}
+						}
+						if writes != each[1]*sent || reads > each[0]*sent != c.sends {
+							t.Errorf("%d requests caused %d reads and %d writes; want %v each, and more reads: %v", sent, reads, writes, each, c.sends)
+						}
+						if _, err := os.Stat(written); err == nil {
+							t.Error("the candidate wrote a file")
+						}
+					})
+				})
+			}
+		})
+	}
+}
+
+// TestPreviewSkipsRefusals checks that requests which a limit refused are no evidence.
+func TestPreviewSkipsRefusals(t *testing.T) {
+	t.Parallel()
+	shop := newPreviewShop(t)
+	text := `{"version": 3, "timeout": "60s", "endpoints": [{"endpoint": "/a", "backend": [{"host": ["` + shop.URL + `"], "url_pattern": "/missing",
+		"extra_config": {"qos/circuit-breaker": {"interval": 600, "timeout": 600, "max_errors": 1}}}]}]}`
+	e := newEngine(t, []byte(text))
+	for range 3 {
+		e.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/a", nil))
+	}
+	p, _ := runPreview(t, e, text, text, "GET /a", true)
+	if p.Verdict != api.PreviewInconclusive || !strings.Contains(jsonText(p), "circuit breaker open") {
+		t.Errorf("got %s; want no evidence, because the breaker is open", jsonText(p))
+	}
+}
+
+func TestPreviewAppliesTheAllowBlock(t *testing.T) {
+	t.Parallel()
+	candidate := `{"version": 3, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://backend.invalid"], "url_pattern": "/"}],
+		"extra_config": {"modifier/lua-proxy": {"pre": "io.open('x')"}}}]}`
+	_, err := NewPreview(t.Context(), PreviewConfig{Raw: conf()}, PreviewConfig{Raw: []byte(candidate), Ref: ref(1), Leave: &Leave{}})
+	if _, refused := errors.AsType[*BuildError](err); !refused || !strings.Contains(err.Error(), "lua_libs") {
+		t.Errorf("got %v; want the refusal that a revision gets", err)
+	}
+}
+
+func TestPreviewClassifiesAllNamespaces(t *testing.T) {
+	names := slices.Collect(maps.Keys(hostBlocks))
+	for _, n := range namespaces {
+		if n.support == supported {
+			names = append(names, n.name)
+		}
+	}
+	for _, name := range names {
+		if _, ok := isolations[name]; !ok {
+			t.Errorf("%s is not in isolations: decide what a preview does with it, and add it to docs/preview.md", name)
+		}
+	}
+}
