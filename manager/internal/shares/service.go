@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/route"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/peers"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -75,7 +76,7 @@ func (s *Service) Assign(node binnacle.NodeID, name string, groupName binnacle.G
 	out := api.Shares{Nodes: len(g.nodes)}
 	var given []api.NodeShare
 	for _, l := range limits {
-		e := activity.Endpoint{Group: groupName, Method: l.Method, Route: l.Path}
+		e := activity.Endpoint{Group: groupName, Method: l.Method, Route: route.Template(l.Path)}
 		d, ok := g.divisions[e]
 		if !ok {
 			d = newDivision(len(g.nodes), s.o.Demand(e, g.nodes))

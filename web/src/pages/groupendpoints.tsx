@@ -38,29 +38,31 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
   const rows = list.body?.items ?? [];
   const change = (key: string) => (value: string) => navigate(store, withKey(query, key, value), true);
   return (
-    <section aria-labelledby="title">
-      <header class="bar">
-        <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Endpoints</h1>
-        {list.body && <span class="aside">{plural(rows.length, "endpoint")} in revision {list.body.revision} · last minute</span>}
-        {group && (
-          <span class="apart">
-            {!group.git && list.body && !textOnly && <a class="button button-primary" href={editEndpointHref(id)} data-testid="add-endpoint">Add an endpoint</a>}
-            <a class="button" href={editHref(id)}>{group.git ? "Read the text" : "Edit the text"}</a>
-          </span>
-        )}
-      </header>
-      <GitNote group={group} />
-      {group?.current && group.current !== group.desired ? (
-        <p class="note" data-testid="not-rolled-out">The group is still on {revisionName(group.desired)}. <a href={`${groupHref(id)}?rollout=${group.current}`}>Roll out revision {group.current}…</a></p>
-      ) : null}
-      <Pending what="The endpoints" state={list.state} problem={list.problem} has={list.body !== undefined}>
-        <Table
-          caption="Endpoints" columns={COLUMNS} rows={rows} id={nameOf} testid={(e) => `endpoint-row-${nameOf(e)}`} href={(e) => (textOnly ? editHref(id) : editEndpointHref(id, e))}
-          fields={fields} fieldNames={FIELD_NAMES} hint="method:post access:anyone limit:none" empty="This revision has no endpoints."
-          filter={query.get("q") ?? ""} onFilter={change("q")} sort={query.get("sort") ?? ""} onSort={change("sort")}
-        />
-      </Pending>
+    <>
+      <section aria-labelledby="title">
+        <header class="bar">
+          <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Endpoints</h1>
+          {list.body && <span class="aside">{plural(rows.length, "endpoint")} in revision {list.body.revision} · last minute</span>}
+          {group && (
+            <span class="apart">
+              {!group.git && list.body && !textOnly && <a class="button button-primary" href={editEndpointHref(id)} data-testid="add-endpoint">Add an endpoint</a>}
+              <a class="button" href={editHref(id)}>{group.git ? "Read the text" : "Edit the text"}</a>
+            </span>
+          )}
+        </header>
+        <GitNote group={group} />
+        {group?.current && group.current !== group.desired ? (
+          <p class="note" data-testid="not-rolled-out">The group is still on {revisionName(group.desired)}. <a href={`${groupHref(id)}?rollout=${group.current}`}>Roll out revision {group.current}…</a></p>
+        ) : null}
+        <Pending what="The endpoints" state={list.state} problem={list.problem} has={list.body !== undefined}>
+          <Table
+            caption="Endpoints" columns={COLUMNS} rows={rows} id={nameOf} testid={(e) => `endpoint-row-${nameOf(e)}`} href={(e) => (textOnly ? editHref(id) : editEndpointHref(id, e))}
+            fields={fields} fieldNames={FIELD_NAMES} hint="method:post access:anyone limit:none" empty="This revision has no endpoints."
+            filter={query.get("q") ?? ""} onFilter={change("q")} sort={query.get("sort") ?? ""} onSort={change("sort")}
+          />
+        </Pending>
+      </section>
       <Shares store={store} group={id} />
-    </section>
+    </>
   );
 }
