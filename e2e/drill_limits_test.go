@@ -121,8 +121,10 @@ func (l *limitLoad) during(name string, tolerance float64, scene func()) {
 	to := time.Now()
 	time.Sleep(time.Second) // for the requests in flight
 	var cells []string
+	stalled := 0
 	for _, k := range l.kinds {
-		_, allowed := l.between(k, from, to)
+		requests, allowed := l.between(k, from, to)
+		stalled += len(slices.DeleteFunc(requests, func(r limitedRequest) bool { return r.took < time.Second/4 }))
 		configured, within := groupRate*to.Sub(from).Seconds(), 0.03
 		if k.perNode {
 			configured = float64(nodeRate*len(l.nodes)) * to.Sub(from).Seconds()
@@ -135,11 +137,14 @@ func (l *limitLoad) during(name string, tolerance float64, scene func()) {
 		}
 	}
 	l.t.Logf("%s, %.0f s: %s", name, to.Sub(from).Seconds(), strings.Join(cells, ", "))
+	if stalled > 0 {
+		l.t.Logf("%d of these requests took over 250 ms; the machine is too busy for exact figures", stalled)
+	}
 }
 
 func lasting(d time.Duration) func() { return func() { time.Sleep(d) } }
 
-// favor makes HAProxy send 90 % of the requests to one node.
+// favor makes HAProxy send 90 % of the requests to one node, or as many to each if hot is nil.
 func (l *limitLoad) favor(hot *node) {
 	for i, n := range l.nodes {
 		weight := 1
@@ -216,9 +221,7 @@ func TestDrillServiceShareOfACanary(t *testing.T) {
 	canary := must(l.client.Node(t.Context(), rollout.Confirmed[0])).Name
 	l.favor(l.nodes[slices.IndexFunc(l.nodes, func(n *node) bool { return n.name == canary })])
 	l.settles("90 % of the traffic went to the canary")
-	for i := range l.nodes { // so that the control has enough requests for a verdict
-		_ = l.proxy.command(fmt.Sprintf("set server gateways/gw%d weight 1", i+1)) // or the gate holds, below
-	}
+	l.favor(nil) // so that the control has enough requests for a verdict
 	testkit.Eventually(t, 5*time.Minute, "the rollout ends", func() error {
 		if read(); rollout.Ended.IsZero() {
 			return fmt.Errorf("it is %s: %s", rollout.State, rollout.Reason)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -135,6 +136,26 @@ func TestGroupLimits(t *testing.T) {
 		}
 		expectLimited(t, e, "/b", "", 200, c.refusal)
 		expectLimited(t, newEngine(t, raw), "/a", "", append(slices.Repeat([]int{200}, 8), c.refusal)...)
+	}
+}
+
+// Gates and alerts ignore the outcome limited.
+func TestRequestOverAShareIsLimited(t *testing.T) {
+	const share = `{"max_rate": 1, "every": "24h", "@scope": "group"}`
+	for _, raw := range [][]byte{limitsConf(t, "", `"qos/ratelimit/router": `+share, ""), limitsConf(t, "", "", `"qos/ratelimit/proxy": `+share)} {
+		s := newSink(t)
+		tel := newTelemetry(t, s, 1)
+		e := newEngineWith(t, raw, tel)
+		requestAs(e, "/a", "")
+		requestAs(e, "/a", "")
+		flush(t, tel)
+		var got []string
+		for _, p := range s.points(t, "http.server.request.duration") {
+			got = append(got, attrs(p.Attributes())["error.type"])
+		}
+		if slices.Sort(got); !slices.Equal(slices.Compact(got), []string{"", binnacle.ErrorTypeLimit}) {
+			t.Errorf("got the error types %q; want none and %s", got, binnacle.ErrorTypeLimit)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -123,4 +124,53 @@ func TestManagersDivideAlike(t *testing.T) {
 			t.Errorf("nodes that no longer ask are listed: %+v", list)
 		}
 	})
+}
+
+// busyGroup returns a Service for a group in which each node has its own demand.
+func busyGroup(size int) (*Service, []binnacle.NodeID) {
+	var nodes []binnacle.NodeID
+	for i := range size {
+		nodes = append(nodes, binnacle.NodeID(fmt.Sprint("n-", i)))
+	}
+	return New(Options{
+		Managers: &manager{ServeMux: http.NewServeMux()}, Nodes: func(binnacle.Group) []binnacle.NodeID { return slices.Clone(nodes) },
+		Demand: func(_ activity.Endpoint, nodes []binnacle.NodeID) demands {
+			demand := demands{}
+			for i, id := range nodes {
+				demand[id] = float64(i)
+			}
+			return demand
+		},
+	}), nodes
+}
+
+func FuzzAssign(f *testing.F) {
+	f.Add(`{"limits": [{"method": "GET", "path": "/a", "rate": 5e-324}, {"path": "agent", "backend": 1, "rate": 1e308}, {"rate": -1}]}`)
+	f.Fuzz(func(t *testing.T, body string) {
+		var r api.ShareRequest
+		if json.Unmarshal([]byte(body), &r) != nil {
+			return
+		}
+		s, nodes := busyGroup(3)
+		for _, share := range s.Assign(nodes[0], "gw", "shop", r.Limits).Items {
+			if !(share.Fraction > 0 && share.Fraction <= 1) {
+				t.Fatalf("got the share %+v", share)
+			}
+		}
+	})
+}
+
+// BenchmarkAssign is one request of one of 1,000 nodes with ten limits.
+func BenchmarkAssign(b *testing.B) {
+	s, nodes := busyGroup(1000)
+	var limits []api.GroupLimit
+	for i := range 10 {
+		limits = append(limits, api.GroupLimit{LimitID: api.LimitID{Method: "GET", Path: fmt.Sprint("/", i)}, Rate: 100})
+	}
+	for i := 0; b.Loop(); i++ {
+		if i%200 == 0 { // the requests of one second
+			delete(s.groups, "shop")
+		}
+		s.Assign(nodes[i%len(nodes)], "gw", "shop", limits)
+	}
 }
