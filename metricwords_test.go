@@ -88,6 +88,8 @@ var metricWords = map[string]string{
 	"binnacle_gateway_request_active":                  "requests under way; each worker sends it with its telemetry",
 	"binnacle_gateway_response_empty_total":            "successful responses to GET with a body of at most two bytes, by `http_request_method` and `http_route`; each worker sends it with its telemetry",
 	"binnacle_gateway_exports_total":                   "exports of the gateway to its agent, by signal and result; each worker sends it with its telemetry",
+	"binnacle_gateway_websockets":                      "open WebSockets of a worker",
+	"binnacle_gateway_websocket_closes_total":          "WebSockets that ended, by cause: closed by the `client` or the `backend`, `client_lost`, `backend_lost`, `message_too_large`, `idle` or `drain`",
 	"binnacle_gateway_limited_total":                   "requests answered 429 under the fallback rate; each worker sends it with its telemetry, and counted as outcome `limited` in the roll-ups",
 	"binnacle_gateway_redis_failures_total":            "requests for which a rate limit could not use Redis, including those that `on_failure_allow` let pass",
 	"binnacle_gateway_log_lines_dropped_total":         "log lines dropped because their receiver was slow; each worker sends it with its telemetry",

@@ -190,6 +190,10 @@ func (f *File) hosts(path string, hosts []string) []string {
 			continue
 		}
 		if _, err := config.NewSafeURIParser().SafeCleanHost(h); err != nil {
+			if strings.HasPrefix(h, "ws://") || strings.HasPrefix(h, "wss://") {
+				f.Fault(StageInit, at, "a WebSocket host belongs into a backend with \"disable_host_sanitize\": true: found %q", h)
+				continue
+			}
 			f.Fault(StageInit, at, "want a host such as http://10.0.0.7:8080, without path, name and password, found %q", h)
 			continue
 		}

@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/dnswatch"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/refusals"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/pubsub"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -60,6 +61,8 @@ type buildOptions struct {
 	leave     *Leave // nil is for everything
 	// shared is what generations hand on to each other; nil when dry.
 	shared *sharedResources
+	// sockets are the engine's WebSockets; nil when dry.
+	sockets *wsproxy.Set
 	// memory is the engine's; nil when dry.
 	memory *memory
 	// dry builds for a check: nothing is looked up on the network. Files are
@@ -122,6 +125,7 @@ type builder struct {
 	backendPaths  map[*config.Backend]string
 	endpointOf    map[*config.Backend]*config.EndpointConfig
 	conditions    map[*config.EndpointConfig]*condition.Set
+	webSockets    map[*config.EndpointConfig]wsproxy.Options
 	identities    map[string]int // how often keep has seen each
 
 	lookups   srvLookups
@@ -200,6 +204,8 @@ func buildNow(o buildOptions) (g *generation, err error) {
 
 	b.locate()
 	b.settings()
+	b.prepareWildcards()
+	b.prepareWebSockets()
 	cfg.ClientTLS = nil // Lura would open its files
 	b.transport = newTransport(cfg, b.lura)
 	b.transport.TLSClientConfig = b.clientTLS("/client_tls", "backends", b.cfg.ClientTLS)

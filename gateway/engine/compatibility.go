@@ -46,7 +46,7 @@ var namespaces = []namespace{
 	{name: "backend/http", module: httpclient.Namespace, levels: atBackend, shape: errorsShape{}, exact: true, faultUnlessStored: true,
 		note: "`return_error_details`, `return_error_code`"},
 	{name: "backend/http/client", levels: atBackend, shape: clientShape{}, exact: true, faultUnlessStored: true,
-		enterpriseKeys: []string{"client_tls", "no_redirect", "proxy_address"}, note: "`send_body_on_redirect`"},
+		enterpriseKeys: []string{"client_tls", "proxy_address"}, note: "`send_body_on_redirect`, and Enterprise's [`no_redirect`](routes.md#redirects)"},
 	{name: "backend/graphql", module: graphql.Namespace, levels: atBackend, shape: graphql.Options{}, faultUnlessStored: true,
 		note: "an unreadable `query_path` is refused. In a revision, the file must be a GraphQL document or be in `allow.files`; a node without such a file ignores the block and logs an error"},
 
@@ -176,7 +176,7 @@ var namespaces = []namespace{
 	{name: "server/static-filesystem", levels: atService, support: refused, enterprise: true, note: "files would not be served"},
 	{name: "server/virtualhost", levels: atService, support: refused, enterprise: true, note: "hosts would not be told apart"},
 	{name: "grpc", levels: atService, support: refused, enterprise: true, note: "there would be no gRPC server"},
-	{name: "websocket", levels: atEndpoint, support: refused, enterprise: true, note: "there would be no backend"},
+	{name: nsWebSocket, levels: atEndpoint, enterprise: true, shape: webSocketShape{}, note: "only with `enable_direct_communication`; see [WebSockets](routes.md#websockets)"},
 	{name: "workflow", levels: atEndpoint | atBackend, support: refused, enterprise: true, note: "the workflow would not run"},
 	{name: "telemetry/opentelemetry-security", levels: atService, support: ignored, enterprise: true, note: "set the headers of exporters in OTEL_EXPORTER_OTLP_HEADERS"},
 	{name: "telemetry/newrelic", levels: atService, support: ignored, enterprise: true, note: "the gateway exports its telemetry over OTLP instead"},
@@ -209,7 +209,8 @@ type (
 		Code    bool   `json:"return_error_code"`
 	}
 	clientShape struct {
-		SendBody bool `json:"send_body_on_redirect"`
+		SendBody   bool `json:"send_body_on_redirect"`
+		NoRedirect bool `json:"no_redirect"`
 	}
 	validatorShape struct {
 		jose.SignatureConfig

@@ -15,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 )
 
@@ -75,8 +76,9 @@ type Engine struct {
 	entry sync.Mutex
 	limit *limiter // nil is none
 
-	shared sharedResources
-	memory *memory
+	shared  sharedResources
+	memory  *memory
+	sockets *wsproxy.Set
 
 	mu     sync.Mutex // one Apply or Close at a time
 	closed bool
@@ -95,7 +97,7 @@ func New(o Options) *Engine {
 	if o.BuildTimeout <= 0 {
 		o.BuildTimeout = defaultBuildTimeout
 	}
-	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), log: o.Log.With("component", "engine")}
+	e := &Engine{flushTimeout: defaultFlushTimeout, opts: o, memory: newMemory(), sockets: wsproxy.NewSet(o.Metrics), log: o.Log.With("component", "engine")}
 	if o.Credentials == nil {
 		o.Credentials = NewCredentials()
 	}
@@ -156,7 +158,7 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 	bctx, cancel := context.WithTimeout(ctx, e.opts.BuildTimeout)
 	defer cancel()
 	g, err := build(bctx, buildOptions{
-		file: c.file, memory: e.memory,
+		file: c.file, memory: e.memory, sockets: e.sockets,
 		log: e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
 	})
 	if err != nil {
@@ -267,13 +269,15 @@ func (e *Engine) Current() (Current, bool) {
 }
 
 // SetDraining turns draining on or off. While it is on, every answer carries
-// Connection: close and the health endpoint returns 503. Nothing is refused.
+// Connection: close, the health endpoint returns 503, and WebSockets are closed within
+// ten seconds. Nothing is refused.
 func (e *Engine) SetDraining(on bool) {
 	now := time.Now().UnixNano()
 	e.asked.Store(now)
 	if !e.draining.Swap(on) {
 		e.drained.Store(now)
 	}
+	e.sockets.SetDraining(on)
 }
 
 // Quiet returns how long the drain has seen no request other than health checks, or 0
@@ -303,6 +307,7 @@ func (e *Engine) Close(ctx context.Context) error {
 			s.retire()
 		}
 	}
+	e.sockets.Close(ctx)
 	if e.last == nil {
 		return nil
 	}

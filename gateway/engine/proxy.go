@@ -30,7 +30,7 @@ func (b *builder) proxyFactory() proxy.Factory {
 		backends = b.other.Backend(backends)
 	}
 	factory := proxy.NewShadowFactory(wholeBodies(
-		proxy.NewDefaultFactoryWithSubscriber(b.accounted(b.notingFailures(checkingPaths(escapingQueries(ownBodies(backends))))), b.lura, b.subscriber)))
+		proxy.NewDefaultFactoryWithSubscriber(b.accounted(b.notingFailures(checkingPaths(escapingQueries(appendingRests(ownBodies(backends)))))), b.lura, b.subscriber)))
 	factory = b.endpointStages(b.luaEndpointProxy(b.conditioned(b.validated(afterValidation(factory)))))
 	if b.other != nil {
 		factory = b.other.Proxy(factory)
@@ -60,14 +60,21 @@ func (b *builder) backendFactory(remote *config.Backend) proxy.Proxy {
 		status, parser = closing(b.boundingErrors(client.GetHTTPStatusHandler(remote))), b.decoding(remote)
 	}
 	c := b.client(remote)
-	plain := proxy.NewHTTPProxyDetailed(remote, b.modified(remote, newExecutor(remote, c, b.other)), status, parser)
+	c.CheckRedirect = b.redirectPolicy(remote)
+	send := b.modified(remote, newExecutor(remote, c, b.other))
+	if _, ok := b.webSockets[b.endpointOf[remote]]; ok {
+		c.CheckRedirect = keepRedirect
+		return dialing(send)
+	}
+	plain := proxy.NewHTTPProxyDetailed(remote, send, status, parser)
 	if b.fast.endpoints[remote] == nil || b.other != nil {
 		return plain
 	}
 	call := &fastCall{
 		transport: c.Transport, setsHeaders: b.scope != nil, parse: parser, plain: plain,
-		plainWith: func(c *http.Client) proxy.Proxy {
-			return proxy.NewHTTPProxyDetailed(remote, newExecutor(remote, c, nil), status, parser)
+		plainWith: func(other *http.Client) proxy.Proxy {
+			other.CheckRedirect = c.CheckRedirect
+			return proxy.NewHTTPProxyDetailed(remote, newExecutor(remote, other, nil), status, parser)
 		},
 	}
 	return call.do

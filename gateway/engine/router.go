@@ -61,6 +61,9 @@ func (b *builder) newRouter() *gin.Engine {
 	r.Use(b.transferring)
 	b.logAccess(r)
 	r.Use(b.recovery)
+	if slices.ContainsFunc(b.cfg.Endpoints, isCatchAll) {
+		r.Use(dropUnmatchedParams)
+	}
 	if !b.router.DisablePathDecoding {
 		r.Use(checkParams)
 	}
@@ -123,7 +126,7 @@ func (b *builder) outer() func(http.Handler) http.Handler {
 // router block says auto_options.
 func (b *builder) endpoints(r *gin.Engine) {
 	proxies := b.proxyFactory()
-	methods := map[string][]string{}
+	methods, caught := map[string][]string{}, false
 	for _, e := range b.cfg.Endpoints {
 		path := b.endpointPaths[e]
 		method := strings.ToUpper(e.Method)
@@ -132,8 +135,7 @@ func (b *builder) endpoints(r *gin.Engine) {
 			continue
 		}
 		b.checkEndpoint(path, e)
-		if strings.HasSuffix(e.Endpoint, "*") {
-			b.fault(path+"/endpoint", "wildcard paths need KrakenD Enterprise and are not supported; use parameters such as /{name}, or %s", krakendfile.Supervise)
+		if isCatchAll(e) && caught {
 			continue
 		}
 		b.register(path, method+" "+template(e.Endpoint), func() {
@@ -142,8 +144,14 @@ func (b *builder) endpoints(r *gin.Engine) {
 				b.fault(path, "the endpoint cannot be built: %v", err)
 				return
 			}
-			r.Handle(method, e.Endpoint, b.endpointHandlers(path, e, p)...)
-			methods[e.Endpoint] = append(methods[e.Endpoint], method)
+			if isCatchAll(e) {
+				catchAll(r, b.endpointHandlers(path, e, p), unmatched(http.StatusNotFound, b.router.ErrorBody.NotFound))
+				caught = true
+				return
+			}
+			route := ginPath(e.Endpoint)
+			r.Handle(method, route, b.endpointHandlers(path, e, p)...)
+			methods[route] = append(methods[route], method)
 		})
 		b.luraErrors(path)
 	}
@@ -172,7 +180,9 @@ func (b *builder) register(path, what string, f func()) {
 			return
 		}
 		text := what + ": " + panicText(r)
-		if strings.Contains(text, "already registered") || strings.Contains(text, "conflicts with") { // gin's words
+		if strings.Contains(text, "*rest") && strings.Contains(text, "conflicts with") {
+			b.fault(path, "a wildcard takes all paths below it, so no other endpoint with its method can be there: %s", strings.ReplaceAll(text, "*rest", "*"))
+		} else if strings.Contains(text, "already registered") || strings.Contains(text, "conflicts with") { // gin's words
 			b.fault(path, "the route conflicts with another one: %s", text)
 		} else {
 			b.fault(path, "a module rejects these settings: %s", text)
@@ -231,10 +241,15 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 // calls the proxy or, for signed answers, its stand-in.
 func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p proxy.Proxy) []gin.HandlerFunc {
 	var chain []gin.HandlerFunc
-	if b.scope != nil {
+	if b.scope != nil && isCatchAll(e) {
+		chain = append(chain, b.enterCatchAll(b.endpointTelemetry(e).Static))
+	} else if b.scope != nil {
 		route := b.route(e.Method, e.Endpoint, b.endpointTelemetry(e).Static)
 		route.Merges = len(e.Backend) > 1
 		chain = append(chain, func(c *gin.Context) { route.Enter(c.Writer) })
+	}
+	if isWildcard(e.Endpoint) || isCatchAll(e) {
+		chain = append(chain, takeRest)
 	}
 	if b.router.ReturnErrorMsg {
 		chain = append(chain, writeErrors)
@@ -250,6 +265,7 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 		}
 		return plain(b.withRender(e), p)
 	}
+	factory = b.upgrading(factory)
 	factory = b.routerLimit(path, factory)
 	factory = b.luaHandler(path, factory)
 	factory = b.validator(path, factory)
@@ -333,6 +349,9 @@ func (b *builder) recovery(c *gin.Context) {
 // Source: luraproject lura, router/gin/engine.go, paramChecker.
 func checkParams(c *gin.Context) {
 	for _, p := range c.Params {
+		if strings.HasPrefix(p.Value, "/") { // takeRest checks what a wildcard matched
+			continue
+		}
 		s, err := url.PathUnescape(p.Value)
 		if err == nil && s == p.Value && !leavesSegment(s) {
 			continue

@@ -168,7 +168,7 @@ func (s *Server) Serve(ln net.Listener) error {
 }
 
 // Connections returns how many client connections are open.
-func (s *Server) Connections() int { return int(s.conns.Load()) }
+func (s *Server) Connections() int { return int(s.conns.Load()) + s.engine.sockets.Len() }
 
 // Drain ends the server without losing a request: it closes the listeners,
 // answers everything with Connection: close, waits until no connection is open
@@ -181,10 +181,15 @@ func (s *Server) Connections() int { return int(s.conns.Load()) }
 // the end up: a drain takes about two seconds with those, and as long as the
 // longest request without. Give ctx about ten seconds.
 //
+// WebSockets are closed at once, with the status "going away".
+//
 // Afterwards nothing is open. An error says how many connections were cut.
 func (s *Server) Drain(ctx context.Context) error {
 	s.engine.SetDraining(true)
 	s.closeListeners()
+	var sockets sync.WaitGroup
+	defer sockets.Wait()
+	sockets.Go(func() { s.engine.sockets.Close(ctx) })
 	began := time.Unix(0, s.engine.drained.Load())
 	tick := time.NewTicker(quietGrace / 30)
 	defer tick.Stop()

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
@@ -41,7 +42,8 @@ type transfer struct {
 	gin.ResponseWriter
 	account budget.Account
 	values  transferValues
-	upload  *upload // nil if the request has no body
+	upload  *upload          // nil if the request has no body
+	session *wsproxy.Session // nil unless the request opens a WebSocket
 
 	failure *failure.Failure // nil while nothing has failed; only handlers use it
 	calls   atomic.Pointer[failedCall]

@@ -18,8 +18,8 @@ func Remove(h http.Header) {
 func RemoveNamed(h http.Header) {
 	for _, list := range h["Connection"] {
 		for name := range strings.SplitSeq(list, ",") {
-			// RemoveStandard covers the most common name without an allocation.
-			if name = textproto.TrimString(name); !strings.EqualFold(name, "keep-alive") {
+			// RemoveStandard covers these two, after a WebSocket's handshake has been read.
+			if name = textproto.TrimString(name); !strings.EqualFold(name, "keep-alive") && !strings.EqualFold(name, "upgrade") {
 				h.Del(name)
 			}
 		}

@@ -1,0 +1,23 @@
+package engine
+
+import (
+	"net/http"
+
+	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
+)
+
+// keepRedirect is the policy of a client that follows no redirect.
+func keepRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+// redirectPolicy reads no_redirect. Nil is the default policy, which follows redirects.
+func (b *builder) redirectPolicy(remote *config.Backend) func(*http.Request, []*http.Request) error {
+	n := byName["backend/http/client"]
+	if block, _ := remote.ExtraConfig[n.key()].(map[string]any); block["no_redirect"] != true {
+		return nil
+	}
+	if remote.Encoding != encoding.NOOP {
+		b.file.Warn(b.blockPath(b.backendPaths[remote], n)+"/no_redirect", "a redirect reaches the client only if the endpoint's output_encoding is no-op; here it fails the call")
+	}
+	return keepRedirect
+}
