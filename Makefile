@@ -120,6 +120,10 @@ drill-incidents: ## Play incidents and healthy situations on real processes, and
 drill-service: ## Show that three nodes behind HAProxy behave as one service. SCENES=regexp chooses some, such as DeadHost.
 	@scripts/load ./e2e 'TestDrillService($(or $(SCENES),.*))'
 
+.PHONY: drill-rollouts
+drill-rollouts: ## Try mistakes and harmless changes on real processes, by preview and by gates; 15 minutes. CHANGES=regexp and FLEETS=one|three choose some.
+	@scripts/load ./e2e TestDrillRollouts
+
 .PHONY: bench-node
 bench-node: ## CPU per request of a whole gateway process by telemetry, beside a plain reverse proxy and krakend-otel.
 	@mkdir -p $(BIN)
