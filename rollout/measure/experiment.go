@@ -3,6 +3,7 @@ package measure
 import (
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
@@ -27,6 +28,9 @@ type Experiment struct {
 	// Changes is what the revision changes, and Intent what the operator expects of it.
 	Changes gate.Changes
 	Intent  Intent
+
+	// excused holds the ejected hosts that the revision is not to blame for. Their calls do not count.
+	excused []binnacle.BackendID
 }
 
 // Baseline is the group's traffic before the step. It is read once and stored.

@@ -18,6 +18,11 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 		}
 		base, g.Slow = &b, slow
 	}
+	hosts, err := r.ejectedHosts(ctx, q)
+	if err != nil {
+		return api.Verdict{}, nil, err
+	}
+	q.excused = excusedHosts(hosts)
 	l, err := r.readCohorts(ctx, q, *base, g.Slow)
 	if err != nil {
 		return api.Verdict{}, nil, err
@@ -40,6 +45,7 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 		return api.Verdict{}, nil, err
 	}
 	addSaturation(&v, found)
+	gate.JudgeHosts(&v, hosts)
 	return v, base, nil
 }
 

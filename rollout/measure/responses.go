@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,7 +39,8 @@ type responses struct {
 type responsesByEndpoint map[string]*responses
 
 // readResponses reads the raw series of a cohort. It leaves out what the operator expects.
-func (r *Reader) readResponses(ctx context.Context, s Cohort, from, at time.Time, in Intent) (responsesByEndpoint, error) {
+func (r *Reader) readResponses(ctx context.Context, s Cohort, from, at time.Time, q Experiment) (responsesByEndpoint, error) {
+	in := q.Intent
 	out := responsesByEndpoint{}
 	if s.Since.After(from) {
 		from = s.Since
@@ -63,7 +65,7 @@ func (r *Reader) readResponses(ctx context.Context, s Cohort, from, at time.Time
 		},
 		binnacle.RollupNodeBackend: func(t *responses, g *seriesWindow, n float64) {
 			t.Calls += n
-			if g.labels.Get(binnacle.LabelOutcome) == binnacle.Error.String() && !in.hasFailedCalls() {
+			if g.labels.Get(binnacle.LabelOutcome) == binnacle.Error.String() && !in.hasFailedCalls() && !slices.Contains(q.excused, backendOf(g.labels)) {
 				t.FailedCalls += n
 			}
 		},
@@ -142,7 +144,7 @@ func (r *Reader) readCohort(ctx context.Context, q Experiment, s, witness Cohort
 	if ends, err = r.tallyByEndpoint(ctx, s, from, at, slow); err != nil {
 		return all, nil, err
 	}
-	raw, err := r.readResponses(ctx, witness, from, at, q.Intent)
+	raw, err := r.readResponses(ctx, witness, from, at, q)
 	if err != nil {
 		return all, nil, err
 	}

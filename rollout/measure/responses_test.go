@@ -46,7 +46,7 @@ func TestIntentRemovesOnlyWhatIsExpected(t *testing.T) {
 	f := func(want counts, in ...string) {
 		t.Helper()
 		began := time.Unix(1e9, 0)
-		raw, err := NewReader(flood{began: began}).readResponses(t.Context(), Cohort{Nodes: []binnacle.NodeID{"n1"}}, began, began.Add(time.Minute), in)
+		raw, err := NewReader(flood{began: began}).readResponses(t.Context(), Cohort{Nodes: []binnacle.NodeID{"n1"}}, began, began.Add(time.Minute), Experiment{Intent: in})
 		if err != nil {
 			t.Fatal(err)
 		}
