@@ -7,9 +7,13 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -60,6 +64,26 @@ func silentHost(t *testing.T) string {
 	return "https://" + ln.Addr().String()
 }
 
+// droppingHost has a full queue of connections, so that the kernel ignores further attempts.
+func droppingHost(t *testing.T) string {
+	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	raw, _ := ln.SyscallConn()
+	if failed := raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 0) }); failed != nil || err != nil {
+		t.Fatal(failed, err)
+	}
+	for { // until an attempt hangs
+		conn, err := net.DialTimeout("tcp", ln.Addr().String(), 200*time.Millisecond)
+		if err != nil {
+			return "http://" + ln.Addr().String()
+		}
+		t.Cleanup(func() { conn.Close() })
+	}
+}
+
 func hostsEndpoint(method, extra string, hosts ...string) string {
 	return fmt.Sprintf(`{"endpoint":"/","method":%q,"backend":[{"url_pattern":"/","host":["%s"],"extra_config":{%s}}]}`, method, strings.Join(hosts, `","`), extra)
 }
@@ -90,22 +114,21 @@ func ejectedHosts(e *Engine) (urls []string) {
 }
 
 func TestADeadHostCostsNoRequest(t *testing.T) {
-	for _, fast := range []bool{true, false} {
-		for _, method := range []string{http.MethodGet, http.MethodPost} {
-			for kind, dead := range map[string]string{"refusing": refusingHost(t), "silent": silentHost(t)} {
-				t.Run(fmt.Sprintf("%s %s fast=%v", kind, method, fast), func(t *testing.T) {
-					live := newCountingHost(t, http.StatusOK)
-					raw := fmt.Appendf(nil, `{"version":3,"timeout":"1m","extra_config":{"router":{"@fast_path":%v},"@failover":{"connect_timeout":"50ms"}},"endpoints":[%s]}`,
-						fast, hostsEndpoint(method, `"qos/circuit-breaker":{"max_errors":0,"timeout":3600}`, dead, live.URL))
-					e := newEngine(t, raw)
-					if failed := failuresOf(t, e, method, 40); failed != 0 || live.calls.Load() != 40 {
-						t.Errorf("of 40 requests, %d failed and %d arrived", failed, live.calls.Load())
-					}
-					if err := e.Apply(t.Context(), raw, ref(2)); err != nil {
-						t.Fatal(err)
-					}
-					if got := ejectedHosts(e); len(got) != 1 || got[0] != dead {
-						t.Errorf("ejected after a swap: %v; want %s", got, dead)
+	var cases sync.WaitGroup // most wait for a timeout
+	defer cases.Wait()
+	for kind, dead := range map[string]string{"refusing": refusingHost(t), "silent": silentHost(t), "dropping": droppingHost(t)} {
+		for _, fast := range []bool{true, false} {
+			for _, method := range []string{http.MethodGet, http.MethodPost} {
+				live := newCountingHost(t, http.StatusOK)
+				raw := fmt.Appendf(nil, `{"version":3,"timeout":"1m","extra_config":{"router":{"@fast_path":%v}},"endpoints":[%s]}`,
+					fast, hostsEndpoint(method, `"qos/circuit-breaker":{"max_errors":0,"timeout":3600}`, dead, live.URL))
+				e := newEngine(t, raw)
+				cases.Go(func() {
+					failed := failuresOf(t, e, method, 40)
+					err := e.Apply(t.Context(), raw, ref(2))
+					if ejected := ejectedHosts(e); failed != 0 || live.calls.Load() != 40 || err != nil || !slices.Equal(ejected, []string{dead}) {
+						t.Errorf("%s host, %s, fast path %v: of 40 requests, %d failed and %d arrived; after a swap (%v), %v are ejected",
+							kind, method, fast, failed, live.calls.Load(), err, ejected)
 					}
 				})
 			}

@@ -44,7 +44,8 @@ type call struct {
 	*Pool
 	req      *http.Request
 	tried    []*member
-	timeouts int // of connections
+	timeouts int     // of connections
+	slow     *member // the first host that was given up for that, until it is tried again
 
 	retries int       // that are left
 	held    []byte    // the body, if it can be sent again
@@ -153,7 +154,9 @@ func (c *call) judge(m *member, v visit, a *attempt, resp *http.Response, err er
 	}
 	unreachable := ended == nil && a.unsent()
 	if unreachable && why == reason.BackendTimeout {
-		c.timeouts++
+		if c.timeouts++; c.timeouts == 1 && a.connectTimeout > 0 {
+			c.slow = m
+		}
 	}
 	if c.isOutlier(m, v, unreachable) && v.eject(unreachable) {
 		c.o.Observer.Ejected(m.url, why)
@@ -177,11 +180,12 @@ func (c *call) next(a *attempt, resp *http.Response) *member {
 	v := c.current()
 	other := anyExcept(v.used, c.tried)
 	if a.unsent() && !c.o.Failover.Off {
-		if other == nil && len(c.tried) < maxAttempts {
-			other = anyExcept(v.members, c.tried)
+		host := cmp.Or(other, anyExcept(v.members, c.tried))
+		if host != nil && (len(c.tried) < maxAttempts || host.standing() != offline) {
+			return host
 		}
-		if other != nil {
-			return other
+		if host, c.slow = c.slow, nil; host != nil { // no other host was better
+			return host
 		}
 	}
 	safe := a.unsent() || c.replayable() && (resp == nil || slices.Contains(c.o.Retry.Statuses, resp.StatusCode))
