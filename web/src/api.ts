@@ -82,6 +82,19 @@ export interface Node {
   activity: Activity | null;
   series?: number;
   series_limit?: number;
+  /** The one that expires first comes first. */
+  certificates?: Certificate[];
+}
+
+export interface Certificate {
+  use: string;
+  file: string;
+  names?: string[];
+  issuer?: string;
+  serial: string;
+  expires: string;
+  /** Why the node ignores what is in the files now. */
+  problem?: string;
 }
 
 export interface LeaseInfo {

@@ -80,6 +80,29 @@ function bounds(w: Window, atNow: number): Record<string, string> {
   return seconds > 0 ? { since: `${seconds}s` } : {};
 }
 
+/** One series of an instant query. */
+export interface Sample {
+  metric: Record<string, string>;
+  value: [number, string];
+}
+
+/** An instant query at the end of a window. query gets the window's length as a PromQL duration. */
+function atEndPath(w: Window, query: (length: string) => string): Path<PromAnswer<Sample>> {
+  const seconds = w.kind === "fixed" ? w.to - w.from : w.now ? FIGURES_S : w.seconds;
+  return withParams("/prometheus/api/v1/query", { query: query(`${Math.max(1, Math.round(seconds))}s`), time: w.kind === "fixed" ? String(w.to) : "" });
+}
+
+/** Which node has ejected which host: at present in NOW, and otherwise at any time of the window. */
+export const ejectedPath = (w: Window): Path<PromAnswer<Sample>> =>
+  atEndPath(w, (length) => `max by (instance, server_address, server_port) (${isNow(w) ? `last_over_time(${EJECTED}[25s])` : `max_over_time(${EJECTED}[${length}])`}) == 1`);
+const EJECTED = "binnacle_gateway_backend_ejected";
+
+/** The calls that were repeated after a host had failed them. increase() would miss the first ones of a series. */
+export const repeatedPath = (w: Window, kind: "failovers" | "retries"): Path<PromAnswer<Sample>> => {
+  const counter = `binnacle_gateway_backend_${kind}_total`;
+  return atEndPath(w, (length) => `sum by (server_address, server_port) (${counter} - ${counter} offset ${length} >= 0 or ${counter} + 0) > 0`);
+};
+
 /** What lists of requests and the history of incidents cover in the window NOW, in seconds. */
 export const REQUESTS_S = 3600;
 export const HISTORY_S = 86_400;
@@ -283,6 +306,7 @@ export function needs(s: NeedsOf): Need[] {
   /** In NOW the event stream brings the same. */
   const past = (...list: Need[]): Need[] => (isNow(w) ? [] : list);
   const events = past(once(eventsPath(w)));
+  const ejected = each(ejectedPath(w), refreshEvery(w));
   const history = each(incidentsPath(w), w.kind === "fixed" ? 60_000 : SLOW);
   const incidents = w.kind === "live" && mayReadRequests(me) ? s.troubles.flatMap((t) => t.incident ?? []) : [];
   const examples = incidents.flatMap((i) => examplePath(i) ?? []).slice(0, MOST_EXAMPLES).map((path) => each(path));
@@ -316,12 +340,15 @@ export function needs(s: NeedsOf): Need[] {
       return [...["node", "backend", "endpoint"].map((by) => traffic({ by, node: id })), each(nodeEventsPath(id), 60_000), ...log, ...events, ...examples];
     }
     case "backends":
-      return [traffic({ by: "backend" })];
+      return [traffic({ by: "backend" }), ejected];
     case "backend":
-      return [traffic({ by: "backend", backend: id }), traffic({ by: "node,backend", backend: id }), ...events, ...examples];
+      return [
+        traffic({ by: "backend", backend: id }), traffic({ by: "node,backend", backend: id }),
+        ejected, each(repeatedPath(w, "failovers"), refreshEvery(w)), each(repeatedPath(w, "retries"), refreshEvery(w)), ...events, ...examples,
+      ];
     case "matrix":
-      if (!isNow(w)) return [traffic({ by: "backend" }), traffic({ by: "node,backend" })];
-      return s.backends.reduce((n, b) => n + b.callers, 0) <= MOST_CELLS ? [each(cellsPath, 5000)] : [];
+      if (!isNow(w)) return [traffic({ by: "backend" }), traffic({ by: "node,backend" }), ejected];
+      return s.backends.reduce((n, b) => n + b.callers, 0) <= MOST_CELLS ? [each(cellsPath, 5000), ejected] : [ejected];
     case "events":
       return events;
     case "config":

@@ -2,7 +2,8 @@
 
 import { useMemo, useState } from "preact/hooks";
 import type { Activity, Backend, Node, NodeState, TrafficList, TrafficRow } from "../api";
-import { exact, NONE, parseTime, rate, ratio, seconds, when } from "../format";
+import type { Ejections } from "../ejections";
+import { buildOf, exact, NONE, parseTime, plural, rate, ratio, seconds, when } from "../format";
 import { failingCells, level } from "../health";
 import { navigate } from "../navigate";
 import { backendHref, isNow, nodeHref, withKey } from "../routes";
@@ -11,6 +12,8 @@ import { managerNow, type Store, useData, useNodeNames, useStore, useWindow } fr
 import { type Loaded, SPARK, sparkSeedPath, trafficPath } from "../resources";
 import { activityOf, backendsIn, failureShare, nodesIn, reasonsOf } from "../traffic";
 import { Pending } from "./act";
+import { Expiry } from "./certificates";
+import { useEjections } from "./ejections";
 import { StateMark } from "./marks";
 import { TopReason } from "./reasons";
 import { Sparkline } from "./sparkline";
@@ -22,7 +25,7 @@ export function activityColumns<T>(activity: (row: T) => Activity | null, calls:
   return [
     { key: "requests_per_second", label: calls ? "Calls" : "Requests", title: `${word} per second`, num: true, sort: (r) => activity(r)?.requests_per_second, raw: (r) => activity(r)?.requests_per_second, cell: (r) => rate(activity(r)?.requests_per_second) },
     { key: "error_ratio", label: "Error ratio", title: "5xx, time-outs and transport failures among all", num: true, sort: (r) => activity(r)?.error_ratio, raw: (r) => activity(r)?.error_ratio, cell: (r) => <Ratio activity={activity(r)} /> },
-    { key: "errors", label: "Errors", title: "in the window", num: true, sort: (r) => activity(r)?.errors, raw: (r) => activity(r)?.errors, cell: (r) => count(activity(r)?.errors) },
+    { key: "errors", label: "Errors", title: "in the window", num: true, least: crowded, sort: (r) => activity(r)?.errors, raw: (r) => activity(r)?.errors, cell: (r) => count(activity(r)?.errors) },
     { key: "client_errors", label: "4xx", title: "client errors in the window", num: true, minor: true, least: crowded, sort: (r) => activity(r)?.client_errors, raw: (r) => activity(r)?.client_errors, cell: (r) => count(activity(r)?.client_errors) },
     ...(["p50", "p95", "p99"] as const).map((q): Column<T> => ({ key: q, label: q, num: true, minor: q === "p50", least: crowded && q === "p50", sort: (r) => activity(r)?.latency?.[q], raw: (r) => activity(r)?.latency?.[q], cell: (r) => seconds(activity(r)?.latency?.[q]) })),
     { key: "requests_total", label: "Total", title: `${word} in the window; under Now, since enrollment`, num: true, sort: (r) => activity(r)?.requests_total, raw: (r) => activity(r)?.requests_total, cell: (r) => count(activity(r)?.requests_total) },
@@ -101,9 +104,19 @@ function nodeColumns(now: number, sparks?: { values: (id: string) => readonly nu
   ];
 }
 
-function backendColumns(): Column<Backend>[] {
+/** Adds what each node runs and, if any has one, its certificate that expires first. */
+function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: number): Column<Node>[] {
+  const version: Column<Node> = { key: "version", label: "Version", minor: true, sort: (n) => n.version, cell: (n) => <span title={buildOf(n)}>{n.version || NONE}</span> };
+  if (!nodes.some((n) => n.certificates?.length)) return [...columns, version];
+  return [...columns.map((c) => (c.key === "address" ? { ...c, least: true } : c)), version, {
+    key: "certificate", label: "Certificate", title: "time left of the one that expires first", sort: (n) => parseTime(n.certificates?.[0]?.expires),
+    cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the node ignores the new content of its files">ignored</span>}</> : NONE),
+  }];
+}
+
+function backendColumns(ejections: Ejections): Column<Backend>[] {
   return [
-    { key: "id", label: "Backend", sort: (b) => b.id, cell: (b) => b.id },
+    { key: "id", label: "Backend", sort: (b) => b.id, cell: (b) => <>{b.id}{ejections.has(b.id) && <span class="tag" title={`by ${plural(ejections.get(b.id)?.size ?? 0, "node")}`}>ejected</span>}</> },
     ...activityColumns<Backend>((b) => b.activity, true),
     {
       key: "nodes", label: "Failing from", title: "nodes that saw errors, of those that call it", num: true, sort: (b) => failingCells(b).length, raw: (b) => failingCells(b).length,
@@ -148,7 +161,7 @@ export function NodesTable({ store, whole }: { store: Store; whole: boolean }) {
   const now = managerNow(store.state, Date.now());
   const sparks = useSparks(store);
   const columns = useMemo(() => {
-    if (isNow(w)) return nodeColumns(now, whole ? sparks : undefined);
+    if (isNow(w)) return whole ? withInventory(nodeColumns(now, sparks), nodes, now) : nodeColumns(now);
     const kept = nodeColumns(now).filter((c) => !["revision", "address", "last_seen"].includes(c.key)); // they are of the present
     return [...kept.map((c) => (c.key === "state" ? { ...c, label: "State now" } : c)), reasonColumn<Node>(got.body, "node")];
   }, [nodes, sparks, whole]);
@@ -186,7 +199,8 @@ export function BackendsTable({ store, whole }: { store: Store; whole: boolean }
   const got = useData(store, trafficPath(w, { by: "backend" }));
   const backends = useMemo(() => (isNow(w) ? live : backendsIn(got.body)), [w, live, got]);
   const choices = useChoices(store, whole);
-  const columns = useMemo(() => [...backendColumns().filter((c) => isNow(w) || c.key !== "nodes"), reasonColumn<Backend>(got.body, "backend")], [w, got]);
+  const ejections = useEjections(store);
+  const columns = useMemo(() => [...backendColumns(ejections).filter((c) => isNow(w) || c.key !== "nodes"), reasonColumn<Backend>(got.body, "backend")], [w, got, ejections]);
   const table = (
     <Table
       caption="Backends" columns={columns} rows={backends} brief={!whole} {...choices}

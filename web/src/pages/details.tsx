@@ -5,7 +5,9 @@ import { may, mayReadRequests } from "../access";
 import { drainNode, forgetNode, restartNode, revokeNode, undrainNode } from "../actions";
 import type { Event, LedgerEntry, Node } from "../api";
 import { Act, Progress } from "../components/act";
+import { Certificates } from "../components/certificates";
 import { Charts } from "../components/charts";
+import { EjectionNote } from "../components/ejections";
 import { EndpointsTable } from "../components/endpoints";
 import { ActivityFacts, Fact, Facts, Gone } from "../components/facts";
 import { CallsTable } from "../components/fleet";
@@ -73,6 +75,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           {Object.entries(n.labels ?? {}).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}
         </Facts>
       </section>
+      <Certificates list={n.certificates ?? []} now={now} />
       <div class="pairs">
         <section aria-labelledby="endpoints-title">
           <header class="bar">
@@ -235,6 +238,7 @@ export function BackendPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title">{id}</h1><WindowPicker store={store} /></header>
         <Concerns store={store} keep={(i) => i.backends?.includes(id) ?? false} />
+        <EjectionNote store={store} backend={id} />
         <ActivityFacts a={b && isNow(w) ? b.activity : activityOf(row)} window={window} calls />
         {b?.endpoints && b.endpoints.length > 0 && <p class="calledby">Called by {b.endpoints.map((e, i) => <span key={e}>{i > 0 && ", "}<code>{e}</code></span>)}</p>}
       </section>

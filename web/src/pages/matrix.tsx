@@ -4,8 +4,10 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Activity, ActivityRow } from "../api";
 import { Pending } from "../components/act";
+import { useEjections } from "../components/ejections";
 import { BackendForms } from "../components/menu";
 import { WindowName, WindowPicker } from "../components/window";
+import { ejectedBy } from "../ejections";
 import { exact, plural, rate, ratio, seconds } from "../format";
 import { cellKey, matrixView, shade } from "../matrix";
 import { cellsPath, MOST_CELLS, trafficPath } from "../resources";
@@ -14,10 +16,12 @@ import { type Store, useData, useStore, useWindow } from "../store";
 import { backendsIn, cellsIn } from "../traffic";
 
 /** More rows and columns than this are left out, the best ones. */
-const MOST = { rows: 100, columns: 40 };
+const MOST = { rows: 100, columns: 40, ejections: 5 };
 
 /** So many columns have room for names that lie. */
 const FEW = 8;
+
+const EJECTED = "×";
 
 const SHADES = ["no errors", "under 1 %", "1 to 10 %", "10 to 50 %", "over 50 %"] as const;
 
@@ -27,6 +31,7 @@ export function MatrixPage({ store }: { store: Store }) {
   const whole = useData(store, cellsPath);
   const pastCells = useData(store, trafficPath(w, { by: "node,backend" }));
   const pastBackends = useData(store, trafficPath(w, { by: "backend" }));
+  const ejections = useEjections(store);
   const [at, setAt] = useState<{ node: string; backend: string }>();
   const nodes = overview?.nodes ?? [];
   const backends = overview?.backends ?? [];
@@ -68,7 +73,7 @@ export function MatrixPage({ store }: { store: Store }) {
       ) : (
         <>
           <div class="findings" data-testid="findings">
-            {view.findings.length === 0 ? (
+            {view.findings.length === 0 && ejections.size === 0 ? (
               <p class="sentence">{view.columns.some((c) => c.failing > 0) ? "Single calls fail; no backend fails from everywhere and no node is cut off." : "Every node reaches every backend it calls."}</p>
             ) : (
               view.findings.map((f) => (
@@ -77,10 +82,15 @@ export function MatrixPage({ store }: { store: Store }) {
                 </p>
               ))
             )}
+            {[...ejections].slice(0, MOST.ejections).map(([id, by]) => (
+              <p class="sentence" key={id} data-testid="ejection">
+                Host <a class="tone-warn" href={backendHref(id)}>{id}</a> {ejectedBy(by, (node) => names.get(node) ?? node, isNow(w))}.
+              </p>
+            ))}
           </div>
           {full && isNow(w) && <Pending what="The matrix" state={whole.state} problem={whole.problem} has>{null}</Pending>}
           <p class="reading" role="status" aria-live="off">
-            {at ? <><strong>{names.get(at.node)}</strong> → <strong>{at.backend}</strong>: {describe(cell, full)}</> : <Legend full={full} />}
+            {at ? <><strong>{names.get(at.node)}</strong> → <strong>{at.backend}</strong>: {describe(cell, full)}{ejections.get(at.backend)?.has(at.node) && " Ejected."}</> : <Legend full={full} />}
           </p>
           <div class="matrixbox" tabIndex={0} role="region" aria-label="Matrix, scrolling" onMouseLeave={() => setAt(undefined)}>
             <table class={columns.length <= FEW ? "matrix few" : "matrix"} data-testid="matrix">
@@ -101,9 +111,12 @@ export function MatrixPage({ store }: { store: Store }) {
                     <th scope="row" class={r.calls > 1 && r.failing === r.calls ? "hot" : undefined}><a href={nodeHref(r.id)} title={r.id}>{r.name}</a></th>
                     {columns.map((c) => {
                       const a = view.cells.get(cellKey(r.id, c.id));
+                      const ejected = ejections.get(c.id)?.has(r.id) ?? false;
                       return (
                         <td key={c.id} class={a ? `shade-${shade(a)}` : full ? "shade-none" : "shade-0"} onMouseEnter={() => setAt({ node: r.id, backend: c.id })} data-testid={a && a.errors > 0 ? `cell-${r.id}-${c.id}` : undefined}>
-                          {a && a.errors > 0 ? (
+                          {ejected ? (
+                            <a href={`${backendHref(c.id)}?node=${encodeURIComponent(r.id)}`} onFocus={() => setAt({ node: r.id, backend: c.id })}><span aria-hidden="true">{EJECTED}</span><span class="sr">{r.name} has ejected {c.id}</span></a>
+                          ) : a && a.errors > 0 ? (
                             <a href={`${backendHref(c.id)}?node=${encodeURIComponent(r.id)}`} onFocus={() => setAt({ node: r.id, backend: c.id })}><span class="sr">{r.name} to {c.id}: </span>{short(a)}<span class="sr"> percent fail</span></a>
                           ) : (
                             <span class="sr">{a || !full ? "0" : "not called"}</span>
@@ -142,6 +155,7 @@ function Legend({ full }: { full: boolean }) {
       <span>Percent of calls that fail, worst first:</span>
       {SHADES.map((words, i) => <span key={words}><span class={`box shade-${i}`} aria-hidden="true" /> {words}</span>)}
       {full && <span><span class="box shade-none" aria-hidden="true" /> not called</span>}
+      <span><strong>{EJECTED}</strong> ejected</span>
     </span>
   );
 }
