@@ -135,6 +135,19 @@ var situations = map[string]struct{ fires, quiet string }{
 		binnacle_alerts_waiting{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1 0x13
 		binnacle_alerts_send_failures_total{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1x14`,
 	},
+	"BinnacleNodeCertificateEnds": {
+		`binnacle_node_certificate_expiry_timestamp_seconds{job="binnacle-manager",group="default",node="gw",file="cert.pem"} 864000x89`,
+		`binnacle_node_certificate_expiry_timestamp_seconds{job="binnacle-manager",group="default",node="gw",file="cert.pem"} 864000x80 8640000x9`, // renewed
+	},
+	"BinnacleNodeCertificateIgnored": {
+		`binnacle_node_certificate_ignored{job="binnacle-manager",group="default",node="gw",file="cert.pem"} 0x80 1x9`,
+		`binnacle_node_certificate_ignored{job="binnacle-manager",group="default",node="gw",file="cert.pem"} 0x89 1`, // between the two files
+	},
+	"BinnacleBackendHostEjected": {
+		`binnacle_gateway_backend_ejected{group="default",instance="n",server_address="billing",server_port="80",binnacle_revision="1"} 0x80 1x9`, `
+		binnacle_gateway_backend_ejected{group="default",instance="n",server_address="billing",server_port="80",binnacle_revision="1"} 1x88
+		binnacle_gateway_backend_ejected{group="default",instance="n",server_address="billing",server_port="80",binnacle_revision="2"} _x88 0x2`,
+	},
 	"BinnacleBackendErrors": {`
 		backend:http_client_request_duration_seconds_count{server_address="billing",outcome="error"} 0x80 30+30x9
 		backend:http_client_request_duration_seconds_count{server_address="billing",outcome="ok"} 0+70x90`, `

@@ -106,6 +106,18 @@ func Rules() []Rule {
 			Description: "Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.",
 		},
 		{
+			Name: "BinnacleNodeCertificateEnds", Severity: Warning,
+			Expr:        `min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400`,
+			Summary:     "The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks, or has expired",
+			Description: "Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.",
+		},
+		{
+			Name: "BinnacleNodeCertificateIgnored", For: time.Minute, Severity: Warning,
+			Expr:        `max by (job, group, node, file) (binnacle_node_certificate_ignored) > 0`,
+			Summary:     "Node {{ $labels.node }} ignores the new content of its certificate {{ $labels.file }}",
+			Description: "It uses the previous certificate, but a new worker may not start. `binnacle nodes show` says what is wrong with the files.",
+		},
+		{
 			Name: "BinnacleAlertsUndelivered", For: 10 * time.Minute, Severity: Warning,
 			Expr:        `binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0`,
 			Summary:     "The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}",
@@ -165,6 +177,13 @@ func Rules() []Rule {
 				` / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1`,
 			Summary:     "Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls",
 			Description: "`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.",
+		},
+		{
+			Name: "BinnacleBackendHostEjected", For: 30 * time.Second, Severity: Warning, Traffic: true,
+			// The window is short, because the series of a replaced revision end without a zero.
+			Expr:        `count by (group, server_address, server_port) (max by (group, instance, server_address, server_port) (last_over_time(binnacle_gateway_backend_ejected[25s])) == 1)`,
+			Summary:     "Backend host {{ $labels.server_address }}:{{ $labels.server_port }} is ejected{{ with $labels.group }} in {{ . }}{{ end }}",
+			Description: "Nodes send its calls to the backend's other hosts, if any work, and keep trying it. `binnacle backends show` says why it fails, and from which nodes.",
 		},
 		{
 			Name: "BinnacleFleetErrors", For: 5 * time.Minute, Severity: Critical, Traffic: true,

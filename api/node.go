@@ -70,6 +70,8 @@ type Node struct {
 	SeriesLimit int `json:"series_limit,omitempty"`
 	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
+	// Certificates are those of the node's last report. The one that expires first comes first.
+	Certificates []Certificate `json:"certificates,omitempty"`
 }
 
 // LeaseInfo shows a node's lease without its signature.
@@ -149,6 +151,8 @@ type Status struct {
 	// Exemption says why the node's allow block would refuse the running revision, if
 	// that runs only because it is older than the rule.
 	Exemption string `json:"exemption,omitempty"`
+	// Certificates are those that the worker has in use. A supervised program reports none.
+	Certificates []Certificate `json:"certificates,omitempty"`
 	// Previews says whether the node can take part in previews.
 	Previews string `json:"previews,omitempty"`
 	// Credentials is nil from versions that do not know credential lists.

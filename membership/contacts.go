@@ -45,6 +45,12 @@ func (r Report) compare(other *Report) (order int, ok bool) {
 	return cmp.Or(cmp.Compare(len(n), len(otherN)), cmp.Compare(n, otherN)), true
 }
 
+// The most certificates of a report that are kept, and the most names of each.
+const (
+	maxReportCertificates = 32
+	maxReportNames        = 5
+)
+
 // bounded returns a copy that is small whatever the node sent.
 func (r Report) bounded() *Report {
 	st := &r.Status
@@ -59,6 +65,15 @@ func (r Report) bounded() *Report {
 	if st.Credentials != nil {
 		st.Credentials = new(*st.Credentials)
 		texts = append(texts, &st.Credentials.Position.List, &st.Credentials.Unsupported)
+	}
+	st.Certificates = slices.Clone(st.Certificates[:min(len(st.Certificates), maxReportCertificates)])
+	for i := range st.Certificates {
+		c := &st.Certificates[i]
+		c.Names = slices.Clone(c.Names[:min(len(c.Names), maxReportNames)])
+		texts = append(texts, &c.Use, &c.File, &c.Issuer, &c.Serial, &c.Problem)
+		for j := range c.Names {
+			texts = append(texts, &c.Names[j])
+		}
 	}
 	for _, text := range texts {
 		if len(*text) > maxReportText {

@@ -88,7 +88,7 @@ func (n *node) view(v Verdict) api.Node {
 		LastPoll:      n.signs.LastPoll,
 	}
 	if r := n.contact.report; r != nil {
-		view.Commit = r.Status.Commit
+		view.Commit, view.Certificates = r.Status.Commit, r.Status.Certificates
 		if v.State == api.Alive || v.State == api.Suspect {
 			view.Conditions = append(view.Conditions, reportedConditions(r.Status)...)
 		}

@@ -356,6 +356,76 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-node-certificate-ends
+        title: BinnacleNodeCertificateEnds
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks, or has expired
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-node-certificate-ignored
+        title: BinnacleNodeCertificateIgnored
+        condition: fires
+        for: 1m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: It uses the previous certificate, but a new worker may not start. `binnacle nodes show` says what is wrong with the files.
+          summary: Node {{ $labels.node }} ignores the new content of its certificate {{ $labels.file }}
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, group, node, file) (binnacle_node_certificate_ignored) > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-alerts-undelivered
         title: BinnacleAlertsUndelivered
         condition: fires
@@ -760,6 +830,41 @@ groups:
               to: 0
             model:
               expr: ((sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5) / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-backend-host-ejected
+        title: BinnacleBackendHostEjected
+        condition: fires
+        for: 30s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: Nodes send its calls to the backend's other hosts, if any work, and keep trying it. `binnacle backends show` says why it fails, and from which nodes.
+          summary: Backend host {{ $labels.server_address }}:{{ $labels.server_port }} is ejected{{ with $labels.group }} in {{ . }}{{ end }}
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (count by (group, server_address, server_port) (max by (group, instance, server_address, server_port) (last_over_time(binnacle_gateway_backend_ejected[25s])) == 1)) ^ 0
               instant: true
               refId: situation
           - refId: fires

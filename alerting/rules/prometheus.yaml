@@ -82,6 +82,21 @@ groups:
         annotations:
           description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
           summary: The certificate of the manager {{ $labels.instance }} ends within two weeks, or has ended
+      - alert: BinnacleNodeCertificateEnds
+        expr: min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          description: Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks, or has expired
+      - alert: BinnacleNodeCertificateIgnored
+        expr: max by (job, group, node, file) (binnacle_node_certificate_ignored) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          description: It uses the previous certificate, but a new worker may not start. `binnacle nodes show` says what is wrong with the files.
+          summary: Node {{ $labels.node }} ignores the new content of its certificate {{ $labels.file }}
       - alert: BinnacleAlertsUndelivered
         expr: binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0
         for: 10m
@@ -195,6 +210,14 @@ groups:
         annotations:
           description: '`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.'
           summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls
+      - alert: BinnacleBackendHostEjected
+        expr: count by (group, server_address, server_port) (max by (group, instance, server_address, server_port) (last_over_time(binnacle_gateway_backend_ejected[25s])) == 1)
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          description: Nodes send its calls to the backend's other hosts, if any work, and keep trying it. `binnacle backends show` says why it fails, and from which nodes.
+          summary: Backend host {{ $labels.server_address }}:{{ $labels.server_port }} is ejected{{ with $labels.group }} in {{ . }}{{ end }}
       - alert: BinnacleFleetErrors
         expr: sum by (group) (rate(group:http_server_request_duration_seconds_count{outcome="error"}[5m])) / sum by (group) (rate(group:http_server_request_duration_seconds_count[5m])) > 0.05
         for: 5m

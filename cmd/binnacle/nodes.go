@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -156,6 +157,12 @@ func printNode(w io.Writer, n api.Node) {
 	if n.Commit != "" {
 		printf(w, "commit\t%s\n", n.Commit)
 	}
+	for _, c := range n.Certificates {
+		printf(w, "certificate\t%s (%s): %s, serial %s, issued by %s, expires %s\n", c.File, c.Use, firstOf(strings.Join(c.Names, " "), "no name"), c.Serial, c.Issuer, when(c.Expires))
+		if c.Problem != "" {
+			printf(w, "\tthe files are ignored: %s\n", c.Problem)
+		}
+	}
 	for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
 		printf(w, "label\t%s=%s\n", k, n.Labels[k])
 	}
@@ -192,16 +199,32 @@ func printCalls(w io.Writer, id binnacle.NodeID, calls api.ActivityList) {
 }
 
 func printNodes(w io.Writer, nodes []api.Node) {
-	fmt.Fprintln(w, "NAME\tID\tGROUP\tSTATE\tLEASE\tADDRESS\tDESIRED\tAPPLIED\tLAST GOOD\tREQUESTS\tERRORS\tP99\tTOTAL\tCONDITIONS")
+	fmt.Fprintln(w, "NAME\tID\tGROUP\tSTATE\tLEASE\tADDRESS\tDESIRED\tAPPLIED\tLAST GOOD\tREQUESTS\tERRORS\tP99\tTOTAL\tVERSION\tCERTIFICATE\tCONDITIONS")
 	for _, n := range nodes {
 		var desired, applied, good *api.LedgerEntry
 		if n.Ledger != nil {
 			desired, applied, good = n.Ledger.Desired, n.Ledger.Applied, n.Ledger.LastGood
 		}
 		state := stateText(n)
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
-			entry(desired), entry(applied), entry(good), rate(n.Activity), ratio(n.Activity), p99(n.Activity), total(n.Activity), conditions(n.Conditions))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
+			entry(desired), entry(applied), entry(good), rate(n.Activity), ratio(n.Activity), p99(n.Activity), total(n.Activity),
+			firstOf(n.Version, dash), certificatesText(n.Certificates), conditions(n.Conditions))
 	}
+}
+
+// certificatesText says how long the certificate that expires first is still valid.
+func certificatesText(all []api.Certificate) string {
+	if len(all) == 0 {
+		return dash
+	}
+	text := "expired"
+	if left := time.Until(all[0].Expires); left > 0 {
+		text = coarse(left) + " left"
+	}
+	if slices.ContainsFunc(all, func(c api.Certificate) bool { return c.Problem != "" }) {
+		text += ", renewal ignored"
+	}
+	return text
 }
 
 // stateText formats a node's state for display.

@@ -200,7 +200,14 @@ func (c workerConductor) Apply(ctx context.Context, ref api.RevisionRef, effecti
 }
 
 func (c workerConductor) Probe(ctx context.Context) error {
-	return c.client.Call(ctx, control.MethodProbe, nil, nil)
+	_, err := c.probe(ctx)
+	return err
+}
+
+func (c workerConductor) probe(ctx context.Context) (control.WorkerStatus, error) {
+	var s control.WorkerStatus
+	err := c.client.Call(ctx, control.MethodProbe, nil, &s)
+	return s, err
 }
 
 func (c workerConductor) Drain(ctx context.Context, on bool) error {

@@ -4,13 +4,17 @@ import (
 	"context"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
+	"github.com/binnacle-project/binnacle/gateway/control"
 )
 
 type probeResult struct {
 	worker *process.Process
 	ok     bool
 	err    error
+	// certificates are those of our own worker, if it has answered.
+	certificates []api.Certificate
 }
 
 // probe starts a health check of the worker in the background.
@@ -23,8 +27,14 @@ func (s *supervisor) probe() {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		defer cancel()
-		err := p.Probe(ctx)
-		s.probed <- probeResult{p, err == nil, err} // never blocks, because one probe runs at a time
+		var status control.WorkerStatus
+		var err error
+		if c, own := p.Conductor.(workerConductor); own {
+			status, err = c.probe(ctx)
+		} else {
+			err = p.Probe(ctx)
+		}
+		s.probed <- probeResult{p, err == nil, err, status.Certificates} // never blocks, because one probe runs at a time
 	}()
 }
 
@@ -35,7 +45,9 @@ func (s *supervisor) recordProbe(r probeResult) {
 	if r.worker != s.worker || s.run == nil {
 		return // of a worker that has been replaced meanwhile
 	}
-	s.healthy = r.ok
+	if s.healthy = r.ok; r.ok {
+		s.certificates = r.certificates
+	}
 	s.killIfUnhealthy(r)
 	if !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
 		return

@@ -44,7 +44,8 @@ type supervisor struct {
 	lastCut     atomic.Pointer[time.Time] // when one of them last aborted requests
 	outOfMemory []time.Time               // the last ends for lack of memory
 
-	previews previews
+	previews     previews
+	certificates []api.Certificate // of the last probe that was answered
 
 	triedFromPeer bool
 	drainOrdered  bool // by the last plan that was followed
@@ -171,7 +172,7 @@ func (s *supervisor) report() {
 		Draining: s.ordered.draining || s.restarting, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
 		Attempted: s.ledger.Attempted, Applied: s.ledger.Applied, LastGood: s.ledger.lastGood(),
 		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(), NotReady: s.notReady(),
-		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(),
+		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,
 	}
 	if s.run != nil {
 		st.Overridden = s.run.overridden

@@ -107,6 +107,8 @@ type WorkerStatus struct {
 	Listeners []string `json:"listeners"`
 	// Relay is where it sends its telemetry, as its Launch says.
 	Relay string `json:"relay,omitempty"`
+	// Certificates are the TLS certificates in use.
+	Certificates []api.Certificate `json:"certificates,omitempty"`
 }
 
 // Interval sets how often telemetry is exported.

@@ -112,6 +112,7 @@ type builder struct {
 	lura             *luraLog
 	gen              *generation
 	transport        *http.Transport
+	certs            *certificateStore
 	fast             fastPath
 	scope            *telemetry.Scope // nil when telemetry is off
 	serviceTelemetry TelemetrySettings
@@ -272,9 +273,7 @@ func (b *builder) settings() {
 	b.gen.limits, b.scriptResponses = b.router.Limits, b.responseRule(budget.Bytes)
 	b.gen.ref = b.ref
 	b.gen.settings = settingsOf(b.cfg)
-	if _, err := b.gen.settings.tlsConfig(); err != nil && (!b.dry || b.here) { // else the files are the node's
-		b.fault("/tls", "the server's certificate cannot be loaded: %v", err)
-	}
+	b.loadCertificates()
 	if b.here && (b.cfg.Port < 0 || b.cfg.Port > 65535) { // a revision's port is never used
 		b.fault("/port", "want a port from 1 to 65535, found %d", b.cfg.Port)
 	}

@@ -44,6 +44,8 @@ type generation struct {
 	observed atomic.Bool
 	// revoker is nil without auth/revoker.
 	revoker *revoker
+	// serverCerts are those of tls, and clientCerts those of client_tls.
+	serverCerts, clientCerts certificates
 	// pools holds the hosts of the backends that have several, or settings about them.
 	pools map[*config.Backend]*hostpool.Pool
 	// agents work from the swap on until the next, by name.

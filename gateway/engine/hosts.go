@@ -93,7 +93,7 @@ func (b *builder) pooled(remote *config.Backend, next http.RoundTripper) http.Ro
 	if b.dry || b.candidate || (!several || s.Failover.Off) && s.Retry.Max == 0 && s.HealthCheck.Path == "" {
 		return next
 	}
-	states := &b.shared.states
+	states := b.states()
 	o := hostpool.Options{
 		Settings: s, Source: b.subscriber(remote).Hosts, Observer: hostObserver{b.log, b.scope},
 		Health: func(host *url.URL) (*hostpool.Health, func()) {

@@ -28,13 +28,17 @@ func keep[T any](b *builder, open func() (state T, close func()), identity ...an
 
 // share is like keep, but all callers with the same type and identity get the same state.
 func share[T any](b *builder, open func() (state T, close func()), identity ...any) T {
-	states := new(shared[any]) // a check keeps nothing
-	if b.shared != nil {
-		states = &b.shared.states
-	}
-	state, release := acquireState(states, open, identity...)
+	state, release := acquireState(b.states(), open, identity...)
 	b.gen.onRelease(release)
 	return state
+}
+
+// states returns where state is kept. A check keeps none.
+func (o buildOptions) states() *shared[any] {
+	if o.shared == nil {
+		return new(shared[any])
+	}
+	return &o.shared.states
 }
 
 // acquireState is share for a caller that releases the state itself.

@@ -88,10 +88,11 @@ func (b *builder) clientTLS(path string, peer krakendfile.Known, c *config.Clien
 		if !b.mayName(at+"/private_key", cert.PrivateKey) || !ok || elsewhere {
 			continue
 		}
-		if pair, err := files.KeyPair(cert.Certificate, cert.PrivateKey); err != nil {
+		if pair, err := b.certs.load(cert.Certificate, cert.PrivateKey, b.leave); err != nil {
 			b.fault(path, unreadable, peer, err)
 		} else {
-			conf.Certificates = append(conf.Certificates, pair)
+			b.gen.clientCerts = append(b.gen.clientCerts, pair)
+			conf.GetClientCertificate = b.gen.clientCerts.forServer
 		}
 	}
 	return conf

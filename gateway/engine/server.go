@@ -32,6 +32,7 @@ type Server struct {
 	engine *Engine
 	http   *http.Server
 	tls    bool
+	certs  *certificateStore
 
 	conns atomic.Int64
 	gone  chan struct{} // one token: a connection has closed
@@ -43,13 +44,15 @@ type Server struct {
 }
 
 // NewServer returns a server with settings for the engine's handler. It loads
-// the TLS files, if any, and fails when it cannot.
+// the TLS files, if any, and fails when it cannot. It uses renewed certificates by itself.
 func (e *Engine) NewServer(s ServerSettings) (*Server, error) {
-	conf, err := s.tlsConfig()
+	certs := &certificateStore{states: &e.shared.states, log: e.log}
+	conf, _, err := s.tlsConfig(certs)
 	if err != nil {
+		certs.close()
 		return nil, err
 	}
-	srv := &Server{engine: e, tls: conf != nil, gone: make(chan struct{}, 1), open: map[*trafficConn]struct{}{}}
+	srv := &Server{engine: e, tls: conf != nil, certs: certs, gone: make(chan struct{}, 1), open: map[*trafficConn]struct{}{}}
 	srv.http = &http.Server{
 		Handler:           e.Handler(),
 		ReadTimeout:       s.ReadTimeout,
@@ -240,6 +243,7 @@ func (s *Server) closeListeners() {
 		_ = ln.Close() // its only failure is to be closed already
 	}
 	s.listeners = nil
+	s.certs.close()
 }
 
 // Close ends the server and its connections at once.

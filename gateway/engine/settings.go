@@ -99,31 +99,29 @@ func (s ServerSettings) Changed(o ServerSettings) []string {
 	return keys
 }
 
-// tlsConfig loads the certificates that s names; nil for plain HTTP.
-func (s ServerSettings) tlsConfig() (*tls.Config, error) {
+// tlsConfig loads the certificates that s names into store; nil for plain HTTP.
+func (s ServerSettings) tlsConfig(store *certificateStore) (*tls.Config, certificates, error) {
 	if s.TLS == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	log := &luraLog{log: discard, building: true}
 	conf := server.ParseTLSConfigWithLogger(s.TLS, log)
 	if errs := log.drainErrors(); len(errs) > 0 {
-		return nil, fmt.Errorf("tls: %s", errs[0])
+		return nil, nil, fmt.Errorf("tls: %s", errs[0])
 	}
-	keys := s.TLS.Keys
-	if s.TLS.PublicKey != "" || s.TLS.PrivateKey != "" {
-		keys = append(keys[:len(keys):len(keys)], config.TLSKeyPair{PublicKey: s.TLS.PublicKey, PrivateKey: s.TLS.PrivateKey})
-	}
-	if len(keys) == 0 {
-		return nil, fmt.Errorf("tls: no certificate is named; set public_key and private_key, or disabled")
-	}
-	for _, k := range keys {
-		cert, err := tls.LoadX509KeyPair(k.PublicKey, k.PrivateKey)
+	var certs certificates
+	for _, k := range keyPairs(s.TLS) {
+		pair, err := store.load(k.PublicKey, k.PrivateKey, nil)
 		if err != nil {
-			return nil, fmt.Errorf("tls: load certificate %q with key %q: %w", k.PublicKey, k.PrivateKey, err)
+			return nil, nil, fmt.Errorf("tls: load certificate %q with key %q: %w", k.PublicKey, k.PrivateKey, err)
 		}
-		conf.Certificates = append(conf.Certificates, cert)
+		certs = append(certs, pair)
 	}
-	return conf, nil
+	if len(certs) == 0 {
+		return nil, nil, fmt.Errorf("tls: no certificate is named; set public_key and private_key, or disabled")
+	}
+	conf.GetCertificate = certs.forClient
+	return conf, certs, nil
 }
 
 // routerConfig is the router block of extra_config.

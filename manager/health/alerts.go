@@ -69,8 +69,8 @@ func covered(a api.Alert, s *Seen, listed map[string]bool) bool {
 // outOfMemoryFor is how long a node needs attention after it ran out of memory.
 const outOfMemoryFor = 15 * time.Minute
 
-// WriteMetrics writes, as Prometheus text, which nodes are down or ran out of memory, and
-// which groups have a rollout that needs a person. Alerts on them last as long as the page
+// WriteMetrics writes, as Prometheus text, which nodes are down or ran out of memory, when their
+// certificates expire, and which groups have a rollout that needs a person. Alerts on them last as long as the page
 // shows them.
 func WriteMetrics(w io.Writer, s *Seen) {
 	nodes := map[string]int{} // two nodes may have one name
@@ -89,6 +89,8 @@ func WriteMetrics(w io.Writer, s *Seen) {
 	for _, series := range slices.Sorted(maps.Keys(nodes)) {
 		fmt.Fprintln(w, series, nodes[series])
 	}
+
+	writeCertificates(w, s.Nodes)
 
 	asking, failed := map[binnacle.Group]int{}, map[binnacle.Group]int{}
 	for i := range s.Rollouts {
