@@ -66,6 +66,7 @@ func Pages() []string {
 		"/config/{id}/edit",
 		"/config/{id}/endpoints",
 		"/config/{id}/endpoint",
+		"/config/{id}/credentials",
 		"/config/{id}/diff",
 		"/rollouts/{id}",
 		"/traces",

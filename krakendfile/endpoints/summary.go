@@ -45,7 +45,7 @@ func Summaries(config []byte) ([]api.Endpoint, error) {
 			Backends:  backends(service, e),
 			Timeout:   cmp.Or(text(e, "timeout"), text(service, "timeout")),
 			RateLimit: rateLimits(e),
-			Access:    access(extra[Validator.In(extra)]),
+			Access:    access(extra["auth/api-keys"], extra[Validator.In(extra)]),
 		})
 	}
 	return out, nil
@@ -98,17 +98,22 @@ func rates(block any, suffix string) (parts []string) {
 }
 
 // access returns words such as "token, roles admin ops".
-func access(validator any) string {
-	if validator == nil {
-		return "anyone"
-	}
-	parts := []string{"token"}
-	for _, key := range []string{"roles", "scopes"} {
-		if values := texts(validator, key); len(values) > 0 {
-			parts = append(parts, key+" "+strings.Join(values, " "))
+func access(apiKeys, validator any) string {
+	var parts []string
+	describe := func(credential string, block any) {
+		if block == nil {
+			return
+		}
+		parts = append(parts, credential)
+		for _, key := range []string{"roles", "scopes"} {
+			if values := texts(block, key); len(values) > 0 {
+				parts = append(parts, key+" "+strings.Join(values, " "))
+			}
 		}
 	}
-	return strings.Join(parts, ", ")
+	describe("API key", apiKeys)
+	describe("token", validator)
+	return cmp.Or(strings.Join(parts, ", "), "anyone")
 }
 
 func field(v any, key string) any {

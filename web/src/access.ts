@@ -45,6 +45,7 @@ const NEEDS: Partial<Record<Page, { role: Role; right?: string }>> = {
   edit: { role: "operator" },
   groupEndpoints: { role: "operator" },
   editEndpoint: { role: "operator" },
+  credentials: { role: "operator" },
   diff: { role: "operator" },
   rollout: { role: "operator" },
   requests: { role: "operator", right: "traces:read" },

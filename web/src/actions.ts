@@ -1,7 +1,7 @@
 // What a visitor may set going: calls that change something, and how they go.
 // Components describe an Action and read its Doing from the store.
 
-import type { NewRollout, Rollout } from "./api";
+import type { NewAPIKey, NewRevocations, NewRollout, Rollout } from "./api";
 import type { Role } from "./access";
 import { type Call, CallError, send } from "./client";
 import { endpointPath } from "./resources";
@@ -38,6 +38,11 @@ export const pushRevision = (group: string, text: string, message: string, dryRu
 };
 export const removeEndpoint = (group: string, method: string, path: string, etag: string): Action =>
   ({ ...change(group, `remove/${group}/${method}${path}`, endpointPath(group, method, path)), method: "DELETE", headers: { "if-match": etag } });
+export const revokeJWTs = (group: string, r: NewRevocations): Action => change(group, `revoke-jwts/${group}`, `/v1/groups/${esc(group)}/revocations`, r);
+export const liftRevocation = (group: string, claim: string, value: string): Action =>
+  ({ ...change(group, `lift/${group}`, `/v1/groups/${esc(group)}/revocations?claim=${esc(claim)}&value=${esc(value)}`), method: "DELETE" });
+export const createAPIKey = (group: string, k: NewAPIKey): Action => change(group, `issue-key/${group}`, `/v1/groups/${esc(group)}/api-keys`, k);
+export const revokeAPIKey = (group: string, name: string): Action => change(group, `revoke-key/${group}`, `/v1/groups/${esc(group)}/api-keys/revoke`, { name });
 export const installLicense = (license: string): Action => ({ key: "license", role: "admin", method: "PUT", path: "/v1/license", body: { license } });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });

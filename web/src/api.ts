@@ -687,11 +687,79 @@ export interface NodeLogs {
   unreachable?: string[];
 }
 
+export interface MissingNode {
+  id: string;
+  name: string;
+  cause: string;
+}
+
+/** The nodes of a group that enforce a revocation or an API key. */
+export interface Coverage {
+  nodes: number;
+  confirmed: number;
+  missing: MissingNode[] | null;
+}
+
+export interface CredentialChange {
+  changed: number;
+  coverage: Coverage;
+  warning?: string;
+}
+
+export interface NewRevocations {
+  claim: string;
+  values: string[] | null;
+  expires?: string;
+  expires_in?: number;
+}
+
+export interface Revocation {
+  claim: string;
+  value: string;
+  revoked: string;
+  expires: string;
+  confirmed: number;
+}
+
+export interface Revocations {
+  items: Revocation[] | null;
+  total: number;
+  limit: number;
+  coverage: Coverage;
+}
+
+export interface APIKey {
+  name: string;
+  roles: string[] | null;
+  issued: boolean;
+  revoked: boolean;
+  changed?: string;
+  expires?: string;
+}
+
+export interface APIKeys {
+  items: APIKey[] | null;
+  coverage: Coverage;
+}
+
+export interface NewAPIKey {
+  name: string;
+  roles?: string[];
+  expires_in?: number;
+}
+
+export interface CreatedAPIKey extends APIKey {
+  secret: string;
+  coverage: Coverage;
+}
+
 /** The true number is between count and count + error. */
 export interface ClientCount {
   address: string;
   count: number;
   error?: number;
+  /** The name of the API key that identifies the client. */
+  key?: string;
 }
 
 export interface ClientRanking {

@@ -11,6 +11,7 @@ import { AlertsPage } from "./pages/alerts";
 import { AuditPage } from "./pages/audit";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
+import { CredentialsPage } from "./pages/credentials";
 import { BackendPage, NodePage } from "./pages/details";
 import { DiffPage } from "./pages/diff";
 import { EditPage } from "./pages/edit";
@@ -111,6 +112,8 @@ function view(store: Store, route: Route) {
     case "edit":
     case "editEndpoint":
       return <EditPage store={store} id={route.id} key={route.id} />;
+    case "credentials":
+      return <CredentialsPage store={store} id={route.id} key={route.id} />;
     case "diff":
       return <DiffPage store={store} id={route.id} />;
     case "rollout":

@@ -5,8 +5,8 @@
 import type { Session } from "./access";
 import { lacks, may, mayReadRequests } from "./access";
 import type {
-  ActivityList, Alerts, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, GroupShares, Incident, JaegerList, JaegerTrace,
-  License, List, ManagerGroup, Me, Node, NodeLogs, Reason, RequestList, Revision, Rollout, Token, TrafficList, Trouble, Verdict,
+  ActivityList, Alerts, APIKeys, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, GroupShares, Incident, JaegerList, JaegerTrace,
+  License, List, ManagerGroup, Me, Node, NodeLogs, Reason, RequestList, Revision, Revocations, Rollout, Token, TrafficList, Trouble, Verdict,
 } from "./api";
 import { parseTime } from "./format";
 import { FIGURES_S, isNow, NOW, parseRoute, parseWindow, type Route, type Window, withKeys } from "./routes";
@@ -51,6 +51,8 @@ export const endpointsPath = (group: string): Path<EndpointList> => `${groupPath
 /** A path with ".." in it is escaped as a whole, so that it cannot lead to another route. */
 export const endpointPath = (group: string, method: string, path: string): string => `${endpointsPath(group)}/${esc(method.replaceAll(".", ""))}/${path.split("/").includes("..") ? esc(path) : path.replace(/^\//, "").split("/").map(esc).join("/")}`;
 export const sharesPath = (group: string): Path<GroupShares> => `${groupPath(group)}/shares`;
+export const revocationsPath = (group: string, value: string): Path<Revocations> => `${groupPath(group)}/revocations?limit=20&value=${esc(value)}`;
+export const apiKeysPath = (group: string): Path<APIKeys> => `${groupPath(group)}/api-keys`;
 export const revisionsPath = (group: string): Path<List<Revision>> => `/v1/groups/${esc(group)}/revisions`;
 export const rolloutPath = (id: string): Path<Rollout> => `/v1/rollouts/${esc(id)}`;
 /** from and to of 0 are what the group should run and its newest revision. */
@@ -363,6 +365,8 @@ export function needs(s: NeedsOf): Need[] {
     case "edit":
     case "editEndpoint":
       return [each(groupsPath, FAST)]; // the editor reads the revision that is named here
+    case "credentials":
+      return [each(revocationsPath(id, query.get("value") ?? ""), FAST), each(apiKeysPath(id))];
     case "upload":
       return [each(revisionsPath(id)), each(groupsPath)];
     case "diff": {

@@ -5,7 +5,7 @@ import { between, windowName } from "./format";
 
 export type Page =
   | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "nodes" | "node" | "backends" | "backend" | "matrix"
-  | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "diff" | "rollout"
+  | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
 /**
@@ -29,6 +29,7 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/config/{id}/edit", page: "edit" },
   { pattern: "/config/{id}/endpoints", page: "groupEndpoints" },
   { pattern: "/config/{id}/endpoint", page: "editEndpoint" },
+  { pattern: "/config/{id}/credentials", page: "credentials" },
   { pattern: "/config/{id}/diff", page: "diff" },
   { pattern: "/rollouts/{id}", page: "rollout" },
   { pattern: "/traces", page: "traces" },

@@ -40,10 +40,13 @@ export function ClientsPage({ store }: { store: Store }) {
   );
 }
 
+/** The row of a key leads to the requests of one address that used it. */
+const nameOfClient = (c: ClientCount): string => (c.key ? `key ${c.key}` : c.address);
+
 function Ranking({ name, ranking, search }: { name: string; ranking: ClientRanking; search: Search }) {
   const [sort, setSort] = useState("");
   const columns: Column<ClientCount>[] = [
-    { key: "address", label: "Client", sort: (c) => c.address, cell: (c) => c.address },
+    { key: "address", label: "Client", sort: nameOfClient, cell: nameOfClient },
     {
       key: "count", label: "Requests", title: "an estimate is given as a range", num: true, sort: (c) => c.count, raw: (c) => c.count,
       cell: (c) => (c.error ? `${exact(c.count)} to ${exact(c.count + c.error)}` : exact(c.count)),
@@ -54,7 +57,7 @@ function Ranking({ name, ranking, search }: { name: string; ranking: ClientRanki
     <section aria-label={name} data-testid={name}>
       <header class="bar"><h2>{name}</h2><span class="aside">of {plural(ranking.total, "request")}</span></header>
       <Table
-        caption={`${name} clients`} columns={columns} rows={ranking.items ?? []} id={(c) => c.address} testid={(c) => `client-row-${c.address}`}
+        caption={`${name} clients`} columns={columns} rows={ranking.items ?? []} id={nameOfClient} testid={(c) => `client-row-${c.key ?? c.address}`}
         href={(c) => requestsHref({ ...search, client: c.address, since: "5m" })} sort={sort} onSort={setSort}
         empty={ranking.total > 0 ? "No single client stands out." : "None."}
       />

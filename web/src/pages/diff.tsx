@@ -6,6 +6,7 @@ import type { Diff, EndpointDiff, FieldDiff } from "../api";
 import { Pending } from "../components/act";
 import { exact, NONE, plural, rate, ratio } from "../format";
 import { hunks, layOut, pairLines } from "../linediff";
+import { maskKeys } from "../maskkeys";
 import { navigate } from "../navigate";
 import { bytesPath, revisionsPath, structuralDiffPath } from "../resources";
 import { diffHref, groupHref } from "../routes";
@@ -126,7 +127,8 @@ function Fields({ fields }: { fields: readonly FieldDiff[] }) {
 export function SideBySide({ before, after, left, right, label }: { before: string; after: string; left: string; right: string; label: string }) {
   const result = useMemo(() => {
     if (before.length + after.length > MOST_CHARS) return undefined;
-    const [a, b] = [layOut(before), layOut(after)];
+    const [older = "", newer = ""] = maskKeys([before, after]);
+    const [a, b] = [layOut(older), layOut(newer)];
     return { ...hunks(pairLines(a.text, b.text)), laidOut: a.laidOut || b.laidOut };
   }, [before, after]);
   if (!result) return <p class="note">Together they have {exact(before.length + after.length)} characters, too many to compare here: use <code>binnacle config diff</code>.</p>;

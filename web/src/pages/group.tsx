@@ -55,6 +55,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         <div class="actions">
           <div class="row">
             {g.current !== undefined && g.format !== "opaque" && <a class="button button-primary" href={endpointsHref(id)} data-testid="endpoints">Endpoints</a>}
+            <a class="button" href={`${groupHref(id)}/credentials`} data-testid="credentials">Credentials</a>
             <a class="button" href={editHref(id)} data-testid="edit">{g.git ? "Read the text" : "Edit the text"}</a>
             {!g.git && <a class="button" href={uploadHref(id)} data-testid="upload">Upload a revision</a>}
             {back !== undefined && (

@@ -173,7 +173,7 @@ function NewToken({ store }: { store: Store }) {
                   </label>
                 )}
                 <fieldset class="field short"><legend>And single rights</legend>
-                  {["traces:read", "otlp:write"].map((r) => <label key={r}><input type="checkbox" checked={rights.includes(r)} onChange={(e) => setRights(e.currentTarget.checked ? [...rights, r] : rights.filter((x) => x !== r))} /> <code>{r}</code></label>)}
+                  {["traces:read", "otlp:write", "jwt:revoke"].map((r) => <label key={r}><input type="checkbox" checked={rights.includes(r)} onChange={(e) => setRights(e.currentTarget.checked ? [...rights, r] : rights.filter((x) => x !== r))} /> <code>{r}</code></label>)}
                 </fieldset>
               </>
             )}
