@@ -52,6 +52,8 @@ type pollNode struct {
 	etag string
 	// confirmed is the revision that the node confirmed last.
 	confirmed string
+	// credentials is how far it has fetched the credential list.
+	credentials api.CredentialPosition
 }
 
 // pollFleet is all of them, and what they have seen.
@@ -282,6 +284,9 @@ func (n *pollNode) poll() error {
 		return err
 	}
 	n.etag, n.phase = resp.Header.Get("ETag"), time.Duration(plan.Poll.Phase*float64(time.Second))
+	if err := n.fetchCredentials(plan.Credentials); err != nil {
+		return err
+	}
 	if plan.Revision == nil {
 		return nil
 	}

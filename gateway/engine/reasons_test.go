@@ -26,6 +26,7 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/internal/testkit"
@@ -151,6 +152,11 @@ func reasonCases(t *testing.T) []reasonCase {
 		{name: "expired token", endpoint: jwts, backends: ok, token: tokenWith(t, "1", "/keys", jwt.MapClaims{"exp": 1}), status: 401, reason: reason.TokenExpired},
 		{name: "unknown key", endpoint: jwts, backends: ok, token: tokenWith(t, "2", "/keys", nil), status: 401, reason: reason.UnknownKey, text: `"2"`},
 		{name: "keys unavailable", endpoint: validator("$dead", ""), backends: ok, token: valid, status: 401, reason: reason.KeysUnavailable, text: "refused"},
+		{name: "revoked token", endpoint: jwts, backends: ok, token: valid, status: 401, reason: reason.TokenRevoked, text: "claim aud", before: func(_ *testing.T, e *Engine) {
+			e.shared.credentials.Update([]api.Credential{{Kind: api.CredentialToken, Field: "aud", Value: "shop", Revoked: true}})
+		}},
+		{name: "no API key", endpoint: extra("auth/api-keys", `{}`), backends: ok, status: 401, reason: reason.APIKeyMissing},
+		{name: "unknown API key", endpoint: extra("auth/api-keys", `{}`), backends: ok, token: "s3cret", status: 401, reason: reason.APIKeyInvalid},
 		{name: "no JWT", endpoint: jwts, backends: ok, token: "s3cret", status: 401, reason: reason.TokenInvalid},
 		{name: "signature", endpoint: jwts, backends: ok, token: tokenWith(t, "1", "other", nil), status: 401, reason: reason.TokenInvalid},
 		{name: "issuer", endpoint: validator("$api", `, "issuer": "them"`), backends: ok, token: valid, status: 401, reason: reason.TokenInvalid, text: "issuer"},

@@ -31,23 +31,12 @@ const maxRevokerBits = 1 << 32
 type revoker struct {
 	log    *slog.Logger
 	filter *rotate.Bloomfilter
-	localRevocations
-	life     time.Duration // of an element in kept
+	// kept holds the same elements for life, so that the agent can pass them to new workers.
+	kept     *Credentials
+	life     time.Duration
 	warnFull func()
 	// stopServing closes the port. The filter keeps working.
 	stopServing context.CancelFunc
-}
-
-// localRevocations is the exact copy of the filter's elements, which outlives a worker. It is
-// all that a preview's candidate checks, because that must not open the port.
-type localRevocations struct {
-	bloomfilter.Bloomfilter // nil; a rejecter only calls Check
-	kept                    *Credentials
-}
-
-// Check reports whether elem is revoked.
-func (l localRevocations) Check(elem []byte) bool {
-	return l.kept.list.RevokedLocally(elem, time.Now())
 }
 
 // hashMu guards the hashes of all filters: the module's are process-wide and
@@ -67,7 +56,7 @@ func (r *revoker) Add(elem []byte) {
 
 // Check reports whether elem is revoked, or, rarely, looks as if it were.
 func (r *revoker) Check(elem []byte) bool {
-	if r.localRevocations.Check(elem) {
+	if r.kept.list.RevokedLocally(elem, time.Now()) {
 		return true
 	}
 	hashMu.Lock()
@@ -113,11 +102,8 @@ func (b *builder) newRejecter() *revokerconfig.Rejecter {
 		b.fault(b.blockPath("", byName["auth/revoker"]), "%v", err)
 		return nil
 	}
-	if b.dry {
+	if b.dry || b.candidate {
 		return nil
-	}
-	if b.candidate {
-		return &revokerconfig.Rejecter{BF: localRevocations{kept: credentialsOf(b)}, TokenKeys: c.TokenKeys}
 	}
 	r, release := b.shared.revokers.acquire(sharedKey(c.Config, b.gen.settings.ListenIP), func() (*revoker, func()) {
 		return openRevoker(c.Config, b.gen.settings.ListenIP, credentialsOf(b), b.log)

@@ -96,6 +96,9 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 			return Info{}, err
 		}
 	}
+	if err := copyLists(s.DataDir, work); err != nil {
+		return Info{}, err
+	}
 	text, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
 		return Info{}, err
@@ -142,6 +145,25 @@ func copyFolder(from, to, folder string) error {
 	}
 	for path, b := range files {
 		if err := atomicfile.WriteNew(filepath.Join(to, path), b, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyLists copies the credential lists, which are larger than key files. They may be appended
+// to meanwhile, and their reader skips a torn last line.
+func copyLists(from, to string) error {
+	paths, _ := fs.Glob(os.DirFS(from), "revocations/groups/*.log") // the pattern is valid
+	for _, path := range paths {
+		b, err := os.ReadFile(filepath.Join(from, path))
+		if err == nil {
+			err = os.MkdirAll(filepath.Dir(filepath.Join(to, path)), 0o700)
+		}
+		if err == nil {
+			err = atomicfile.WriteNew(filepath.Join(to, path), b, 0o600)
+		}
+		if err != nil {
 			return err
 		}
 	}
