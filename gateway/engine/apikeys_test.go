@@ -109,7 +109,7 @@ func TestSpansHoldNoAPIKey(t *testing.T) {
 func TestAPIKeyFaults(t *testing.T) {
 	f := func(service, endpoint, want string) {
 		t.Helper()
-		raw := fmt.Appendf(nil, `{"version": 3, %s, "endpoints": [{"endpoint": "/a", %s, "backend": [%s]}]}`, extra("auth/api-keys", service), extra("auth/api-keys", endpoint), at("http://127.0.0.1:1", "/"))
+		raw := fmt.Appendf(nil, `{"version": 3, %s, "endpoints": [{"endpoint": "/a", %s, "backend": [%s]}]}`, extra("auth/api-keys", service), extra("auth/api-keys", endpoint), at("http://backend:8080", "/"))
 		refused, _ := errors.AsType[*BuildError](New(Options{}).Apply(t.Context(), raw, ref(1)))
 		if refused == nil || !strings.HasSuffix(refused.Faults[0].Path, want) || strings.Contains(fmt.Sprintf("%#v", refused.Faults), "hush") {
 			t.Errorf("%s and %s: got %#v; want a fault at %s that does not quote the key", service, endpoint, refused, want)
