@@ -19,8 +19,8 @@ import (
 
 const signingSecret = "a secret for these tests, no other"
 
-// bearer returns the Authorization header of a token with this id.
-func bearer(jti string) string {
+// bearerWithID returns the Authorization header of a token with this id.
+func bearerWithID(jti string) string {
 	token := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"jti": jti, "exp": 4000000000})
 	token.Header["kid"] = "k"
 	return "Bearer " + must(token.SignedString([]byte(signingSecret)))
@@ -60,7 +60,7 @@ func statusAt(n *node, target, authorization string) int {
 func refusesFromTheStart(t *testing.T, n *node, jti string) {
 	t.Helper()
 	testkit.WaitFor(t, n.name+" to refuse "+jti, func() bool {
-		status := statusAt(n, "/account", bearer(jti))
+		status := statusAt(n, "/account", bearerWithID(jti))
 		if status == http.StatusOK {
 			t.Fatalf("%s let the revoked token %s pass", n.name, jti)
 		}
@@ -95,7 +95,7 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 		})
 	}
 	login := textFile(t, c.must("token", "create", "--name", "login", "--right", "jwt:revoke@default"))
-	confirmed("revoked on 1 of 1 node", "revocation", "add", "jti", "--jwt", textFile(t, "\ufeff"+bearer("stolen")+"\r\n"), "--token-file", login)
+	confirmed("revoked on 1 of 1 node", "revocation", "add", "jti", "--jwt", textFile(t, "\ufeff"+bearerWithID("stolen")+"\r\n"), "--token-file", login)
 	for _, other := range [][]string{{"revocation", "add", "jti", "x", "--expires-in=1h", "--group=edge"}, {"revocation", "lift", "jti", "stolen"}, {"apikey", "create", "k"}, {"nodes"}} {
 		c.refuses("needs the role", append(other, "--token-file", login)...)
 	}
@@ -105,7 +105,7 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 	holds := func(n *node) {
 		t.Helper()
 		refusesFromTheStart(t, n, "stolen")
-		got := fmt.Sprint(statusAt(n, "/account", bearer("honest")), statusAt(n, "/orders?k=mum", ""), statusAt(n, "/orders?k="+issued, ""), statusAt(n, "/orders?k=hush", ""))
+		got := fmt.Sprint(statusAt(n, "/account", bearerWithID("honest")), statusAt(n, "/orders?k=mum", ""), statusAt(n, "/orders?k="+issued, ""), statusAt(n, "/orders?k=hush", ""))
 		if want := "200 200 200 401"; got != want {
 			t.Fatalf("%s: an honest token, a key from the file, an issued key and a revoked key get %s; want %s", n.name, got, want)
 		}
@@ -142,7 +142,7 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 	confirmed("revoked on 3 of 3 nodes", "revocation", "list")
 	confirmed("lifted on 3 of 3 nodes", "revocation", "lift", "jti", "stolen")
 	for _, n := range c.nodes {
-		if status := statusAt(n, "/account", bearer("stolen")); status != http.StatusOK {
+		if status := statusAt(n, "/account", bearerWithID("stolen")); status != http.StatusOK {
 			t.Errorf("%s: the token gets %d after the lift; want 200", n.name, status)
 		}
 	}

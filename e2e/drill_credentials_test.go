@@ -26,7 +26,7 @@ func revocationOf(jti string) api.NewRevocations {
 // timeToRefuse revokes a token, and returns how long it took until each node has refused it.
 func (s *service) timeToRefuse(jti string) time.Duration {
 	s.t.Helper()
-	token, began := bearer(jti), time.Now()
+	token, began := bearerWithID(jti), time.Now()
 	must(s.client.RevokeJWTs(s.t.Context(), binnacle.DefaultGroup, revocationOf(jti), 0))
 	var wg sync.WaitGroup
 	for _, n := range s.nodes {
@@ -69,8 +69,8 @@ func TestDrillServiceRevocation(t *testing.T) {
 	t.Log("key from the file:", s.must("apikey", "revoke", "acme"))
 	scene := func(name string, play func()) {
 		flows := []func() statusCounts{
-			s.flow(10, http.MethodGet, "/account", "Authorization", bearer("stolen")), s.flow(10, http.MethodGet, "/orders?k=leaked"),
-			s.flow(10, http.MethodGet, "/account", "Authorization", bearer("honest")), s.flow(10, http.MethodGet, "/orders?k="+issued),
+			s.flow(10, http.MethodGet, "/account", "Authorization", bearerWithID("stolen")), s.flow(10, http.MethodGet, "/orders?k=leaked"),
+			s.flow(10, http.MethodGet, "/account", "Authorization", bearerWithID("honest")), s.flow(10, http.MethodGet, "/orders?k="+issued),
 		}
 		play()
 		time.Sleep(2 * time.Second)
