@@ -112,6 +112,10 @@ load-editor: build ## Change a running cluster on the page, and measure the edit
 load-supervise: ## Five supervised gateways behind HAProxy under 200 strict clients, through every change, restart, drain and death: 100,000 requests.
 	@scripts/load ./e2e TestLoadSupervised
 
+.PHONY: bench-preview
+bench-preview: ## CPU per request of a busy node with a preview running, beside the same without one.
+	@scripts/load ./e2e TestLoadPreview
+
 .PHONY: drill-incidents
 drill-incidents: ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 	@scripts/load ./e2e TestDrillIncidents

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"time"
 
@@ -166,6 +167,7 @@ func (r *previewRun) compare(ctx context.Context) (state string, err error) {
 	if err != nil {
 		return api.PreviewNodeFailed, fmt.Errorf("it refuses the candidate: %w", err)
 	}
+	r.job.Keys = slices.DeleteFunc(r.a.credentials.list.Entries(), func(c api.Credential) bool { return c.Kind != api.CredentialKey })
 	files, err := r.worker.CallFiles(ctx, control.MethodSample, nil, nil)
 	switch {
 	case control.HasCode(err, control.CodeUnknown):

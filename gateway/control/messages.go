@@ -70,6 +70,8 @@ type Preview struct {
 	Order     api.PreviewOrder `json:"order"`
 	Running   Apply            `json:"running"`
 	Candidate Apply            `json:"candidate"`
+	// Keys are the API keys of the group's credential list.
+	Keys []api.Credential `json:"keys,omitempty"`
 }
 
 // Leave is engine.Leave on the wire.

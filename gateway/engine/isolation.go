@@ -130,7 +130,7 @@ func isolate(cfg *config.ServiceConfig) (service isolated, endpoints map[string]
 }
 
 func previewName(e *config.EndpointConfig) string {
-	if e.Endpoint == "/__catchall" && len(e.Backend) == 1 {
+	if isCatchAll(e) {
 		return api.PreviewOtherRequests
 	}
 	return strings.ToUpper(e.Method) + " " + template(e.Endpoint)

@@ -129,9 +129,9 @@ type PreviewConfig struct {
 type Preview struct{ comparer preview.Comparer }
 
 // NewPreview checks the candidate as an apply would, and builds both configurations without
-// their side effects. They live as long as the process. If the candidate is at fault, the error
-// is a *BuildError.
-func NewPreview(ctx context.Context, running, candidate PreviewConfig) (*Preview, error) {
+// their side effects. They live as long as the process. keys are the group's API keys. If the
+// candidate is at fault, the error is a *BuildError.
+func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []api.Credential) (*Preview, error) {
 	if _, ok := http.DefaultClient.Transport.(*preview.Transport); !ok {
 		return nil, errors.New("the calls of scripts are not intercepted")
 	}
@@ -145,7 +145,9 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig) (*Preview
 	}
 	c := preview.Comparer{Names: fieldNames(was, is)}
 	c.Endpoints, c.Untested = isolateBoth(was, is)
-	e := New(Options{})
+	credentials := NewCredentials()
+	credentials.Update(keys)
+	e := New(Options{Credentials: credentials})
 	o := buildOptions{candidate: true, shared: &e.shared, memory: e.memory}
 	var err error
 	if c.Running, err = buildForPreview(ctx, running, was, o); err != nil {

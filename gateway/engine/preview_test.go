@@ -86,7 +86,7 @@ func (unlimitedBudget) Begin(context.Context, int) (func(), bool) { return func(
 // the number of requests.
 func runPreview(t *testing.T, e *Engine, running, candidate, request string, live bool) (result api.Preview, sent int64) {
 	t.Helper()
-	p, err := NewPreview(t.Context(), PreviewConfig{Raw: []byte(running)}, PreviewConfig{Raw: []byte(candidate)})
+	p, err := NewPreview(t.Context(), PreviewConfig{Raw: []byte(running)}, PreviewConfig{Raw: []byte(candidate)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,7 +277,7 @@ func TestPreviewAppliesTheAllowBlock(t *testing.T) {
 	t.Parallel()
 	candidate := `{"version": 3, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://backend.invalid"], "url_pattern": "/"}],
 		"extra_config": {"modifier/lua-proxy": {"pre": "io.open('x')"}}}]}`
-	_, err := NewPreview(t.Context(), PreviewConfig{Raw: conf()}, PreviewConfig{Raw: []byte(candidate), Ref: ref(1), Leave: &Leave{}})
+	_, err := NewPreview(t.Context(), PreviewConfig{Raw: conf()}, PreviewConfig{Raw: []byte(candidate), Ref: ref(1), Leave: &Leave{}}, nil)
 	if _, refused := errors.AsType[*BuildError](err); !refused || !strings.Contains(err.Error(), "lua_libs") {
 		t.Errorf("got %v; want the refusal that a revision gets", err)
 	}

@@ -20,7 +20,7 @@ import (
 
 // The bounds of a candidate's memory. Between them it gets a fifth of what is available, which
 // leaves the worker its share.
-const minCandidateMemory, maxCandidateMemory = 96 << 20, 1 << 30
+const minCandidateMemory, maxCandidateMemory = 96 << 20, 512 << 20
 
 // runCandidate is the whole life of a preview's process; see control.Launch.Candidate. It returns
 // the exit code.
@@ -71,7 +71,7 @@ func compareSamples(ctx context.Context, stdin io.Reader, samples *os.File, budg
 	config := func(a control.Apply) engine.PreviewConfig {
 		return engine.PreviewConfig{Raw: a.Config, Ref: a.Ref, Leave: (*engine.Leave)(a.Leave)}
 	}
-	p, err := engine.NewPreview(ctx, config(job.Running), config(job.Candidate))
+	p, err := engine.NewPreview(ctx, config(job.Running), config(job.Candidate), job.Keys)
 	if err != nil {
 		return err
 	}

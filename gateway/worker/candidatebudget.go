@@ -14,9 +14,9 @@ const (
 	// up to candidateCPUBurst.
 	candidateCPUShare = 0.03
 	candidateCPUBurst = 200 * time.Millisecond
-	// A candidate that overdraws its CPU time by more than this is taken to loop. Large samples
-	// are allowed more.
-	loopDebt, loopDebtPerMiB = time.Second, time.Second
+	// A candidate that overdraws its CPU time by more than this is taken to loop. Many or large
+	// samples are allowed more.
+	loopDebt, loopDebtPerSample, loopDebtPerMiB = time.Second, 100 * time.Millisecond, time.Second
 	// watchInterval is short enough to stop a script that fills the memory.
 	watchInterval = 50 * time.Millisecond
 )
@@ -31,8 +31,8 @@ type candidateBudget struct {
 	balance  time.Duration
 	settled  time.Time     // when balance was computed; zero before start
 	used     time.Duration // by then
-	inFlight int           // the bytes of the samples that are being compared
-	// allowance is the debt that large samples have explained so far.
+	inFlight time.Duration // the debt that the samples under way may add
+	// allowance is what inFlight was at the last Begin. It stays until the debt is paid.
 	allowance time.Duration
 }
 
@@ -69,20 +69,21 @@ func (b *candidateBudget) settleLocked() (memory uint64) {
 
 // Begin implements engine.PreviewBudget.
 func (b *candidateBudget) Begin(ctx context.Context, bytes int) (end func(), ok bool) {
+	weight := loopDebtPerSample + time.Duration(bytes)*loopDebtPerMiB>>20
 	for {
 		b.mu.Lock()
 		b.settleLocked()
 		debt := -b.balance
 		if debt <= 0 {
-			b.inFlight += bytes
-			b.allowance = time.Duration(b.inFlight) * loopDebtPerMiB >> 20
+			b.inFlight += weight
+			b.allowance = b.inFlight
 		}
 		b.mu.Unlock()
 		if debt <= 0 {
 			return func() {
 				b.mu.Lock()
 				defer b.mu.Unlock()
-				b.inFlight -= bytes
+				b.inFlight -= weight
 			}, true
 		}
 		select {
@@ -105,7 +106,7 @@ func (b *candidateBudget) watch(kill func(why string)) {
 			kill(fmt.Sprintf("the candidate was killed, because it took more than %d MiB of memory", b.maxMemory>>20))
 			return
 		case loops:
-			kill("the candidate was killed, because a request took more than a second of CPU time; does a script loop?")
+			kill("the candidate was killed, because a few requests took more than a second of CPU time; does a script loop?")
 			return
 		}
 	}

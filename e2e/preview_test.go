@@ -1,0 +1,263 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+)
+
+// previewLab is a cluster with one node, whose backend counts writes.
+type previewLab struct {
+	*cluster
+	config         string
+	posts, written atomic.Int64 // by the clients, and at the backend
+	served         atomic.Int64
+}
+
+func startPreviewLab(t *testing.T) *previewLab {
+	l := &previewLab{cluster: startManager(t, "--name", "a")}
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			l.written.Add(1)
+		}
+		fmt.Fprintf(w, `{"at": %d, "customer": {"name": "Ann", "email": "ann@example.com"}, "items": [%s{"price": 1}]}`,
+			time.Now().UnixNano(), strings.Repeat(`{"sku": "A-1", "price": 12.5}, `, 30))
+	}))
+	t.Cleanup(backend.Close)
+	l.config = `{
+  "version": 3,
+  "timeout": "30s",
+  "host": ["` + backend.URL + `"],
+  "endpoints": [
+    {"endpoint": "/orders", "backend": [{"url_pattern": "/orders", "deny": []}]},
+    {"endpoint": "/orders", "method": "POST", "backend": [{"url_pattern": "/place"}]},
+    {"endpoint": "/idle", "backend": [{"url_pattern": "/idle"}]}
+  ]
+}`
+	return l
+}
+
+// join starts the node at the given manager, and rolls the configuration out.
+func (l *previewLab) join(manager *cluster) {
+	l.addNodeWith("gw-1", object{"version": 3, "endpoints": []any{}}, func(block object) { block["manager"] = manager.nodeAPI })
+	l.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive})
+	l.must("config", "push", "--rollout=all", l.file("", ""))
+}
+
+// file returns a file with the configuration, in which new replaces old.
+func (l *previewLab) file(old, new string) string {
+	return textFile(l.t, strings.Replace(l.config, old, new, 1))
+}
+
+// load sends reads and writes until stop is called. Each must get the running revision's response.
+func (l *previewLab) load(clients int, pause time.Duration) (stop func()) {
+	var wg sync.WaitGroup
+	quit := make(chan struct{})
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}}
+	for range clients {
+		wg.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-quit:
+					return
+				case <-time.After(pause):
+				}
+				req := must(http.NewRequest(http.MethodGet, "http://"+l.nodes[0].addr+"/orders", nil))
+				if i%4 == 0 {
+					req.Method = http.MethodPost
+					l.posts.Add(1)
+				}
+				resp, err := client.Do(req)
+				if err != nil {
+					l.t.Errorf("a client was harmed: %v", err)
+					return
+				}
+				body, _ := io.ReadAll(resp.Body)
+				resp.Body.Close()
+				if l.served.Add(1); !strings.Contains(string(body), "ann@example.com") {
+					l.t.Errorf("a client got %s: %s", resp.Status, body)
+					return
+				}
+			}
+		})
+	}
+	stop = sync.OnceFunc(func() { close(quit); wg.Wait() })
+	l.t.Cleanup(stop)
+	return stop
+}
+
+// children returns the pids of the agent's children: the worker, and the candidate if there is one.
+func (l *previewLab) children() (pids []int) {
+	files, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, file := range files {
+		if f := procStat(file); len(f) > 1 && f[1] == strconv.Itoa(l.nodes[0].cmd.Process.Pid) {
+			pids = append(pids, must(strconv.Atoi(filepath.Base(filepath.Dir(file)))))
+		}
+	}
+	return pids
+}
+
+// procStat returns the fields after the name of a process, or none if it has ended.
+func procStat(file string) []string {
+	b, _ := os.ReadFile(file)
+	return strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:]))
+}
+
+// begin starts a preview that cannot get enough samples, and waits until it has compared requests.
+func (l *previewLab) begin(old, new string, duration time.Duration) api.Preview {
+	ctx, t := l.t.Context(), l.t
+	p := must(l.client.StartPreview(ctx, binnacle.DefaultGroup, []byte(strings.Replace(l.config, old, new, 1)), api.PreviewOptions{Duration: duration, Samples: 1000}))
+	testkit.WaitFor(t, "the node to compare requests", func() bool {
+		p = must(l.client.Preview(ctx, p.Group, p.ID))
+		return !p.Ended.IsZero() || slices.ContainsFunc(p.Endpoints, func(e api.PreviewEndpoint) bool { return e.Compared > 0 })
+	})
+	return p
+}
+
+func (l *previewLab) awaitNoCandidate() {
+	testkit.WaitFor(l.t, "the candidate's process to end", func() bool { return len(l.children()) == 1 })
+}
+
+// TestPreview runs previews under traffic, through a manager that does not lead.
+func TestPreview(t *testing.T) {
+	testkit.Parallel(t)
+	l := startPreviewLab(t)
+	group := newManagerGroup(l.cluster)
+	follower := group.invite("b", l.cluster)
+	group.await("b is a copy", "a", "b")
+	l.join(follower)
+	worker := l.children()[0]
+	stop := l.load(2, 20*time.Millisecond)
+	expect := func(code int, want string, args ...string) string {
+		t.Helper()
+		stdout, stderr, got := follower.cli(append([]string{"config"}, args...)...)
+		if t.Logf("binnacle config %s:\n%s%s", args[0], stderr, stdout); got != code || !strings.Contains(stdout+stderr, want) {
+			t.Fatalf("got exit code %d; want %d and %q", got, code, want)
+		}
+		return stdout
+	}
+	lossy := l.file(`"deny": []`, `"deny": ["customer.email"]`)
+	script := func(code string) string {
+		return l.file(`"deny": []`, `"extra_config": {"modifier/lua-backend": {"allow_open_libs": true, "pre": "`+code+`"}}`)
+	}
+
+	expect(6, "responses lose `customer.email`", "push", "--preview", "--preview-samples=5", "--rollout=all", lossy)
+	if revisions := must(l.client.Revisions(t.Context(), binnacle.DefaultGroup)); len(revisions) != 1 {
+		t.Errorf("a stopped push left %d revisions; want 1", len(revisions))
+	}
+	var p api.Preview
+	out := expect(6, `"unsent": true`, "preview", "--samples=5", "-o", "json", l.file("/place", "/plaice"))
+	if err := json.Unmarshal([]byte(out), &p); err != nil || p.Verdict != api.PreviewBreaking || strings.Contains(out, "Ann") {
+		t.Errorf("got the verdict %q, %v; want breaking, and no values", p.Verdict, err)
+	}
+	expect(7, "GET /idle: changed, and had no traffic", "preview", "--duration=3s", l.file(`"url_pattern": "/idle"`, `"url_pattern": "/other"`))
+	expect(3, "line 3", "preview", l.file(`"30s"`, `"soon"`))
+	expect(6, "node gw-1: it refuses the candidate", "preview", l.file(`"/place"`, `"/${env:PLACE}"`))
+	expect(6, "does a script loop?", "preview", script("while true do end"))
+	expect(6, "the candidate was killed", "preview", script("local t = {} while true do t[#t+1] = string.rep('x', 1000000) end"))
+
+	t.Log("a candidate crashes")
+	l.awaitNoCandidate()
+	p = l.begin(`"30s"`, `"40s"`, time.Minute)
+	if _, err := l.client.StartPreview(t.Context(), p.Group, []byte(l.config), api.PreviewOptions{}); err == nil || !strings.Contains(err.Error(), p.ID) {
+		t.Errorf("a second preview: got %v; want a conflict with %s", err, p.ID)
+	}
+	for _, pid := range l.children() {
+		if pid != worker {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // the next wait fails if this does
+		}
+	}
+	testkit.WaitFor(t, "the report of the crash", func() bool {
+		p = must(l.client.Preview(t.Context(), p.Group, p.ID))
+		return !p.Ended.IsZero() && strings.Contains(p.Nodes[0].Detail, "crashed")
+	})
+
+	t.Run("the editor", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("needs a browser")
+		}
+		page := newTab(t, chromium.Start(t), l.cluster)
+		page.open(l.base + "/config/default/edit")
+		page.wait("the text is there", editorShows(".cm-content", "/orders"))
+		page.overtype(`"deny": []`, `"target": "customer"`)
+		page.click("review")
+		page.click("preview")
+		page.wait("the result is shown", shows("preview-result", "Breaking differences")+" && "+shows("preview-GET /orders", "lose items"))
+		page.inspect("preview")
+		page.calm("the preview")
+	})
+
+	expect(0, "revision 2 of group default", "push", "--preview", "--preview-samples=5", "--accept", "GET /orders", lossy)
+
+	t.Log("the managers disappear")
+	l.awaitNoCandidate()
+	l.begin(`"30s"`, `"40s"`, 4*time.Second)
+	follower.manager.kill(t)
+	l.manager.kill(t)
+	l.awaitNoCandidate()
+
+	stop()
+	if posts, written := l.posts.Load(), l.written.Load(); posts != written || l.children()[0] != worker {
+		t.Errorf("clients sent %d writes, and the backend got %d; the worker was %d and is %v", posts, written, worker, l.children())
+	}
+}
+
+// TestLoadPreview measures the CPU time per request of a saturated node, with and without a preview.
+// It counts the agent, the worker and the candidate's whole life.
+func TestLoadPreview(t *testing.T) {
+	if !testkit.FullLoad() {
+		t.Skip("run make bench-preview")
+	}
+	const rounds, period = 3, 15 * time.Second
+	l := startPreviewLab(t)
+	l.join(l.cluster)
+	agent, worker := l.nodes[0].cmd.Process.Pid, l.children()[0]
+	// ticks returns a process's own CPU time if at is 11, and that of its ended children if it is 13.
+	ticks := func(pid, at int) float64 {
+		f := procStat(fmt.Sprintf("/proc/%d/stat", pid))
+		return must(strconv.ParseFloat(f[at], 64)) + must(strconv.ParseFloat(f[at+1], 64))
+	}
+	measure := func(during func()) (perRequest, candidateShare, rate float64) {
+		own, candidate, served, began := ticks(agent, 11)+ticks(worker, 11), ticks(agent, 13), l.served.Load(), time.Now()
+		during()
+		own, candidate, served = ticks(agent, 11)+ticks(worker, 11)-own, ticks(agent, 13)-candidate, l.served.Load()-served
+		return (own + candidate) * 1e4 / float64(served), candidate / own, float64(served) / time.Since(began).Seconds()
+	}
+	l.load(32, 0)
+	time.Sleep(3 * time.Second) // to warm up
+	var ratios []float64
+	for range rounds {
+		off, _, rate := measure(func() { time.Sleep(period) })
+		var p api.Preview
+		on, share, _ := measure(func() {
+			p = l.begin(`"30s"`, `"40s"`, period)
+			time.Sleep(time.Until(p.Deadline))
+			l.awaitNoCandidate()
+		})
+		compared := 0
+		for _, e := range must(l.client.StopPreview(t.Context(), p.Group, p.ID)).Endpoints {
+			compared += e.Compared
+		}
+		ratios = append(ratios, on/off)
+		t.Logf("%.0f requests/s: %.1f µs each without a preview, %.1f µs with one (%.3f); the candidate took %.1f %% of the node's CPU for %d requests", rate, off, on, on/off, 100*share, compared)
+	}
+	slices.Sort(ratios)
+	t.Logf("CPU per request with a preview, against without: %.3f (%.3f to %.3f)", ratios[rounds/2], ratios[0], ratios[rounds-1])
+}

@@ -1,0 +1,74 @@
+package findings
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+type endpoints = []api.PreviewEndpoint
+
+func judged(list endpoints, nodeStates ...string) *api.Preview {
+	p := &api.Preview{Samples: 10, PreviewFindings: Merge(api.PreviewFindings{Endpoints: list})}
+	for _, state := range nodeStates {
+		p.Nodes = append(p.Nodes, api.PreviewNode{State: state})
+	}
+	Judge(p)
+	return p
+}
+
+func TestVerdictAndWaiting(t *testing.T) {
+	busy, idle := api.PreviewEndpoint{Endpoint: "GET /busy", Compared: 10}, api.PreviewEndpoint{Endpoint: "GET /idle", Change: api.PreviewChanged}
+	with := func(e api.PreviewEndpoint, change string) api.PreviewEndpoint { e.Change = change; return e }
+	const sampling = api.PreviewNodeSampling
+	for name, c := range map[string]struct {
+		p       *api.Preview
+		verdict api.PreviewVerdict
+		waiting string
+	}{
+		"no node":            {judged(nil), api.PreviewInconclusive, ""},
+		"only health checks": {judged(endpoints{{Endpoint: api.PreviewOtherRequests, Compared: 99}}, sampling), api.PreviewInconclusive, "requests to any endpoint (0 of 10)"},
+		"change untried":     {judged(endpoints{busy, idle}, sampling), api.PreviewInconclusive, "requests to GET /idle (0 of 10)"},
+		"one of two tried":   {judged(endpoints{with(busy, api.PreviewChanged), idle}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
+		"added":              {judged(endpoints{busy, with(idle, api.PreviewAdded)}, sampling), api.PreviewIdentical, ""},
+		"removed and unused": {judged(endpoints{busy, with(idle, api.PreviewRemoved)}, sampling), api.PreviewIdentical, "requests to GET /idle (0 of 10)"},
+		"a node is late":     {judged(endpoints{busy}, sampling, api.PreviewNodeStarting), api.PreviewIdentical, "1 node to start the candidate"},
+		"a node refuses":     {judged(endpoints{busy, idle}, sampling, api.PreviewNodeFailed), api.PreviewBreaking, ""},
+	} {
+		if waiting := Waiting(c.p); c.p.Verdict != c.verdict || waiting != c.waiting {
+			t.Errorf("%s: got %s, waiting for %q; want %s, %q", name, c.p.Verdict, waiting, c.verdict, c.waiting)
+		}
+	}
+}
+
+func TestSentences(t *testing.T) {
+	orders := api.PreviewEndpoint{Endpoint: "GET /orders", Compared: 25, Differences: []api.PreviewDifference{{Kind: api.DiffFieldLost, Name: "customer.email", Count: 25, Breaking: true}}}
+	p := judged(endpoints{{Endpoint: "GET /a", Compared: 1}, {Endpoint: "GET /b", Compared: 1}, {Endpoint: "GET /c"}, orders, orders}, api.PreviewNodeDone)
+	if got, want := p.Endpoints[0].Differences[0].Text, "50 of 50 responses lose `customer.email`"; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+	if want := "1 endpoint has breaking differences, 2 are identical, and 1 had no traffic."; p.Summary != want {
+		t.Errorf("got %q; want %q", p.Summary, want)
+	}
+}
+
+func TestMergeKeepsWhatIsBreaking(t *testing.T) {
+	var list endpoints
+	for i := range 2 * maxEndpoints {
+		e := api.PreviewEndpoint{Endpoint: fmt.Sprint("GET /", i), Compared: 1}
+		for j := range 30 {
+			e.Differences = append(e.Differences, api.PreviewDifference{Name: fmt.Sprint(j), Count: 1, Breaking: j == 29 && i >= maxEndpoints})
+		}
+		list = append(list, e)
+	}
+	p, differences := judged(list), 0
+	for _, e := range p.Endpoints {
+		if differences += len(e.Differences); e.Outcome != api.OutcomeBreaking {
+			t.Fatalf("%s is %s, and has displaced a breaking endpoint", e.Endpoint, e.Outcome)
+		}
+	}
+	if p.Omitted != maxEndpoints || differences > maxDifferences+maxEndpoints {
+		t.Errorf("got %d omitted endpoints and %d differences", p.Omitted, differences)
+	}
+}
