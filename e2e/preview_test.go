@@ -32,7 +32,7 @@ type previewLab struct {
 }
 
 func startPreviewLab(t *testing.T) *previewLab {
-	l := &previewLab{cluster: startManager(t, "--name", "a")}
+	l := &previewLab{cluster: startManager(t)}
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			l.written.Add(1)
@@ -54,9 +54,9 @@ func startPreviewLab(t *testing.T) *previewLab {
 	return l
 }
 
-// join starts the node at the given manager, and rolls the configuration out.
-func (l *previewLab) join(manager *cluster) {
-	l.addNodeWith("gw-1", object{"version": 3, "endpoints": []any{}}, func(block object) { block["manager"] = manager.nodeAPI })
+// join starts the node, and rolls the configuration out.
+func (l *previewLab) join() {
+	l.addNode("gw-1", object{"version": 3, "endpoints": []any{}})
 	l.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive})
 	l.must("config", "push", "--rollout=all", l.file("", ""))
 }
@@ -135,21 +135,18 @@ func (l *previewLab) awaitNoCandidate() {
 	testkit.WaitFor(l.t, "the candidate's process to end", func() bool { return len(l.children()) == 1 })
 }
 
-// TestPreview runs previews under traffic, through a manager that does not lead.
+// TestPreview runs previews under traffic. TestManagerGroup runs one in a group of managers.
 func TestPreview(t *testing.T) {
 	testkit.Parallel(t)
 	l := startPreviewLab(t)
-	group := newManagerGroup(l.cluster)
-	follower := group.invite("b", l.cluster)
-	group.await("b is a copy", "a", "b")
-	l.join(follower)
+	l.join()
 	worker := l.children()[0]
 	stop := l.load(2, 20*time.Millisecond)
 	expect := func(code int, want string, args ...string) string {
 		t.Helper()
-		stdout, stderr, got := follower.cli(append([]string{"config"}, args...)...)
-		if t.Logf("binnacle config %s:\n%s%s", args[0], stderr, stdout); got != code || !strings.Contains(stdout+stderr, want) {
-			t.Fatalf("got exit code %d; want %d and %q", got, code, want)
+		stdout, stderr, got := l.cli(append([]string{"config"}, args...)...)
+		if got != code || !strings.Contains(stdout+stderr, want) {
+			t.Fatalf("binnacle config %v: got exit code %d; want %d and %q:\n%s%s", args, got, code, want, stderr, stdout)
 		}
 		return stdout
 	}
@@ -167,7 +164,7 @@ func TestPreview(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &p); err != nil || p.Verdict != api.PreviewBreaking || strings.Contains(out, "Ann") {
 		t.Errorf("got the verdict %q, %v; want breaking, and no values", p.Verdict, err)
 	}
-	expect(7, "GET /idle: changed, and had no traffic", "preview", "--duration=3s", l.file(`"url_pattern": "/idle"`, `"url_pattern": "/other"`))
+	expect(7, "inconclusive", "preview", "--duration=1s", l.file(`"url_pattern": "/idle"`, `"url_pattern": "/other"`))
 	expect(3, "line 3", "preview", l.file(`"30s"`, `"soon"`))
 	expect(6, "node gw-1: it refuses the candidate", "preview", l.file(`"/place"`, `"/${env:PLACE}"`))
 	expect(6, "does a script loop?", "preview", script("while true do end"))
@@ -206,10 +203,9 @@ func TestPreview(t *testing.T) {
 
 	expect(0, "revision 2 of group default", "push", "--preview", "--preview-samples=5", "--accept", "GET /orders", lossy)
 
-	t.Log("the managers disappear")
+	t.Log("the manager disappears")
 	l.awaitNoCandidate()
-	l.begin(`"30s"`, `"40s"`, 4*time.Second)
-	follower.manager.kill(t)
+	l.begin(`"30s"`, `"40s"`, 3*time.Second)
 	l.manager.kill(t)
 	l.awaitNoCandidate()
 
@@ -227,7 +223,7 @@ func TestLoadPreview(t *testing.T) {
 	}
 	const rounds, period = 3, 15 * time.Second
 	l := startPreviewLab(t)
-	l.join(l.cluster)
+	l.join()
 	agent, worker := l.nodes[0].cmd.Process.Pid, l.children()[0]
 	// ticks returns a process's own CPU time if at is 11, and that of its ended children if it is 13.
 	ticks := func(pid, at int) float64 {

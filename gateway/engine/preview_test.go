@@ -140,6 +140,7 @@ func TestPreview(t *testing.T) {
 		{"endpoint": "/admin", "backend": [{"url_pattern": "/admin"}], "extra_config": {"auth/validator":
 			{"alg": "HS256", "jwk_url": "SHOP/keys", "disable_jwk_security": true, "cache": true, "roles_key": "roles", "roles": ["admin"]}}},
 		{"endpoint": "/merged", "backend": [{"url_pattern": "/a", "group": "a"}, {"url_pattern": "/b", "allow": ["id"]}]},
+		{"endpoint": "/files/*", "backend": [{"url_pattern": "/files"}]},
 		{"endpoint": "/slow", "backend": [{"url_pattern": "/slow"}]},
 		{"endpoint": "/large", "backend": [{"url_pattern": "/large"}]},
 		{"endpoint": "/table", "backend": [{"url_pattern": "/table"}]},
@@ -183,6 +184,8 @@ func TestPreview(t *testing.T) {
 		{name: "xml", request: "GET /xml", old: `"url_pattern": "/xml"`, new: `"url_pattern": "/xml", "deny": ["customer.email"]`, verdict: breaking, want: "lose `doc.customer.email`"},
 		{name: "keys that are data", request: "GET /table", old: `"url_pattern": "/table"`, new: `"url_pattern": "/table", "group": "g"`, verdict: breaking, want: "lose `*`"},
 		{name: "encoding", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "encoding": "string"`, verdict: breaking, want: "lose `customer`"},
+		{name: "wildcard", request: "GET /files/a/b", old: `"url_pattern": "/files"`, new: `"url_pattern": "/filez"`, verdict: breaking, want: "GET /files/*: 3 of 3 calls", sends: true},
+		{name: "catch-all", request: "GET /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/__catchall", "backend": [{"url_pattern": "/"}]},`, verdict: compatible, want: "other requests: 404 becomes 200", sends: true},
 		{name: "port", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["DEAD"]`, verdict: breaking, want: "200 becomes 500 (connection"},
 		{name: "path", request: order, old: `"/o/{id}"`, new: `"/missing"`, verdict: breaking, want: "status 404", sends: true},
 		{name: "path with other data", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have another path", sends: true},

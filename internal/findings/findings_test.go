@@ -44,9 +44,12 @@ func TestVerdictAndWaiting(t *testing.T) {
 
 func TestSentences(t *testing.T) {
 	orders := api.PreviewEndpoint{Endpoint: "GET /orders", Compared: 25, Differences: []api.PreviewDifference{{Kind: api.DiffFieldLost, Name: "customer.email", Count: 25, Breaking: true}}}
-	p := judged(endpoints{{Endpoint: "GET /a", Compared: 1}, {Endpoint: "GET /b", Compared: 1}, {Endpoint: "GET /c"}, orders, orders}, api.PreviewNodeDone)
+	p := judged(endpoints{{Endpoint: "GET /a", Compared: 1}, {Endpoint: "GET /b", Compared: 1}, {Endpoint: "GET /c", Change: api.PreviewChanged}, orders, orders}, api.PreviewNodeDone)
 	if got, want := p.Endpoints[0].Differences[0].Text, "50 of 50 responses lose `customer.email`"; got != want {
 		t.Errorf("got %q; want %q", got, want)
+	}
+	if notes := p.Endpoints[1].Notes; len(notes) != 1 || notes[0] != "changed, and had no traffic" {
+		t.Errorf("got the notes %q for an untested change", notes)
 	}
 	if want := "1 endpoint has breaking differences, 2 are identical, and 1 had no traffic."; p.Summary != want {
 		t.Errorf("got %q; want %q", p.Summary, want)

@@ -14,9 +14,13 @@ const MaxTries = 10
 
 // Judge sets the verdict of p and all its sentences, from its nodes and findings.
 func Judge(p *api.Preview) {
+	failed := countNodes(p, api.PreviewNodeFailed) > 0
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
-		e.Outcome, e.Notes = outcome(*e), notes(*e)
+		if e.Outcome = outcome(*e); failed && e.Outcome == api.OutcomeNoTraffic { // its samples may be lost
+			e.Outcome = api.OutcomeNotPreviewed
+		}
+		e.Notes = notes(*e)
 		for j := range e.Differences {
 			e.Differences[j].Text = describe(e.Differences[j], e.Compared)
 		}
