@@ -52,7 +52,7 @@ func (w *writer) explicitPoint(res *resource, fam *family, dp *wire.Point) error
 	s := p.series
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.nextDeltaLocked(dp.Start, dp.Time)
+	d, t, err := w.nextDeltaLocked(s, dp, false)
 	if err != nil {
 		return err
 	}

@@ -24,9 +24,14 @@ func (w *writer) number(res *resource, fam *family, dp *wire.Point) error {
 	case dp.NoValue:
 		return w.float(fam, s, t, staleNaN, storage.AppendV2Options{})
 	case fam.key.kind.delta():
-		if v, start, err = s.addDelta(v, start, dp.Time); err != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		d, at, err := w.nextDeltaLocked(s, dp, true)
+		if err != nil {
 			return err
 		}
+		d.value += v
+		t, v, start = at, d.value, d.start
 	}
 	if fam.key.kind == kindCounter || fam.key.kind == kindCounterDelta {
 		if zero, ok := fam.zeroAt(s, start, t); ok {
@@ -36,19 +41,6 @@ func (w *writer) number(res *resource, fam *family, dp *wire.Point) error {
 		}
 	}
 	return w.float(fam, s, t, v, storage.AppendV2Options{Exemplars: w.exemplars(dp.Exemplars, p, t)})
-}
-
-// addDelta adds an increase to the series' sum and returns the sum and its
-// start.
-func (s *Series) addDelta(v float64, start, at uint64) (float64, uint64, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	d, err := s.nextDeltaLocked(start, at)
-	if err != nil {
-		return 0, 0, err
-	}
-	d.value += v
-	return d.value, d.start, nil
 }
 
 // float appends one float sample.
@@ -85,7 +77,7 @@ func (w *writer) exponential(res *resource, fam *family, dp *wire.Point) error {
 	s := p.series
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d, err := s.nextDeltaLocked(dp.Start, dp.Time)
+	d, t, err := w.nextDeltaLocked(s, dp, false)
 	if err != nil {
 		return err
 	}
