@@ -108,7 +108,7 @@ func Rules() []Rule {
 		{
 			Name: "BinnacleNodeCertificateEnds", Severity: Warning,
 			Expr:        `min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400`,
-			Summary:     "The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks, or has expired",
+			Summary:     "The certificate {{ $labels.file }} of node {{ $labels.node }} is less than two weeks from its expiry, or past it",
 			Description: "Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.",
 		},
 		{

@@ -88,7 +88,7 @@ groups:
           severity: warning
         annotations:
           description: Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.
-          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks, or has expired
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} is less than two weeks from its expiry, or past it
       - alert: BinnacleNodeCertificateIgnored
         expr: max by (job, group, node, file) (binnacle_node_certificate_ignored) > 0
         for: 1m

@@ -97,7 +97,8 @@ func (b *builder) pooled(remote *config.Backend, next http.RoundTripper) http.Ro
 	o := hostpool.Options{
 		Settings: s, Source: b.subscriber(remote).Hosts, Observer: hostObserver{b.log, b.scope},
 		Health: func(host *url.URL) (*hostpool.Health, func()) {
-			return acquireState(states, func() (*hostpool.Health, func()) { return new(hostpool.Health), nil }, host.Scheme, host.Host)
+			// Without failover, the ejections of other backends do not apply.
+			return acquireState(states, func() (*hostpool.Health, func()) { return new(hostpool.Health), nil }, host.Scheme, host.Host, s.Failover.Off)
 		},
 	}
 	if s.Retry.Max > 0 {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
@@ -233,6 +234,36 @@ func TestHostBlocksAreChecked(t *testing.T) {
 		faults := Check(t.Context(), conf(hostsEndpoint("GET", extra, "http://a", "http://b")))
 		if want == "" && len(faults) != 0 || want != "" && (len(faults) != 1 || !strings.Contains(faults[0].Message, want)) {
 			t.Errorf("%s: got %v; want %q", extra, faults, want)
+		}
+	}
+}
+
+// TestFailuresCountForTheHostThatWasCalled has a host that never connects, and one whose
+// responses cannot be decoded.
+func TestFailuresCountForTheHostThatWasCalled(t *testing.T) {
+	garbling := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "no JSON") }))
+	defer garbling.Close()
+	dropping := droppingHost(t)
+	s := newSink(t)
+	tel := newTelemetry(t, s, 0)
+	e := newEngineWith(t, conf(hostsEndpoint("GET", `"@failover":{"connect_timeout":"1s"}`, dropping, garbling.URL)), tel)
+	calls := 0
+	for !slices.Contains(ejectedHosts(e), dropping) {
+		calls += failuresOf(t, e, http.MethodGet, 1)
+	}
+	flush(t, tel)
+	byPort := func(a map[string]string) string {
+		return "http://127.0.0.1:" + a["server.port"] + " " + a[reason.Attribute]
+	}
+	timeout := dropping + " backend_timeout 1"
+	for name, want := range map[string][]string{
+		reason.MetricCalls:     {timeout, fmt.Sprint(garbling.URL, " undecodable ", calls)},
+		reason.MetricFailovers: {timeout},
+		reason.MetricEjections: {timeout},
+	} {
+		got := s.counted(name, byPort)
+		if slices.ContainsFunc(want, func(series string) bool { return !slices.Contains(got, series) }) {
+			t.Errorf("%s: got %q; want %q", name, got, want)
 		}
 	}
 }

@@ -28,7 +28,10 @@ func TestWriteMetrics(t *testing.T) {
 		Now: now,
 		Nodes: []api.Node{
 			{Name: `gw "1"`, Group: "a", Managed: true, State: api.Down},
-			{Name: "gw-2", Group: "a", Managed: true, State: api.Left},
+			{Name: "gw-2", Group: "a", Managed: true, State: api.Left, Certificates: []api.Certificate{{File: "gone.pem"}}},
+			{Name: "gw-3", Group: "a", Managed: true, State: api.Alive, Certificates: []api.Certificate{
+				{File: `"a".pem`, Expires: time.Unix(100, 0), Problem: "no key"}, {File: `"a".pem`, Expires: time.Unix(200, 0)},
+			}},
 		},
 		Rollouts: []api.Rollout{
 			{ID: "1", Group: "a", State: api.RolloutFailed, Ended: now},
@@ -38,6 +41,8 @@ func TestWriteMetrics(t *testing.T) {
 		},
 	})
 	want := `binnacle_node_down{group="a",node="gw \"1\""} 1
+binnacle_node_certificate_expiry_timestamp_seconds{group="a",node="gw-3",file="\"a\".pem"} 100
+binnacle_node_certificate_ignored{group="a",node="gw-3",file="\"a\".pem"} 1
 binnacle_rollout_asking{group="a"} 0
 binnacle_rollout_failed{group="a"} 1
 binnacle_rollout_asking{group="b"} 1

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Me } from "./api";
 import { backend, iso, node, NOW } from "./fixtures";
 import { lacks, may } from "./access";
-import { evidencePaths, type Loaded, MOST_CELLS, needs, parseTags, rolloutPath, shownStep, tracesPath } from "./resources";
+import { cellsPath, evidencePaths, type Loaded, MOST_CELLS, needs, parseTags, rolloutPath, shownStep, tracesPath } from "./resources";
 import { parseRoute } from "./routes";
 
 const me = (role: Me["role"], rights: string[] = []): Me => ({ name: "x", role, rights });
@@ -42,8 +42,8 @@ describe("what views read", () => {
   });
   test("names are escaped", () => expect(of("/config/a%2Fb%3F")).toContain("/v1/groups/a%2Fb%3F/revisions"));
   test("the whole matrix only while it is small", () => {
-    expect(of("/matrix")).toHaveLength(1);
-    expect(needs({ route: parseRoute("/matrix"), me: me("viewer"), data: new Map(), nodes: [], backends: [backend("b:1", { callers: MOST_CELLS + 1 })], troubles: [], opened: 0 })).toEqual([]);
+    expect(of("/matrix")).toContain(cellsPath);
+    expect(needs({ route: parseRoute("/matrix"), me: me("viewer"), data: new Map(), nodes: [], backends: [backend("b:1", { callers: MOST_CELLS + 1 })], troubles: [], opened: 0 }).map((n) => n.path)).not.toContain(cellsPath);
   });
   test("a rollout's evidence, once there is some", () => {
     const verdict = { result: "pass", reason: "", at: iso(NOW), from: iso(NOW - 60_000), canaries: ["n-1"], controls: ["n-2"], control: "nodes", looks: 3 };
