@@ -1,6 +1,9 @@
 package grafana
 
-import "github.com/binnacle-project/binnacle"
+import (
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
 
 // ofBackend adds the chosen backends to other matchers.
 const ofBackend = `,server_address=~"$backend",server_port=~"$port"`
@@ -37,6 +40,7 @@ func backend() Dashboard {
 	latencyDetails(&g, "Calls", native{binnacle.RollupBackend, of}, backendColumns, legend, toBackend)
 	backendAnswers(&g)
 	backendBodies(&g)
+	backendHosts(&g)
 	d := dashboard("backend", "Backend", "The services that the gateways call, and from which nodes they fail.", g)
 	d.Templating.List = []Variable{
 		groupVariable,
@@ -77,4 +81,16 @@ func backendBodies(g *grid) {
 	g.add(series("Answers without Content-Length", "Such answers come in chunks, or compressed.", "reqps", false,
 		query(perSecond(read.metric, `{`+calledByWorkers+`,content_length="false"}`, by)+" or "+read.count(by, window)+" * 0", backendLegend)), 12, 9)
 	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", rates(read.metric, read.matchers, ""), 1, 64<<20), 12, 9)
+}
+
+func backendHosts(g *grid) {
+	const of, by = `{` + calledByWorkers + `}`, "server_address, server_port"
+	rate := func(counter string) string { return "sum by (" + by + ") (rate(" + counter + of + window + "))" }
+	g.fold("Failing hosts, on managed nodes")
+	g.add(series("Ejected", "Nodes that have taken the host out of use.", "none", false,
+		query("sum by ("+by+") (max by (instance, "+by+") (max_over_time("+reason.SeriesEjected+of+window+")))", backendLegend)).
+		optional("Needs a backend with several hosts."), 12, 9)
+	g.add(series("Failovers, retries and ejections", "Calls that were repeated after the host had failed them, and how often it was ejected.", "ops", false,
+		query(rate(reason.SeriesFailovers), "failovers from "+backendLegend), query(rate(reason.SeriesRetries), "retries after "+backendLegend),
+		query(rate(reason.SeriesEjections), "ejections of "+backendLegend)).optional("No host has failed."), 12, 9)
 }

@@ -48,6 +48,7 @@ var known = map[string]map[string][]float64{
 		"Read: throughput": {6 * 1024}, "Read: mean size": {1024}, "Read: p95 of size": {1024},
 		"Answers by status code": {4}, "Status codes": {4, 100}, "Calls without an answer": {2, 1, 0.5},
 		"Connecting: mean": {0.03125}, "Connecting: p95": {0.03125}, "Answers without Content-Length": {2}, "Sizes as a whole": {6},
+		"Ejected": {2}, "Failovers, retries and ejections": {0.5, 0.5, 0.5},
 	},
 	"endpoint.json": { // of /a, which has no errors
 		"Failed requests by reason": {9}, "Failed requests by endpoint and reason": {9},

@@ -190,6 +190,8 @@ func (w *week) addNode(n int) {
 	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="false"`, 1, 1024, false)
 	w.histogram("binnacle_gateway_client_phase_duration_seconds", billing+`,phase="DNS lookup"`, 1, 0.03125, false)
 	w.numbers(billing, "binnacle_gateway_client_canceled_total:0.25/s")
+	w.numbers(billing, `binnacle_gateway_backend_ejected:1 binnacle_gateway_backend_ejections_total:0.25/s
+		binnacle_gateway_backend_failovers_total:0.25/s binnacle_gateway_backend_retries_total:0.25/s`)
 	w.numbers(worker+`,http_request_method="GET"`, `binnacle_gateway_request_failures_total,http_route="/b",binnacle_reason="backend_timeout":1/s
 		binnacle_gateway_request_failures_total,http_route="/a",binnacle_reason="incomplete":4.5/s binnacle_gateway_request_failures_total,binnacle_reason="no_route":0.5/s`)
 	w.numbers(billing, `binnacle_gateway_backend_failures_total,binnacle_reason="backend_timeout":1/s`)

@@ -8,6 +8,9 @@ const (
 	SeriesRequests = "binnacle_gateway_request_failures_total"
 	// SeriesCalls is the stored form of MetricCalls.
 	SeriesCalls = "binnacle_gateway_backend_failures_total"
-	// SeriesEjected is the stored form of MetricEjected.
-	SeriesEjected = "binnacle_gateway_backend_ejected"
+	// These are the stored forms of the metrics about failing hosts.
+	SeriesEjected   = "binnacle_gateway_backend_ejected"
+	SeriesEjections = "binnacle_gateway_backend_ejections_total"
+	SeriesFailovers = "binnacle_gateway_backend_failovers_total"
+	SeriesRetries   = "binnacle_gateway_backend_retries_total"
 )

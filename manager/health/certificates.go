@@ -17,14 +17,14 @@ func writeCertificates(w io.Writer, nodes []api.Node) {
 		expires time.Time
 		ignored int
 	}
-	states := map[string]state{} // by labels; two nodes may have one name
+	states := map[[3]string]state{} // by group, node and file; two nodes may have one name
 	for i := range nodes {
 		n := &nodes[i]
 		if n.State == api.Left || n.State == api.Down {
 			continue
 		}
 		for _, c := range n.Certificates {
-			labels := fmt.Sprintf(`{group=%q,node="%s",file="%s"}`, n.Group, labelValue.Replace(binnacle.Line(nameOf(n))), labelValue.Replace(binnacle.Line(c.File)))
+			labels := [3]string{string(n.Group), labelValue.Replace(binnacle.Line(nameOf(n))), labelValue.Replace(binnacle.Line(c.File))}
 			s, seen := states[labels]
 			if !seen || c.Expires.Before(s.expires) {
 				s.expires = c.Expires
@@ -35,11 +35,11 @@ func writeCertificates(w io.Writer, nodes []api.Node) {
 			states[labels] = s
 		}
 	}
-	sorted := slices.Sorted(maps.Keys(states))
-	for _, labels := range sorted {
-		fmt.Fprintf(w, `binnacle_node_certificate_expiry_timestamp_seconds%s %d`+"\n", labels, states[labels].expires.Unix())
+	sorted := slices.SortedFunc(maps.Keys(states), func(a, b [3]string) int { return slices.Compare(a[:], b[:]) })
+	for _, l := range sorted {
+		fmt.Fprintf(w, `binnacle_node_certificate_expiry_timestamp_seconds{group=%q,node="%s",file="%s"} %d`+"\n", l[0], l[1], l[2], states[l].expires.Unix())
 	}
-	for _, labels := range sorted {
-		fmt.Fprintf(w, `binnacle_node_certificate_ignored%s %d`+"\n", labels, states[labels].ignored)
+	for _, l := range sorted {
+		fmt.Fprintf(w, `binnacle_node_certificate_ignored{group=%q,node="%s",file="%s"} %d`+"\n", l[0], l[1], l[2], states[l].ignored)
 	}
 }
