@@ -221,7 +221,7 @@ func TestLoadPreview(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("run make bench-preview")
 	}
-	const rounds, period = 3, 15 * time.Second
+	const rounds, period = 5, 15 * time.Second
 	l := startPreviewLab(t)
 	l.join()
 	agent, worker := l.nodes[0].cmd.Process.Pid, l.children()[0]

@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// candidateCPUShare is the part of one core that a candidate may use on average. It can save
-	// up to candidateCPUBurst.
-	candidateCPUShare = 0.03
-	candidateCPUBurst = 200 * time.Millisecond
+	// candidateCPUShare is the part of one core that samples may use on average. It is small,
+	// because a busy node may have only a part of a core. Up to candidateCPUBurst can be saved.
+	candidateCPUShare = 0.01
+	candidateCPUBurst = 100 * time.Millisecond
+	// idleCPUShare is not charged between samples, so that reports never add up to a debt.
+	idleCPUShare = 0.1
 	// A candidate that overdraws its CPU time by more than this is taken to loop. Many or large
 	// samples are allowed more.
 	loopDebt, loopDebtPerSample, loopDebtPerMiB = time.Second, 100 * time.Millisecond, time.Second
 	// watchInterval is short enough to stop a script that fills the memory.
-	watchInterval = 50 * time.Millisecond
+	watchInterval = 100 * time.Millisecond
 )
 
 // candidateBudget paces the samples of a candidate by the CPU time of its whole process, and
@@ -60,8 +62,11 @@ func (b *candidateBudget) start() {
 func (b *candidateBudget) settleLocked() (memory uint64) {
 	used, memory := b.usage()
 	if !b.settled.IsZero() {
-		earned := time.Duration(float64(time.Since(b.settled)) * candidateCPUShare)
-		b.balance = min(b.balance+earned, candidateCPUBurst) - (used - b.used)
+		elapsed, spent := float64(time.Since(b.settled)), used-b.used
+		if b.inFlight == 0 {
+			spent = max(spent-time.Duration(elapsed*idleCPUShare), 0)
+		}
+		b.balance = min(b.balance+time.Duration(elapsed*candidateCPUShare), candidateCPUBurst) - spent
 		b.settled, b.used = time.Now(), used
 	}
 	return memory
@@ -83,6 +88,7 @@ func (b *candidateBudget) Begin(ctx context.Context, bytes int) (end func(), ok 
 			return func() {
 				b.mu.Lock()
 				defer b.mu.Unlock()
+				b.settleLocked()
 				b.inFlight -= weight
 			}, true
 		}

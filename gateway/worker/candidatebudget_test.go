@@ -31,6 +31,13 @@ func TestCandidateBudget(t *testing.T) {
 			if share := 3 / time.Since(began).Seconds(); share > 1.1*candidateCPUShare || len(killed) > 0 {
 				t.Errorf("samples got %.3f of a core, killed: %v; want at most %v", share, len(killed) > 0, candidateCPUShare)
 			}
+			for range 600 { // a slow machine between samples
+				time.Sleep(watchInterval)
+				cpu.Add(int64(watchInterval / 20))
+			}
+			if len(killed) > 0 {
+				t.Error("an idle candidate was killed")
+			}
 			exceed(&cpu, &memory)
 			if why := <-killed; !strings.Contains(why, want) {
 				t.Errorf("killed with %q; want %q", why, want)
