@@ -15,4 +15,4 @@ import _ "embed"
 var JSON []byte
 
 // Version rises when a file that was valid may not be any more.
-const Version = "2"
+const Version = "3"

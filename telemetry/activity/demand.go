@@ -63,7 +63,7 @@ func (a *Aggregator) Demand(e Endpoint, nodes []binnacle.NodeID) map[binnacle.No
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.in.now()
-	d := a.demands.watch(e, now)
+	d := a.demands.watch(demandKey(e), now)
 	if d == nil || now.Sub(d.since) < demandKnownAfter {
 		return nil
 	}
@@ -81,6 +81,14 @@ func (a *Aggregator) Demand(e Endpoint, nodes []binnacle.NodeID) map[binnacle.No
 		rates[id] = demandOf(d.nodes[id], newest, now.Sub(d.since))
 	}
 	return rates
+}
+
+// demandKey drops the method of the catch-all endpoint, which serves all methods under one limit.
+func demandKey(e Endpoint) Endpoint {
+	if e.Route == "/__catchall" {
+		e.Method = ""
+	}
+	return e
 }
 
 // watch returns the measurement of e, or nil if there are too many.
@@ -116,7 +124,7 @@ func (ds *demands) add(s *sender, p *place, n uint64, from, to int64) {
 	if p.client {
 		e.Route = p.endpoint
 	}
-	d := ds.endpoints[e]
+	d := ds.endpoints[demandKey(e)]
 	if d == nil {
 		return
 	}

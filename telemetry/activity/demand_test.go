@@ -65,3 +65,19 @@ func TestDemand(t *testing.T) {
 		}
 	})
 }
+
+func TestDemandOfTheCatchAllHasAllMethods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, n := open(t, Options{}), newFakeNode("n")
+		demand := func() float64 { return a.Demand(Endpoint{"shop", "POST", "/__catchall"}, []binnacle.NodeID{"n"})["n"] }
+		demand()
+		for range 2 {
+			n.serve("/__catchall", 200, 50, 0.01) // by GET
+			time.Sleep(10 * time.Second)
+			feed(t, a, managed("n", "shop", 1), n.export(time.Now()))
+		}
+		if got := demand(); got != 5 {
+			t.Errorf("got %g requests a second; want 5", got)
+		}
+	})
+}
