@@ -110,7 +110,7 @@ func TestChecksFollowTheTable(t *testing.T) {
 						ignores = append(ignores, f.Message)
 					}
 				}
-				wantIgnored := n.support == ignored || n.support == supported && n.levels&l == 0
+				wantIgnored := n.support == ignored || n.support == supported && n.levels&l == 0 || n.name == nsRedis // no limit uses it
 				if (len(refusals) > 0) != (n.support == refused) {
 					t.Errorf("%s is %s: refusals %q", where, n.support, refusals)
 				}

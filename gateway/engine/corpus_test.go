@@ -142,7 +142,7 @@ func (s *scenario) run(t *testing.T, raw []byte, timeout string) error {
 	backend := newCorpusBackend(t)
 	revokerPort := testkit.FreePort(t)
 	raw = []byte(strings.NewReplacer(
-		"http://backend", backend.URL, "${DIR}", absolute(t, "testdata"), "${GELF}", gelfReceiver(t),
+		"http://backend", backend.URL, "closed-port", testkit.FreeAddr(t), "${DIR}", absolute(t, "testdata"), "${GELF}", gelfReceiver(t),
 		"${MD5}", md5Of(t, "testdata/lua/double.lua"), `"port": 0`, fmt.Sprintf(`"port": %d`, revokerPort),
 	).Replace(string(raw)))
 	e := newEngine(t, raw)

@@ -160,6 +160,9 @@ func extraSchema(l level) jsonObject {
 			if reflect.TypeOf(n.shape).Kind() == reflect.Struct {
 				o["type"] = "object"
 			}
+			if n.enterprise { // released schemas take any value for these, such as false
+				delete(o, "type")
+			}
 		}
 		switch {
 		case n.support == ignored:
