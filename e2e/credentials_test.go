@@ -111,7 +111,7 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 		}
 	}
 	shown := c.must("config", "diff", "1", "2")
-	c.must("rollback", "--yes")
+	c.must("rollback")
 	holds(first)
 	testkit.WaitFor(t, "the keys' names among the clients", func() bool {
 		statusAt(first, "/orders?k="+issued, "")

@@ -86,7 +86,7 @@ func TestDrillServiceRevocation(t *testing.T) {
 		s.rollOut(conf, "--rollout", "all")
 		logTimes(t, "a revocation after it", []time.Duration{s.timeToRefuse("after-rollout")})
 	})
-	scene("a rollback", func() { s.must("rollback", "--yes") })
+	scene("a rollback", func() { s.must("rollback") })
 	scene("a new node", func() {
 		s.grow()
 		logTimes(t, "a revocation on 4 nodes", []time.Duration{s.timeToRefuse("after-growth")})
