@@ -72,15 +72,15 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 	testkit.Parallel(t)
 	c := startManager(t)
 	conf := guardedConfig(t, object{"key": "hush", "@name": "acme"}, object{"key": "mum", "@name": "initech"})
-	push := func(conf object) {
+	push := func(conf object, flags ...string) {
 		file := filepath.Join(c.dir, "revision.json")
 		writeJSON(t, file, conf)
-		c.must("config", "push", "--rollout=all", file)
+		c.must(append([]string{"config", "push", file}, flags...)...)
 	}
 	joinToken, peerAddr := textFile(t, c.must("token", "create", "--group", "default")), testkit.FreeAddr(t)
 	first := c.addNodeWith("gw-1", conf, func(block object) { block["bootstrap"] = object{"listen": peerAddr} })
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive})
-	push(conf)
+	push(conf, "--rollout=all")
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	c.must("backup", snapshot)
 
@@ -101,7 +101,7 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 	}
 	issued := strings.TrimSpace(c.must("apikey", "create", "globex"))
 	push(guardedConfig(t, object{"key": "mum", "@name": "initech"}))
-	confirmed("revoked on 1 of 1 node", "apikey", "revoke", "acme") // which only the earlier revision has
+	confirmed("revoked on 1 of 1 node", "apikey", "revoke", "acme") // which the newest revision does not have
 	holds := func(n *node) {
 		t.Helper()
 		refusesFromTheStart(t, n, "stolen")
@@ -111,7 +111,6 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 		}
 	}
 	shown := c.must("config", "diff", "1", "2")
-	c.must("rollback")
 	holds(first)
 	testkit.WaitFor(t, "the keys' names among the clients", func() bool {
 		statusAt(first, "/orders?k="+issued, "")

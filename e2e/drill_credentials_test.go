@@ -65,8 +65,8 @@ func TestDrillServiceRevocation(t *testing.T) {
 	logTimes(t, "the same, right after another revocation", inARow)
 
 	issued := strings.TrimSpace(s.must("apikey", "create", "globex"))
-	t.Log("token:", s.must("revocation", "add", "jti", "stolen", "--expires-in", "1h"))
-	t.Log("key from the file:", s.must("apikey", "revoke", "acme"))
+	s.must("revocation", "add", "jti", "stolen", "--expires-in", "1h")
+	s.must("apikey", "revoke", "acme")
 	scene := func(name string, play func()) {
 		flows := []func() statusCounts{
 			s.flow(10, http.MethodGet, "/account", "Authorization", bearerWithID("stolen")), s.flow(10, http.MethodGet, "/orders?k=leaked"),
@@ -80,13 +80,13 @@ func TestDrillServiceRevocation(t *testing.T) {
 			t.Errorf("%s: want only 401 for what is revoked, and only 200 for the rest", name)
 		}
 	}
-	scene("a rollout that replaces the workers", func() {
-		conf := s.renamed("second")
+	scene("a rollout that removes the key and replaces the workers", func() {
+		conf := guardedConfig(t)
 		conf["read_timeout"] = "20s"
 		s.rollOut(conf, "--rollout", "all")
 		logTimes(t, "a revocation after it", []time.Duration{s.timeToRefuse("after-rollout")})
 	})
-	scene("a rollback", func() { s.must("rollback") })
+	scene("a rollback to the revision with the key", func() { s.must("rollback") })
 	scene("a new node", func() {
 		s.grow()
 		logTimes(t, "a revocation on 4 nodes", []time.Duration{s.timeToRefuse("after-growth")})
@@ -146,7 +146,7 @@ func TestDrillServiceFullRevocationList(t *testing.T) {
 	memory("with the full list")
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	s.must("backup", snapshot)
-	t.Logf("control state: database %.1f MiB, snapshot %.1f MiB; a node's file %.1f MiB", mebibytesIn(filepath.Join(s.dir, "manager", "state", "member", "snap")),
+	t.Logf("control state: database %.1f MiB, snapshot %.1f MiB; a node's file %.1f MiB", mebibytesIn(filepath.Join(s.dir, "manager", "state", "etcd", "member", "snap")),
 		mebibytesIn(snapshot), mebibytesIn(filepath.Join(s.dir, "gw-1", "state", "credentials.log")))
 
 	began = time.Now()
@@ -161,7 +161,7 @@ func TestDrillServiceFullRevocationList(t *testing.T) {
 	t.Logf("it restarts without a manager in %v", time.Since(began).Round(time.Millisecond))
 	began = time.Now()
 	s.runManager()
-	t.Logf("the manager restarts in %v", time.Since(began).Round(time.Millisecond))
+	t.Logf("the manager restarts in %v, with %v of CPU time", time.Since(began).Round(time.Millisecond), usageOf(t, s.manager.cmd.Process.Pid).cpu)
 }
 
 func TestDrillServiceRevocationOnAThousandNodes(t *testing.T) {
@@ -170,6 +170,7 @@ func TestDrillServiceRevocationOnAThousandNodes(t *testing.T) {
 	c := startManager(t, "--gossip-addr", "off")
 	newPollFleet(t, c, nodes)
 	var times []time.Duration
+	before := usageOf(t, c.manager.cmd.Process.Pid).cpu
 	for i := range 10 {
 		testkit.WaitFor(t, "all polls to wait", func() bool { return must(waiting(c)) == nodes })
 		began := time.Now()
@@ -179,6 +180,7 @@ func TestDrillServiceRevocationOnAThousandNodes(t *testing.T) {
 		}
 	}
 	logTimes(t, "until 1,000 simulated nodes have confirmed a revocation", times)
+	t.Logf("CPU time of the manager for each: %v", (usageOf(t, c.manager.cmd.Process.Pid).cpu-before)/time.Duration(len(times)))
 }
 
 // fetchCredentials fetches and confirms what a simulated node lacks of the credential list.

@@ -95,6 +95,13 @@ func readAPIKeysBlock(b *builder, path string, block any, misplaced ...string) (
 func requireAPIKey(b *builder, at string, next luragin.HandlerFactory) luragin.HandlerFactory {
 	return func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
 		handler, roleHeader := next(e, p), b.apiKeys.service.PropagateRole
+		guard := &apikeys.Guard{File: b.apiKeys.file, List: &credentialsOf(b).list}
+		if params, inner := b.apiKeys.params, handler; len(params) > 0 {
+			handler = func(c *gin.Context) {
+				c.Request = guard.Hide(c.Request, params)
+				inner(c)
+			}
+		}
 		block, ok := e.ExtraConfig[credentials.Namespace]
 		switch {
 		case !ok && roleHeader == "":
@@ -114,7 +121,7 @@ func requireAPIKey(b *builder, at string, next luragin.HandlerFactory) luragin.H
 		if place.Strategy == apikeys.QueryString && slices.Contains(e.QueryString, place.Identifier) {
 			b.file.Warn(at+"/input_query_strings", "the parameter with the API key is never passed to backends: found %q", place.Identifier)
 		}
-		guard := &apikeys.Guard{File: b.apiKeys.file, List: &credentialsOf(b).list, Roles: own.Roles}
+		guard.Roles = own.Roles
 		if own.ClientMaxRate > 0 && !b.candidate {
 			guard.Rates = keep(b, func() (*apikeys.Rates, func()) { return apikeys.NewRates(own.ClientMaxRate), nil }, endpointPlace(e), own.ClientMaxRate)
 		}

@@ -61,6 +61,8 @@ func TestAPIKeys(t *testing.T) {
 		}
 		const user, anyRole = `200 {"seen":"user "}`, `200 {"seen":"ANY "}`
 		f("/open", "", `200 {"seen":" "}`)
+		f("/open?k=hush&page=2", "", `200 {"seen":" page=2"}`)
+		f("/open?k=colour", "", `200 {"seen":" k=colour"}`)
 		f("/any", "", "401")
 		f("/any", "Authorization: Bearer wrong", "401")
 		f("/any?key=hush", "", "401")
@@ -91,13 +93,13 @@ func TestSpansHoldNoAPIKey(t *testing.T) {
 	s := newSink(t)
 	tel := newTelemetry(t, s, 1)
 	e := newEngineWith(t, apiKeysConfig(echoRoleAndQuery(t), false), tel)
-	for _, target := range []string{"/query?k=hush", "/query/?a=1&k=hush", "/nowhere?%6b=hush", "/any?k=hush"} {
+	for _, target := range []string{"/query?k=hush", "/query/?a=1&k=hush", "/nowhere?%6b=hush", "/any?k=hush", "/open?k=hush"} {
 		callWith(e, target, "Referer: http://shop/query?k=hush")
 	}
 	callWith(e, "/header", "X-Client: hush")
 	flush(t, tel)
-	if len(s.spans()) < 7 {
-		t.Errorf("got %d spans; want those of 5 requests and 2 calls", len(s.spans()))
+	if len(s.spans()) < 9 {
+		t.Errorf("got %d spans; want those of 6 requests and 3 calls", len(s.spans()))
 	}
 	for _, span := range s.spans() {
 		if text := fmt.Sprint(span.Attributes().AsRaw()); strings.Contains(text, "hush") {

@@ -61,6 +61,7 @@ function Revocations({ store, group }: Props) {
   const query = useStore(store, (s) => s.route.query);
   const value = query.get("value") ?? "";
   const got = useData(store, revocationsPath(group, value));
+  const [typed, setTyped] = useState(value);
   const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const rows = got.body?.items ?? [];
@@ -81,13 +82,16 @@ function Revocations({ store, group }: Props) {
       <header class="bar">
         <h2 id="revocations-title">Revoked tokens</h2>
         {got.body && <span class="aside">{exact(got.body.total)} of at most {exact(got.body.limit)}{value === "" && rows.length < got.body.total && `; the newest ${exact(rows.length)} are shown`}</span>}
-        <label class="apart">Find a value <input type="search" value={value} onChange={(e) => navigate(store, withKey(query, "value", e.currentTarget.value.trim()), true)} data-testid="find-revocation" /></label>
       </header>
+      <div class="filter">
+        <input type="search" aria-label="Find a revoked value" placeholder="Find an exact value, then press Enter" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} onChange={(e) => navigate(store, withKey(query, "value", e.currentTarget.value.trim()), true)} data-testid="find-revocation" />
+      </div>
       <Pending what="The revocations" state={got.state} problem={got.problem} has={got.body !== undefined}>
         {got.body && rows.length > 0 && <Nodes what="The newest is revoked" coverage={got.body.coverage} testid="revocation-coverage" />}
         <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} sort={sort} onSort={setSort} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
       </Pending>
       <Progress store={store} of={liftRevocation(group, "", "").key} done={outcome("Lifted")} />
+      <header class="bar below"><h2>Revoke tokens</h2></header>
       <NewRevocation store={store} group={group} nodes={nodes} />
     </section>
   );
@@ -103,7 +107,7 @@ function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
     <div class="panel form">
       <div class="row fields">
         <label class="field short">Claim <input type="text" value={claim} onInput={(e) => setClaim(e.currentTarget.value)} data-testid="revoke-claim" /></label>
-        <label class="field">Values, one a line <textarea rows={2} value={text} onInput={(e) => setText(e.currentTarget.value)} spellcheck={false} data-testid="revoke-values" /></label>
+        <label class="field">Values, one a line <textarea rows={2} cols={40} value={text} onInput={(e) => setText(e.currentTarget.value)} spellcheck={false} data-testid="revoke-values" /></label>
         <label class="field short">The tokens expire within
           <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{LIVES.map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
         </label>
@@ -155,6 +159,7 @@ function APIKeys({ store, group }: Props) {
         />
       </Pending>
       <Progress store={store} of={revokeAPIKey(group, "").key} done={outcome("Revoked")} />
+      <header class="bar below"><h2>Issue a key</h2></header>
       <NewAPIKey store={store} group={group} />
     </section>
   );
@@ -186,7 +191,7 @@ function NewAPIKey({ store, group }: Props) {
         </label>
       </div>
       <div class="actions">
-        <div class="row"><Act store={store} action={action} label="Issue a key" primary disabled={name.trim() === ""} testid="issue-key" after={(d) => d.state === "done" && setName("")} /></div>
+        <div class="row"><Act store={store} action={action} label="Issue" primary disabled={name.trim() === ""} testid="issue-key" after={(d) => d.state === "done" && setName("")} /></div>
         <Progress store={store} of={action.key} />
       </div>
     </div>

@@ -110,6 +110,21 @@ var (
 	tooFast = &failure.Failure{Reason: reason.RateLimit, Err: errors.New("the API key is over its client_max_rate")}
 )
 
+// Hide returns r without those of the query parameters that hold a known key. Clients send
+// their key also to endpoints that do not ask for it.
+func (g *Guard) Hide(r *http.Request, params []string) *http.Request {
+	for _, name := range params {
+		if r.URL.RawQuery == "" {
+			break
+		}
+		key, rest := Place{QueryString, name}.Take(r)
+		if listed, _ := g.List.FindKey(key, time.Now()); listed != nil || g.File.ByDigest[g.File.Scheme.Digest(key)] != nil {
+			r = rest
+		}
+	}
+	return r
+}
+
 // Check returns the client of a key, and why its request is rejected, or nil. Keys are looked up
 // by their hashes, so timing reveals nothing about them.
 func (g *Guard) Check(key string, now time.Time) (Client, *failure.Failure) {
