@@ -78,22 +78,26 @@ function Revocations({ store, group }: Props) {
     },
   ];
   return (
-    <section aria-labelledby="revocations-title">
-      <header class="bar">
-        <h2 id="revocations-title">Revoked tokens</h2>
-        {got.body && <span class="aside">{exact(got.body.total)} of at most {exact(got.body.limit)}{value === "" && rows.length < got.body.total && `; the newest ${exact(rows.length)} are shown`}</span>}
-      </header>
-      <div class="filter">
-        <input type="search" aria-label="Find a revoked value" placeholder="Find an exact value, then press Enter" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} onChange={(e) => navigate(store, withKey(query, "value", e.currentTarget.value.trim()), true)} data-testid="find-revocation" />
-      </div>
-      <Pending what="The revocations" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {got.body && rows.length > 0 && <Nodes what="The newest is revoked" coverage={got.body.coverage} testid="revocation-coverage" />}
-        <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} sort={sort} onSort={setSort} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
-      </Pending>
-      <Progress store={store} of={liftRevocation(group, "", "").key} done={outcome("Lifted")} />
-      <header class="bar below"><h2>Revoke tokens</h2></header>
-      <NewRevocation store={store} group={group} nodes={nodes} />
-    </section>
+    <>
+      <section aria-labelledby="revocations-title">
+        <header class="bar">
+          <h2 id="revocations-title">Revoked tokens</h2>
+          {got.body && <span class="aside">{exact(got.body.total)} of at most {exact(got.body.limit)}{value === "" && rows.length < got.body.total && `; the newest ${exact(rows.length)} are shown`}</span>}
+        </header>
+        <div class="filter">
+          <input type="search" aria-label="Find a revoked value" placeholder="Find an exact value, then press Enter" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} onChange={(e) => navigate(store, withKey(query, "value", e.currentTarget.value.trim()), true)} data-testid="find-revocation" />
+        </div>
+        <Pending what="The revocations" state={got.state} problem={got.problem} has={got.body !== undefined}>
+          {got.body && rows.length > 0 && <Nodes what="The newest is revoked" coverage={got.body.coverage} testid="revocation-coverage" />}
+          <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} sort={sort} onSort={setSort} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
+        </Pending>
+        <Progress store={store} of={liftRevocation(group, "", "").key} done={outcome("Lifted")} />
+      </section>
+      <section aria-label="Revoke tokens">
+        <header class="bar"><h2>Revoke tokens</h2></header>
+        <NewRevocation store={store} group={group} nodes={nodes} />
+      </section>
+    </>
   );
 }
 
@@ -148,20 +152,24 @@ function APIKeys({ store, group }: Props) {
     },
   ];
   return (
-    <section aria-labelledby="keys-title">
-      <header class="bar"><h2 id="keys-title">API keys</h2></header>
-      <Pending what="The API keys" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {got.body && rows.some((k) => k.changed) && <Nodes what="The latest change holds" coverage={got.body.coverage} testid="key-coverage" />}
-        <Table
-          caption="API keys" columns={columns} rows={rows} id={(k) => `${k.name}\n${k.changed ?? rows.indexOf(k)}`} testid={(k) => `key-row-${k.name}`} sort={sort} onSort={setSort} empty="The group has no API key."
-          fields={(k) => ({ name: k.name, role: k.roles ?? [], source: sourceOf(k), state: stateOf(k) })} fieldNames={KEY_FIELDS} hint="state:valid"
-          filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)}
-        />
-      </Pending>
-      <Progress store={store} of={revokeAPIKey(group, "").key} done={outcome("Revoked")} />
-      <header class="bar below"><h2>Issue a key</h2></header>
-      <NewAPIKey store={store} group={group} />
-    </section>
+    <>
+      <section aria-labelledby="keys-title">
+        <header class="bar"><h2 id="keys-title">API keys</h2></header>
+        <Pending what="The API keys" state={got.state} problem={got.problem} has={got.body !== undefined}>
+          {got.body && rows.some((k) => k.changed) && <Nodes what="The latest change holds" coverage={got.body.coverage} testid="key-coverage" />}
+          <Table
+            caption="API keys" columns={columns} rows={rows} id={(k) => `${k.name}\n${k.changed ?? rows.indexOf(k)}`} testid={(k) => `key-row-${k.name}`} sort={sort} onSort={setSort} empty="The group has no API key."
+            fields={(k) => ({ name: k.name, role: k.roles ?? [], source: sourceOf(k), state: stateOf(k) })} fieldNames={KEY_FIELDS} hint="state:valid"
+            filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)}
+          />
+        </Pending>
+        <Progress store={store} of={revokeAPIKey(group, "").key} done={outcome("Revoked")} />
+      </section>
+      <section aria-label="Issue a key">
+        <header class="bar"><h2>Issue a key</h2></header>
+        <NewAPIKey store={store} group={group} />
+      </section>
+    </>
   );
 }
 
