@@ -103,7 +103,10 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/groups/{g}/endpoints": filled[api.EndpointList](), "/v1/groups/{g}/endpoints/{rest...}": edited, "/v1/groups/{g}/config": edited,
 		"/v1/rollouts": list[api.Rollout](), "/v1/rollouts/{id}": filled[api.Rollout](), "/v1/rollouts/{id}/{action}": filled[api.Rollout](),
 		"GET /v1/tokens": list[api.Token](), "POST /v1/tokens": filled[api.CreatedToken](), "/v1/tokens/{id}": nil, "/v1/login-codes": filled[api.LoginCode](),
-		"/v1/alerts": filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
+		"GET /v1/groups/default/revocations": filled[api.Revocations](), "/v1/groups/default/revocations": filled[api.CredentialChange](),
+		"GET /v1/groups/default/api-keys": filled[api.APIKeys](), "POST /v1/groups/default/api-keys": filled[api.CreatedAPIKey](),
+		"/v1/groups/default/api-keys/revoke": filled[api.CredentialChange](),
+		"/v1/alerts":                         filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
 		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
 		"/jaeger/api/services": services, "/jaeger/api/services/{s}/operations": services, "/prometheus/api/v1/{kind}": series,
 	} {
@@ -140,7 +143,8 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle top": {"-n", "1"}, "binnacle config show": {"1"}, "binnacle license simulate": {"--expire-in", "1h"},
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
 		"binnacle endpoint add": {"--backend", "http://a/b"}, "binnacle endpoint set": {"--timeout", "1s"},
-		"binnacle login sso": {"--device"},
+		"binnacle login sso":      {"--device"},
+		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
 	}
 	// These call no manager, or write what it answers into files.
 	elsewhere := []string{"binnacle demo", "binnacle context", "binnacle completion", "binnacle help", "binnacle license issue", "binnacle license keygen",

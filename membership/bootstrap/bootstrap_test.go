@@ -78,7 +78,7 @@ func (p *peer) serve(t *testing.T) string {
 
 // answer is what the peer would send if it checked nothing.
 func (p *peer) answer() ([]byte, []*x509.Certificate) {
-	return must(json.Marshal(offer{must(p.bundle.Sign(p.signer)), p.config})), must(x509.ParseCertificates(slices.Concat(p.chain.Certificate...)))
+	return must(json.Marshal(offer{Signed: must(p.bundle.Sign(p.signer)), Config: p.config})), must(x509.ParseCertificates(slices.Concat(p.chain.Certificate...)))
 }
 
 // TestEachSideChecks tries each fault on the peer, and on the new node alone.
