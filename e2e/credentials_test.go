@@ -80,7 +80,8 @@ func TestCredentialsHoldForTheGroup(t *testing.T) {
 	joinToken, peerAddr := textFile(t, c.must("token", "create", "--group", "default")), testkit.FreeAddr(t)
 	first := c.addNodeWith("gw-1", conf, func(block object) { block["bootstrap"] = object{"listen": peerAddr} })
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive})
-	push(conf, "--rollout=all")
+	push(conf, "--rollout=all", "--no-wait")
+	(&service{cluster: c}).waitApplied()
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	c.must("backup", snapshot)
 

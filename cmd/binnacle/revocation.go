@@ -55,7 +55,7 @@ func newRevocationAdd(conn *connection, group *string) *cobra.Command {
 	var valuesFile, jwtFile string
 	var life time.Duration
 	cmd := &cobra.Command{
-		Use: "add CLAIM [VALUE...]", Short: "Revoke all tokens whose claim has one of the values",
+		Use: "add CLAIM [VALUE...]", Short: "Revoke all tokens whose claim has one of the values", Args: cobra.ArbitraryArgs,
 		Long: `Add makes every endpoint with auth/validator refuse the tokens whose CLAIM has one of the values.
 The revocation must last until those tokens have expired: give --expires-in, or --jwt.
 
