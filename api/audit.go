@@ -33,6 +33,9 @@ type AuditRecord struct {
 	// Repeated counts further refusals of the same kind that this record stands
 	// for.
 	Repeated int `json:"repeated,omitempty"`
+	// Manager names the manager whose log has the record. It is set in lists of a manager
+	// group, and is not stored. Seq, Prev and Hash refer to that log.
+	Manager string `json:"manager,omitempty"`
 	// Prev is the hash of the record before.
 	Prev string `json:"prev"`
 	// Hash is the SHA-256 of this record's line up to this field.
@@ -42,8 +45,8 @@ type AuditRecord struct {
 // AuditList is the response to GET /v1/audit.
 type AuditList struct {
 	Items []AuditRecord `json:"items"`
-	// OtherLogs names the managers that hold the group's other records, such as
-	// "a (leader), c". It is empty for a single manager.
+	// OtherLogs names the managers of the group whose records are left out, such as
+	// "a (leader), c". Managers of older versions do not share theirs.
 	OtherLogs string `json:"other_logs,omitempty"`
 }
 

@@ -54,6 +54,10 @@ type TimeRange struct {
 	To   time.Time `json:"to"`
 }
 
+// HeaderStale marks the responses of a manager that is cut off from its group. It holds the
+// time since when, in RFC 3339.
+const HeaderStale = "Binnacle-Stale"
+
 // ManagerGroup answers GET /v1/managers.
 type ManagerGroup struct {
 	Managers []Manager `json:"managers"`

@@ -3,6 +3,7 @@ package audit
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -66,6 +67,7 @@ func Verify(in io.Reader) (api.AuditVerdict, error) { return verify(in) }
 // verify also insists on the records that are known to have been written.
 func verify(in io.Reader, known ...Head) (api.AuditVerdict, error) {
 	c := checker{known: known}
+	copies := map[string]*checker{} // by the ID of a log
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 0, 64<<10), maxLine)
 	for lines.Scan() {
@@ -73,9 +75,21 @@ func verify(in io.Reader, known ...Head) (api.AuditVerdict, error) {
 		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if !c.add(line) {
+		line, manager, id := cutOrigin(line)
+		if id == "" {
+			if !c.add(line) {
+				return c.verdict, nil
+			}
+			continue
+		}
+		if copies[id] == nil {
+			copies[id] = &checker{}
+		}
+		if len(copies) > maxCopies || !copies[id].add(line) {
+			c.fail("in the log of manager %q, %s", manager, cmp.Or(copies[id].verdict.Fault, "there are more logs than a group has"))
 			return c.verdict, nil
 		}
+		c.verdict.Records++
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		c.fail("the line after %s is longer than any record", c.place())

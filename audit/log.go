@@ -80,7 +80,8 @@ func Open(o Options) (*Log, error) {
 	return l, nil
 }
 
-func (l *Log) load() error {
+// listFiles creates the log's folder if needed, and finds its files.
+func (l *Log) listFiles() error {
 	if err := os.MkdirAll(l.dir, 0o700); err != nil {
 		return err
 	}
@@ -96,6 +97,14 @@ func (l *Log) load() error {
 		}
 	}
 	slices.Sort(l.files)
+	return nil
+}
+
+func (l *Log) load() error {
+	err := l.listFiles()
+	if err != nil {
+		return err
+	}
 	if len(l.files) == 0 {
 		return l.begin(1)
 	}
@@ -194,7 +203,7 @@ func (l *Log) Append(r api.AuditRecord) (api.AuditRecord, error) {
 	if r.Time.IsZero() {
 		r.Time = time.Now()
 	}
-	r.Time = r.Time.UTC()
+	r.Time, r.Manager = r.Time.UTC(), ""
 	r.Actor, r.Target, r.Reason = clip(r.Actor), clip(r.Target), clip(r.Reason)
 	l.mu.Lock()
 	defer l.mu.Unlock()

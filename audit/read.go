@@ -14,6 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
+const defaultLimit = 100
+
 // Filter chooses records. Zero fields choose all.
 type Filter struct {
 	// Before is a record's number: only older ones are chosen.
@@ -47,7 +49,7 @@ func (f Filter) chooses(r api.AuditRecord) bool {
 // does not decode is left out: Verify names it.
 func (l *Log) List(f Filter) ([]api.AuditRecord, error) {
 	if f.Limit <= 0 {
-		f.Limit = 100
+		f.Limit = defaultLimit
 	}
 	l.mu.Lock()
 	files := slices.Clone(l.files)
@@ -80,9 +82,7 @@ func (l *Log) List(f Filter) ([]api.AuditRecord, error) {
 
 // Export writes all records as JSON lines, oldest first, as they are stored.
 func (l *Log) Export(w io.Writer) error {
-	l.mu.Lock()
-	files, size := slices.Clone(l.files), l.size
-	l.mu.Unlock()
+	files, size := l.extent()
 	for i, first := range files {
 		f, err := os.Open(l.path(first))
 		if errors.Is(err, fs.ErrNotExist) && i < len(files)-1 {
@@ -103,10 +103,13 @@ func (l *Log) Export(w io.Writer) error {
 }
 
 // Verify checks the whole chain, and that no record known to be written is missing.
-func (l *Log) Verify() (api.AuditVerdict, error) {
+func (l *Log) Verify() (api.AuditVerdict, error) { return l.verifyExport(l.Export) }
+
+// verifyExport checks an export that begins with this log.
+func (l *Log) verifyExport(export func(io.Writer) error) (api.AuditVerdict, error) {
 	head := l.Head()
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(l.Export(w)) }()
+	go func() { w.CloseWithError(export(w)) }()
 	v, err := verify(r, l.known, head)
 	return v, errors.Join(err, r.Close()) // ends the export where the check stopped early
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -130,6 +131,7 @@ func TestManagerGroup(t *testing.T) {
 	g.by[next].manager.kill(t)
 	const noQuorum = "Nothing can be changed: 1 of 3 managers answers, 2 are needed"
 	g.await(noQuorum, last)
+	checkLastSurvivor(t, g.by[last], leader)
 	g.by[last].manager.stop(t)
 	g.by[last].runManager()
 	g.by[last].refuses(noQuorum, "drain", "gw-1")
@@ -333,4 +335,26 @@ func startEtcd(t *testing.T) (*process, []string) {
 	p := startCommand(t, "etcd", path, "--data-dir", filepath.Join(t.TempDir(), "etcd"), "--listen-client-urls", clients, "--advertise-client-urls", clients,
 		"--listen-peer-urls", peers, "--cert-file", certFile, "--key-file", keyFile, "--trusted-ca-file", certFile, "--client-cert-auth")
 	return p, []string{"--state-endpoints", clients, "--state-ca-file", certFile, "--state-cert-file", certFile, "--state-key-file", keyFile}
+}
+
+// checkLastSurvivor checks a manager without a quorum, whose nodes have no other one.
+func checkLastSurvivor(t *testing.T, c *cluster, lost string) {
+	t.Helper()
+	testkit.Eventually(t, testkit.Timeout, "the survivor says that it is cut off, and stays ready", func() error {
+		if out, warning, _ := c.cli("status"); !strings.HasPrefix(out, "This manager has been cut off") || !strings.Contains(warning, "may be out of date") {
+			return fmt.Errorf("status: %s%s", warning, out)
+		}
+		return once(defaultClient, c.base+"/readyz")
+	})
+	c.refuses("cannot check whether your token", "backup", filepath.Join(t.TempDir(), "backup"))
+	c.refuses("cannot check whether your token", "config", "show")
+	var result struct{ Warnings []string }
+	if err := c.get("/prometheus/api/v1/query?query=1", c.token("admin.token"), &result); err != nil || !strings.Contains(fmt.Sprint(result.Warnings), "cut off") {
+		t.Errorf("PromQL: got the warnings %q, %v", result.Warnings, err)
+	}
+	records, err := c.client.AuditList(t.Context(), api.AuditFilter{Limit: 1000})
+	if err != nil || records.OtherLogs != "" || !slices.ContainsFunc(records.Items, func(r api.AuditRecord) bool { return r.Manager == lost }) {
+		t.Errorf("got %d audit records without those of %q, %v; want also those of %s", len(records.Items), records.OtherLogs, err, lost)
+	}
+	c.must("audit", "verify")
 }

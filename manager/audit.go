@@ -37,6 +37,9 @@ func (m *Manager) openAudit(ctx context.Context) error {
 	if m.audit, err = audit.Open(audit.Options{Dir: filepath.Join(m.opts.DataDir, "audit"), Known: known, Log: m.opts.Log}); err != nil {
 		return err
 	}
+	if m.auditLogs, err = audit.OpenLogs(m.audit, m.name); err != nil {
+		return errors.Join(err, m.audit.Close())
+	}
 	m.auditKnown = known
 	m.refusals = audit.NewRefusals(m.audit, m.log)
 	m.onStop("audit log", func(ctx context.Context) error {

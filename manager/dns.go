@@ -14,7 +14,7 @@ func (m *Manager) listenDNS() error {
 		return nil
 	}
 	d, err := membership.ListenDNS(m.opts.DNSAddr, membership.DNSOptions{
-		Zone: m.opts.DNSZone, TTL: m.opts.DNSTTL, Log: m.opts.Log, Metrics: m.set,
+		Zone: m.opts.DNSZone, TTL: m.opts.DNSTTL, Stale: m.abandoned, Log: m.opts.Log, Metrics: m.set,
 		Nodes: func() []api.Node { return m.registry.InTraffic(time.Now(), m.rollout.Ledger) },
 	})
 	if err != nil {

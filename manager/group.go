@@ -50,6 +50,12 @@ func (m *Manager) runGroup(ctx context.Context) error {
 	return m.group.Run(ctx, local)
 }
 
+// abandoned reports whether this manager is cut off, and its nodes have found a better one. The
+// last survivor of a group keeps the nodes, and so stays in use.
+func (m *Manager) abandoned() bool {
+	return !m.group.CutOffSince().IsZero() && !m.registry.HearsMostNodes()
+}
+
 // setSeeds names the gossip of all managers in the plans.
 func (m *Manager) setSeeds() {
 	_, seeds := m.group.Addresses()

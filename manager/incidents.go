@@ -20,7 +20,7 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		Rollouts: m.rollout.Rollouts,
 		Lines:    func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
 		Firing:   m.alerts.Firing, Alert: m.alerts.Wake,
-		Ready: m.readyForQueries, Leads: m.store.Leads, Log: m.opts.Log, Metrics: m.set,
+		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log, Metrics: m.set,
 	})
 	return err
 }

@@ -80,6 +80,7 @@ type Manager struct {
 	replication *replication.Replicator
 	receiver    *otlp.Receiver
 	audit       *audit.Log
+	auditLogs   *audit.Logs
 	auditKnown  audit.Head // what the control state knows of it
 	refusals    *audit.Refusals
 	backups     *backup.Regular
@@ -216,7 +217,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	if m.registry, err = membership.OpenRegistry(ctx, membership.RegistryOptions{
 		Store: m.store, Events: m.events, Authority: m.authority, Tokens: m.tokens, Seats: m.keeper,
-		DownAfter: o.DownAfter, SeatHold: o.SeatHold, GossipOff: o.GossipAddr == GossipOff, Reach: membership.Reach, Removed: m.forgetLocally, Leaderless: m.group.Leaderless,
+		DownAfter: o.DownAfter, SeatHold: o.SeatHold, GossipOff: o.GossipAddr == GossipOff, Reach: membership.Reach, Removed: m.forgetLocally, Leaderless: m.group.Leaderless, CutOff: m.group.CutOff,
 		Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the node registry: %w", err)
@@ -315,7 +316,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
-		Ready:     m.readyForQueries, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
+		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
 		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents,
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})

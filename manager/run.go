@@ -61,6 +61,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("revocations", m.revocations.Run)
 	run("credential lists", m.credentials.Run)
 	run("audit log", m.followAudit)
+	run("copies of audit logs", m.exchangeAuditLogs)
 	run("refused calls", func(ctx context.Context) error { m.refusals.Run(ctx); return nil })
 	run("garbage collector", m.tuneGC)
 	if m.dns != nil {

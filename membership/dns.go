@@ -28,6 +28,8 @@ type DNSOptions struct {
 	// Nodes returns the nodes in traffic. It is called at most once in
 	// dnsFresh, by one query at a time.
 	Nodes func() []api.Node
+	// Stale reports whether resolvers should ask another manager. It may be nil.
+	Stale func() bool
 	// Log and Metrics (binnacle_dns_…) may be nil.
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -180,6 +182,9 @@ func (c *boundedConn) Close() error {
 // serve answers one query.
 func (d *DNS) serve(w dns.ResponseWriter, q *dns.Msg) {
 	a := d.answer(q, d.nodes())
+	if d.o.Stale != nil && d.o.Stale() {
+		a = new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)
+	}
 	size := dns.MaxMsgSize
 	if _, udp := w.RemoteAddr().(*net.UDPAddr); udp {
 		size = dns.MinMsgSize

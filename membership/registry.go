@@ -58,6 +58,8 @@ type RegistryOptions struct {
 	// Leaderless reports whether all managers answer and none can lead, as with full
 	// disks. Discovery then goes by this manager's own signs. It may be nil.
 	Leaderless func() bool
+	// CutOff reports whether this manager is cut off from its group. It may be nil.
+	CutOff func() bool
 	// Log and Metrics (binnacle_nodes, binnacle_enrollments_total …) may be nil.
 	Log     *slog.Logger
 	Metrics *metrics.Set

@@ -44,16 +44,18 @@ func (r *Registry) Nodes(now time.Time) []api.Node {
 
 // Get returns one node as Nodes does.
 func (r *Registry) Get(id binnacle.NodeID, now time.Time) (api.Node, bool) {
+	cutOff := r.cutOff()
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	n := r.nodes[id]
 	if n == nil || !n.rec.Revoked.IsZero() {
 		return api.Node{}, false
 	}
-	return n.view(StateOf(n.signs, now, r.o.Periods)), true
+	return n.view(n.excused(StateOf(n.signs, now, r.o.Periods), cutOff)), true
 }
 
 func (r *Registry) list(now time.Time, keep func(api.Node, Verdict) bool) []api.Node {
+	cutOff := r.cutOff()
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	out := make([]api.Node, 0, len(r.nodes))
@@ -61,7 +63,7 @@ func (r *Registry) list(now time.Time, keep func(api.Node, Verdict) bool) []api.
 		if !n.rec.Revoked.IsZero() {
 			continue
 		}
-		v := StateOf(n.signs, now, r.o.Periods)
+		v := n.excused(StateOf(n.signs, now, r.o.Periods), cutOff)
 		if view := n.view(v); keep(view, v) {
 			out = append(out, view)
 		}

@@ -33,12 +33,12 @@ func (r *Registry) registerGauges(set *metrics.Set) {
 // tally counts the unrevoked nodes that match a predicate. The verdicts passed to it
 // have no conditions.
 func (r *Registry) tally(is func(*node, Verdict) bool) float64 {
-	now := time.Now()
+	now, cutOff := time.Now(), r.cutOff()
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	count := 0
 	for _, n := range r.nodes {
-		if n.rec.Revoked.IsZero() && is(n, lifeOf(n.signs, now, r.o.Periods)) {
+		if n.rec.Revoked.IsZero() && is(n, n.excused(lifeOf(n.signs, now, r.o.Periods), cutOff)) {
 			count++
 		}
 	}

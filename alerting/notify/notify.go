@@ -36,6 +36,9 @@ type Options struct {
 	// Leads reports whether this manager leads its group; nil means yes. Only the
 	// leader calls webhooks. All managers send to Alertmanager, which drops duplicates.
 	Leads func() bool
+	// CutOffSince returns since when this manager has had no leader, or the zero time. It
+	// then calls webhooks for the alerts that began in that time. It may be nil.
+	CutOffSince func() time.Time
 	// Instance, if set, makes one exception: alerts with this value in their label
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string

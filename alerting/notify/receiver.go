@@ -33,6 +33,8 @@ const (
 	maxRetryAfter = 10 * time.Minute
 	// checkEvery is how often an idle receiver looks for repeats and a change of leader.
 	checkEvery = 5 * time.Second
+	// leaderLostWithin is how long a leader can be gone before that is noticed.
+	leaderLostWithin = 15 * time.Second
 )
 
 // receiver delivers to one target.
@@ -88,10 +90,16 @@ func (r *receiver) due() []entry {
 	if r.target.format == formatAlertmanager {
 		repeat, all = alertmanagerRepeat, true
 	}
+	var cutOff time.Time
+	if r.opts.CutOffSince != nil {
+		cutOff = r.opts.CutOffSince()
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.queue.due(time.Now(), repeat, func(a api.Alert) bool {
-		return all || r.opts.Instance != "" && a.Labels[binnacle.LabelInstance] == r.opts.Instance
+		// Earlier alerts are left alone: missing data would resolve them falsely.
+		unsent := !cutOff.IsZero() && a.Since.After(cutOff.Add(-leaderLostWithin))
+		return all || unsent || r.opts.Instance != "" && a.Labels[binnacle.LabelInstance] == r.opts.Instance
 	})
 }
 

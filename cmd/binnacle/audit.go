@@ -58,10 +58,10 @@ apart from the control state: a restore does not take it back.`,
 	return cmd
 }
 
-// noteOtherLogs says that the output covers only one manager of a group.
+// noteOtherLogs says that the output lacks some managers of a group.
 func noteOtherLogs(cmd *cobra.Command, others string) {
 	if others != "" {
-		printf(cmd.ErrOrStderr(), "This is one manager's log. Changes are recorded by the leader of the time; use --manager to read the logs of %s.\n", others)
+		printf(cmd.ErrOrStderr(), "This output lacks the records of %s; use --manager to read them there.\n", others)
 	}
 }
 
@@ -97,7 +97,7 @@ func changeText(r api.AuditRecord) string {
 func newAuditExport(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "export FILE", Short: "Write all records into a file, one JSON document a line", Args: exactArgs(1),
-		Long: "Export writes the log as it is stored, oldest record first. - is the standard output.",
+		Long: "Export writes the log as it is stored, oldest record first, and then the log of each other manager. - is the standard output.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
 			if err != nil {

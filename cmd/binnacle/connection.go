@@ -112,7 +112,7 @@ func (c *connection) client() (*api.Client, error) {
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
 	}
-	client, err := api.NewClient(t.Manager, token, hc)
+	client, err := api.NewClient(t.Manager, token, warningOfStale(hc, os.Stderr))
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--manager: %w", err)}
 	}

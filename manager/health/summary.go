@@ -16,6 +16,12 @@ const named = 2
 // It holds no number that moves while the fleet is calm.
 func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 	phrases := serving(s)
+	if !s.CutOff.IsZero() {
+		phrases = append([]api.Phrase{
+			{Text: "This manager has been cut off", Severity: api.Critical, Link: "/managers"}, {Text: " from its group since "}, {Time: s.CutOff},
+			{Text: ", so what follows may be out of date. "},
+		}, phrases...)
+	}
 	var rest, gone []api.Trouble
 	for _, t := range troubles {
 		switch {

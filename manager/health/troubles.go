@@ -37,8 +37,10 @@ type Seen struct {
 	Activity *api.Activity
 	// Managers is what the manager group says is wrong with itself.
 	Managers []api.Trouble
-	Alerts   api.Alerts
-	Remotes  []api.Remote
+	// CutOff is since when this manager has been cut off from its group, or zero.
+	CutOff  time.Time
+	Alerts  api.Alerts
+	Remotes []api.Remote
 	// Incidents are those of the traffic that last, or have ended in the last minutes.
 	Incidents []api.Incident
 }

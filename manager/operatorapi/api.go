@@ -66,6 +66,10 @@ type Options struct {
 	Remotes func() []api.Remote
 	// SSO is the identity provider; nil when single sign-on is off.
 	SSO *sso.Provider
+	// Abandoned reports whether load balancers should prefer the other managers. It may be nil.
+	Abandoned func() bool
+	// AuditLogs has Audit and the logs of the other managers; nil reads only Audit.
+	AuditLogs *audit.Logs
 	// Group is the manager group; nil is a manager that can have none.
 	Group *peering.Group
 

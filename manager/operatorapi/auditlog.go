@@ -1,7 +1,9 @@
 package operatorapi
 
 import (
+	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -31,19 +33,36 @@ func (a *API) handleAudit(w http.ResponseWriter, r *http.Request) error {
 	if f.Since, f.Until, err = boundsOf(r); err != nil {
 		return err
 	}
-	records, err := a.Audit.List(f)
+	records, err := a.auditLogs().List(f)
 	if err != nil {
 		return err
 	}
-	return httpkit.WriteJSON(w, api.AuditList{Items: append([]api.AuditRecord{}, records...), OtherLogs: a.otherAuditLogs()})
+	return httpkit.WriteJSON(w, api.AuditList{Items: append([]api.AuditRecord{}, records...), OtherLogs: a.otherAuditLogs(f.Before == 0)})
 }
 
-// otherAuditLogs names the other managers of the group, each of which has its own log.
-func (a *API) otherAuditLogs() string {
-	var names []string
+// auditReader is one audit log, or those of a group.
+type auditReader interface {
+	List(audit.Filter) ([]api.AuditRecord, error)
+	Export(io.Writer) error
+	Verify() (api.AuditVerdict, error)
+}
+
+func (a *API) auditLogs() auditReader {
+	if a.AuditLogs == nil {
+		return a.Audit
+	}
+	return a.AuditLogs
+}
+
+// otherAuditLogs names the managers of the group whose logs a response leaves out.
+func (a *API) otherAuditLogs(readsCopies bool) string {
+	var names, copied []string
+	if readsCopies && a.AuditLogs != nil {
+		copied = a.AuditLogs.Managers()
+	}
 	for _, m := range a.managers().Managers {
 		switch {
-		case m.Self:
+		case m.Self, slices.Contains(copied, m.Name):
 		case m.Leader:
 			names = append(names, m.Name+" (leader)")
 		default:
@@ -59,18 +78,18 @@ func (a *API) handleAuditExport(w http.ResponseWriter, _ *http.Request) error {
 	h.Set("Content-Type", "application/x-ndjson")
 	h.Set("Content-Disposition", `attachment; filename="binnacle-audit.jsonl"`)
 	h.Set("Cache-Control", "no-store")
-	if others := a.otherAuditLogs(); others != "" {
+	if others := a.otherAuditLogs(true); others != "" {
 		h.Set("Binnacle-Other-Logs", others)
 	}
-	return a.Audit.Export(w)
+	return a.auditLogs().Export(w)
 }
 
 // handleAuditVerify checks the chain of all records.
 func (a *API) handleAuditVerify(w http.ResponseWriter, _ *http.Request) error {
-	v, err := a.Audit.Verify()
+	v, err := a.auditLogs().Verify()
 	if err != nil {
 		return err
 	}
-	v.OtherLogs = a.otherAuditLogs()
+	v.OtherLogs = a.otherAuditLogs(true)
 	return httpkit.WriteJSON(w, v)
 }

@@ -17,7 +17,7 @@ import (
 func (a *API) Handler() http.Handler {
 	mux := http.NewServeMux()
 	for _, rt := range append(a.Routes(), Route{"/", access.Viewer, "", wholeCluster, handleUnknown}) {
-		mux.Handle(rt.Pattern, httpkit.Serve(a.Log, a.atLeader(rt, a.audited(rt, a.guard(rt)))))
+		mux.Handle(rt.Pattern, httpkit.Serve(a.Log, a.markingStale(a.atLeader(rt, a.audited(rt, a.guard(rt))))))
 	}
 	return securityHeaders(compressed(mux), a.StrictTransport)
 }
@@ -97,6 +97,9 @@ func (a *API) guard(rt Route) httpkit.HandlerFunc {
 // serve has the handler answer p. A call ends with the login of its caller, event
 // streams too.
 func (a *API) serve(w http.ResponseWriter, r *http.Request, rt Route, p access.Principal) error {
+	if err := a.checkFresh(rt); err != nil {
+		return err
+	}
 	ctx, cancel := p.While(context.WithValue(r.Context(), principalKey{}, p))
 	defer cancel()
 	err := rt.handler(w, r.WithContext(ctx))

@@ -28,7 +28,7 @@ type Route struct {
 // walks it with every role.
 func (a *API) Routes() []Route {
 	page := plain(web.Handler())
-	promAPI, traceAPI := a.Metrics.Handler(promPrefix), a.TraceAPI
+	promAPI, traceAPI := withWarnings(a.Metrics.Handler(promPrefix)), a.TraceAPI
 	if r := a.Replication; r != nil {
 		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
 	}
@@ -195,10 +195,13 @@ func (a *API) handleHealth(w http.ResponseWriter, _ *http.Request) error {
 	return httpkit.WriteJSON(w, map[string]string{"status": "ok"})
 }
 
-// handleReady is green between the end of the start and the begin of the stop.
+// handleReady responds with 200 while load balancers should use this manager.
 func (a *API) handleReady(w http.ResponseWriter, _ *http.Request) error {
 	if !a.Ready() {
 		return httpkit.Fail(http.StatusServiceUnavailable, "the manager is starting or stopping")
+	}
+	if a.Abandoned != nil && a.Abandoned() {
+		return httpkit.Fail(http.StatusServiceUnavailable, "this manager is cut off from its group, and its nodes have moved to the other managers")
 	}
 	return httpkit.WriteJSON(w, map[string]string{"status": "ready"})
 }

@@ -95,6 +95,7 @@ type Group struct {
 	members []member   // by name; replaced, never changed
 	heard   map[string]heard
 	lastLed time.Time // when this manager last led, or heard from a leader
+	cutOff  time.Time // since when it has been cut off; zero if it is not
 }
 
 // New returns a Group that answers other managers as soon as it is given their
@@ -162,6 +163,7 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "the choice of a leader", g.elect) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the upkeep of members", g.reconcileMembers) })
 	for pause(ctx, HeartbeatEvery) {
+		g.noteCutOff()
 		if err := g.checkMembership(); err != nil {
 			return err
 		}

@@ -142,6 +142,32 @@ func (g *Group) Behind() bool {
 	return grouped && (!g.store.HasQuorum() || !g.store.Leads() && time.Since(led) > leaderlessFor)
 }
 
+// CutOff reports whether this manager is behind, and others may know more.
+func (g *Group) CutOff() bool { return g.Behind() && !(g.store.HasQuorum() && g.Leaderless()) }
+
+// noteCutOff keeps the start of the time for which this manager has been cut off.
+func (g *Group) noteCutOff() {
+	cutOff := g.CutOff()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !cutOff {
+		g.cutOff = time.Time{}
+	} else if g.cutOff.IsZero() {
+		g.cutOff = time.Now()
+	}
+}
+
+// CutOffSince returns since when this manager has been cut off, once that has lasted longer than
+// an election. Otherwise it returns the zero time.
+func (g *Group) CutOffSince() time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Since(g.cutOff) < leaderlessFor {
+		return time.Time{}
+	}
+	return g.cutOff
+}
+
 // Leaderless reports whether all managers answer and no voter has the disk to lead.
 func (g *Group) Leaderless() bool {
 	return !slices.ContainsFunc(g.view(), func(v view) bool { return !v.answers || v.voter && !v.beat.DiskFull })

@@ -548,6 +548,7 @@ export interface AuditRecord {
   after?: Record<string, string>;
   /** How many further refusals of the same kind the record stands for. */
   repeated?: number;
+  manager?: string;
   prev: string;
   hash: string;
 }

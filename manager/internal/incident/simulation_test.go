@@ -426,3 +426,13 @@ func TestReadsAreBounded(t *testing.T) {
 		t.Errorf("got %d reads and %d events; want at most 20 and 5", f.reads, len(f.events))
 	}
 }
+
+func TestCutOffManagerMissesNoTraffic(t *testing.T) {
+	f := newFleet(t, 1, 2)
+	r := f.route("/a", 20)
+	f.run(10 * time.Minute)
+	f.cutOff, r.rate = true, 0
+	f.hold(0, 2*time.Minute)
+	f.cutOff = false
+	f.await(1, 30*time.Second)
+}

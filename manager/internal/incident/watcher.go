@@ -43,6 +43,8 @@ type Options struct {
 	Firing func() []api.Alert
 	// Ready reports whether this manager has all telemetry, and Leads whether it leads its group.
 	Ready, Leads func() bool
+	// CutOff reports whether nodes may send their telemetry to managers that this one cannot reach.
+	CutOff func() bool
 	// Alert is called when an incident has started or become critical. It must not block.
 	Alert   func()
 	Log     *slog.Logger
@@ -152,6 +154,9 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	}
 
 	alarms := w.detector.observe(s, past)
+	if w.o.CutOff() {
+		alarms = slices.DeleteFunc(alarms, func(a alarm) bool { return a.kind == api.IncidentNoTraffic })
+	}
 	findings, explainErr := w.explain(ctx, now, alarms)
 	news := w.follow(ctx, now, alarms, merge(findings))
 	if news {

@@ -20,12 +20,13 @@ export function AuditPage({ store }: { store: Store }) {
   const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const columns: Column<AuditRecord>[] = [
-    { key: "time", label: "Time", sort: (r) => r.seq, cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
+    { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
     { key: "who", label: "Who", sort: (r) => r.actor, cell: (r) => <span title={[r.role && `role ${r.role}`, r.token && `token ${r.token}`, r.session && `session ${r.session}`].filter(Boolean).join(", ")}>{r.actor}</span> },
     { key: "what", label: "Call", sort: (r) => r.action, cell: (r) => <code>{r.action}</code> },
     { key: "about", label: "About", sort: (r) => r.target, cell: (r) => r.target ?? "" },
     { key: "status", label: "Answer", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
     { key: "from", label: "From", minor: true, sort: (r) => r.from, cell: (r) => r.from ?? "" },
+    ...(got.body?.items.some((r) => r.manager) ? [{ key: "manager", label: "Manager", minor: true, sort: (r: AuditRecord) => r.manager, cell: (r: AuditRecord) => r.manager ?? "" }] : []),
     { key: "change", label: "Change", sort: () => undefined, cell: (r) => <Change of={r} /> },
   ];
   return (
@@ -35,10 +36,10 @@ export function AuditPage({ store }: { store: Store }) {
         <a class="button button-plain" href="/v1/audit/export" download>Export</a>
       </header>
       {verdict.body && <Verdict of={verdict.body} />}
-      {verdict.body?.other_logs && <p class="note">This is one manager's log. Changes are recorded by the leader of the time, so also read the logs of {verdict.body.other_logs}.</p>}
+      {verdict.body?.other_logs && <p class="note">This list lacks the records of {verdict.body.other_logs}. Read them on that manager's page.</p>}
       <Pending what="The audit log" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
-          caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => String(r.seq)} testid={(r) => `audit-row-${r.seq}`} sort={sort} onSort={setSort}
+          caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => r.hash} testid={(r) => `audit-row-${r.seq}`} sort={sort} onSort={setSort}
           fields={(r) => ({ who: r.actor, what: r.action, about: r.target ?? "", from: r.from ?? "", status: String(r.status) })} fieldNames={FIELDS} hint="who:ci status:403"
           filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)} empty="Nothing was changed, and no call refused."
         />
