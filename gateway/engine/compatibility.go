@@ -71,7 +71,7 @@ var namespaces = []namespace{
 		note: "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries"},
 	{name: "auth/revoker", module: revokerconfig.Namespace, levels: atService, shape: revokerconfig.Config{},
 		note: "the port listens on `listen_ip`, and its revocations [stay on one node](credentials.md#the-rpc-port). [Revoking for a whole group](credentials.md#revoke-tokens) needs no such block. `BloomfilterRPC.Union` is not served: a malformed filter would end the process"},
-	{name: "auth/api-keys", levels: atService | atEndpoint, shape: apiKeysBlock{}, exact: true,
+	{name: "auth/api-keys", levels: atService | atEndpoint, shape: apiKeysBlock{}, exact: true, enterprise: true,
 		note: "as in KrakenD Enterprise, and keys can be [issued and revoked at run time](credentials.md#api-keys). A key in the query string is never passed to backends"},
 	{name: "auth/client-credentials", module: oauth2client.Namespace, levels: atBackend, shape: clientCredentials{}, exact: true,
 		note: "tokens are fetched with the service's own `client_tls`. Unlike in KrakenD, a token is [replaced after a 401](outside-services.md#access-tokens-for-backends), and follows no redirect to another server"},

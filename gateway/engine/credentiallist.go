@@ -73,7 +73,7 @@ func (c *Credentials) addLocal(element []byte, life time.Duration) bool {
 
 // credentialsOf returns the list that the endpoints of a build check. That of a check is empty.
 func credentialsOf(b *builder) *Credentials {
-	if b.shared == nil {
+	if b.shared == nil || b.shared.credentials == nil {
 		return NewCredentials()
 	}
 	return b.shared.credentials
