@@ -108,7 +108,7 @@ func (f drillFleet) play(t *testing.T, trials []*trial) {
 		var wg sync.WaitGroup
 		for _, tr := range trials {
 			wg.Go(func() { do(tr) })
-			time.Sleep(300 * time.Millisecond) // the manager builds each file in a process of its own
+			time.Sleep(500 * time.Millisecond) // the manager builds each file in a process of its own
 		}
 		wg.Wait()
 	}

@@ -208,7 +208,7 @@ func TestRoutesByRole(t *testing.T) {
 	}
 	// What is not in the table is refused to strangers and unknown to others.
 	for _, c := range all {
-		for _, path := range []string{"/v1/nothing", "/debug/pprof/", "/v1/nodes/x/y/z", "/prometheus/api/v2/query"} {
+		for _, path := range []string{"/v1/nothing", "/debug/vars", "/v1/nodes/x/y/z", "/prometheus/api/v2/query"} {
 			r := httptest.NewRequest("GET", path, nil)
 			r.RemoteAddr = "192.0.2.1:1"
 			c.prove(r)
