@@ -26,7 +26,7 @@ export function AuditPage({ store }: { store: Store }) {
     { key: "about", label: "About", sort: (r) => r.target, cell: (r) => r.target ?? "" },
     { key: "status", label: "Answer", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
     { key: "from", label: "From", minor: true, sort: (r) => r.from, cell: (r) => r.from ?? "" },
-    ...(got.body?.items.some((r) => r.manager) ? [{ key: "manager", label: "Manager", minor: true, sort: (r: AuditRecord) => r.manager, cell: (r: AuditRecord) => r.manager ?? "" }] : []),
+    ...(got.body?.items?.some((r) => r.manager) ? [{ key: "manager", label: "Manager", minor: true, sort: (r: AuditRecord) => r.manager, cell: (r: AuditRecord) => r.manager ?? "" }] : []),
     { key: "change", label: "Change", sort: () => undefined, cell: (r) => <Change of={r} /> },
   ];
   return (
