@@ -167,12 +167,14 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	switch {
 	case failed:
 		c.Result = api.VerdictFail
-	case r.Endpoint == "" && lim.margin < 1 && (canary.Requests < EnoughRequests || control.Requests < EnoughRequests):
+	case r.Endpoint == "" && lim.margin < 1 && !g.enough("", canary.Requests, control.Requests):
 		c.Result = api.VerdictInconclusive
+	case g.Before && r.Endpoint == "" && control.Requests < EnoughRequests && !latency && !g.onlyGross() && canary.Share()-control.Share() >= lim.effect:
+		c.Result = api.VerdictInconclusive // so small a control may never prove it worse
 	case worse && c.Evidence*suspicion >= c.Needed:
 		c.Result = api.VerdictInconclusive
 		c.Note = strings.TrimPrefix(c.Note+"; it looks worse, but not for certain", "; ")
-	case canary.Requests >= EnoughRequests && control.Requests >= EnoughRequests && c.Upper > margin(lim, r.Endpoint, control.Share()):
+	case g.enough(r.Endpoint, canary.Requests, control.Requests) && c.Upper > margin(lim, r.Endpoint, control.Share()):
 		c.Result = api.VerdictInconclusive
 	}
 	return c
@@ -186,4 +188,11 @@ func margin(l limits, endpoint string, control float64) float64 {
 		return l.margin
 	}
 	return max(l.margin, control/2)
+}
+
+// enough reports whether two cohorts are large enough to bound their difference. The time before
+// a step gets no more requests, so all traffic is judged with what it has. Fewer of them only
+// widen the bound, and without any the canary must be within the margin by itself.
+func (g *State) enough(endpoint string, canary, control float64) bool {
+	return canary >= EnoughRequests && (control >= EnoughRequests || g.Before && endpoint == "")
 }

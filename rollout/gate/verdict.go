@@ -50,12 +50,18 @@ func (g *State) conclude(all []api.Comparison, l Look) (api.VerdictResult, strin
 		return api.VerdictFail, reason + advice(worst.What, l.sides(worst.Endpoint))
 	case g.onlyGross() && len(open) == 0:
 		return api.VerdictPass, fmt.Sprintf("earlier steps passed, and %.0f more requests show no gross harm", s.Canary.Requests)
-	case !g.onlyGross() && (s.Canary.Requests < EnoughRequests || control < EnoughRequests):
+	case !g.onlyGross() && g.Before && s.Canary.Requests < EnoughRequests:
+		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary; it needs %d", s.Canary.Requests, EnoughRequests)
+	case !g.onlyGross() && !g.enough("", s.Canary.Requests, control):
 		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary, %.0f on %s; %d on each side are the least", s.Canary.Requests, control, name, EnoughRequests)
 	case len(open) > 0:
 		return api.VerdictInconclusive, "not shown to be as good: " + describe(strongest(open))
 	}
-	return api.VerdictPass, fmt.Sprintf("%s over %.0f requests on the canary and %.0f on %s found nothing worse", comparisons(len(all), ""), s.Canary.Requests, control, name)
+	reason := fmt.Sprintf("%s over %.0f requests on the canary and %.0f on %s found nothing worse", comparisons(len(all), ""), s.Canary.Requests, control, name)
+	if control < EnoughRequests {
+		reason += "; those are too few to compare latency"
+	}
+	return api.VerdictPass, reason
 }
 
 // comparisons formats a count, such as "1 more comparison".

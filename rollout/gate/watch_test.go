@@ -204,3 +204,19 @@ func TestFindCollapse(t *testing.T) {
 		}
 	}
 }
+
+// A young group has little traffic before its step, and waiting cannot add to that.
+func TestLittleTrafficBeforeTheStep(t *testing.T) {
+	for _, before := range []float64{0, 0.1, 1.5} { // times 100 requests
+		try := func(now Tally) api.Verdict {
+			return bakeOf{traffic{"GET /a": now}, nil, traffic{"GET /a": good(before)}, Changes{}}.bake(t, &State{Before: true}, 30)
+		}
+		wantVerdict(t, try(good(10)), api.VerdictPass, "too few to compare latency")
+		wantVerdict(t, try(good(5)), api.VerdictInconclusive, "it needs 200")
+		for _, harm := range []func(*Tally, float64){failing, rejected, incomplete, empty} {
+			if v := try(good(9).add(with(1, harm), 1)); v.Result == api.VerdictPass {
+				t.Errorf("%.0f requests before, and %+v in 10: got a pass: %s", 100*before, with(1, harm), v.Reason)
+			}
+		}
+	}
+}
