@@ -30,7 +30,7 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 	if _, ok := g.Slow[""]; !ok && !q.Before && l.All.Control.Requests >= gate.EnoughRequests {
 		// The baseline had too little traffic. Derive the latency thresholds from the
 		// control so far, and compare latency from now on.
-		slow, err := r.thresholds(ctx, q.Control, q.At.Sub(q.From), q.At)
+		slow, err := r.thresholds(ctx, q.Control, q.At.Sub(q.From), q.At, false)
 		if err != nil {
 			return api.Verdict{}, nil, err
 		}
@@ -53,7 +53,7 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 // from it.
 func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[string][2]float64, error) {
 	var b Baseline
-	slow, err := r.thresholds(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
+	slow, err := r.thresholds(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo, q.Before)
 	if err != nil {
 		return b, nil, err
 	}

@@ -14,12 +14,20 @@ const (
 	slowFactor = 1.5
 	slow50Plus = 0.005
 	slow99Plus = 0.010
+	// beforeFactor widens both allowances without control nodes, because the load on a machine
+	// changes latency by that much from one minute to the next.
+	beforeFactor = 5
 )
 
 // thresholds derives latency thresholds from the quantiles of the window that ends at
-// the given time. They are keyed by endpoint, with "" for all traffic.
-func (r *Reader) thresholds(ctx context.Context, s Cohort, window time.Duration, at time.Time) (map[string][2]float64, error) {
+// the given time. They are keyed by endpoint, with "" for all traffic. before says that there
+// are no control nodes.
+func (r *Reader) thresholds(ctx context.Context, s Cohort, window time.Duration, at time.Time, before bool) (map[string][2]float64, error) {
 	out := make(map[string][2]float64)
+	plus50, plus99 := slow50Plus, slow99Plus
+	if before {
+		plus50, plus99 = beforeFactor*plus50, beforeFactor*plus99
+	}
 	resolution, err := r.resolution(ctx, s, window, at)
 	if err != nil {
 		return nil, err
@@ -30,7 +38,7 @@ func (r *Reader) thresholds(ctx context.Context, s Cohort, window time.Duration,
 	}
 	for name, q := range latencies {
 		if q[0] > 0 && q[1] > 0 {
-			out[name] = [2]float64{roundUpToBucket(q[0]*slowFactor+slow50Plus, resolution), roundUpToBucket(q[1]*slowFactor+slow99Plus, resolution)}
+			out[name] = [2]float64{roundUpToBucket(q[0]*slowFactor+plus50, resolution), roundUpToBucket(q[1]*slowFactor+plus99, resolution)}
 		}
 	}
 	return out, nil
