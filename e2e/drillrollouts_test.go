@@ -16,8 +16,11 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// drillNodes is how many nodes run at one time.
-const drillNodes = 60
+const (
+	// drillNodes is how many nodes run at one time, and drillPatience how long their trials may take.
+	drillNodes    = 60
+	drillPatience = 8 * time.Minute
+)
 
 // A drillFleet is a kind of group in which the changes are tried.
 type drillFleet struct {
@@ -120,6 +123,15 @@ func (f drillFleet) play(t *testing.T, trials []*trial) {
 		tr.shop.open(t, tr.stage.nodes, f.rate)
 	})
 	time.Sleep(f.history)
+	defer time.AfterFunc(drillPatience, func() { // a rollout that asks for a person would wait for ever
+		rollouts, _ := c.client.Rollouts(t.Context())
+		for _, r := range rollouts {
+			if r.State == api.RolloutRunning {
+				_, err := c.client.AbortRollout(t.Context(), r.ID)
+				t.Errorf("%s: aborted (%v), because %s", r.Group, err, r.Reason)
+			}
+		}
+	}).Stop()
 	each(func(tr *trial) {
 		tr.preview = tr.run("config", "preview", "-o", "json", tr.stage.path("change.json"))
 		tr.rollout = tr.run(append([]string{"config", "push", "--yes", "--rollout=steps", tr.stage.path("change.json")}, f.steps...)...)

@@ -46,7 +46,7 @@ func TestThresholdsAreBoundsOfAllRollups(t *testing.T) {
 		{map[string]int32{"node:": 1, "endpoint:": 3}, [2]float64{0.1768, 0.1768}}, // 2^(-5/2)
 	} {
 		r := NewReader(resolved{schemas: tc.schemas})
-		got, err := r.thresholds(t.Context(), Cohort{Group: "g", Revision: 1, Nodes: []binnacle.NodeID{"n1"}}, time.Minute, time.Now())
+		got, err := r.thresholds(t.Context(), Cohort{Group: "g", Revision: 1, Nodes: []binnacle.NodeID{"n1"}}, time.Minute, time.Now(), false)
 		if err != nil || len(got) != 1 {
 			t.Fatalf("thresholds(%v): got %v, %v", tc.schemas, got, err)
 		}
