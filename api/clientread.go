@@ -89,6 +89,12 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) (int64, error) {
 	return c.download(ctx, "/v1/backup", "the backup", w)
 }
 
+// BackupWithKey is Backup with the cluster key, which the manager encrypts to the recipients
+// that it is configured with. A manager before 0.2.0 sends a backup without the key.
+func (c *Client) BackupWithKey(ctx context.Context, w io.Writer) (int64, error) {
+	return c.download(ctx, "/v1/backup?include_key=true", "the backup", w)
+}
+
 // download writes the body of an answer to w and returns its size. what names it
 // in errors.
 func (c *Client) download(ctx context.Context, path, what string, w io.Writer) (int64, error) {

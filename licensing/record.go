@@ -2,6 +2,7 @@ package licensing
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -29,6 +30,17 @@ type record struct {
 	FileHash string `json:"file_hash,omitempty"`
 	// LastNotice is the last expiry notice that was recorded.
 	LastNotice int `json:"told"`
+}
+
+// BoundFingerprint returns the fingerprint of the cluster key that a stored license names, without
+// verifying the license. It returns "" for any other entry of the control state.
+func BoundFingerprint(kv state.KV) string {
+	var rec record
+	if kv.Key != keyLicense || json.Unmarshal(kv.Value, &rec) != nil {
+		return ""
+	}
+	l, _ := InspectLicense(rec.Token) // an unreadable license names none
+	return l.Cluster
 }
 
 // storeTimeout bounds a write to control state.

@@ -114,6 +114,7 @@ func (o Options) sharedSettings() map[string]string {
 		"anonymous-role":     cmp.Or(o.AnonymousRole, given[false]),
 		"oidc-issuer":        cmp.Or(o.SSO.Issuer, given[false]),
 		"gossip-addr":        given[o.GossipAddr != GossipOff],
+		"backup-recipient":   given[len(o.BackupRecipients) > 0],
 		"license-keys":       given[o.LicenseKeys != ""],
 		"forward-otlp":       given[o.ForwardOTLP != ""],
 		"metrics-read":       given[o.RemoteMetrics.Read != ""],

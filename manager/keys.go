@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/internal/keyset"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/damage"
@@ -54,6 +55,24 @@ func (m *Manager) openKeys(ctx context.Context, report damage.Reporter) (err err
 		return fmt.Errorf("open the cluster key: %w", err)
 	}
 	return nil
+}
+
+// keyEncrypter returns the function that encrypts the keys for a backup, or nil without recipients.
+func (o Options) keyEncrypter() func() ([]byte, error) {
+	recipients, err := keyset.ParseRecipients(o.BackupRecipients)
+	if err != nil {
+		return nil // there are none, or Validate would have failed
+	}
+	return func() ([]byte, error) {
+		keys, err := keyset.Read(o.DataDir)
+		if err != nil {
+			return nil, err
+		}
+		if keys["ca"] == nil {
+			return nil, fmt.Errorf("the folder ca is missing in %s", o.DataDir)
+		}
+		return keys.Encrypt(recipients)
+	}
 }
 
 // mendKeys puts damaged keys aside and takes those of the newest backup that has them

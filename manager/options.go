@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/keyset"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -158,6 +159,9 @@ type Options struct {
 	BackupDir   string
 	BackupEvery time.Duration
 	BackupKeep  int
+	// BackupRecipients are the age public keys to which the cluster key is encrypted in a
+	// downloaded backup. Without any, no download includes the key.
+	BackupRecipients []string
 
 	// Alerts are the rules that the manager evaluates, and their receivers.
 	Alerts AlertOptions
@@ -267,6 +271,9 @@ func (o Options) Validate() error {
 		errs = append(errs, err)
 	}
 	errs = append(errs, o.validateGroup())
+	if _, err := keyset.ParseRecipients(o.BackupRecipients); err != nil && len(o.BackupRecipients) > 0 {
+		bad("--backup-recipient: %v", err)
+	}
 	if err := o.SSO.Validate(); err != nil {
 		errs = append(errs, err)
 	}

@@ -89,7 +89,7 @@ var apiWords = map[string][2]string{
 	"GET /v1/license/simulate":      {"what an end of the license, or a manager that is away, would do", "license simulate"},
 	"PUT /v1/license":               {"install or upgrade", "license install FILE"},
 	"GET /debug/pprof/":             {"Go's runtime profiles of this manager, such as `profile?seconds=30`, `heap` and `goroutine`", "api GET /debug/pprof/heap"},
-	"GET /v1/backup":                {"a snapshot of the control state", "backup FILE"},
+	"GET /v1/backup":                {"a snapshot of the control state; `include_key=true` adds the encrypted cluster key", "backup FILE"},
 	"GET /v1/audit":                 {"who changed what, and which calls were refused, newest first; `?text=`, `&refused=true`, `&since=`, `&until=`, `&before=` (a number), `&limit=`", "audit"},
 	"GET /v1/audit/export":          {"all records, one JSON document a line", "audit export FILE"},
 	"GET /v1/audit/verify":          {"whether every record is as it was written", "audit verify"},

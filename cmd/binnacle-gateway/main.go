@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	_ "time/tzdata" // the image has no time zones
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/spf13/cobra"

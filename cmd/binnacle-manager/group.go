@@ -42,7 +42,8 @@ Changes that had not reached this copy are lost.
 
 Nodes follow by themselves. Former members stop when they meet the survivor: move their folder state
 away and start them with --join.`,
-		Args: cobra.NoArgs,
+		Args:    cobra.NoArgs,
+		PreRunE: fillSharedFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log, err := newLogger(cmd.ErrOrStderr(), "error", "text")
 			if err = errors.Join(err, o.State.Validate()); err != nil {
@@ -59,6 +60,7 @@ away and start them with --join.`,
 			return nil
 		},
 	}
+	cmd.Flags().String("config", "", sharedConfigUsage)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of the manager")
 	stateFlags(cmd.Flags(), &o.State)
 	return cmd

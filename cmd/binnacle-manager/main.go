@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	_ "time/tzdata" // the image has no time zones
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -53,7 +54,9 @@ func newRoot(stderr io.Writer) *cobra.Command {
 		SilenceErrors: true,
 	}
 	root.AddCommand(newRun(stderr), newRestore(), newRecover())
-	version.Add(root, "binnacle-manager version", cobra.NoArgs)
+	version.Add(root, "binnacle-manager version", cobra.NoArgs).PreRunE = func(cmd *cobra.Command, _ []string) error {
+		return setFlags(cmd.Flags(), "", nil, os.LookupEnv)
+	}
 	return root
 }
 
@@ -150,6 +153,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&o.BackupDir, "backup-dir", o.BackupDir, "`DIR` for backups of control state and keys (default backups below --data-dir)")
 	f.DurationVar(&o.BackupEvery, "backup-every", o.BackupEvery, "`DURATION` between backups; 0 makes none")
 	f.IntVar(&o.BackupKeep, "backup-keep", o.BackupKeep, "how many backups are kept (`N`)")
+	f.StringSliceVar(&o.BackupRecipients, "backup-recipient", nil, "age public `KEY` to which \"binnacle backup --include-key\" encrypts the cluster key; several may be named")
 	addAlertFlags(f, &o.Alerts)
 	f.StringVar(&o.DNSAddr, "dns-addr", o.DNSAddr, "`ADDR` of discovery by DNS, UDP and TCP, e.g. 127.0.0.1:53535; empty leaves it off")
 	f.StringVar(&o.DNSZone, "dns-zone", o.DNSZone, "`DOMAIN` that discovery by DNS answers")
@@ -212,6 +216,22 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 			return fmt.Errorf("--config %s: %q is not a setting: its keys are the names of the flags (see --help)", file, key)
 		}
 	}
+	return setFlags(flags, file, values, env)
+}
+
+const sharedConfigUsage = "the manager's YAML `FILE`, as for run (BINNACLE_CONFIG)"
+
+// fillSharedFlags is fillFlags for a command other than run. The file may have all settings of run.
+func fillSharedFlags(cmd *cobra.Command, _ []string) error {
+	all := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	all.AddFlagSet(cmd.Flags())
+	all.AddFlagSet(newRun(io.Discard).Flags()) // skips the names that cmd has
+	return fillFlags(all, cmd.Flag("config").Value.String(), os.LookupEnv)
+}
+
+// setFlags sets the flags that the command line left out, from the environment, else from the
+// values of the file.
+func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func(string) (string, bool)) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {

@@ -3,43 +3,55 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/manager"
+	"github.com/binnacle-project/binnacle/manager/backup"
 )
 
 func newRestore() *cobra.Command {
 	defaults := manager.DefaultOptions()
-	dir, external := defaults.DataDir, defaults.State
+	o := manager.RestoreOptions{DataDir: defaults.DataDir, State: defaults.State}
 	var from string
 	cmd := &cobra.Command{
 		Use:   "restore --data-dir DIR --from FILE",
-		Short: "Make the control state anew from a snapshot of binnacle backup",
-		Long: `Restore fills the folder state below --data-dir from a snapshot. Stop the manager first, and move the
-old folder state away if there is one: it is never overwritten. The cluster key (the folder ca) must
-be the one of the cluster, or every node has to enroll anew.
+		Short: "Restore the control state and the keys from a backup",
+		Long: `Restore fills --data-dir from a backup. Stop the manager first, and move the old folder state away
+if there is one. Neither the state nor any key is ever overwritten.
+
+The cluster key must be in the backup or in the folder ca of --data-dir. Restore refuses to go on
+without it, and while another manager of the cluster has a quorum. It then exits with 1.
 
 Nodes notice that the state is a restored one and take its plans, also where they are older than
-what they hold. What happened after the snapshot is forgotten: nodes that enrolled since then ask to
+what they hold. What happened after the backup is forgotten: nodes that enrolled since then ask to
 enroll again, by their token.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Example: `  binnacle-manager restore --data-dir data --from binnacle.backup --identity-file backup.key
+  binnacle-manager restore --data-dir data --from /mnt/backups/20261128T175500Z`,
+		Args:    cobra.NoArgs,
+		PreRunE: fillSharedFlags,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if from == "" {
-				return errors.New("--from is missing: the snapshot to restore")
+				return errors.New("--from is missing: the backup to restore")
 			}
-			f, err := os.Open(from)
-			if err != nil {
-				return fmt.Errorf("--from: %w", err)
+			if info, err := os.Stat(from); err == nil && info.IsDir() {
+				o.KeysDir, from = filepath.Clean(from), backup.Info{Path: from}.Snapshot()
 			}
-			defer f.Close()
-			log, err := newLogger(cmd.ErrOrStderr(), "warn", "text")
-			if err != nil {
+			in := io.NopCloser(cmd.InOrStdin())
+			if from != "-" {
+				if in, err = os.Open(from); err != nil {
+					return fmt.Errorf("--from: %w", err)
+				}
+			}
+			defer in.Close()
+			if o.Log, err = newLogger(cmd.ErrOrStderr(), "warn", "text"); err != nil {
 				return err
 			}
-			done, err := manager.RestoreInto(cmd.Context(), dir, external, f, log)
+			done, err := manager.RestoreBackup(cmd.Context(), in, o)
 			if err != nil {
 				return err
 			}
@@ -48,8 +60,14 @@ enroll again, by their token.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "data-dir", dir, "`DIR` of the manager")
-	cmd.Flags().StringVar(&from, "from", "", "the snapshot `FILE`")
-	stateFlags(cmd.Flags(), &external)
+	f := cmd.Flags()
+	f.String("config", "", sharedConfigUsage)
+	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of the manager")
+	f.StringVar(&from, "from", "", "the backup: a `FILE`, - for standard input, or the folder of a scheduled backup")
+	f.StringVar(&o.IdentityFile, "identity-file", "", "`FILE` with the age identity that decrypts the cluster key in the backup")
+	f.StringSliceVar(&o.Join, "join", nil, "also check for a working group at the node port `HOST[:PORT]`; several may be named")
+	f.BoolVar(&o.NewCluster, "new-cluster", false, "restore without the backup's cluster key; every node must enroll again")
+	f.BoolVar(&o.Force, "force", false, "restore although another manager has a quorum; this ends its group")
+	stateFlags(f, &o.State)
 	return cmd
 }

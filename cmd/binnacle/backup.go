@@ -1,55 +1,106 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/backupfile"
 	"github.com/binnacle-project/binnacle/state"
 )
 
 func newBackup(conn *connection) *cobra.Command {
-	return &cobra.Command{
+	var includeKey bool
+	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Save a snapshot of the control state while the manager runs",
-		Long: `Backup saves who the nodes are, tokens, revisions, rollouts, the license and events. It reads the
-snapshot back before it puts it in place of FILE. What it holds is secret: the file has mode 0600.
+		Short: "Save a backup of the cluster while the manager runs",
+		Long: `Backup saves nodes, tokens, revisions, rollouts, the license and events, but no telemetry. It verifies
+the backup before it replaces FILE. The contents are secret, so the file has mode 0600.
+If FILE is -, the backup goes to standard output, and is complete only if the exit code is 0.
 
-The cluster key (ca/), the license issuer's key (license/) and the page's authority (tls/) below the
-manager's --data-dir never change: copy them once. Telemetry is not part of it.
-binnacle-manager restore brings a snapshot back.`,
+A restore also needs the cluster key. --include-key adds it, with the license issuer's key and the
+page's certificate authority. The manager encrypts these keys to its --backup-recipient.
+binnacle-manager restore reads the backup.`,
+		Example: `  binnacle backup --include-key binnacle.backup
+  binnacle backup --include-key - | gzip > binnacle.backup.gz`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
 			if err != nil {
 				return err
 			}
+			if args[0] == "-" {
+				if f, ok := cmd.OutOrStdout().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+					return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
+				}
+				summary, err := copyBackup(cmd.Context(), client, includeKey, cmd.OutOrStdout())
+				if err == nil {
+					printf(cmd.ErrOrStderr(), "%s\n", summary)
+				}
+				return err
+			}
 			next := args[0] + ".part"
-			f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
+			f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
 				return usageError{err}
 			}
 			defer os.Remove(next)
 			defer f.Close()
-			n, err := client.Backup(cmd.Context(), f)
+			summary, err := copyBackup(cmd.Context(), client, includeKey, f)
 			if err != nil {
 				return err
 			}
-			if _, err := f.Seek(0, io.SeekStart); err != nil {
+			if err := errors.Join(f.Sync(), f.Close()); err != nil {
 				return err
 			}
-			info, err := state.ReadSnapshot(f, func(state.KV) error { return nil })
-			if err != nil {
-				return fmt.Errorf("the snapshot that came is damaged, %s is as it was: %w", args[0], err)
-			}
-			if err := errors.Join(f.Sync(), f.Close(), os.Rename(next, args[0])); err != nil {
+			if err := os.Rename(next, args[0]); err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "%s: %d entries, %d bytes, epoch %d\n", args[0], info.Keys, n, info.Epoch)
+			printf(cmd.OutOrStdout(), "%s: %s\n", args[0], summary)
 			return nil
 		},
 	}
+	cmd.Flags().BoolVar(&includeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
+	return cmd
+}
+
+// copyBackup downloads a backup to w, verifies it on the way, and describes it.
+func copyBackup(ctx context.Context, client *api.Client, includeKey bool, w io.Writer) (summary string, err error) {
+	download := client.Backup
+	if includeKey {
+		download = client.BackupWithKey
+	}
+	var info state.SnapshotInfo
+	verified := make(chan error, 1)
+	r, verifier := io.Pipe()
+	go func() {
+		keys, snapshot, err := backupfile.Split(r)
+		if err == nil {
+			info, err = state.ReadSnapshot(snapshot, func(state.KV) error { return nil })
+		}
+		if err != nil {
+			err = fmt.Errorf("the backup is damaged: %w", err)
+		} else if includeKey && keys == nil {
+			err = errors.New("the backup lacks the cluster key: --include-key needs a manager of version 0.2.0 or later")
+		}
+		_, _ = io.Copy(io.Discard, r) // lets the download end
+		verified <- err
+	}()
+	size, err := download(ctx, io.MultiWriter(w, verifier))
+	verifier.Close()
+	if err := cmp.Or(err, <-verified); err != nil {
+		return "", err
+	}
+	summary = fmt.Sprintf("%d entries, %d bytes, epoch %d", info.Keys, size, info.Epoch)
+	if includeKey {
+		summary += ", with the cluster key"
+	}
+	return summary, nil
 }

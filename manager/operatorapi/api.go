@@ -96,6 +96,9 @@ type Options struct {
 	// for this host earns it.
 	StrictTransport bool
 
+	// EncryptedKeys returns the keys for a backup. It is nil if they have no recipient.
+	EncryptedKeys func() ([]byte, error)
+
 	Log *slog.Logger
 }
 

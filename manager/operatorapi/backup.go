@@ -1,9 +1,14 @@
 package operatorapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"strconv"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/backupfile"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 
 // backupTimeout bounds one backup: the control state of a large fleet is some
@@ -16,9 +21,39 @@ func (a *API) handleBackup(w http.ResponseWriter, r *http.Request) error {
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(backupTimeout)); err != nil {
 		return err
 	}
+	header, err := a.backupHeader(r)
+	if err != nil {
+		return err
+	}
 	h := w.Header()
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", "binnacle-"+time.Now().UTC().Format("20060102-150405")+".snapshot"))
+	if header != nil {
+		if _, err := w.Write(header); err != nil {
+			return err
+		}
+	}
 	return a.Store.Snapshot(r.Context(), w)
+}
+
+// backupHeader returns the encrypted keys that precede the snapshot, if the request asks for
+// them. The caller cannot choose the recipients, so an admin token does not yield the cluster key.
+func (a *API) backupHeader(r *http.Request) ([]byte, error) {
+	value := cmp.Or(r.URL.Query().Get("include_key"), "false")
+	include, err := strconv.ParseBool(value)
+	switch {
+	case err != nil:
+		return nil, httpkit.Fail(http.StatusBadRequest, "include_key is %.32q: want true or false", value)
+	case !include:
+		return nil, nil
+	case a.EncryptedKeys == nil:
+		return nil, httpkit.Fail(http.StatusConflict, "manager %s has no recipient to encrypt the cluster key to: start it with --backup-recipient and a public key from age-keygen", a.Name)
+	}
+	keys, err := a.EncryptedKeys()
+	if err != nil {
+		return nil, fmt.Errorf("encrypt the cluster key: %w", err)
+	}
+	changed(r.Context(), "cluster key", "", "included, encrypted")
+	return backupfile.Header(keys), nil
 }

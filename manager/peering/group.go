@@ -5,7 +5,7 @@
 // Consensus is left to etcd (state/etcd), and the fence against a deposed leader to
 // package state. What managers tell each other about nodes and telemetry belongs to
 // manager/nodeapi and manager/replication, which use the connections of this package.
-// A single manager has a Group too, which stores nothing and does next to nothing.
+// A single manager has a Group too, which stores no members and does next to nothing.
 package peering
 
 import (

@@ -25,7 +25,8 @@ const (
 	certFile     = "state/manager.pem"
 	// joinedFile holds the id with which this data directory first joined a group.
 	joinedFile = "joined"
-	// memberFile keeps a member whose state is gone from founding a second cluster.
+	// memberFile keeps a member whose state is gone from founding a second cluster. It lists
+	// the addresses of the other members.
 	memberFile = "member"
 )
 

@@ -90,6 +90,9 @@ func (g *Group) loadMembers(ctx context.Context) error {
 	}
 	g.members = all
 	g.mu.Unlock()
+	if err := g.rememberPeers(); err != nil {
+		g.log.Warn("the addresses of the other managers were not saved", "err", err)
+	}
 	if local := g.local.Load(); local != nil {
 		local.Changed()
 	}
@@ -124,7 +127,7 @@ func (g *Group) register(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.Join(g.rememberMembership(), g.loadMembers(ctx))
+	return errors.Join(g.rememberMembership(), g.loadMembers(ctx), g.noteOwner(ctx))
 }
 
 // handleAdmit makes a manager a member, at first as a copy. It runs at the leader.

@@ -152,7 +152,7 @@ func (g *Group) enter(ctx context.Context) error {
 	case g.raft == nil || len(g.all()) == 1:
 		return g.register(ctx)
 	}
-	return nil
+	return g.noteOwner(ctx)
 }
 
 // claimExternal makes sure that an external etcd holds the state of this cluster.
@@ -176,7 +176,7 @@ func (g *Group) rememberMembership() error {
 	if have, err := readIdentity(g.o.DataDir); err == nil && have == id {
 		return nil
 	}
-	return errors.Join(atomicfile.Write(filepath.Join(g.o.DataDir, memberFile), nil, 0o600), id.write(g.o.DataDir))
+	return errors.Join(atomicfile.Write(filepath.Join(g.o.DataDir, memberFile), g.peerList(), 0o600), id.write(g.o.DataDir))
 }
 
 // checkMembership returns why this manager must not go on, or nil.

@@ -47,12 +47,11 @@ func newTransport(o Options, id string) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	clientTLS, err := pki.NodeTLS(cert, o.Authority.CAPEM())
+	client, err := newPeerClient(o.Authority, cert)
 	if err != nil {
 		return nil, err
 	}
-	clientTLS.ServerName = pki.PeerServerName
-	t := &transport{open: http.NewServeMux(), routes: http.NewServeMux(), conns: newConnQueue(), client: newClient(clientTLS)}
+	t := &transport{open: http.NewServeMux(), routes: http.NewServeMux(), conns: newConnQueue(), client: client}
 	if t.peerTLS, err = o.Authority.PeerServerTLS(); err != nil {
 		return nil, err
 	}
@@ -76,6 +75,16 @@ func newTransport(o Options, id string) (*transport, error) {
 	})
 	go t.server.Serve(t.conns) // until Close
 	return t, nil
+}
+
+// newPeerClient returns a client that presents cert to the managers of a's cluster.
+func newPeerClient(a *pki.Authority, cert tls.Certificate) (*http.Client, error) {
+	config, err := pki.NodeTLS(cert, a.CAPEM())
+	if err != nil {
+		return nil, err
+	}
+	config.ServerName = pki.PeerServerName
+	return newClient(config), nil
 }
 
 func newClient(config *tls.Config) *http.Client {

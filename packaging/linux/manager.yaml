@@ -32,6 +32,8 @@ anonymous-role: nobody
 # Backups of the control state and the keys go to backups/ in data-dir.
 #backup-every: 1h
 #backup-keep: 48
+# The age public key to which `binnacle backup --include-key` encrypts the cluster key.
+#backup-recipient: []
 
 #log-level: info
 #log-format: text
