@@ -20,17 +20,13 @@ func newWhoami(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "whoami", Short: "Show which manager is asked, and who you are to it", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := conn.target()
-			if err != nil {
-				return err
-			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				me, err := c.Me(ctx)
 				if err != nil {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), me, func(w io.Writer) {
-					printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", t.Manager, me.Name, me.Role, firstOf(strings.Join(me.Rights, ", "), dash))
+					printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", conn.managers.current(), me.Name, me.Role, firstOf(strings.Join(me.Rights, ", "), dash))
 				})
 			})
 		},
@@ -43,17 +39,13 @@ func newLogin(conn *connection) *cobra.Command {
 		Long: `Login prints a link that logs a browser in once. The browser has your role, and is logged out when
 your token ends or is revoked.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := conn.target()
-			if err != nil {
-				return err
-			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				code, err := c.LoginCode(ctx)
 				if err != nil {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), code, func(w io.Writer) {
-					printf(w, "%s/login?code=%s\n", strings.TrimSuffix(t.Manager, "/"), code.Code)
+					printf(w, "%s/login?code=%s\n", conn.managers.current(), code.Code)
 				})
 			})
 		},

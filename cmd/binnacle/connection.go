@@ -29,11 +29,13 @@ type connection struct {
 	noColor                    bool
 	// watch is the period of --watch, for the commands that have the flag.
 	watch time.Duration
+	// managers is the transport of the last client.
+	managers *failover
 }
 
 func (c *connection) register(f *pflag.FlagSet) {
 	f.StringVar(&c.context, "context", "", "`NAME` of the context to use (BINNACLE_CONTEXT; see `binnacle context`)")
-	f.StringVar(&c.manager, "manager", "", "address of the manager's API (`URL`; BINNACLE_MANAGER; default "+defaultManager+")")
+	f.StringVar(&c.manager, "manager", "", "address of the manager's API, or those of a group separated by commas (`URL`; BINNACLE_MANAGER; default "+defaultManager+")")
 	f.StringVar(&c.tokenFile, "token-file", "", "`FILE` with the API token (BINNACLE_TOKEN_FILE); the token itself may stand in BINNACLE_TOKEN")
 	f.StringVar(&c.caFile, "ca-file", "", "PEM `FILE` with the authority of an https manager, such as the ca.pem of --tls=auto (BINNACLE_CA_FILE)")
 	f.StringVarP(&c.output, "output", "o", "table", "output as `FORMAT`: table, json or yaml")
@@ -108,15 +110,19 @@ func (c *connection) client() (*api.Client, error) {
 		}
 		token = strings.TrimSpace(string(b))
 	}
+	return c.connect(t, token)
+}
+
+// connect returns a client of t's managers. token may be empty.
+func (c *connection) connect(t target, token string) (*api.Client, error) {
 	hc, err := trusting(t.CAFile)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
 	}
-	client, err := api.NewClient(t.Manager, token, warningOfStale(hc, os.Stderr))
-	if err != nil {
-		return nil, usageError{fmt.Errorf("--manager: %w", err)}
+	if c.managers, err = newFailover(t.Manager, hc); err != nil {
+		return nil, err
 	}
-	return client, nil
+	return api.NewClient(c.managers.current(), token, warningOfStale(&http.Client{Transport: c.managers}, os.Stderr))
 }
 
 // trusting returns an HTTP client that trusts the authorities in a PEM file and

@@ -12,11 +12,9 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/binnacle-project/binnacle/state/atomicfile"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 // contexts is the file that names the clusters a person works with. It holds
@@ -107,8 +105,8 @@ another manager than the context's, the context's token is not sent there.`,
 			if conn.manager == "" {
 				return usageError{errors.New("--manager is missing: the address of the manager, such as http://10.0.0.5:9897")}
 			}
-			if _, err := api.NewClient(conn.manager, "", nil); err != nil {
-				return usageError{fmt.Errorf("--manager: %w", err)}
+			if _, err := newFailover(conn.manager, nil); err != nil {
+				return err
 			}
 			t.Manager = conn.manager
 			for _, p := range []struct{ from, to *string }{{&conn.tokenFile, &t.TokenFile}, {&conn.caFile, &t.CAFile}} {

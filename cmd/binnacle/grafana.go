@@ -39,7 +39,7 @@ reader.token. Without it, data sources that exist keep the token they have.`,
 			if err != nil {
 				return err
 			}
-			in.ManagerURL = firstOf(in.ManagerURL, t.Manager)
+			in.ManagerURL = firstOf(in.ManagerURL, splitManagers(t.Manager)[0])
 			if in.URL == "" {
 				return usageError{errors.New("--url is missing: the address of Grafana, such as http://grafana:3000")}
 			}

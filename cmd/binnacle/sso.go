@@ -42,7 +42,11 @@ With --device you confirm on any other machine or phone. The manager must have -
 			if err != nil {
 				return err
 			}
-			client, err := conn.anonymous(t)
+			client, err := conn.connect(t, "") // the old token may have ended
+			if err != nil {
+				return err
+			}
+			base, err := conn.managers.choose(ctx, conn.managers.managers)
 			if err != nil {
 				return err
 			}
@@ -50,7 +54,7 @@ With --device you confirm on any other machine or phone. The manager must have -
 			if device {
 				login = loginByDevice
 			}
-			token, err := login(ctx, client, t.Manager, cmd.ErrOrStderr())
+			token, err := login(ctx, client, base.String(), cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -64,19 +68,6 @@ With --device you confirm on any other machine or phone. The manager must have -
 	}
 	cmd.Flags().BoolVar(&device, "device", false, "show a code to type on another device, for machines without a browser")
 	return cmd
-}
-
-// anonymous returns a client without a token: the old one may have ended.
-func (c *connection) anonymous(t target) (*api.Client, error) {
-	hc, err := trusting(t.CAFile)
-	if err != nil {
-		return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
-	}
-	client, err := api.NewClient(t.Manager, "", hc)
-	if err != nil {
-		return nil, usageError{fmt.Errorf("--manager: %w", err)}
-	}
-	return client, nil
 }
 
 // newVerifier returns a secret and the challenge that stands for it.
@@ -170,7 +161,7 @@ func (c *connection) keepToken(t target, secret string) (string, error) {
 	}
 	name := cmp.Or(c.context, os.Getenv("BINNACLE_CONTEXT"), all.Current)
 	if all.Contexts[name].Manager != t.Manager {
-		u, err := url.Parse(t.Manager)
+		u, err := url.Parse(splitManagers(t.Manager)[0])
 		if err != nil {
 			return "", usageError{fmt.Errorf("--manager: %w", err)}
 		}
