@@ -100,8 +100,9 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 		return fmt.Errorf("make the manager's gossip identity: %w", err)
 	}
 	plan := m.keys.GossipPlan()
+	host, _, _ := net.SplitHostPort(m.group.Self().Addr) // it always has a port
 	m.gossip, err = gossip.Start(ctx, gossip.Options{
-		Bind: m.opts.GossipAddr, Advertise: m.opts.Advertise, Keys: plan.Keys,
+		Bind: m.opts.GossipAddr, Advertise: m.opts.Advertise, Fallback: host, Keys: plan.Keys,
 		Identity: id, CAPub: m.authority.PublicKey(), Cluster: m.authority.Cluster(),
 		PeersFile: filepath.Join(m.opts.DataDir, "peers.json"),
 		Seeds:     func() []string { _, seeds := m.group.Addresses(); return seeds },

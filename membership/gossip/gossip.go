@@ -157,6 +157,9 @@ func (g *Gossip) listen(ctx context.Context, logger *log.Logger) (memberlist.Nod
 		return nil, netip.AddrPort{}, err
 	}
 	self, err := advertised(ctx, t, g.opts.Advertise)
+	if err != nil && g.opts.Advertise == "" && g.opts.Fallback != "" {
+		self, err = advertised(ctx, t, g.opts.Fallback)
+	}
 	if err != nil {
 		return nil, netip.AddrPort{}, errors.Join(err, t.Shutdown())
 	}

@@ -30,6 +30,9 @@ type Options struct {
 	// means the bind address or, if that is unspecified, the first private
 	// address of the machine.
 	Advertise string
+	// Fallback is the host to advertise if the machine has no private address. If it is
+	// empty, Start fails on such a machine.
+	Fallback string
 	// Label keeps clusters on one network apart; empty means Label(Cluster).
 	Label string
 	// Keys is the keyring: the primary key and at most one other.
