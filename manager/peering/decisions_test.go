@@ -76,5 +76,6 @@ func TestTolerance(t *testing.T) {
 	f("changes need both", "", "")
 	f("any one may fail", "", "", "", "copy")
 	f("one more failure", "", "", "silent", "copy")
+	f("one more failure", "", "cut", "")
 	f("any 2 may fail", "", "", "", "", "")
 }

@@ -55,7 +55,7 @@ func (g *Group) Status(nodes map[string]int) api.ManagerGroup {
 		}
 		s.Managers = append(s.Managers, m)
 		if len(all) > 1 {
-			s.Attention = append(s.Attention, troubles(v, m.SilentSince, g.Self().Name, g.o.Settings)...)
+			s.Attention = append(s.Attention, troubles(v, m.SilentSince, s.Writable, g.Self().Name, g.o.Settings)...)
 		}
 	}
 	return s
@@ -65,12 +65,18 @@ func (g *Group) writable(all []view) bool {
 	return g.store.HasQuorum() && (g.store.Leads() || slices.ContainsFunc(all, view.leads))
 }
 
-// tolerance says how many more managers may fail.
+// tolerance says how many more managers may fail. One that answers without a quorum of its own
+// has failed already.
 func tolerance(all []view, external bool) string {
-	q := quorumOf(all)
-	spare := q.answering - q.needed()
+	q, working := quorumOf(all), 0
+	for _, v := range all {
+		if v.voter && v.answers && v.beat.Quorum {
+			working++
+		}
+	}
+	spare := working - q.needed()
 	if external {
-		spare = q.answering - 1
+		spare = working - 1
 	}
 	text := fmt.Sprintf("%d managers: ", len(all))
 	copyAt := slices.IndexFunc(all, func(v view) bool { return !v.voter })
@@ -114,7 +120,7 @@ func (g *Group) obstacle(all []view) string {
 }
 
 // troubles lists what is wrong with one manager. self has the settings to compare.
-func troubles(v view, silentSince time.Time, self string, settings map[string]string) (out []api.Trouble) {
+func troubles(v view, silentSince time.Time, writable bool, self string, settings map[string]string) (out []api.Trouble) {
 	add := func(kind, format string, args ...any) {
 		out = append(out, api.Trouble{
 			Key: "managers/" + v.Name + "/" + kind, Severity: api.Warning, Link: "/managers", Since: silentSince,
@@ -124,6 +130,9 @@ func troubles(v view, silentSince time.Time, self string, settings map[string]st
 	if !v.answers {
 		add("silent", "does not answer at %s", v.Addr)
 		return out
+	}
+	if writable && v.beat.Ready && !v.beat.Quorum {
+		add("quorum", "answers, but does not reach the quorum: check its outgoing connections")
 	}
 	if v.beat.DiskFull {
 		add("disk", "has a nearly full disk and cannot lead")
