@@ -15,7 +15,7 @@ import (
 func groupFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.StringVar(&o.Name, "name", "", "`NAME` of this manager in its group, fixed when it becomes a member (default the host name)")
 	f.StringVar(&o.AdvertiseAddr, "advertise-addr", "", "`HOST[:PORT]` at which other managers and their nodes reach --node-addr (default --advertise, else the first address of this machine)")
-	f.StringSliceVar(&o.Join.Addrs, "join", nil, "join the manager group that has a node port at `HOST[:PORT]`; several may be named, and a member ignores it")
+	f.StringSliceVar(&o.Join.Addrs, "join", nil, "join the manager group that has a node port at `HOST[:PORT]`; several may be named, and a member looks there for others whose address has changed")
 	f.StringVar(&o.Join.InvitationFile, "invitation-file", "", "`FILE` with what \"binnacle managers invite\" printed, for --join")
 	f.StringVar(&o.Join.SecretFile, "join-secret-file", "", "`FILE` with a random secret that all managers share, in place of invitations; whoever knows it gets the cluster key")
 	f.BoolVar(&o.Join.OrCreate, "join-or-create", false, "found a new cluster if no manager of --join answers; give it to one manager only")

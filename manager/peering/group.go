@@ -90,6 +90,7 @@ type Group struct {
 	registered  bool       // this run has stored its addresses; guarded by reconfigure
 	loading     sync.Mutex // keeps an older list of members from replacing a newer one
 	election    election
+	movedTo     map[string]string // by id, where findMoved last found a member; only it uses this
 
 	mu      sync.Mutex // guards what follows
 	members []member   // by name; replaced, never changed
@@ -101,7 +102,7 @@ type Group struct {
 // New returns a Group that answers other managers as soon as it is given their
 // connections. OpenState comes next; the caller closes the Group after that Store.
 func New(o Options) (_ *Group, err error) {
-	g := &Group{o: o, log: o.Log.With("component", "peering"), started: time.Now(), heard: make(map[string]heard), lastLed: time.Now()}
+	g := &Group{o: o, log: o.Log.With("component", "peering"), started: time.Now(), heard: make(map[string]heard), movedTo: make(map[string]string), lastLed: time.Now()}
 	if g.id, err = openIdentity(o.DataDir); err != nil {
 		return nil, err
 	}
@@ -162,6 +163,7 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	defer cancel()
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "the choice of a leader", g.elect) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the upkeep of members", g.reconcileMembers) })
+	wg.Go(func() { g.repeat(ctx, time.Second, "the search for moved members", g.findMoved) })
 	for pause(ctx, HeartbeatEvery) {
 		g.noteCutOff()
 		if err := g.checkMembership(); err != nil {

@@ -35,7 +35,8 @@ const (
 	minSecretLength = 32
 )
 
-// Join says how a new manager gets into a group. A member needs none of it.
+// Join says how a new manager gets into a group. A member uses only Addrs, to find members
+// whose address has changed.
 type Join struct {
 	// Addrs are host:port of the node ports of managers in the group.
 	Addrs []string

@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -107,6 +108,12 @@ func (m *Members) Advertise(ctx context.Context, addr string) error {
 	}
 	self.PeerURLs = []string{peerURL(addr)} // of a copy; the client's call would forget that it is a learner
 	_, err := s.UpdateMember(ctx, *self)
+	if errors.Is(err, membership.ErrPeerURLexists) {
+		// Members that swapped addresses would wait for each other forever. etcd compares URLs
+		// as text, so another spelling of the same one is free.
+		self.PeerURLs = []string{"HTTPS://" + addr}
+		_, err = s.UpdateMember(ctx, *self)
+	}
 	return err
 }
 
