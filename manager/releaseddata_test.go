@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"net/http/httptest"
@@ -28,12 +29,13 @@ func TestReleasedData(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			snapshot, err := os.Open(filepath.Join(dir, "binnacle.snapshot"))
+			snapshot, err := os.ReadFile(filepath.Join(dir, "binnacle.snapshot"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer snapshot.Close()
-			if _, err := Restore(t.Context(), filepath.Join(dir, "restored"), snapshot, testkit.Log(t)); err != nil {
+			// Force keeps the restore from contacting the recorded members.
+			o := RestoreOptions{DataDir: filepath.Join(dir, "restored"), Force: true, Log: testkit.Log(t)}
+			if _, err := RestoreBackup(t.Context(), bytes.NewReader(snapshot), o); err != nil {
 				t.Fatal(err)
 			}
 			compareReleased(t, dir, "restored", released.Recorded(t, commit, "restored"))
