@@ -20,7 +20,7 @@ func TestBackupWithKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	stranger, _ := age.GenerateX25519Identity()
-	a := startManager(t, "--name", "a", "--backup-recipient", identity.Recipient().String())
+	a := startManager(t, "--name", "a", "--backup-every", "2s", "--backup-recipient", identity.Recipient().String())
 	before, err := a.client.Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -49,6 +49,12 @@ func TestBackupWithKey(t *testing.T) {
 		t.Errorf("refused restores left %v", left)
 	}
 	restore("restored", plain, t.TempDir(), "--new-cluster")
+	var scheduled []string
+	testkit.WaitFor(t, "a scheduled backup", func() bool {
+		scheduled, _ = filepath.Glob(filepath.Join(a.dataDir(), "backups", "2*"))
+		return len(scheduled) > 0
+	})
+	restore("restored", "", t.TempDir(), "--from", scheduled[0])
 
 	other := startManager(t)
 	other.refuses("--backup-recipient", "backup", "--include-key", "-")

@@ -26,7 +26,7 @@ func splitManagers(list string) []string {
 		if addr = strings.TrimSpace(addr); !strings.Contains(addr, "://") {
 			addr = "http://" + addr
 		}
-		bases = append(bases, strings.TrimSuffix(addr, "/"))
+		bases = append(bases, addr)
 	}
 	return bases
 }
@@ -48,7 +48,7 @@ func newFailover(list string, hc *http.Client) (*failover, error) {
 		if _, err := api.NewClient(base, "", nil); err != nil {
 			return nil, usageError{fmt.Errorf("--manager: %w", err)}
 		}
-		u, _ := url.Parse(base) // NewClient has parsed it
+		u, _ := url.Parse(strings.TrimSuffix(base, "/")) // NewClient has parsed it
 		f.managers = append(f.managers, u)
 	}
 	return f, nil

@@ -60,4 +60,8 @@ func TestFailover(t *testing.T) {
 	f("GET", false, []string{"crashing", "good"}, "crashing", "good")
 	f("POST", true, []string{"crashing"}, "crashing", "good")
 	f("GET", true, nil, "down", "down")
+
+	if _, err := newFailover("127.0.0.1:9897,", nil); err == nil {
+		t.Error("an empty address was accepted")
+	}
 }
