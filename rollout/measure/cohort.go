@@ -65,9 +65,14 @@ func (s Cohort) endpoints(more string) string {
 }
 
 // statuses selects the raw series that tell client errors apart.
-func (s Cohort) statuses() string {
-	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q,%s=~"401|403|404"}`, rawServer, s.Group,
-		alternatives(Sample(s.Nodes)), binnacle.ServiceAgent, labelStatus)
+func (s Cohort) statuses() string { return s.withStatus(strings.Join(namedStatuses, "|")) }
+
+// namedStatuses are the client errors that gates compare by themselves.
+var namedStatuses = []string{"401", "403", "404"}
+
+func (s Cohort) withStatus(pattern string) string {
+	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q,%s=~%q}`, rawServer, s.Group,
+		alternatives(Sample(s.Nodes)), binnacle.ServiceAgent, labelStatus, pattern)
 }
 
 // alternatives is a regular expression for ids, which hold no special character

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -147,6 +148,10 @@ func (r *Reader) tally(ctx context.Context, s Cohort, from, at time.Time, slow [
 	if len(s.Nodes) == 0 {
 		return t, nil
 	}
+	if s.Since.After(from) {
+		t.Status, err = r.divideClientErrors(ctx, s, t.Client, from, at)
+		return t, err
+	}
 	raw, err := r.since(ctx, s.statuses(), from, at)
 	if err != nil {
 		return t, err
@@ -157,6 +162,35 @@ func (r *Reader) tally(ctx context.Context, s Cohort, from, at time.Time, slow [
 		t.Status[g.labels.Get(labelStatus)] += scale * g.increase(requestsOf)
 	}
 	return t, nil
+}
+
+// divideClientErrors divides a revision's client errors by status, for a range that begins before
+// the revision. Raw series have no revision, so they give only the proportions: those since the
+// revision began, or else those of the whole range.
+func (r *Reader) divideClientErrors(ctx context.Context, s Cohort, errors float64, from, at time.Time) (map[string]float64, error) {
+	byStatus := map[string]float64{}
+	for _, begin := range []time.Time{s.Since, from} {
+		if errors == 0 || !begin.Before(at) {
+			continue
+		}
+		raw, err := r.since(ctx, s.withStatus("4.."), begin, at)
+		if err != nil {
+			return nil, err
+		}
+		total := 0.0
+		for _, g := range raw {
+			total += g.increase(requestsOf)
+		}
+		for _, g := range raw {
+			if status := g.labels.Get(labelStatus); total > 0 && slices.Contains(namedStatuses, status) {
+				byStatus[status] += errors * g.increase(requestsOf) / total
+			}
+		}
+		if total > 0 {
+			break
+		}
+	}
+	return byStatus, nil
 }
 
 // tallyByEndpoint reads the tallies of a cohort by endpoint.

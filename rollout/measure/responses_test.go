@@ -73,3 +73,31 @@ func TestIntentCheck(t *testing.T) {
 		t.Errorf("a mistyped value: got %v; want an error that lists the values", err)
 	}
 }
+
+// afterAnOutage has a node that served 404s in an earlier revision, and since began as many 401s as 429s.
+type afterAnOutage struct {
+	Telemetry
+	began time.Time
+}
+
+func (f afterAnOutage) Query(_ context.Context, expr string, at time.Time) (out promql.Vector, _ error) {
+	now := min(max(at.Sub(f.began).Seconds(), 0), 1)
+	if strings.Contains(expr, binnacle.RollupNode+"{") {
+		return promql.Vector{{F: 48 * now, Metric: labels.FromStrings(binnacle.LabelOutcome, binnacle.ClientError.String())}}, nil
+	}
+	for status, n := range map[string]float64{"404": 500, "401": 10 * now, "429": 10 * now} {
+		if !at.Before(f.began) && (status != "429" || strings.Contains(expr, "4..")) {
+			out = append(out, promql.Sample{F: n, Metric: labels.FromStrings(labelStatus, status)})
+		}
+	}
+	return out, nil
+}
+
+func TestBaselineHasOnlyTheStatusesOfItsRevision(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	cohort := Cohort{Nodes: []binnacle.NodeID{"n1"}, Since: began}
+	got, err := NewReader(afterAnOutage{began: began}).tally(t.Context(), cohort, began.Add(-9*time.Minute), began.Add(time.Minute), [2]float64{})
+	if err != nil || got.Client != 48 || got.Status["401"] != 24 || got.Status["404"] != 0 {
+		t.Errorf("got %+v, %v; want 48 client errors, of which 24 are 401 and none is 404", got, err)
+	}
+}
