@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -30,6 +32,8 @@ type apiKeysBlock struct {
 	Roles         []string `json:"roles"`
 	ClientMaxRate float64  `json:"client_max_rate"`
 }
+
+var apiKeysKeys = []string{"strategy", "identifier", "keys", "hash", "salt", "propagate_role", "roles", "client_max_rate"}
 
 // apiKeys is what the endpoints of one build share of auth/api-keys.
 type apiKeys struct {
@@ -114,6 +118,12 @@ func requireAPIKey(b *builder, at string, next luragin.HandlerFactory) luragin.H
 		}
 		path := b.blockPath(at, byName[credentials.Namespace])
 		own := readAPIKeysBlock(b, path, block, "keys", "hash", "salt", "propagate_role")
+		object, _ := block.(map[string]any)
+		for _, key := range slices.Sorted(maps.Keys(object)) { // a mistyped roles would leave the endpoint open to every key
+			if !isComment(key) && !slices.Contains(apiKeysKeys, strings.ToLower(key)) {
+				b.fault(path+"/"+krakendfile.EscapePointer(key), "want roles, client_max_rate, strategy or identifier: found %q", key)
+			}
+		}
 		place := own.Or(b.apiKeys.service.Place)
 		if place.Strategy == apikeys.Header && !httpguts.ValidHeaderFieldName(place.Identifier) {
 			b.fault(path, "identifier: want the name of a header, found %q", place.Identifier)

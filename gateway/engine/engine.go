@@ -281,9 +281,9 @@ func (e *Engine) SetDraining(on bool) {
 }
 
 // Quiet returns how long the drain has seen no request other than health checks, or 0
-// if the engine is not draining.
+// if the engine is not draining. An open WebSocket counts as a request.
 func (e *Engine) Quiet() time.Duration {
-	if !e.draining.Load() {
+	if !e.draining.Load() || e.sockets.Len() > 0 {
 		return 0
 	}
 	return time.Since(time.Unix(0, e.asked.Load()))

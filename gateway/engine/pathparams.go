@@ -10,6 +10,7 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/wildcard"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
@@ -43,7 +44,7 @@ func checkingPaths(next proxy.BackendFactory) proxy.BackendFactory {
 
 // leavesSegment reports whether a value in a path would end the path, or climb out of its place.
 func leavesSegment(value string) bool {
-	if strings.ContainsAny(value, "?#") {
+	if strings.ContainsAny(value, "?#") || wildcard.Climbs(value) {
 		return true
 	}
 	if decoded, err := url.PathUnescape(value); err == nil {

@@ -30,7 +30,7 @@ func (b *builder) proxyFactory() proxy.Factory {
 		backends = b.other.Backend(backends)
 	}
 	factory := proxy.NewShadowFactory(wholeBodies(
-		proxy.NewDefaultFactoryWithSubscriber(b.accounted(b.notingFailures(checkingPaths(escapingQueries(appendingRests(ownBodies(backends)))))), b.lura, b.subscriber)))
+		proxy.NewDefaultFactoryWithSubscriber(b.accounted(b.notingFailures(checkingPaths(escapingQueries(b.appendingRests(ownBodies(backends)))))), b.lura, b.subscriber)))
 	factory = b.endpointStages(b.luaEndpointProxy(b.conditioned(b.validated(afterValidation(factory)))))
 	if b.other != nil {
 		factory = b.other.Proxy(factory)

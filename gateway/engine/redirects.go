@@ -10,10 +10,15 @@ import (
 // keepRedirect is the policy of a client that follows no redirect.
 func keepRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// redirectPolicy reads no_redirect. Nil is the default policy, which follows redirects.
+// redirectPolicy reads no_redirect, which is on by default for the catch-all. Nil is the default policy, which follows redirects.
 func (b *builder) redirectPolicy(remote *config.Backend) func(*http.Request, []*http.Request) error {
 	n := byName["backend/http/client"]
-	if block, _ := remote.ExtraConfig[n.key()].(map[string]any); block["no_redirect"] != true {
+	block, _ := remote.ExtraConfig[n.key()].(map[string]any)
+	keep, set := block["no_redirect"].(bool)
+	if e := b.endpointOf[remote]; !set && e != nil {
+		keep = isCatchAll(e)
+	}
+	if !keep {
 		return nil
 	}
 	if remote.Encoding != encoding.NOOP {

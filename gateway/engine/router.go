@@ -145,7 +145,7 @@ func (b *builder) endpoints(r *gin.Engine) {
 				return
 			}
 			if isCatchAll(e) {
-				catchAll(r, b.endpointHandlers(path, e, p), unmatched(http.StatusNotFound, b.router.ErrorBody.NotFound))
+				catchAll(r, b.endpointHandlers(path, e, p), claimHeaders(b.cfg.Endpoints), unmatched(http.StatusNotFound, b.router.ErrorBody.NotFound))
 				caught = true
 				return
 			}
@@ -220,6 +220,9 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 		b.file.Warn(at, "the backend has no host and always fails; the endpoint has its static data to answer with")
 	default:
 		b.fault(at, "the backend has no host; set host here or for the whole service")
+	}
+	if slices.ContainsFunc(remote.Host, func(h string) bool { return strings.HasPrefix(h, "ws://") || strings.HasPrefix(h, "wss://") }) {
+		b.file.Warn(at+"/host", "every call to a ws:// or wss:// host fails unless the endpoint has a websocket block")
 	}
 	switch remote.SD {
 	case "", "static", "dns":

@@ -131,7 +131,9 @@ func (b *builder) upgrading(next luragin.HandlerFactory) luragin.HandlerFactory 
 				c.Header("Retry-After", "1")
 				refuse(http.StatusServiceUnavailable, reason.Overloaded, err)
 			case err != nil:
-				c.Header("Upgrade", "websocket")
+				if c.Request.ProtoMajor == 1 { // HTTP/2 forbids this header
+					c.Header("Upgrade", "websocket")
+				}
 				c.Header("Sec-WebSocket-Version", "13")
 				refuse(http.StatusUpgradeRequired, reason.BadRequest, err)
 			default:

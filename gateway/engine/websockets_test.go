@@ -127,7 +127,7 @@ func TestWebSocketHandshakes(t *testing.T) {
 		},
 		`"security/cors": {"allow_origins": ["` + app + `"]}`:                            {{"/chat/a", app, "", 101}, {"/chat/a", app, "id=1", 403}, {"/chat/a", other, "", 403}},
 		`"security/cors": {"allow_origins": ["` + app + `"], "allow_credentials": true}`: {{"/chat/a", app, "id=1", 101}, {"/chat/a", other, "id=1", 403}},
-		`"router": {"@memory_limits": {"connections": 2}}`:                                      {{path: "/chat/a", status: 101}, {path: "/chat/a", status: 101}, {path: "/chat/a", status: 503}},
+		`"router": {"@memory_limits": {"connections": 2}}`:                               {{path: "/chat/a", status: 101}, {path: "/chat/a", status: 101}, {path: "/chat/a", status: 503}},
 	} {
 		e := newEngine(t, fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "extra_config": {%s}, "endpoints": [%s]}`, service, endpoints))
 		_, url := serve(t, e, ServerSettings{})

@@ -2,11 +2,14 @@ package engine
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
+	"github.com/krakend/krakend-jose/v2"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/proxy"
@@ -19,9 +22,9 @@ import (
 const (
 	// catchAllPath names the endpoint for the requests that match no other.
 	catchAllPath = "/__catchall"
-	// restParam and methodParam carry the matched part of the path and the client's method to the
-	// backends. No parameter of a file can have these names.
-	restParam, methodParam = "*", "*method"
+	// These parameters carry the matched part of the path, and the client's method and raw query,
+	// to the backends. No parameter of a file can have their names.
+	restParam, methodParam, queryParam = "*", "*method", "*query"
 )
 
 func isWildcard(endpoint string) bool { return strings.HasSuffix(endpoint, "*") }
@@ -45,6 +48,9 @@ func (b *builder) prepareWildcards() {
 	seen := false
 	for _, e := range b.cfg.Endpoints {
 		path := b.endpointPaths[e] + "/endpoint"
+		if isWildcard(e.Endpoint) && slices.ContainsFunc(e.Backend, func(r *config.Backend) bool { return strings.HasSuffix(r.URLPattern, "*") }) {
+			b.file.Warn(b.endpointPaths[e]+"/backend", "a * in url_pattern is sent as it is; remove it, because the matched path is appended anyway")
+		}
 		switch {
 		case e.Endpoint == "/*":
 			b.fault(path, "a wildcard needs a prefix, as in /v1/*; the endpoint /__catchall takes all requests that match no other")
@@ -57,6 +63,9 @@ func (b *builder) prepareWildcards() {
 			b.file.Warn(path, "this /__catchall is ignored, because the first one takes all methods")
 		default:
 			seen = true
+			if r := e.Backend[0]; len(r.AllowList)+len(r.DenyList)+len(r.Mapping) > 0 || r.Target+r.Group != "" {
+				b.file.Warn(b.backendPaths[r], "/__catchall passes responses as they are, so allow, deny, mapping, target and group have no effect")
+			}
 			passAsIs(e)
 			if len(e.HeadersToPass) == 0 {
 				e.HeadersToPass = []string{"*"}
@@ -78,12 +87,16 @@ func passAsIs(e *config.EndpointConfig) {
 func takeRest(c *gin.Context) {
 	last := &c.Params[len(c.Params)-1]
 	rest, err := wildcard.Rest(c.Request.URL, last.Value)
+	if slices.ContainsFunc(c.Params, func(p gin.Param) bool { return wildcard.Climbs(p.Value) }) { // checkParams can be turned off
+		err = wildcard.ErrDotSegment
+	}
 	if err != nil {
 		fail(c, reason.BadRequest, err)
 		c.String(http.StatusBadRequest, "error: %v", err)
 		c.Abort()
 	}
 	*last = gin.Param{Key: restParam, Value: rest}
+	c.Params = append(c.Params, gin.Param{Key: queryParam, Value: c.Request.URL.RawQuery})
 }
 
 // dropUnmatchedParams removes the parameters that gin keeps from a route that matched in part.
@@ -93,8 +106,24 @@ func dropUnmatchedParams(c *gin.Context) {
 	}
 }
 
-// catchAll lets r send unmatched requests, of any method, through chain.
-func catchAll(r *gin.Engine, chain []gin.HandlerFunc, notFound gin.HandlerFunc) {
+// claimHeaders returns the headers that any endpoint fills from a token.
+func claimHeaders(endpoints []*config.EndpointConfig) (names []string) {
+	for _, e := range endpoints {
+		var c jose.SignatureConfig
+		_ = remarshal(e.ExtraConfig[jose.ValidatorNamespace], &c) // the endpoint reports its own faults
+		for _, pair := range c.PropagateClaimsToHeader {
+			if len(pair) > 1 && !strings.EqualFold(pair[1], "Authorization") {
+				names = append(names, http.CanonicalHeaderKey(pair[1]))
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// catchAll lets r send unmatched requests, of any method, through chain. It removes a client's
+// own copies of the trusted headers.
+func catchAll(r *gin.Engine, chain []gin.HandlerFunc, trusted []string, notFound gin.HandlerFunc) {
 	r.HandleMethodNotAllowed = false
 	r.NoRoute(slices.Insert(chain, 0, func(c *gin.Context) {
 		// The node's probe must not depend on a backend. CONNECT and OPTIONS * have no path.
@@ -102,6 +131,9 @@ func catchAll(r *gin.Engine, chain []gin.HandlerFunc, notFound gin.HandlerFunc) 
 			notFound(c)
 			c.Abort()
 			return
+		}
+		for _, name := range trusted {
+			delete(c.Request.Header, name)
 		}
 		c.Params = gin.Params{{Key: methodParam, Value: c.Request.Method}, {Value: c.Request.URL.Path}}
 		c.Status(http.StatusOK) // gin has set 404
@@ -127,13 +159,24 @@ func (b *builder) enterCatchAll(own telemetry.StaticAttributes) gin.HandlerFunc 
 }
 
 // appendingRests completes the calls of wildcard and catch-all endpoints.
-func appendingRests(next proxy.BackendFactory) proxy.BackendFactory {
+func (b *builder) appendingRests(next proxy.BackendFactory) proxy.BackendFactory {
 	return func(remote *config.Backend) proxy.Proxy {
 		p := next(remote)
 		if !isWildcard(remote.ParentEndpoint) && remote.ParentEndpoint != catchAllPath {
 			return p
 		}
+		// Rules see only the pairs that parse, so the others must not pass where there are rules.
+		e := b.endpointOf[remote]
+		rawQuery := e != nil && slices.Contains(e.QueryString, "*") && len(remote.QueryStringsToPass) == 0 && !strings.Contains(remote.URLPattern, "?") &&
+			!slices.ContainsFunc([]config.ExtraConfig{b.cfg.ExtraConfig, e.ExtraConfig, remote.ExtraConfig}, func(extra config.ExtraConfig) bool {
+				return hasBlock(extra, "validation/cel", "modifier/lua-endpoint", "modifier/lua-proxy", "modifier/lua-backend")
+			})
 		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+			if raw := r.Params[queryParam]; rawQuery && raw != "" {
+				if parsed, _ := url.ParseQuery(raw); maps.EqualFunc(parsed, r.Query, slices.Equal) { // else an API key was removed
+					r.URL.RawQuery = raw
+				}
+			}
 			if rest, ok := r.Params[restParam]; ok {
 				wildcard.Append(r.URL, rest)
 				if _, query, ok := strings.Cut(r.Path, "?"); ok {

@@ -16,11 +16,11 @@ func mirror(t *testing.T) string {
 		switch r.URL.Path {
 		case "/old/missing":
 			w.WriteHeader(http.StatusNotFound)
-		case "/login":
+		case "/login", "/old/login":
 			http.Redirect(w, r, "/landed", http.StatusFound)
 		default:
 			body, _ := io.ReadAll(r.Body)
-			fmt.Fprintf(w, "%s %s %s%s", r.Method, r.RequestURI, r.Header.Get("X-Tenant"), body)
+			fmt.Fprintf(w, "%s %s %s%s", r.Method, r.RequestURI, r.Header.Get("X-Tenant")+r.Header.Get("X-User"), body)
 		}
 	}))
 	t.Cleanup(s.Close)
@@ -36,7 +36,7 @@ func routesConfig(backend string, fast bool) []byte {
 		noop("/v1/*", "/write", `"method": "POST"`),
 		noop("/t/{id}/*", "/tenants/{id}/?of={id}"),
 		noop("/once/*", "/", extra("qos/ratelimit/router", `{"max_rate": 1, "every": "24h"}`)),
-		noop("/private/*", "/", extra("auth/validator", `{"alg": "HS256", "disable_jwk_security": true, "jwk_url": "`+backend+`"}`)),
+		noop("/private/*", "/", extra("auth/validator", `{"alg": "HS256", "disable_jwk_security": true, "jwk_url": "`+backend+`", "propagate_claims": [["sub", "x-user"]]}`)),
 		noop("/users/{id}", "/u/{id}"),
 		noop("/follow", "/login"),
 		`{"endpoint": "/keep", "output_encoding": "no-op", "backend": [` + at(backend, "/login", extra("backend/http/client", `{"no_redirect": true}`)) + `]}`,
@@ -57,6 +57,8 @@ func TestWildcardsCatchAllAndRedirects(t *testing.T) {
 			{"GET /t/7/../8/a", "400 error: the path has a .. segment"},
 			{"GET /t/7/%252e%252e/8", "400 error: the path has a .. segment"},
 			{"GET /t/%2e%2e/a", "400 error: encoded url params"},
+			{"GET /t/..;/admin", "400 error: encoded url params"},
+			{"GET /users/..%5Cadmin", "400 error: encoded url params"},
 			{"GET /once/a", "200 GET /a "},
 			{"GET /once/b", "503 "},
 			{"GET /private/a", "401 "},
@@ -66,6 +68,8 @@ func TestWildcardsCatchAllAndRedirects(t *testing.T) {
 			{"GET /", "200 GET /old/ acme"},
 			{"PUT /users/7 body", "200 PUT /old/users/7 acmebody"},
 			{"PROPFIND /users/100%25/x", "200 PROPFIND /old/users/100%25/x acme"},
+			{"GET /x?b=2&a=1;c&flag&d=%zz&e=a,b", "200 GET /old/x?b=2&a=1;c&flag&d=%zz&e=a,b acme"},
+			{"POST /login body", "302 /landed"},
 			{"GET /missing", "404 "},
 			{"GET /x/..;/y", "400 error: the path has a .. segment"},
 		} {
@@ -75,6 +79,7 @@ func TestWildcardsCatchAllAndRedirects(t *testing.T) {
 				r = httptest.NewRequest(fields[0], fields[1], strings.NewReader(fields[2]))
 			}
 			r.Header.Set("X-Tenant", "acme")
+			r.Header.Set("X-User", "forged")
 			e.Handler().ServeHTTP(w, r)
 			got := fmt.Sprint(w.Code, " ", w.Body)
 			if to := w.Header().Get("Location"); to != "" {

@@ -22,7 +22,7 @@ const maxDecodings = 4
 // Rest returns the escaped form of matched, which begins with a slash and is the decoded end of
 // the path of u.
 func Rest(u *url.URL, matched string) (string, error) {
-	if climbs(matched) {
+	if Climbs(matched) {
 		return "", ErrDotSegment
 	}
 	if !strings.HasSuffix(u.Path, matched) { // the router has cleaned the path
@@ -44,9 +44,9 @@ func Append(u *url.URL, rest string) {
 	u.Path, _ = url.PathUnescape(u.RawPath) // both parts are validly escaped
 }
 
-// climbs reports whether any backend could read a decoded path as having a .. segment.
+// Climbs reports whether any backend could read a decoded path as having a .. segment.
 // Backends differ in how often and how leniently they decode.
-func climbs(path string) bool {
+func Climbs(path string) bool {
 	for range maxDecodings {
 		if hasDotDot(path) {
 			return true
