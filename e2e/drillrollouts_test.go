@@ -111,7 +111,7 @@ func (f drillFleet) play(t *testing.T, trials []*trial) {
 		var wg sync.WaitGroup
 		for _, tr := range trials {
 			wg.Go(func() { do(tr) })
-			time.Sleep(500 * time.Millisecond) // the manager builds each file in a process of its own
+			time.Sleep(time.Duration(f.nodes) * 800 * time.Millisecond) // each node starts a process, and all share this machine
 		}
 		wg.Wait()
 	}
