@@ -138,11 +138,12 @@ func (f *previewFlags) run(cmd *cobra.Command, c *api.Client, g binnacle.Group, 
 
 func awaitPreview(ctx context.Context, progress io.Writer, c *api.Client, p api.Preview) (api.Preview, error) {
 	end := time.Now().Add(p.Deadline.Sub(p.Started))
+	limit := end // of the current wait
 	var said string
 	var saidAt time.Time
 	for p.Ended.IsZero() {
 		if p.Waiting != "" && p.Waiting != said && time.Since(saidAt) >= previewProgressEvery {
-			printf(progress, "preview %s waits for %s; at most %v more\n", p.ID, p.Waiting, max(time.Until(end), 0).Round(time.Second))
+			printf(progress, "preview %s waits for %s; at most %v more\n", p.ID, p.Waiting, max(time.Until(limit), 0).Round(time.Second))
 			said, saidAt = p.Waiting, time.Now()
 		}
 		select {
@@ -154,9 +155,9 @@ func awaitPreview(ctx context.Context, progress io.Writer, c *api.Client, p api.
 		problem, _ := errors.AsType[*api.Problem](err)
 		switch away := errors.Is(err, api.ErrUnreachable) || problem != nil && problem.Status == http.StatusServiceUnavailable; {
 		case err == nil:
-			p = next
+			p, limit = next, end
 		case away && time.Since(end) < previewGrace:
-			p.Waiting = "the manager to respond again"
+			p.Waiting, limit = "the manager to respond again", end.Add(previewGrace)
 		default:
 			return p, err
 		}
