@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // luaConfig returns the script of the block called name, and records its faults. It
@@ -127,7 +128,7 @@ func (b *builder) luaParses(path, name, src string) {
 	} else if names := script.Reaches(chunk); len(names) > 0 && b.dry && !b.here {
 		b.file.Warn(path, "the script reaches files and processes: nodes take it only with \"lua_libs\": true in their own allow block: found %s", strings.Join(names, ", "))
 	} else if len(names) > 0 && !b.scripts().Libs {
-		b.fault(path, "the script uses %s, which reach files and processes: on this node that takes \"lua_libs\": true in its own allow block", strings.Join(names, ", "))
+		b.fault(path, "the script reaches files or processes with %s: on this node that takes \"lua_libs\": true in its own allow block", krakendfile.Known(strings.Join(names, ", ")))
 	}
 }
 
