@@ -154,6 +154,10 @@ const (
 	DiffHeaderLost      = "header_lost"
 	DiffHeaderAdded     = "header_added"
 	DiffHeaderValue     = "header_value"
+	DiffCookieLost      = "cookie_lost"
+	DiffAuthLost        = "auth_lost"
+	DiffCallOrderLost   = "call_order_lost"
+	DiffCallOrderAdded  = "call_order_added"
 	DiffCallLost        = "call_lost"
 	DiffCallAdded       = "call_added"
 	DiffCallMethod      = "call_method"
@@ -172,19 +176,21 @@ const (
 // PreviewDifference is one way in which the candidate differs from the running revision.
 type PreviewDifference struct {
 	Kind string `json:"kind"`
-	// Name is the path of a field, the name of a header or query parameter, or the new method. A *
-	// stands for a name that may be data.
+	// Name is the path of a field, the name of a header, cookie, query parameter or auth block, the
+	// new method, or the url_pattern of the earlier call. A * stands for a name that may be data.
 	Name string `json:"name,omitempty"`
 	// Backend is the url_pattern of the backend whose call differs.
 	Backend string `json:"backend,omitempty"`
 	// From and To are statuses. Reason and Detail say why the candidate fails the request.
+	// For DiffAuthLost, Detail is the setting that is lost, or empty if the whole block is.
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	// Unsent marks a different call that was not sent.
 	Unsent bool `json:"unsent,omitempty"`
-	// Count is the number of compared requests that have the difference.
+	// Count is the number of compared requests that have the difference. It is 0 for DiffAuthLost,
+	// which follows from the configurations alone.
 	Count int `json:"count"`
 	// Breaking differences stop a rollout until they are accepted.
 	Breaking bool `json:"breaking"`

@@ -63,20 +63,24 @@ func isolationOf(key string) (string, isolation) {
 // isolated is what isolate found in the service or in one endpoint.
 type isolated struct {
 	name string
-	// text has the settings that a preview tries, and stateful those that it leaves out, by name.
+	// text has the settings that a preview tries, and stateful those that it cannot fully try, by name.
 	text       string
 	stateful   map[string]string
-	reachesOut string // the name of such a block
+	auth       map[string]map[string]any // auth/validator and auth/api-keys, by name
+	reachesOut string                    // the name of such a block
 }
 
 // strip removes all blocks from extra that are not contained.
 func (i *isolated) strip(extra config.ExtraConfig) {
 	if i.stateful == nil {
-		i.stateful = map[string]string{}
+		i.stateful, i.auth = map[string]string{}, map[string]map[string]any{}
 	}
 	for _, key := range slices.Sorted(maps.Keys(extra)) {
 		switch name, class := isolationOf(key); class {
 		case contained:
+			if block, ok := extra[key].(map[string]any); ok {
+				i.inspect(name, block)
+			}
 			continue
 		case stateful:
 			i.stateful[name] += jsonText(extra[key])
@@ -86,6 +90,66 @@ func (i *isolated) strip(extra config.ExtraConfig) {
 		}
 		delete(extra, key)
 	}
+}
+
+// preflightSettings are those of security/cors that only preflight requests show.
+var preflightSettings = []string{"allow_methods", "allow_headers", "max_age", "allow_private_network", "options_passthrough", "options_success_status"}
+
+// inspect notes the settings of a contained block that the sampled requests may not show. It
+// removes the limit of auth/api-keys, like all other limits.
+func (i *isolated) inspect(name string, block map[string]any) {
+	switch name {
+	case "security/cors":
+		for _, key := range preflightSettings {
+			i.stateful[name+" for preflights that were not sampled"] += jsonText(block[key])
+		}
+	case "auth/api-keys":
+		if limit, ok := block["client_max_rate"]; ok {
+			i.stateful["client_max_rate in "+name] = jsonText(limit)
+			delete(block, "client_max_rate")
+		}
+		i.auth[name] = block
+	case "auth/validator":
+		i.auth[name] = block
+	}
+}
+
+// authChecks lists the optional checks of an auth block. Each needs all of its settings.
+var authChecks = [][]string{{"roles"}, {"scopes", "scopes_key"}, {"audience"}, {"issuer"}}
+
+// diffAuth compares the auth blocks of an endpoint. Samples cannot show that it lets more clients
+// in, because they are mostly of valid ones.
+func diffAuth(before, after isolated) (lost []api.PreviewDifference, untested []string) {
+	for _, name := range slices.Sorted(maps.Keys(before.auth)) {
+		was, is := before.auth[name], after.auth[name]
+		d := api.PreviewDifference{Kind: api.DiffAuthLost, Name: name, Breaking: true}
+		if is == nil {
+			lost = append(lost, d)
+			continue
+		}
+		for _, check := range authChecks {
+			if d.Detail = check[0]; hasSettings(was, check) && !hasSettings(is, check) {
+				lost = append(lost, d)
+			}
+		}
+		if admission(was) != admission(is) {
+			untested = append(untested, name+" for clients that were not sampled")
+		}
+	}
+	return lost, untested
+}
+
+func hasSettings(block map[string]any, keys []string) bool {
+	return !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains([]string{"null", `""`, "[]"}, jsonText(block[key])) })
+}
+
+// admission returns the settings of an auth block that decide which clients it lets in.
+func admission(block map[string]any) string {
+	block = maps.Clone(block)
+	maps.DeleteFunc(block, func(key string, _ any) bool {
+		return strings.HasPrefix(key, "propagate_") || slices.Contains([]string{"cache", "cache_duration", "operation_debug", "@comment"}, key)
+	})
+	return jsonText(block)
 }
 
 func jsonText(v any) string {
@@ -121,6 +185,9 @@ func isolate(cfg *config.ServiceConfig) (service isolated, endpoints map[string]
 		i := isolated{name: previewName(e), reachesOut: service.reachesOut}
 		i.strip(e.ExtraConfig)
 		for _, remote := range e.Backend {
+			if isShadow(remote) {
+				i.stateful["shadow backends"] += jsonText(remote)
+			}
 			i.strip(remote.ExtraConfig)
 		}
 		i.text += jsonText(e)
@@ -163,7 +230,8 @@ func isolateBoth(running, candidate *Config) (endpoints []api.PreviewEndpoint, u
 			e.Change = api.PreviewAffected
 		}
 		if existed && exists {
-			e.Untested = before.untested(after)
+			e.Differences, e.Untested = diffAuth(before, after)
+			e.Untested = append(e.Untested, before.untested(after)...)
 		}
 		if block := max(before.reachesOut, after.reachesOut); block != "" {
 			e.NotPreviewed = block + " cannot be isolated"
@@ -183,14 +251,19 @@ func isolateBoth(running, candidate *Config) (endpoints []api.PreviewEndpoint, u
 	return endpoints, append(wasService.untested(isService), server...)
 }
 
-// fieldNames returns the names of the fields that configurations select, rename or group.
-func fieldNames(configs ...*Config) preview.Names {
+// configuredNames returns the names of the fields that configurations select, rename or group,
+// their query parameters, and the segments of their paths.
+func configuredNames(configs ...*Config) preview.Names {
 	names := preview.Names{}
 	for _, c := range configs {
 		for _, e := range c.file.Config.Endpoints {
+			for _, name := range slices.Concat(strings.Split(e.Endpoint, "/"), e.QueryString) {
+				names.Add(name)
+			}
 			for _, remote := range e.Backend {
+				pattern, _, _ := strings.Cut(remote.URLPattern, "?")
 				renamed := slices.Concat(slices.Collect(maps.Keys(remote.Mapping)), slices.Collect(maps.Values(remote.Mapping)))
-				for _, path := range slices.Concat(remote.AllowList, remote.DenyList, renamed, []string{remote.Target, remote.Group}) {
+				for _, path := range slices.Concat(remote.AllowList, remote.DenyList, renamed, strings.Split(pattern, "/"), []string{remote.Target, remote.Group}) {
 					names.Add(path)
 				}
 			}

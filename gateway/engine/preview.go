@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -86,13 +87,24 @@ func (b *builder) observable(remote *config.Backend, next http.RoundTripper) htt
 	name, _, _ := strings.Cut(backendTemplate(remote), "?")
 	backend := preview.Backend{
 		Name: name, Hosts: remote.Host, Discovered: remote.SD == "dns", HeaderTimeout: b.cfg.ResponseHeaderTimeout,
-		TLS: jsonText([]any{b.cfg.ClientTLS, b.cfg.AllowInsecureConnections}), Shadow: proxySetting(remote.ExtraConfig, "shadow") == true,
+		TLS: jsonText([]any{b.cfg.ClientTLS, b.cfg.AllowInsecureConnections}), Shadow: isShadow(remote),
+	}
+	if b.candidate {
+		backend.Parallel = slices.ContainsFunc(b.cfg.Endpoints, func(e *config.EndpointConfig) bool {
+			return slices.Contains(e.Backend, remote) && callsInParallel(e)
+		})
 	}
 	var c clientCredentials
 	if block, ok := remote.ExtraConfig[oauth2client.Namespace]; ok && remarshal(block, &c) == nil && !c.Disabled {
 		backend.Credentials = fmt.Sprintf("%x", sha256.Sum256([]byte(jsonText(c))))
 	}
 	return &preview.Transport{Backend: backend, Next: next, Observed: &b.gen.observed, Isolated: b.candidate}
+}
+
+func isShadow(remote *config.Backend) bool { return proxySetting(remote.ExtraConfig, "shadow") == true }
+
+func callsInParallel(e *config.EndpointConfig) bool {
+	return proxySetting(e.ExtraConfig, "sequential") != true && len(slices.DeleteFunc(slices.Clone(e.Backend), isShadow)) > 1
 }
 
 // outcomeOf returns what a preview may say about a concluded request.
@@ -143,7 +155,7 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []ap
 	if err := errors.Join(errWas, errIs); err != nil {
 		return nil, errors.New(err.Error()) // not the candidate's fault, which has passed the check
 	}
-	c := preview.Comparer{Names: fieldNames(was, is)}
+	c := preview.Comparer{Names: configuredNames(was, is)}
 	c.Endpoints, c.Untested = isolateBoth(was, is)
 	credentials := NewCredentials()
 	credentials.Update(keys)

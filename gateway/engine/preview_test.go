@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"compress/gzip"
 	"context"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -61,6 +63,24 @@ func newPreviewShop(t *testing.T) *previewShop {
 		case "/table":
 			fmt.Fprint(w, `{"ann@secret.example": 1, "secretuser": {"secretone": {"n": 1}, "secrettwo": {"n": 2}}}`)
 			return
+		case "/per/secretalice":
+			fmt.Fprint(w, `{"per": {"secretalice": {"n": 1}}}`)
+			return
+		case "/cookies":
+			w.Header()["Set-Cookie"] = []string{"sid=secret; HttpOnly", "lang=secret"}
+		case "/v1", "/v2":
+			fmt.Fprintf(w, `{"ref": %q, "took_ms": %d}`, rand.Text(), r.URL.Path[2])
+			return
+		case "/gzip":
+			if r.Header.Get("Accept-Encoding") == "gzip, br" {
+				w.Header().Set("Content-Encoding", "gzip")
+				compressed := gzip.NewWriter(w)
+				defer compressed.Close()
+				fmt.Fprint(compressed, `{"id": 1}`)
+			} else {
+				fmt.Fprint(w, `{"id": 1}`)
+			}
+			return
 		case "/missing":
 			w.WriteHeader(http.StatusNotFound)
 		}
@@ -107,6 +127,7 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 		}
 		maps.Copy(r.Header, http.Header{
 			"Authorization": {"Bearer " + previewToken()}, "X-Tenant": {"secret"}, "Origin": {"https://shop.example"}, "Access-Control-Request-Method": {"GET"},
+			"Content-Type": {"application/json"}, "Accept-Encoding": {"gzip, br"}, "X-Key": {"secret-key-of-the-shop"},
 		})
 		e.Handler().ServeHTTP(httptest.NewRecorder(), r)
 		sent++
@@ -131,7 +152,8 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 // TestPreview changes one thing at a time in a configuration, on both request paths.
 func TestPreview(t *testing.T) {
 	t.Parallel()
-	const base = `{"version": 3, "timeout": "60s", "host": ["SHOP"], "extra_config": {"router": {"@fast_path": FAST}, "security/cors": {"allow_origins": ["https://shop.example"]}},
+	const base = `{"version": 3, "timeout": "60s", "host": ["SHOP"], "extra_config": {"router": {"@fast_path": FAST}, "security/cors": {"allow_origins": ["https://shop.example"]},
+		"auth/api-keys": {"identifier": "X-Key", "keys": [{"key": "secret-key-of-the-shop", "roles": ["buyer"]}]}},
 	"endpoints": [
 		{"endpoint": "/orders/{id}", "input_headers": ["X-Tenant"], "input_query_strings": ["page"], "backend": [{"url_pattern": "/o/{id}"}]},
 		{"endpoint": "/orders", "method": "POST", "backend": [{"url_pattern": "/place"}]},
@@ -151,11 +173,24 @@ func TestPreview(t *testing.T) {
 		{"endpoint": "/limited", "backend": [{"url_pattern": "/limited"}], "extra_config": {"qos/ratelimit/router": {"max_rate": 1000, "capacity": 1000}}},
 		{"endpoint": "/noisy", "backend": [{"url_pattern": "/noisy", "extra_config": {"modifier/martian": {"header.Id": {"scope": ["request"]}}}}],
 			"extra_config": {"modifier/lua-proxy": {"allow_open_libs": true, "post": "response.load():data():set('n', math.random())"}}},
+		{"endpoint": "/pay", "method": "POST", "extra_config": {"proxy": {"sequential": true}},
+			"backend": [{"url_pattern": "/auth", "method": "GET", "group": "a"}, {"url_pattern": "/charge", "group": "c"}, {"url_pattern": "/ship", "group": "s"}]},
+		{"endpoint": "/keyed", "backend": [{"url_pattern": "/keyed"}], "extra_config": {"auth/api-keys": {"roles": ["buyer"]}}},
+		{"endpoint": "/search", "input_query_strings": ["*"], "backend": [{"url_pattern": "/search"}]},
+		{"endpoint": "/per/{user}", "backend": [{"url_pattern": "/per/{user}"}]},
+		{"endpoint": "/cookies", "output_encoding": "no-op", "backend": [{"url_pattern": "/cookies"}]},
+		{"endpoint": "/gzip", "output_encoding": "no-op", "input_headers": ["X-Tenant"], "backend": [{"url_pattern": "/gzip"}]},
+		{"endpoint": "/yaml", "output_encoding": "yaml", "backend": [{"url_pattern": "/yaml", "deny": ["items"]}]},
+		{"endpoint": "/versioned", "backend": [{"url_pattern": "/v1"}]},
 		{"endpoint": "/script", "backend": [{"url_pattern": "/script"}],
 			"extra_config": {"modifier/lua-proxy": {"allow_open_libs": true, "pre": "http_response.new('SHOP/audit', 'POST', 'one'):body()"}}}
 	]}`
 	const order = "GET /orders/7?page=2"
 	const breaking, compatible, identical, partial, inconclusive = api.PreviewBreaking, api.PreviewCompatible, api.PreviewIdentical, api.PreviewPartial, api.PreviewInconclusive
+	const auth, charge, ship = `{"url_pattern": "/auth", "method": "GET", "group": "a"}`, `{"url_pattern": "/charge", "group": "c"}`, `{"url_pattern": "/ship", "group": "s"}`
+	setHeader := func(scope, name, value string) string {
+		return fmt.Sprintf(`, "extra_config": {"modifier/martian": {"header.Modifier": {"scope": [%q], "name": %q, "value": %q}}}`, scope, name, value)
+	}
 	written := filepath.Join(t.TempDir(), "written")
 	for _, c := range []struct {
 		name, request, old, new string
@@ -170,11 +205,11 @@ func TestPreview(t *testing.T) {
 		{name: "balanced hosts", request: "GET /balanced", old: `["SHOP", "TWIN"]`, new: `["TWIN", "SHOP"]`, verdict: identical},
 		{name: "concurrent calls", request: "GET /hedged", old: `"concurrent_calls": 3`, new: `"concurrent_calls": 2`, verdict: identical},
 		{name: "noise", request: "GET /noisy", old: `"endpoint": "/noisy",`, new: `"endpoint": "/noisy", "timeout": "90s",`, verdict: identical},
-		{name: "the same write", request: "POST /orders", old: `"method": "POST",`, new: `"method": "POST", "timeout": "90s",`, verdict: identical},
+		{name: "the same write", request: "POST /orders", old: `"/orders", "method": "POST",`, new: `"/orders", "method": "POST", "timeout": "90s",`, verdict: identical},
 		{name: "the same write by a script", request: "GET /script", old: `:body()`, new: `:body() `, verdict: identical},
 		{name: "another host", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["TWIN"]`, verdict: compatible, want: "go to another host", sends: true},
 		{name: "added field", request: "GET /merged", old: `["id"]`, new: `["id", "items"]`, verdict: compatible, want: "gain `items`"},
-		{name: "added header", request: "POST /orders", old: `"method": "POST",`, new: `"method": "POST", "input_headers": ["X-Tenant"],`, verdict: compatible, want: "gain the header `X-Tenant` (not sent)"},
+		{name: "added header", request: "POST /orders", old: `"/orders", "method": "POST",`, new: `"/orders", "method": "POST", "input_headers": ["X-Tenant", "Content-Type"],`, verdict: compatible, want: "gain the header `X-Tenant` (not sent)"},
 		{name: "added endpoint", request: "GET /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "backend": [{"url_pattern": "/new"}]},`, verdict: compatible, want: "404 becomes 200", sends: true},
 		{name: "limit", request: "GET /limited", old: `"max_rate": 1000, "capacity": 1000`, new: `"max_rate": 1, "capacity": 1`, verdict: partial, want: "cannot try the change of qos/ratelimit/router"},
 
@@ -190,7 +225,7 @@ func TestPreview(t *testing.T) {
 		{name: "path", request: order, old: `"/o/{id}"`, new: `"/missing"`, verdict: breaking, want: "status 404", sends: true},
 		{name: "path with other data", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have another path", sends: true},
 		{name: "path without live calls", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have another path (not sent)", offline: true},
-		{name: "part of a merge", request: "GET /merged", old: `"/a"`, new: `"/missing"`, verdict: breaking, want: "200 gets a failure (incomplete response: status 404)", sends: true},
+		{name: "part of a merge", request: "GET /merged", old: `"/a"`, new: `"/missing"`, verdict: breaking, want: "3 of 3 responses keep the status 200 but fail (incomplete response: a backend responded with status 404)", sends: true},
 		{name: "timeout", request: "GET /slow", old: `"endpoint": "/slow",`, new: `"endpoint": "/slow", "timeout": "20ms",`, verdict: breaking, want: "200 becomes 500 (backend timeout)"},
 		{name: "header timeout", request: "GET /slow", old: `"version": 3,`, new: `"version": 3, "response_header_timeout": "20ms",`, verdict: breaking, want: "backend timeout"},
 		{name: "dropped header", request: order, old: `["X-Tenant"]`, new: `["X-Other"]`, verdict: breaking, want: "calls to /o/{id} lose the header `X-Tenant`", sends: true},
@@ -207,10 +242,37 @@ func TestPreview(t *testing.T) {
 		{name: "a write becomes a read", request: "POST /orders", old: `"/place"`, new: `"/place", "method": "GET"`, verdict: breaking, want: "change their method to `GET` (not sent)"},
 		{name: "another write by a script", request: "GET /script", old: `'one'`, new: `'two'`, verdict: breaking, want: "calls to a script's URL have another body (not sent)"},
 		{name: "credentials", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "extra_config": {"auth/client-credentials": {"client_id": "a", "client_secret": "b", "token_url": "SHOP/token"}}`, verdict: compatible, want: "gain the header `Authorization` (not sent)"},
-		{name: "shadow", request: order, old: `"/o/{id}"}`, new: `"/o/{id}"}, {"url_pattern": "/copy", "extra_config": {"proxy": {"shadow": true}}}`, verdict: identical},
+		{name: "shadow", request: order, old: `"/o/{id}"}`, new: `"/o/{id}"}, {"url_pattern": "/copy", "extra_config": {"proxy": {"shadow": true}}}`, verdict: partial, want: "cannot try the change of shadow backends"},
+
+		{name: "a write before its read", request: "POST /pay", old: auth + ", " + charge, new: charge + ", " + auth, verdict: breaking, want: "3 of 3 calls to /charge no longer wait for the call to `/auth`"},
+		{name: "swapped writes", request: "POST /pay", old: charge + ", " + ship, new: ship + ", " + charge, verdict: breaking, want: "3 of 3 calls to /ship no longer wait for the call to `/charge`"},
+		{name: "parallel writes", request: "POST /pay", old: `"sequential": true`, new: `"sequential": false`, verdict: breaking, want: "3 of 3 calls to /ship no longer wait for the call to `/charge`"},
+		{name: "the same sequence", request: "POST /pay", old: `"/pay",`, new: `"/pay", "timeout": "90s",`, verdict: identical},
+		{name: "the same merge", request: "GET /merged", old: `"/merged",`, new: `"/merged", "timeout": "90s",`, verdict: identical},
+		{name: "sequential reads", request: "GET /merged", old: `"/merged",`, new: `"/merged", "extra_config": {"proxy": {"sequential": true}},`, verdict: compatible, want: "3 of 3 calls to /b now wait for the call to `/a`"},
+
+		{name: "no validator", request: "GET /cart", old: `"/cart"}], "extra_config": {"auth/validator"`, new: `"/cart"}], "extra_config": {"@comment"`, verdict: breaking, want: "GET /cart: the endpoint no longer checks `auth/validator`"},
+		{name: "no roles", request: "GET /cart", old: `["user"]`, new: `[]`, verdict: breaking, want: "no longer checks `roles` in `auth/validator`"},
+		{name: "more roles", request: "GET /cart", old: `["user"]`, new: `["user", "guest"]`, verdict: partial, want: "auth/validator for clients that were not sampled"},
+		{name: "no API key", request: "GET /keyed", old: `"auth/api-keys": {"roles": ["buyer"]}`, new: ``, verdict: breaking, want: "no longer checks `auth/api-keys`"},
+		{name: "limit of a key", request: "GET /keyed", old: `{"roles": ["buyer"]}`, new: `{"roles": ["buyer"], "client_max_rate": 0.01}`, verdict: partial, want: "cannot try the change of client_max_rate"},
+		{name: "unsampled preflight", request: order, old: `"allow_origins"`, new: `"allow_headers": ["X-Typo"], "allow_origins"`, verdict: partial, want: "security/cors for preflights"},
+
+		{name: "bare token", request: "GET /search?secretInvite", old: `["*"]`, new: `["q"]`, verdict: breaking, want: "lose the query parameter `*`", sends: true},
+		{name: "method from a header", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "extra_config": {"modifier/lua-backend": {"pre": "local r = request.load() r:method(r:headers('X-Tenant'))"}}`, verdict: breaking, want: "change their method to `*`"},
+		{name: "key from the path", request: "GET /per/secretalice", old: `"url_pattern": "/per/{user}"`, new: `"url_pattern": "/per/{user}", "extra_config": {"proxy": {"flatmap_filter": [{"type": "del", "args": ["per.*.n"]}]}}`, verdict: breaking, want: "lose `per"},
+		{name: "cookie", request: "GET /cookies", old: `"url_pattern": "/cookies"`, new: `"url_pattern": "/cookies"` + setHeader("response", "Set-Cookie", "lang=en"), verdict: breaking, want: "no longer set the cookie `sid`"},
+		{name: "Host of a write", request: "POST /orders", old: `"/place"`, new: `"/place"` + setHeader("request", "Host", "other.example"), verdict: breaking, want: "the header `Host` (not sent)"},
+		{name: "type of a write", request: "POST /orders", old: `"/orders",`, new: `"/orders", "input_headers": ["X-Tenant"],`, verdict: breaking, want: "lose the header `Content-Type`"},
+
+		{name: "type of a read", request: "GET /xml", old: `"output_encoding": "xml",`, new: `"output_encoding": "xml", "input_headers": ["X-Tenant"],`, verdict: compatible, want: "lose the header `Content-Type`", sends: true},
+		{name: "yaml gains", request: "GET /yaml", old: `"deny": ["items"]`, new: `"deny": []`, verdict: compatible, want: "gain `items`"},
+		{name: "yaml loses", request: "GET /yaml", old: `"deny": ["items"]`, new: `"deny": ["items", "id"]`, verdict: breaking, want: "lose `id`"},
+		{name: "gzip", request: "GET /gzip", old: `"no-op", "input_headers": [`, new: `"no-op", "input_headers": ["Accept-Encoding", `, verdict: compatible, want: "gain the header `Content-Encoding`", sends: true},
+		{name: "values of each call", request: "GET /versioned", old: `"/v1"`, new: `"/v2"`, verdict: compatible, want: "have another path", sends: true},
 
 		{name: "large", request: "GET /large", old: `"url_pattern": "/large"`, new: `"url_pattern": "/large", "group": "g"`, verdict: inconclusive, want: "larger than 1 MiB"},
-		{name: "stream", request: "GET /events", old: `"url_pattern": "/events"`, new: `"url_pattern": "/other"`, verdict: inconclusive, want: "they are streams"},
+		{name: "stream", request: "GET /events", old: `"url_pattern": "/events"`, new: `"url_pattern": "/other"`, verdict: inconclusive, want: "streams are not copied"},
 		{name: "file", request: "GET /script", old: `http_response.new(`, new: `io.open('` + written + `', 'w') http_response.new(`, verdict: inconclusive, want: "a script reaches files"},
 		{name: "broker", request: "POST /orders", old: `"/place"`, new: `"/place", "host": ["amqp://127.0.0.1:1"], "disable_host_sanitize": true, "extra_config": {"backend/amqp/producer": {"exchange": "x"}}`, verdict: inconclusive, want: "backend/amqp/producer cannot be isolated"},
 	} {
@@ -228,7 +290,7 @@ func TestPreview(t *testing.T) {
 							t.Fatalf("the configuration has no %s", c.old)
 						}
 						p, sent := runPreview(t, newEngine(t, []byte(fill(base))), fill(base), fill(strings.ReplaceAll(base, c.old, c.new)), c.request, !c.offline)
-						var text string
+						text := p.Summary + "\n"
 						for _, e := range p.Endpoints {
 							for _, d := range e.Differences {
 								text += e.Endpoint + ": " + d.Text + "\n"
@@ -242,7 +304,7 @@ func TestPreview(t *testing.T) {
 							t.Errorf("a value leaves the node: %s", all)
 						}
 						reads, writes := shop.reads.Load()+twin.reads.Load(), shop.writes.Load()+twin.writes.Load()
-						calls := map[string][2]int64{"POST /orders": {0, 1}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
+						calls := map[string][2]int64{"POST /orders": {0, 1}, "POST /pay": {1, 2}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
 						each, listed := calls[c.request]
 						if !listed {
 							each = [2]int64{1, 0}
@@ -281,7 +343,7 @@ func TestPreviewAppliesTheAllowBlock(t *testing.T) {
 	candidate := `{"version": 3, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["http://backend.invalid"], "url_pattern": "/"}],
 		"extra_config": {"modifier/lua-proxy": {"pre": "io.open('x')"}}}]}`
 	_, err := NewPreview(t.Context(), PreviewConfig{Raw: conf()}, PreviewConfig{Raw: []byte(candidate), Ref: ref(1), Leave: &Leave{}}, nil)
-	if _, refused := errors.AsType[*BuildError](err); !refused || !strings.Contains(err.Error(), "lua_libs") {
+	if _, refused := errors.AsType[*BuildError](err); !refused || !strings.Contains(err.Error(), "lua_libs") || strings.Contains(err.Error(), "…") {
 		t.Errorf("got %v; want the refusal that a revision gets", err)
 	}
 }

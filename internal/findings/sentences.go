@@ -21,6 +21,9 @@ var predicates = map[string]string{
 	api.DiffHeaderLost:      "lose the header NAME",
 	api.DiffHeaderAdded:     "gain the header NAME",
 	api.DiffHeaderValue:     "have another value in the header NAME",
+	api.DiffCookieLost:      "no longer set the cookie NAME",
+	api.DiffCallOrderLost:   "no longer wait for the call to NAME",
+	api.DiffCallOrderAdded:  "now wait for the call to NAME",
 	api.DiffCallLost:        "are no longer made",
 	api.DiffCallAdded:       "are new",
 	api.DiffCallMethod:      "change their method to NAME",
@@ -36,10 +39,24 @@ var predicates = map[string]string{
 	api.DiffCallHeaderValue: "have another value in the header NAME",
 }
 
+// wholePredicates are used if the field is the whole response.
+var wholePredicates = map[string]string{
+	api.DiffFieldLost:  "become `null`",
+	api.DiffFieldType:  "change their type as a whole, such as from a list to an object",
+	api.DiffFieldValue: "have another value or length as a whole",
+}
+
 func describe(d api.PreviewDifference, compared int) string {
 	share := fmt.Sprintf("%d of %d", d.Count, compared)
-	if d.Kind == api.DiffStatus {
-		return describeStatus(d) + " in " + share + " responses"
+	switch {
+	case d.Kind == api.DiffStatus:
+		return describeStatus(d, share+" responses")
+	case d.Kind == api.DiffAuthLost && d.Detail != "":
+		return "the endpoint no longer checks `" + d.Detail + "` in `" + d.Name + "`"
+	case d.Kind == api.DiffAuthLost:
+		return "the endpoint no longer checks `" + d.Name + "`"
+	case d.Name == "." && wholePredicates[d.Kind] != "":
+		return share + " responses " + wholePredicates[d.Kind]
 	}
 	subject := "responses"
 	if d.Backend != "" {
@@ -53,9 +70,13 @@ func describe(d api.PreviewDifference, compared int) string {
 	return text
 }
 
-func describeStatus(d api.PreviewDifference) string {
+func describeStatus(d api.PreviewDifference, responses string) string {
 	var why []string
-	if d.Reason != "" {
+	isStatus := strings.HasPrefix(d.Detail, "status ")
+	if isStatus {
+		d.Detail = "a backend responded with " + d.Detail
+	}
+	if d.Reason != "" && (!isStatus || reason.Reason(d.Reason) != reason.BackendStatus) {
 		why = append(why, reason.Reason(d.Reason).Describe().Text)
 	}
 	if d.Detail != "" {
@@ -64,13 +85,13 @@ func describeStatus(d api.PreviewDifference) string {
 	cause := strings.Join(why, ": ")
 	switch {
 	case d.From == d.To && cause == "":
-		return fmt.Sprintf("%d no longer has a failure", d.From)
+		return fmt.Sprintf("%s keep the status %d and no longer fail", responses, d.From)
 	case d.From == d.To:
-		return fmt.Sprintf("%d gets a failure (%s)", d.From, cause)
+		return fmt.Sprintf("%s keep the status %d but fail (%s)", responses, d.From, cause)
 	case cause == "":
-		return fmt.Sprintf("%d becomes %d", d.From, d.To)
+		return fmt.Sprintf("%d becomes %d in %s", d.From, d.To, responses)
 	}
-	return fmt.Sprintf("%d becomes %d (%s)", d.From, d.To, cause)
+	return fmt.Sprintf("%d becomes %d (%s) in %s", d.From, d.To, cause, responses)
 }
 
 func notes(e api.PreviewEndpoint) (out []string) {

@@ -39,7 +39,7 @@ func (n noise) filter(differences []difference) []difference {
 func diffCall(was, is *call) (out []difference) {
 	from, to := parseURL(was.URL), parseURL(is.URL)
 	if was.Method != is.Method {
-		out = append(out, differs(api.DiffCallMethod, maskName(is.Method), true))
+		out = append(out, differs(api.DiffCallMethod, maskMethod(is.Method), true))
 	}
 	if moved := !sameHost(was.Backend, is.Backend, origin(from), origin(to)); moved || to.Scheme == "https" && was.Backend.TLS != is.Backend.TLS {
 		d := differs(api.DiffCallTLS, "", false)
@@ -54,7 +54,10 @@ func diffCall(was, is *call) (out []difference) {
 		out = append(out, differs(api.DiffCallPath, "", false))
 	}
 	out = append(out, diffNamed(queryFrom, queryTo, api.DiffCallQueryLost, api.DiffCallQueryAdded, api.DiffCallQueryValue)...)
-	out = append(out, diffNamed(was.Header, is.Header, api.DiffCallHeaderLost, api.DiffCallHeaderAdded, api.DiffCallHeaderValue)...)
+	for _, d := range diffNamed(was.Header, is.Header, api.DiffCallHeaderLost, api.DiffCallHeaderAdded, api.DiffCallHeaderValue) {
+		d.Breaking = d.Breaking && (d.Name != "Content-Type" || !is.isEmpty()) // it describes only a body
+		out = append(out, d)
+	}
 	if was.BodySum != is.BodySum {
 		out = append(out, differs(api.DiffCallBody, "", false))
 	}
@@ -185,6 +188,8 @@ func replacesInput(d difference) bool {
 	switch d.Kind {
 	case api.DiffCallPath, api.DiffCallBody, api.DiffCallQueryValue:
 		return true
+	case api.DiffCallHeaderAdded:
+		return d.Name == "Host" // it replaces the host of the URL
 	}
 	return d.Kind == api.DiffCallHeaderValue && !namesGateway(d.Name)
 }

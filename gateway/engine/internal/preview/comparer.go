@@ -176,6 +176,7 @@ func (c *Comparer) compare(ctx context.Context, s *sample) result {
 		return result{skipped: candidate.skipped}
 	}
 	calls, comparable := candidate.callDifferences()
+	calls = append(calls, diffOrder(control.made, candidate.made)...)
 	var responses []difference
 	if comparable {
 		responses = diffResponses(control, candidate, c.Names)
@@ -187,7 +188,15 @@ func (c *Comparer) compare(ctx context.Context, s *sample) result {
 	if cause := again.deviation(); cause != "" {
 		return result{skipped: cause}
 	}
-	return judge(candidate, again.noise.filter(calls), noise(diffResponses(control, again, c.Names)).filter(responses))
+	calls = again.noise.with(diffOrder(control.made, again.made)).filter(calls)
+	responses = noise(diffResponses(control, again, c.Names)).filter(responses)
+	if candidate.sentCalls() && slices.ContainsFunc(calls, replacesInput) && slices.ContainsFunc(responses, isOtherData) {
+		// Other data would make the call breaking, unless the backend changes it with each call.
+		varying := diffResponses(candidate, try(), c.Names)
+		responses = slices.DeleteFunc(responses, func(d difference) bool { return !d.Breaking && isOtherData(d) && slices.Contains(varying, d) })
+	}
+	c.Names.maskParameters(s, calls)
+	return judge(candidate, calls, responses)
 }
 
 // deviation says why a finished control is no basis for a comparison, or returns "".
@@ -203,14 +212,14 @@ func (r *replay) deviation() string {
 	return ""
 }
 
+func isOtherData(d difference) bool { return d.Kind == api.DiffFieldValue || d.Kind == api.DiffBody }
+
 // judge weighs the differences of calls in the light of the response.
 func judge(candidate *replay, calls, responses []difference) (r result) {
-	has := func(kind string) bool {
-		return slices.ContainsFunc(responses, func(d difference) bool { return d.Kind == kind })
-	}
-	otherData := has(api.DiffFieldValue) || has(api.DiffBody)
+	otherStatus := slices.ContainsFunc(responses, func(d difference) bool { return d.Kind == api.DiffStatus })
+	otherData := slices.ContainsFunc(responses, isOtherData)
 	for _, d := range calls {
-		if d.Kind == api.DiffCallLost && has(api.DiffStatus) && candidate.outcome.Status >= http.StatusBadRequest {
+		if d.Kind == api.DiffCallLost && otherStatus && candidate.outcome.Status >= http.StatusBadRequest {
 			continue // the failure says it all
 		}
 		d.Breaking = d.Breaking || otherData && replacesInput(d)

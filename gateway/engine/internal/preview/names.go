@@ -8,17 +8,19 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // Names leave the node, and values do not. But the keys of a JSON object can be values, such as
 // ids or e-mail addresses. A key is shown if a configuration has it. Otherwise it must look like
-// the name of a field, stand in an object that does not look like a table, and occur in many
-// responses (see tally.go).
+// the name of a field, stand in an object that does not look like a table, repeat no value of its
+// request (see values.go), and occur in many responses (see tally.go).
 
 // masked stands for a name that may be data.
 const masked = "*"
 
-// Names is the set of field names that the configurations have.
+// Names is the set of names that the configurations have.
 type Names map[string]bool
 
 // Add adds the parts of a path such as customer.email.
@@ -42,6 +44,28 @@ func maskName(name string) string {
 		return masked
 	}
 	return name
+}
+
+// maskMethod shows only standard methods, because a script can take one from a request.
+func maskMethod(method string) string {
+	switch method {
+	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete,
+		http.MethodConnect, http.MethodOptions, http.MethodTrace:
+		return method
+	}
+	return masked
+}
+
+// maskParameters masks the names of query parameters that are values of s, in place.
+func (n Names) maskParameters(s *sample, calls []difference) {
+	for i, d := range calls {
+		switch d.Kind {
+		case api.DiffCallQueryLost, api.DiffCallQueryAdded, api.DiffCallQueryValue:
+			if !n[d.Name] && s.repeats(d.Name) {
+				calls[i].Name = masked
+			}
+		}
+	}
 }
 
 // maxFields is the number of keys above which an object counts as a table.
@@ -68,12 +92,16 @@ func keyedByData(object map[string]any) bool {
 	return alike || 4*data > len(object)
 }
 
-var namesRequestID = regexp.MustCompile(`(?i)(request|trace|span|correlation)[_-]?id$`)
+var (
+	namesRequestID = regexp.MustCompile(`(?i)(request|trace|span|correlation)[_-]?id$`)
+	// namesDuration finds durations by name, because two calls often take the same time.
+	namesDuration = regexp.MustCompile(`(?i:took|elapsed|latency|timing|duration|(response|process(ing)?|query|exec(ution)?|run|server)[_-]?time|millis)|(_ms|[a-z]Ms)$`)
+)
 
 // isVolatile reports whether two values differ only because they come from two calls: they are
-// ids of requests, or both are the current time.
+// ids of requests or durations, or both are the current time.
 func isVolatile(name string, was, is any) bool {
-	return namesRequestID.MatchString(name) || isNow(was) && isNow(is)
+	return namesRequestID.MatchString(name) || namesDuration.MatchString(name) || isNow(was) && isNow(is)
 }
 
 func isNow(v any) bool {

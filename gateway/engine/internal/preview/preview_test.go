@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"encoding/base64"
 	"encoding/gob"
 	"fmt"
 	"net"
@@ -16,7 +17,7 @@ import (
 )
 
 func response(contentType, text string) *replay {
-	r := &replay{outcome: Outcome{Status: http.StatusOK}, header: http.Header{"Content-Type": {contentType}}}
+	r := &replay{sample: &sample{}, outcome: Outcome{Status: http.StatusOK}, header: http.Header{"Content-Type": {contentType}}}
 	r.body.WriteString(text)
 	return r
 }
@@ -49,11 +50,31 @@ func TestFieldDifferences(t *testing.T) {
 	f(`{"ann":1,"bob77x":2}`, `{}`, "field_lost *")
 }
 
+func TestKeysThatRepeatValues(t *testing.T) {
+	token := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"sub":"alice"}`)) + ".c2ln"
+	for name, s := range map[string]*sample{
+		"path":     {URI: "/per/Alice"},
+		"query":    {URI: "/?users=bob,alice"},
+		"header":   {Header: http.Header{"X-User": {"alice"}}},
+		"cookie":   {Header: http.Header{"Cookie": {"a=b; user=alice"}}},
+		"claim":    {Header: http.Header{"Authorization": {"Bearer " + token}}},
+		"body":     {Body: body{Data: []byte(`{"to":["alice"]}`)}},
+		"form":     {Header: http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, Body: body{Data: []byte("to=alice")}},
+		"response": {Calls: []*call{{Response: body{Data: []byte(`{"owner":"alice"}`)}}}},
+	} {
+		was, is := response("", `{"balances":{"alice":3}}`), response("", `{"balances":{}}`)
+		was.sample, is.sample = s, s
+		if got := diffResponses(was, is, nil); len(got) != 1 || got[0].Name != "balances.*" {
+			t.Errorf("%s: got %+v; want balances.*", name, got)
+		}
+	}
+}
+
 func FuzzDiffResponses(f *testing.F) {
-	f.Add(`{"a":[1,{"b":null}]}`, `{"a":[2.0,{"c":1}]}`, false)
-	f.Add(`<a x="1"><b>1</b><b>2</b>text</a>`, `<a><b/></a>`, true)
-	f.Fuzz(func(t *testing.T, was, is string, xml bool) {
-		contentType := map[bool]string{true: "application/xml"}[xml]
+	f.Add(`{"a":[1,{"b":null}]}`, `{"a":[2.0,{"c":1}]}`, "application/json")
+	f.Add("a: [1, {b: 2}]", "a: &x {1: *x}", "application/yaml")
+	f.Add(`<a x="1"><b>1</b><b>2</b>text</a>`, `<a><b/></a>`, "application/xml")
+	f.Fuzz(func(t *testing.T, was, is, contentType string) {
 		found := diffResponses(response(contentType, was), response(contentType, is), nil)
 		if len(found) > 2*maxDifferences || was == is && len(found) > 0 {
 			t.Fatalf("got %d differences", len(found))

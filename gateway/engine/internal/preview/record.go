@@ -75,7 +75,7 @@ func (rec *recording) conclude(o Outcome) {
 	rec.update(func(s *sample) string {
 		switch s.Outcome = o; o.Reason {
 		case reason.RateLimit, reason.RateLimitShare, reason.RedisUnavailable, reason.TokenRevoked, reason.BreakerOpen, reason.Overloaded, reason.ClientGaveUp:
-			return "the running revision did not serve them (" + o.Reason.Describe().Text + ")"
+			return "the running revision gave no regular response (" + o.Reason.Describe().Text + ")"
 		}
 		return ""
 	})

@@ -42,7 +42,7 @@ type replay struct {
 	mu      sync.Mutex // guards what follows
 	noise   noise
 	skipped string
-	made    int
+	made    []*call     // all its calls, in the order of their start
 	used    []*call     // the recorded calls that the configuration has made too
 	other   []otherCall // its calls that were not recorded
 	ended   bool        // calls that outlive the request change nothing
@@ -168,10 +168,11 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 	if r.ended {
 		return nil, false
 	}
-	if r.made++; r.made > maxCalls {
+	if len(r.made) == maxCalls {
 		r.skipped = cmp.Or(r.skipped, skipCalls)
 		return nil, false
 	}
+	r.made = append(r.made, c)
 	equal := slices.DeleteFunc(slices.Clone(r.sample.Calls), func(recorded *call) bool { return len(r.noise.filter(diffCall(recorded, c))) > 0 })
 	unused := slices.DeleteFunc(slices.Clone(equal), r.isUsedLocked)
 	if len(unused) > 0 {

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"encoding/xml"
-	"io"
 	"maps"
 	"net/http"
 	"reflect"
@@ -43,18 +41,62 @@ func diffResponses(was, is *replay, known Names) []difference {
 		}
 		out = append(out, d)
 	}
-	if bytes.Equal(was.body.Bytes(), is.body.Bytes()) {
-		return out
+	return slices.Concat(out, lostCookies(was, is), diffBodies(was, is, known))
+}
+
+// lostCookies compares the names in Set-Cookie, unless the whole header is lost.
+func lostCookies(was, is *replay) (out []difference) {
+	kept := cookieNames(is.header)
+	for _, name := range cookieNames(was.header) {
+		if len(kept) == 0 || slices.Contains(kept, name) {
+			continue
+		}
+		d := differs(api.DiffCookieLost, masked, true)
+		if maskName(name) != masked && !was.sample.repeats(name) {
+			d.Name, d.unsure = name, true
+		}
+		out = append(out, d)
 	}
-	before, wasData := decode(was)
-	after, isData := decode(is)
+	return out
+}
+
+func cookieNames(h http.Header) (names []string) {
+	for _, line := range h.Values("Set-Cookie") {
+		pair, _, _ := strings.Cut(line, ";")
+		name, _, named := strings.Cut(pair, "=")
+		if !named {
+			name = ""
+		}
+		names = append(names, strings.TrimSpace(name))
+	}
+	return names
+}
+
+func diffBodies(was, is *replay, known Names) []difference {
+	from, _ := was.content()
+	to, opaque := is.content()
+	if bytes.Equal(from, to) {
+		return nil
+	}
+	live := is.sentCalls()
+	before, wasData := decode(was.header, from)
+	after, isData := decode(is.header, to)
 	if !wasData || !isData {
 		// Another call may well return other text. The same one must not.
-		return append(out, differs(api.DiffBody, "", was.body.Len() > 0 && (!live || wasData || is.body.Len() == 0)))
+		return []difference{differs(api.DiffBody, "", len(from) > 0 && (!live || wasData && !opaque || len(to) == 0))}
 	}
-	f := fieldDiffer{known: known, live: live, seen: map[difference]bool{}}
+	f := fieldDiffer{known: known, sample: was.sample, live: live, seen: map[difference]bool{}}
 	f.compare(fieldPath{}, before, after)
-	return append(out, f.found...)
+	return f.found
+}
+
+// content returns the body of the response, decompressed if the client accepts its encoding.
+func (r *replay) content() (content []byte, opaque bool) {
+	accepted := strings.ToLower(strings.Join(r.sample.Header.Values("Accept-Encoding"), ","))
+	if !strings.Contains(accepted, contentEncoding(r.header)) {
+		return r.body.Bytes(), false
+	}
+	return decompress(r.header, r.body.Bytes())
 }
 
 // breaksClients reports whether a change of the outcome is a new failure, another kind of
@@ -71,69 +113,10 @@ func breaksClients(from, to Outcome) bool {
 	return from.Status < http.StatusInternalServerError && to.Status >= http.StatusInternalServerError
 }
 
-// decode returns the data of a JSON or XML response.
-func decode(r *replay) (v any, ok bool) {
-	if strings.HasSuffix(mediaType(r.header), "xml") {
-		v, err := decodeElement(xml.NewDecoder(bytes.NewReader(r.body.Bytes())), nil, 0)
-		return v, err == nil
-	}
-	d := json.NewDecoder(bytes.NewReader(r.body.Bytes()))
-	d.UseNumber()
-	if d.Decode(&v) != nil {
-		return nil, false
-	}
-	_, err := d.Token()
-	return v, err == io.EOF
-}
-
-// maxXMLDepth bounds the recursion, as package json does by itself.
-const maxXMLDepth = 1000
-
-// decodeElement returns the text of an element, or its attributes and children by name.
-func decodeElement(d *xml.Decoder, attrs []xml.Attr, depth int) (any, error) {
-	if depth > maxXMLDepth {
-		return nil, xml.UnmarshalError("the document is too deep")
-	}
-	fields, text := map[string]any{}, []byte(nil)
-	for _, a := range attrs {
-		fields["@"+a.Name.Local] = a.Value
-	}
-	for {
-		token, err := d.Token()
-		if err != nil && (err != io.EOF || len(fields) == 0) {
-			return nil, err
-		}
-		switch t := token.(type) {
-		case xml.CharData:
-			text = append(text, bytes.TrimSpace(t)...)
-		case xml.StartElement:
-			child, err := decodeElement(d, t.Attr, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			if earlier, repeated := fields[t.Name.Local]; repeated {
-				list, isList := earlier.([]any)
-				if !isList {
-					list = []any{earlier}
-				}
-				child = append(list, child)
-			}
-			fields[t.Name.Local] = child
-		case xml.EndElement, nil:
-			if len(fields) == 0 {
-				return string(text), nil
-			}
-			if len(text) > 0 {
-				fields["_text"] = string(text)
-			}
-			return fields, nil
-		}
-	}
-}
-
 // fieldDiffer compares decoded bodies.
 type fieldDiffer struct {
-	known Names
+	known  Names
+	sample *sample
 	// live says that the two bodies come from different calls, so times and the like may differ.
 	live  bool
 	found []difference
@@ -229,7 +212,7 @@ func (f *fieldDiffer) compareLists(at fieldPath, was, is []any) {
 func (f *fieldDiffer) below(at fieldPath, key string, byData bool) fieldPath {
 	name := key
 	if !f.known[key] {
-		if name = maskName(key); byData {
+		if name = maskName(key); byData || f.sample.repeats(key) {
 			name = masked
 		}
 		at.unsure = at.unsure || name != masked

@@ -44,6 +44,8 @@ type sample struct {
 
 	Outcome Outcome
 	Calls   []*call
+
+	values valueSet // filled by the first call of repeats
 }
 
 // Outcome is how the router concluded a request. It is zero if the request did not get that far.
@@ -82,6 +84,8 @@ type Backend struct {
 	HeaderTimeout time.Duration
 	// Shadow calls are neither recorded nor sent.
 	Shadow bool
+	// Parallel says that the endpoint calls other backends at the same time. Only replays know it.
+	Parallel bool
 }
 
 // call is one request to a backend, with its response.
@@ -98,12 +102,12 @@ type call struct {
 	Response       body
 }
 
-// Why requests are skipped.
+// Why requests are skipped. Each text must fit one request as well as many.
 const (
-	skipStream   = "they are streams"
-	skipLarge    = "their bodies are larger than 1 MiB"
-	skipSlow     = "they took more than 30 s"
-	skipCalls    = "they make more than 64 backend calls"
+	skipStream   = "streams are not copied"
+	skipLarge    = "bodies larger than 1 MiB are not copied"
+	skipSlow     = "a request may take at most 30 s"
+	skipCalls    = "a request may make at most 64 backend calls"
 	skipUnread   = "the candidate needs a body that the running revision did not read"
 	skipUnstable = "the running revision does not repeat its response, as after a limit or a revocation"
 )
@@ -130,6 +134,8 @@ func newCall(b Backend, req *http.Request) *call {
 	}
 	return c
 }
+
+func (c *call) isEmpty() bool { return c.BodySum == sha256.Sum256(nil) }
 
 func hasBody(req *http.Request) bool { return req.Body != nil && req.Body != http.NoBody }
 

@@ -74,6 +74,7 @@ func (t *tally) findings() api.PreviewFindings {
 	f := api.PreviewFindings{Untested: t.untested}
 	for _, e := range t.endpoints {
 		out := e.PreviewEndpoint
+		out.Differences = slices.Clone(out.Differences) // those known in advance
 		for d, count := range e.counts {
 			if d.unsure && (count < 2 || 2*count < e.Compared) { // the name may belong to one client's data
 				d.Name = masked
