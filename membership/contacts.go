@@ -129,12 +129,6 @@ func (a Age) before(now time.Time) time.Time {
 	return now.Add(-time.Duration(a))
 }
 
-// shareLocked marks the node's contact to be sent to other managers.
-func (r *Registry) shareLocked(n *node) {
-	r.contacts++
-	n.contact.sequence = r.contacts
-}
-
 // Contacts returns this manager's own contacts after a sequence number, oldest first,
 // and whether there are more.
 func (r *Registry) Contacts(after uint64) (page []Contact, more bool) {
@@ -172,11 +166,11 @@ func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) 
 		if newest = have.isOlder(from, c, asked); newest {
 			have.report, have.reported, have.reportedAt = c.Report, c.Reported.before(asked), from
 			n.peer = cmp.Or(c.Peer, n.peer)
-			r.reportedLocked(n, c.Report.Status, have.reported)
+			r.tracker.reportedLocked(n, c.Report.Status, have.reported)
 		}
 		// The clock of a poll is uncertain by the time that the answer took.
 		if at := c.Polled.before(asked); c.Polled > 0 && (have.polledAt == from || at.Add(time.Since(asked)).After(have.polled)) {
-			r.polledLocked(n, c.Peer, at)
+			r.tracker.polledLocked(n, c.Peer, at)
 			have.polledAt, have.silent = from, false
 			s.LastPoll, s.PollBroken = c.LastPoll.before(asked), c.Broken.before(asked)
 			s.Answered, s.Refused = c.Answered.before(asked), c.Refused.before(asked)

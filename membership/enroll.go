@@ -9,9 +9,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -26,6 +28,24 @@ import (
 // come from another manager or from concurrent use of a token.
 const maxConflicts = 20
 
+// enroller admits nodes. It checks their tokens and seats, and writes their records.
+type enroller struct {
+	table     *nodeTable
+	tracker   *tracker
+	store     *state.Store
+	tokens    *Tokens
+	authority *pki.Authority
+	license   Seats // may be nil
+	seats     seatRule
+	periods   Periods
+	events    eventRecorder
+	log       *slog.Logger
+
+	limiter  peerLimiter
+	refusals *refusalLog
+	mu       sync.Mutex // held while a seat is counted and taken
+}
+
 // Enroll registers a node and issues its certificate. A member with the same key keeps
 // its ID. The membership is durable when Enroll returns. peer is the request's source.
 //
@@ -33,14 +53,14 @@ const maxConflicts = 20
 // 403 for a revoked key, another group than the token's, or a full cluster, 429
 // for a peer that failed too often.
 func (r *Registry) Enroll(ctx context.Context, q api.EnrollRequest, peer netip.Addr) (Record, []byte, error) {
-	rec, certPEM, err := r.enroll(ctx, q, peer)
+	rec, certPEM, err := r.enroller.enroll(ctx, q, peer)
 	var p *api.Problem
 	switch {
 	case err == nil:
 		r.count.enrollment("ok").Inc()
 	case errors.As(err, &p):
 		r.count.enrollment("refused").Inc()
-		r.recordRefusal(ctx, q, peer, p)
+		r.enroller.recordRefusal(ctx, q, peer, p)
 		r.log.Warn("enrollment refused", "peer", peer, "name", q.Name, "token", fmt.Sprintf("%.32q", q.TokenID), "status", p.Status, "reason", p.Error())
 	default:
 		r.count.enrollment("failed").Inc()
@@ -49,28 +69,28 @@ func (r *Registry) Enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 	return rec, certPEM, err
 }
 
-func (r *Registry) enroll(ctx context.Context, q api.EnrollRequest, peer netip.Addr) (Record, []byte, error) {
+func (e *enroller) enroll(ctx context.Context, q api.EnrollRequest, peer netip.Addr) (Record, []byte, error) {
 	now := time.Now()
-	if err := r.limiter.allow(peer, now); err != nil {
+	if err := e.limiter.allow(peer, now); err != nil {
 		return Record{}, nil, err
 	}
 	pub, keyFP, err := checkRequest(q)
 	if err != nil {
-		r.limiter.failed(peer, now)
+		e.limiter.failed(peer, now)
 		return Record{}, nil, err
 	}
-	r.enrollMu.Lock()
-	defer r.enrollMu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	var rec Record
 	var use use
 	for range maxConflicts {
-		if use, err = r.o.Tokens.check(ctx, q.TokenID, q.Secret, now); err != nil {
+		if use, err = e.tokens.check(ctx, q.TokenID, q.Secret, now); err != nil {
 			if errors.As(err, new(*api.Problem)) {
-				r.limiter.failed(peer, now)
+				e.limiter.failed(peer, now)
 			}
 			return Record{}, nil, err
 		}
-		rec, err = r.admit(ctx, q, use, pub, keyFP, peer, now)
+		rec, err = e.admit(ctx, q, use, pub, keyFP, peer, now)
 		if !errors.Is(err, state.ErrConflict) {
 			break
 		}
@@ -78,30 +98,30 @@ func (r *Registry) enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 	if err != nil {
 		return Record{}, nil, err
 	}
-	if err := r.reload(ctx, rec.ID); err != nil {
+	if err := e.table.reload(ctx, rec.ID); err != nil {
 		return Record{}, nil, err
 	}
-	certPEM, _, err := r.o.Authority.IssueNode([]byte(q.CSR), rec.ID)
+	certPEM, _, err := e.authority.IssueNode([]byte(q.CSR), rec.ID)
 	if err != nil {
 		return Record{}, nil, err
 	}
-	r.markEnrolled(rec, peer, now)
-	r.recordEvent(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
+	e.tracker.markEnrolled(rec, peer, now)
+	e.events.record(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
 		Message: fmt.Sprintf("%s enrolled with the join token %s from %s", rec.Name, use.name(), peer)})
-	r.log.Info("node enrolled", "node", rec.ID, "name", rec.Name, "group", rec.Group, "peer", peer)
+	e.log.Info("node enrolled", "node", rec.ID, "name", rec.Name, "group", rec.Group, "peer", peer)
 	return rec, certPEM, nil
 }
 
 // recordRefusal records a refusal event, at most hourly for the same refusal and peer.
 // A node refused by a full cluster keeps retrying.
-func (r *Registry) recordRefusal(ctx context.Context, q api.EnrollRequest, peer netip.Addr, p *api.Problem) {
-	if p.Status == http.StatusTooManyRequests || !r.refusals.first(refusal{ratelimit.Network(peer), p.Title}, time.Now()) {
+func (e *enroller) recordRefusal(ctx context.Context, q api.EnrollRequest, peer netip.Addr, p *api.Problem) {
+	if p.Status == http.StatusTooManyRequests || !e.refusals.first(refusal{ratelimit.Network(peer), p.Title}, time.Now()) {
 		return
 	}
 	if binnacle.CheckName("group", string(q.Group)) != nil {
 		q.Group = "" // a stranger's text is no group: it would stay as the label of a counter
 	}
-	r.recordEvent(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
+	e.events.record(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
 }
 
 func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {
@@ -117,8 +137,8 @@ func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {
 
 // admit decides on one enrollment and writes the record. It returns ErrConflict if the
 // state that it read has changed.
-func (r *Registry) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed25519.PublicKey, keyFP string, peer netip.Addr, now time.Time) (Record, error) {
-	old, version, err := r.byFingerprint(ctx, keyFP)
+func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed25519.PublicKey, keyFP string, peer netip.Addr, now time.Time) (Record, error) {
+	old, version, err := e.byFingerprint(ctx, keyFP)
 	if err != nil {
 		return Record{}, err
 	}
@@ -139,7 +159,7 @@ func (r *Registry) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed
 			return Record{}, err
 		}
 	}
-	if err := r.admitSeat(keyFP, now); err != nil {
+	if err := e.admitSeat(keyFP, now); err != nil {
 		return Record{}, err
 	}
 	rec := Record{
@@ -150,37 +170,37 @@ func (r *Registry) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed
 	if !known {
 		rec.ID, rec.Enrolled = newNodeID(), now.UTC()
 	}
-	rec.Name = r.chooseName(q.Name, rec.ID, now)
+	rec.Name = e.chooseName(q.Name, rec.ID, now)
 	if !uses {
-		return rec, r.write(ctx, rec, version, nil)
+		return rec, e.write(ctx, rec, version, nil)
 	}
-	return rec, r.write(ctx, rec, version, &u)
+	return rec, e.write(ctx, rec, version, &u)
 }
 
 // admitSeat asks the license for a seat, unless the key's node holds one.
-func (r *Registry) admitSeat(keyFP string, now time.Time) error {
-	if r.o.Seats == nil {
+func (e *enroller) admitSeat(keyFP string, now time.Time) error {
+	if e.license == nil {
 		return nil
 	}
-	r.mu.RLock()
-	n := r.byKey[keyFP]
-	holds := n != nil && r.holdsSeat(n, now)
+	e.table.mu.RLock()
+	n := e.table.byKey[keyFP]
+	holds := n != nil && e.seats.holds(n, now)
 	taken := 0
-	for _, o := range r.nodes {
-		if r.holdsSeat(o, now) || o != n && r.awaitsSeat(o, now) {
+	for _, o := range e.table.nodes {
+		if e.seats.holds(o, now) || o != n && e.seats.awaits(o, now) {
 			taken++
 		}
 	}
-	r.mu.RUnlock()
+	e.table.mu.RUnlock()
 	if holds {
 		return nil
 	}
-	return r.o.Seats.Admit(taken)
+	return e.license.Admit(taken)
 }
 
 // write stores rec over the record with the given version, or as a new one for 0. If u
 // is not nil, the same write counts a use of the token.
-func (r *Registry) write(ctx context.Context, rec Record, version int64, u *use) error {
+func (e *enroller) write(ctx context.Context, rec Record, version int64, u *use) error {
 	b, err := json.Marshal(rec)
 	if err != nil {
 		return fmt.Errorf("encode node %s: %w", rec.ID, err)
@@ -199,19 +219,19 @@ func (r *Registry) write(ctx context.Context, rec Record, version int64, u *use)
 		}
 		conds, ops = append(conds, useConds...), append(ops, useOps...)
 	}
-	return r.o.Store.Txn(ctx, conds, ops)
+	return e.store.Txn(ctx, conds, ops)
 }
 
 // byFingerprint reads the record of the node with that key, with its version,
 // which is 0 if there is none.
-func (r *Registry) byFingerprint(ctx context.Context, keyFP string) (Record, int64, error) {
-	kv, err := r.o.Store.Get(ctx, prefixKeys+keyFP)
+func (e *enroller) byFingerprint(ctx context.Context, keyFP string) (Record, int64, error) {
+	kv, err := e.store.Get(ctx, prefixKeys+keyFP)
 	if errors.Is(err, state.ErrNotFound) {
 		return Record{}, 0, nil
 	} else if err != nil {
 		return Record{}, 0, err
 	}
-	return state.GetJSON[Record](ctx, r.o.Store, PrefixNodes+string(kv.Value))
+	return state.GetJSON[Record](ctx, e.store, PrefixNodes+string(kv.Value))
 }
 
 // chooseGroup selects a node's group. The token's group, if set, is binding.
@@ -232,21 +252,21 @@ func chooseGroup(requested, token, old binnacle.Group) (binnacle.Group, error) {
 
 // chooseName returns the requested name, with a number appended if a live node already
 // has it. Without one, the id serves.
-func (r *Registry) chooseName(requested string, id binnacle.NodeID, now time.Time) string {
+func (e *enroller) chooseName(requested string, id binnacle.NodeID, now time.Time) string {
 	if requested == "" {
 		return string(id)
 	}
 	taken := map[string]bool{}
-	r.mu.RLock()
-	for _, n := range r.nodes {
+	e.table.mu.RLock()
+	for _, n := range e.table.nodes {
 		if n.rec.ID == id || !n.rec.Revoked.IsZero() || !strings.HasPrefix(n.rec.Name, requested[:min(len(requested), 50)]) {
 			continue
 		}
-		if v := lifeOf(n.signs, now, r.o.Periods); v.State == api.Alive || v.State == api.Suspect {
+		if v := lifeOf(n.signs, now, e.periods); v.State == api.Alive || v.State == api.Suspect {
 			taken[n.rec.Name] = true
 		}
 	}
-	r.mu.RUnlock()
+	e.table.mu.RUnlock()
 	name := requested
 	for i := 2; taken[name]; i++ {
 		suffix := fmt.Sprintf("-%d", i)

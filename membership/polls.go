@@ -53,9 +53,9 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 	var of *node
 	p := &heldPoll{conn: from, began: now, doubt: doubt}
 	r.sign(id, func(n *node) {
-		r.polledLocked(n, from.Addr(), now)
+		r.tracker.polledLocked(n, from.Addr(), now)
 		n.contact.polledAt, n.contact.silent = "", false
-		r.shareLocked(n)
+		r.tracker.shareLocked(n)
 		n.detectCopy(p, now)
 		n.polls = append(n.polls, p)
 		of = n
@@ -74,7 +74,7 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 		if of.contact.polledAt != "" {
 			return // it has moved on to another manager
 		}
-		r.shareLocked(of)
+		r.tracker.shareLocked(of)
 		switch s := &of.signs; {
 		case !broken && !p.doubted && s.LeftAt.IsZero():
 			s.LastPoll = at
@@ -83,17 +83,6 @@ func (r *Registry) PollingFrom(id binnacle.NodeID, from netip.AddrPort, doubt fu
 			r.touchLocked(of)
 		}
 	}
-}
-
-// polledLocked takes a poll, at whichever manager, as a sign of life.
-func (r *Registry) polledLocked(n *node, peer netip.Addr, at time.Time) {
-	switch {
-	case !n.signs.LeaseEnded.IsZero():
-		n.signs.LastPoll, n.signs.PollBroken = at, time.Time{}
-	case at.Sub(n.signs.LeftAt) >= lingering:
-		r.provedLocked(n, at)
-	}
-	n.peer, n.joined, n.contact.polled = peer, true, at
 }
 
 // PollWait returns how long a poll of the node may be held: want, or less where

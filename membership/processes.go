@@ -5,18 +5,24 @@ import "net/netip"
 // maxProcess limits the length of the process identifier that a node reports.
 const maxProcess = 64
 
-// setProcessLocked records which process serves on a node.
-func (r *Registry) setProcessLocked(n *node, process string) {
-	before := r.procOf[n]
+// processIndex finds nodes by the process that serves on them. nodeTable.mu guards it.
+type processIndex struct {
+	nodes map[string]*node // by Status.Process
+	names map[*node]string // the other way round: few nodes have one
+}
+
+// set records which process serves on a node.
+func (x processIndex) set(n *node, process string) {
+	before := x.names[n]
 	if process == before || len(process) > maxProcess {
 		return
 	}
-	if r.byProc[before] == n {
-		delete(r.byProc, before)
+	if x.nodes[before] == n {
+		delete(x.nodes, before)
 	}
-	delete(r.procOf, n)
+	delete(x.names, n)
 	if process != "" {
-		r.byProc[process], r.procOf[n] = n, process
+		x.nodes[process], x.names[n] = n, process
 	}
 }
 
@@ -26,7 +32,7 @@ func (r *Registry) setProcessLocked(n *node, process string) {
 func (r *Registry) NodeOfProcess(process string, peer netip.Addr) (Record, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	n := r.byProc[process]
+	n := r.processes.nodes[process]
 	if process == "" || n == nil || !n.rec.Revoked.IsZero() || r.nodes[n.rec.ID] != n || n.peer.Unmap() != peer.Unmap() {
 		return Record{}, false
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"sync"
 	"syscall"
 	"time"
 
@@ -25,6 +26,17 @@ const (
 	// pass.
 	maxReaching = 64
 )
+
+// prober runs the connection probes.
+type prober struct {
+	table   *nodeTable
+	tracker *tracker
+	periods Periods
+	reach   func(ctx context.Context, address string, peer netip.Addr) error // may be nil
+
+	probes   sync.WaitGroup
+	reaching int // probes under way; table.mu guards it
+}
 
 // reach holds the results of probing a node's listener.
 type reach struct {
@@ -60,44 +72,44 @@ type target struct {
 
 // reachNodes starts the connection probes that are due, without waiting for them. Any
 // beyond maxReaching wait for the next pass.
-func (r *Registry) reachNodes(ctx context.Context, now time.Time) {
-	if r.o.Reach == nil {
+func (p *prober) reachNodes(ctx context.Context, now time.Time) {
+	if p.reach == nil {
 		return
 	}
 	var targets []target
-	r.mu.Lock()
-	for id, n := range r.nodes {
-		if r.reaching+len(targets) >= maxReaching {
+	p.table.mu.Lock()
+	for id, n := range p.table.nodes {
+		if p.reaching+len(targets) >= maxReaching {
 			break
 		}
-		if n.wantsReach(now, r.o.Periods) {
+		if n.wantsReach(now, p.periods) {
 			n.reach.trying = true
 			targets = append(targets, target{id, n.address, n.peer})
 		}
 	}
-	r.reaching += len(targets)
-	r.mu.Unlock()
+	p.reaching += len(targets)
+	p.table.mu.Unlock()
 	for _, t := range targets {
-		r.tries.Go(func() {
+		p.probes.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 			defer cancel()
-			r.recordReach(t, r.o.Reach(ctx, t.address, t.peer))
+			p.recordReach(t, p.reach(ctx, t.address, t.peer))
 		})
 	}
 }
 
-func (r *Registry) recordReach(t target, err error) {
+func (p *prober) recordReach(t target, err error) {
 	now := time.Now()
-	r.mu.Lock()
-	r.reaching--
-	r.mu.Unlock()
-	r.sign(t.id, func(n *node) {
+	p.table.mu.Lock()
+	p.reaching--
+	p.table.mu.Unlock()
+	p.table.sign(t.id, func(n *node) {
 		n.reach.trying = false
 		if n.address != t.address {
 			return // it moved meanwhile
 		}
 		n.reach.tried = now
-		r.shareLocked(n)
+		p.tracker.shareLocked(n)
 		switch {
 		case err == nil:
 			n.reach.reached = true

@@ -70,61 +70,18 @@ const defaultSeatHold = 10 * time.Minute
 // Registry holds the durable identities of the cluster's nodes and tracks their
 // liveness. It is safe for concurrent use.
 type Registry struct {
+	*nodeTable
+	tracker    *tracker
+	enroller   *enroller
+	prober     *prober
+	reconciler *reconciler
+	seats      seatRule
+	events     eventRecorder
+
 	o        RegistryOptions
 	log      *slog.Logger
-	limiter  peerLimiter
-	refusals *refusalLog
 	count    registryCounters
 	follower *state.Follower
-	kick     chan struct{} // wakes Run: a state may have changed
-
-	tries sync.WaitGroup // counts the goroutines of Run
-
-	enrollMu sync.Mutex // held while a seat is counted and taken
-	lifeMu   sync.Mutex // held while lives are written or a node is forgotten
-
-	mu       sync.RWMutex // guards what follows
-	nodes    map[binnacle.NodeID]*node
-	byKey    map[string]*node // by fingerprint of the key
-	byProc   map[string]*node // by Status.Process
-	procOf   map[*node]string // the other way round: few nodes have one
-	changed  chan struct{}    // closed and replaced when a state or readiness changes
-	touched  []*node          // nodes with new signs since Run's last pass
-	reaching int              // attempts to connect that are under way
-	contacts uint64           // the sequence number of the newest contact
-}
-
-// node is one registered node. Registry.mu guards it.
-type node struct {
-	rec       Record
-	version   int64 // of rec in control state
-	signs     Signs
-	observed  api.NodeState // the state that was last reported
-	ready     bool          // the last recorded readiness
-	joined    bool          // it polled since it enrolled
-	announced bool          // its join event was recorded
-	flaps     bool          // a flapping event was recorded
-	dirty     bool          // its life is to be written
-	touched   bool          // it is in Registry.touched
-	polls     []*heldPoll   // its open polls
-	peer      netip.Addr    // source of its last request
-	path      Path          // idle timeout, estimated from its polls
-	reach     reach         // results of connection probes
-	copied    bool          // an event about a cloned machine was recorded
-
-	contact contact // the manager that it contacted last
-
-	overtaken     []overtaken // connections that may belong to a copy of it
-	addressBefore string      // its previous serving address
-	// seatSince is when it took the seat that it holds or held, seatPromised when
-	// it was promised one, with a lease that it has not shown yet.
-	seatSince, seatPromised time.Time
-
-	serving       bool
-	address       string
-	gossipAddress string
-	versionName   string
-	gossipKey     string // the keyring it reported
 }
 
 // OpenRegistry reads the nodes from control state. Run has to be started for
@@ -148,25 +105,40 @@ func OpenRegistry(ctx context.Context, o RegistryOptions) (*Registry, error) {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
+	log := o.Log.With("component", "membership")
 	r := &Registry{
-		o:        o,
-		follower: o.Store.Follow(prefixAll),
-		log:      o.Log.With("component", "membership"),
-		limiter:  newPeerLimiter(),
-		refusals: &refusalLog{announced: make(map[refusal]time.Time)},
-		count:    registryCounters{o.Metrics},
-		kick:     make(chan struct{}, 1),
-		nodes:    make(map[binnacle.NodeID]*node),
-		byKey:    make(map[string]*node),
-		byProc:   make(map[string]*node),
-		procOf:   make(map[*node]string),
-		changed:  make(chan struct{}),
+		nodeTable: newNodeTable(o.Store),
+		seats:     seatRule{o.Periods, o.SeatHold},
+		events:    eventRecorder{o.Events, log},
+		o:         o,
+		log:       log,
+		count:     registryCounters{o.Metrics},
+		follower:  o.Store.Follow(prefixAll),
 	}
+	r.tracker = &tracker{table: r.nodeTable, store: o.Store, periods: o.Periods, seats: r.seats, gossipOff: o.GossipOff}
+	r.enroller = &enroller{
+		table: r.nodeTable, tracker: r.tracker, store: o.Store, tokens: o.Tokens, authority: o.Authority,
+		license: o.Seats, seats: r.seats, periods: o.Periods, events: r.events, log: log,
+		limiter: newPeerLimiter(), refusals: &refusalLog{announced: make(map[refusal]time.Time)},
+	}
+	r.prober = &prober{table: r.nodeTable, tracker: r.tracker, periods: o.Periods, reach: o.Reach}
+	r.reconciler = &reconciler{table: r.nodeTable, prober: r.prober, store: o.Store, periods: o.Periods, events: r.events, log: log}
 	if err := r.load(ctx); err != nil {
 		return nil, fmt.Errorf("open node registry: %w", err)
 	}
 	r.registerGauges(o.Metrics)
 	return r, nil
+}
+
+// Run detects state changes, stores them, records events and wakes the waiters on
+// Changed. It also follows other managers' writes. It returns nil when ctx ends.
+func (r *Registry) Run(ctx context.Context) error {
+	var following sync.WaitGroup
+	following.Go(func() { r.follower.Run(ctx, r.follow) })
+	r.reconciler.run(ctx)
+	r.prober.probes.Wait()
+	following.Wait()
+	return nil
 }
 
 // Changed returns a channel that is closed at the next change of any node's
@@ -177,9 +149,19 @@ func (r *Registry) Changed() <-chan struct{} {
 	return r.changed
 }
 
-func (r *Registry) announceChange() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	close(r.changed)
-	r.changed = make(chan struct{})
+// eventRecorder appends the registry's events.
+type eventRecorder struct {
+	events Events // may be nil
+	log    *slog.Logger
+}
+
+// record appends an event. A failure is only logged, because the change has
+// already happened.
+func (r eventRecorder) record(ctx context.Context, e api.Event) {
+	if r.events == nil {
+		return
+	}
+	if _, err := r.events.Append(ctx, e); err != nil {
+		r.log.Error("event not kept", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
+	}
 }

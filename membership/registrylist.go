@@ -10,11 +10,7 @@ import (
 )
 
 // IsNode reports whether id is registered, also if revoked.
-func (r *Registry) IsNode(id binnacle.NodeID) bool {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return r.nodes[id] != nil
-}
+func (r *Registry) IsNode(id binnacle.NodeID) bool { return r.has(id) }
 
 // Record returns a node's registration.
 func (r *Registry) Record(id binnacle.NodeID) (Record, bool) {

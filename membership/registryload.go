@@ -17,17 +17,17 @@ import (
 
 // load rebuilds the registry from control state. Signs of nodes that are known already
 // are kept.
-func (r *Registry) load(ctx context.Context) error {
+func (t *nodeTable) load(ctx context.Context) error {
 	// Only these nodes may be removed. One that enrolls during the read is missing from
 	// the result, but not gone.
-	r.mu.RLock()
-	known := slices.Collect(maps.Keys(r.nodes))
-	r.mu.RUnlock()
-	kvs, err := r.o.Store.List(ctx, PrefixNodes)
+	t.mu.RLock()
+	known := slices.Collect(maps.Keys(t.nodes))
+	t.mu.RUnlock()
+	kvs, err := t.store.List(ctx, PrefixNodes)
 	if err != nil {
 		return err
 	}
-	lives, err := r.o.Store.List(ctx, prefixLives)
+	lives, err := t.store.List(ctx, prefixLives)
 	if err != nil {
 		return err
 	}
@@ -55,31 +55,31 @@ func (r *Registry) load(ctx context.Context) error {
 		there[n.rec.ID] = true
 	}
 	now := time.Now()
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for i, n := range nodes {
-		r.followLifeLocked(r.applyLocked(n.rec, kvs[i].Version, n.life, now), n.life)
+		t.followLifeLocked(t.applyLocked(n.rec, kvs[i].Version, n.life, now), n.life)
 	}
 	for _, id := range known {
 		if !there[id] {
-			r.removeLocked(id)
+			t.removeLocked(id)
 		}
 	}
 	return nil
 }
 
 // applyLocked applies a stored record to memory. l counts for a node that is new here.
-func (r *Registry) applyLocked(rec Record, version int64, l life, now time.Time) *node {
-	n := r.nodes[rec.ID]
+func (t *nodeTable) applyLocked(rec Record, version int64, l life, now time.Time) *node {
+	n := t.nodes[rec.ID]
 	if n == nil {
 		n = &node{}
 		n.restore(rec, l, now)
-		r.nodes[rec.ID] = n
+		t.nodes[rec.ID] = n
 	} else if version <= n.version {
 		return n
 	}
 	n.rec, n.version = rec, version
-	r.byKey[rec.KeyFP] = n
+	t.byKey[rec.KeyFP] = n
 	return n
 }
 
@@ -104,27 +104,27 @@ func (n *node) restore(rec Record, l life, now time.Time) {
 	}
 }
 
-func (r *Registry) removeLocked(id binnacle.NodeID) {
-	if n := r.nodes[id]; n != nil {
-		delete(r.nodes, id)
-		delete(r.byKey, n.rec.KeyFP)
-		r.setProcessLocked(n, "")
+func (t *nodeTable) removeLocked(id binnacle.NodeID) {
+	if n := t.nodes[id]; n != nil {
+		delete(t.nodes, id)
+		delete(t.byKey, n.rec.KeyFP)
+		t.processes.set(n, "")
 	}
 }
 
 // reload reads one node from control state again.
-func (r *Registry) reload(ctx context.Context, id binnacle.NodeID) error {
-	rec, version, err := state.GetJSON[Record](ctx, r.o.Store, PrefixNodes+string(id))
+func (t *nodeTable) reload(ctx context.Context, id binnacle.NodeID) error {
+	rec, version, err := state.GetJSON[Record](ctx, t.store, PrefixNodes+string(id))
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if err != nil {
-		r.removeLocked(id)
+		t.removeLocked(id)
 		return nil
 	}
-	r.applyLocked(rec, version, life{}, time.Now())
+	t.applyLocked(rec, version, life{}, time.Now())
 	return nil
 }
 
@@ -166,8 +166,8 @@ func (r *Registry) followRecord(ctx context.Context, id binnacle.NodeID) error {
 
 // followLifeLocked adopts the leader's record of a node, which may be nil. So the next
 // leader records each change once, and assigns the same seats.
-func (r *Registry) followLifeLocked(n *node, l life) {
-	if n == nil || l.State == "" || r.o.Store.Leads() {
+func (t *nodeTable) followLifeLocked(n *node, l life) {
+	if n == nil || l.State == "" || t.store.Leads() {
 		return
 	}
 	n.observed, n.announced, n.signs.Losses = l.State, l.Joined, l.Losses

@@ -26,27 +26,13 @@ func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why st
 	if !ok {
 		return errNoNode(id)
 	}
-	if err := r.erase(ctx, rec); err != nil {
+	if err := r.reconciler.erase(ctx, rec); err != nil {
 		return fmt.Errorf("forget node %s: %w", id, err)
 	}
 	r.announceChange()
 	r.log.Info("node forgotten", "node", id, "name", rec.Name, "actor", actor)
-	r.recordEvent(ctx, api.Event{Kind: events.NodeForgotten, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: actor, Message: rec.Name + " was forgotten" + why})
+	r.events.record(ctx, api.Event{Kind: events.NodeForgotten, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: actor, Message: rec.Name + " was forgotten" + why})
 	return nil
-}
-
-// erase removes all stored data of a node.
-func (r *Registry) erase(ctx context.Context, rec Record) error {
-	r.lifeMu.Lock()
-	defer r.lifeMu.Unlock()
-	if err := r.o.Store.Txn(ctx, nil, []state.Op{
-		state.OpDelete(PrefixNodes + string(rec.ID)),
-		state.OpDelete(prefixKeys + rec.KeyFP),
-		state.OpDelete(prefixLives + string(rec.ID)),
-	}); err != nil {
-		return err
-	}
-	return r.reload(ctx, rec.ID)
 }
 
 // Revoke permanently bars a node's key and ID, but keeps its join token; see
@@ -91,7 +77,7 @@ func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeO
 	if done.Detail != "" {
 		message += "; " + done.Detail
 	}
-	r.recordEvent(ctx, api.Event{Kind: events.NodeRevoked, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: o.Actor, Message: message})
+	r.events.record(ctx, api.Event{Kind: events.NodeRevoked, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: o.Actor, Message: message})
 	return done, nil
 }
 

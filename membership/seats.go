@@ -27,43 +27,34 @@ func (r *Registry) HeldSeats(now time.Time) int {
 	defer r.mu.RUnlock()
 	held := 0
 	for _, n := range r.nodes {
-		if r.holdsSeat(n, now) {
+		if r.seats.holds(n, now) {
 			held++
 		}
 	}
 	return held
 }
 
-func (r *Registry) holdsSeat(n *node, now time.Time) bool {
+// seatRule decides which nodes count toward the license's limit.
+type seatRule struct {
+	periods Periods
+	hold    time.Duration // RegistryOptions.SeatHold
+}
+
+func (s seatRule) holds(n *node, now time.Time) bool {
 	if !n.rec.Revoked.IsZero() {
 		return false
 	}
 	if now.Sub(n.seatPromised) < promiseFor {
 		return true
 	}
-	v := lifeOf(n.signs, now, r.o.Periods)
-	return v.State != api.Left && v.State != api.Down || now.Sub(v.Since) < r.o.SeatHold
+	v := lifeOf(n.signs, now, s.periods)
+	return v.State != api.Left && v.State != api.Down || now.Sub(v.Since) < s.hold
 }
 
-// awaitsSeat reports whether a node that lost its seat is asking for one. It has
+// awaits reports whether a node that lost its seat is asking for one. It has
 // priority over nodes that never had one.
-func (r *Registry) awaitsSeat(n *node, now time.Time) bool {
-	return n.rec.Revoked.IsZero() && lifeOf(n.signs, now, r.o.Periods).ServesOn
-}
-
-// provedLocked records an authenticated contact. A node whose seat was released takes
-// one again.
-func (r *Registry) provedLocked(n *node, now time.Time) {
-	if !r.o.Store.Leads() && isPresent(n.observed) { // if anybody was away, it was this follower
-		since := n.signs.AliveSince
-		n.recordContact(now, r.o.Periods)
-		n.signs.AliveSince = since
-		return
-	}
-	if !r.holdsSeat(n, now) {
-		n.seatSince, n.dirty = now, true
-	}
-	n.recordContact(now, r.o.Periods)
+func (s seatRule) awaits(n *node, now time.Time) bool {
+	return n.rec.Revoked.IsZero() && lifeOf(n.signs, now, s.periods).ServesOn
 }
 
 // Count returns how many nodes are registered, whatever their state.
@@ -83,13 +74,13 @@ func (r *Registry) TakeSeat(id binnacle.NodeID, limit int, now time.Time) bool {
 		return false
 	}
 	if limit > 0 {
-		since, holds := n.seatSince, r.holdsSeat(n, now)
+		since, holds := n.seatSince, r.seats.holds(n, now)
 		if !holds {
 			since = now
 		}
 		before := 0
 		for _, o := range r.nodes {
-			if o != n && r.holdsSeat(o, now) && seatOrder(o.seatSince, o.rec.ID, since, id) < 0 {
+			if o != n && r.seats.holds(o, now) && seatOrder(o.seatSince, o.rec.ID, since, id) < 0 {
 				before++
 			}
 		}
@@ -119,7 +110,7 @@ func (r *Registry) OverSeats(limit int, now time.Time) map[binnacle.NodeID]time.
 	var holders []holder
 	r.mu.RLock()
 	for id, n := range r.nodes {
-		if r.holdsSeat(n, now) {
+		if r.seats.holds(n, now) {
 			holders = append(holders, holder{id, n.seatSince})
 		}
 	}

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"encoding/base64"
-	"net/netip"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -30,41 +29,17 @@ func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (
 		order, _ := rep.compare(n.contact.report)
 		if newest = order >= 0; newest {
 			n.contact.report, n.contact.reported, n.contact.reportedAt = rep.bounded(), now, ""
-			r.reportedLocked(n, st, now)
-			r.shareLocked(n)
+			r.tracker.reportedLocked(n, st, now)
+			r.tracker.shareLocked(n)
 		}
 	})
 	if !known {
 		return false, errNoNode(id)
 	}
 	if st.Leaving {
-		err = r.reconcileTouched(ctx, now)
+		err = r.reconciler.reconcileTouched(ctx, now)
 	}
 	return newest, err
-}
-
-// reportedLocked applies a status received by any manager.
-func (r *Registry) reportedLocked(n *node, st api.Status, now time.Time) {
-	ended := n.signs.LeaseEnded
-	switch {
-	case st.Leaving:
-		n.signs.LastPoll = now
-		if n.signs.LeftAt.IsZero() {
-			n.signs.LeftAt = now
-		}
-	case st.LeaseEnded:
-		if ended.IsZero() {
-			ended = now
-		}
-		r.provedLocked(n, now)
-		n.signs.LeaseEnded = ended
-	default:
-		r.provedLocked(n, now)
-	}
-	n.dirty = n.dirty || ended != n.signs.LeaseEnded
-	n.applyStatus(st, now)
-	r.setProcessLocked(n, st.Process)
-	n.signs.GossipExpected = n.gossipAddress != "" && !r.o.GossipOff
 }
 
 // SetGossip records a liveness hint from gossip. Hints about members that are no nodes
@@ -95,50 +70,6 @@ func (r *Registry) SetGossip(e gossip.Event) {
 			}
 		}
 	})
-}
-
-// markEnrolled records an enrollment.
-func (r *Registry) markEnrolled(rec Record, peer netip.Addr, now time.Time) {
-	r.sign(rec.ID, func(n *node) {
-		r.provedLocked(n, now)
-		n.peer = peer
-		if n.address != rec.Address {
-			n.forgetReach()
-		}
-		n.address, n.gossipAddress, n.versionName = rec.Address, rec.GossipAddress, rec.Version
-		n.dirty = true
-	})
-	r.announceChange()
-}
-
-// sign applies f to a node that is registered and wakes Run. It reports whether
-// there is one.
-func (r *Registry) sign(id binnacle.NodeID, f func(*node)) bool {
-	r.mu.Lock()
-	n := r.nodes[id]
-	if n != nil {
-		f(n)
-		r.touchLocked(n)
-	}
-	r.mu.Unlock()
-	r.wake()
-	return n != nil
-}
-
-// touchLocked queues the node for Run's next wake-up, ahead of the periodic check of
-// all nodes.
-func (r *Registry) touchLocked(n *node) {
-	if !n.touched {
-		n.touched = true
-		r.touched = append(r.touched, n)
-	}
-}
-
-func (r *Registry) wake() {
-	select {
-	case r.kick <- struct{}{}:
-	default:
-	}
 }
 
 // recordContact records an authenticated contact with the node, and revives it if it was lost

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -27,11 +29,20 @@ const (
 	maxLossesKept = 16
 )
 
-// Run detects state changes, stores them, records events and wakes the waiters on
-// Changed. It also follows other managers' writes. It returns nil when ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
-	defer r.tries.Wait()
-	r.tries.Go(func() { r.follower.Run(ctx, r.follow) })
+// reconciler detects changes of state, stores them and records their events.
+type reconciler struct {
+	table   *nodeTable
+	prober  *prober
+	store   *state.Store
+	periods Periods
+	events  eventRecorder
+	log     *slog.Logger
+
+	writeMu sync.Mutex // held while lives are written or a node is erased
+}
+
+// run reconciles until ctx ends.
+func (r *reconciler) run(ctx context.Context) {
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	failing := false
@@ -39,11 +50,11 @@ func (r *Registry) Run(ctx context.Context) error {
 		var err error
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-r.kick:
+			return
+		case <-r.table.kick:
 			err = r.reconcileTouched(ctx, time.Now())
 		case <-tick.C:
-			r.reachNodes(ctx, time.Now())
+			r.prober.reachNodes(ctx, time.Now())
 			err = r.reconcileAll(ctx, time.Now())
 		}
 		if err != nil && ctx.Err() == nil && !failing {
@@ -52,7 +63,7 @@ func (r *Registry) Run(ctx context.Context) error {
 		failing = err != nil
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-time.After(minReconcileGap):
 		}
 	}
@@ -68,11 +79,11 @@ type transition struct {
 
 // reconcileTouched detects, stores and reports state changes of the nodes with new
 // signs of life.
-func (r *Registry) reconcileTouched(ctx context.Context, now time.Time) error {
+func (r *reconciler) reconcileTouched(ctx context.Context, now time.Time) error {
 	return r.reconcileNodes(ctx, now, func(yield func(*node) bool) {
-		for _, n := range r.touched {
+		for _, n := range r.table.touched {
 			// Forgotten meanwhile?
-			if r.nodes[n.rec.ID] == n && !yield(n) {
+			if r.table.nodes[n.rec.ID] == n && !yield(n) {
 				return
 			}
 		}
@@ -80,26 +91,26 @@ func (r *Registry) reconcileTouched(ctx context.Context, now time.Time) error {
 }
 
 // reconcileAll reconciles all nodes, which also finds the changes caused by time alone.
-func (r *Registry) reconcileAll(ctx context.Context, now time.Time) error {
-	return r.reconcileNodes(ctx, now, maps.Values(r.nodes))
+func (r *reconciler) reconcileAll(ctx context.Context, now time.Time) error {
+	return r.reconcileNodes(ctx, now, maps.Values(r.table.nodes))
 }
 
-// reconcileNodes reconciles the given nodes, which are read while r.mu is held.
-func (r *Registry) reconcileNodes(ctx context.Context, now time.Time, nodes iter.Seq[*node]) error {
+// reconcileNodes reconciles the given nodes, which are read while r.table.mu is held.
+func (r *reconciler) reconcileNodes(ctx context.Context, now time.Time, nodes iter.Seq[*node]) error {
 	f := r.findChanges(now, nodes)
 	err := r.storeLives(ctx, f.lives)
 	if f.changed {
-		r.announceChange()
+		r.table.announceChange()
 	}
 	for _, n := range f.joined {
-		r.recordEvent(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
+		r.events.record(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
 	}
 	for _, t := range f.transitions {
 		r.recordTransition(ctx, t)
 	}
 	for _, e := range f.copied {
 		r.log.Warn("two machines run as one node", "node", e.Node, "cause", e.Message)
-		r.recordEvent(ctx, e)
+		r.events.record(ctx, e)
 	}
 	return err
 }
@@ -114,12 +125,12 @@ type findings struct {
 }
 
 // findChanges checks nodes and updates their states in memory.
-func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
+func (r *reconciler) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	f := findings{lives: make(map[binnacle.NodeID]life)}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	defer r.untouchLocked()
-	if !r.o.Store.Leads() { // a follower goes by the leader's records
+	r.table.mu.Lock()
+	defer r.table.mu.Unlock()
+	defer r.table.untouchLocked()
+	if !r.store.Leads() { // a follower goes by the leader's records
 		return f
 	}
 	for n := range nodes {
@@ -127,12 +138,12 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 		if !n.rec.Revoked.IsZero() {
 			continue
 		}
-		v := StateOf(n.signs, now, r.o.Periods)
+		v := StateOf(n.signs, now, r.periods)
 		if v.State != n.observed {
 			if v.State == api.Unreachable || v.State == api.Down && n.observed != api.Unreachable {
 				n.signs.Losses = append(n.signs.Losses, v.Since)
 				n.signs.Losses = n.signs.Losses[max(0, len(n.signs.Losses)-maxLossesKept):]
-				v = StateOf(n.signs, now, r.o.Periods)
+				v = StateOf(n.signs, now, r.periods)
 			}
 			t := transition{node: n.view(v), from: n.observed}
 			flaps := slices.ContainsFunc(v.Conditions, func(c api.Condition) bool { return c.Kind == api.CondFlapping })
@@ -167,15 +178,6 @@ func (r *Registry) findChanges(now time.Time, nodes iter.Seq[*node]) findings {
 	return f
 }
 
-// untouchLocked clears the list of nodes with new signs of life.
-func (r *Registry) untouchLocked() {
-	for i, n := range r.touched {
-		n.touched = false
-		r.touched[i] = nil
-	}
-	r.touched = r.touched[:0]
-}
-
 // life returns the node's liveness record for storage.
 func (n *node) life(v Verdict) life {
 	l := life{
@@ -199,12 +201,12 @@ const livesPerTxn = 100
 
 // storeLives stores liveness records, skipping nodes that were forgotten meanwhile.
 // Those that cannot be written are dirty again.
-func (r *Registry) storeLives(ctx context.Context, lives map[binnacle.NodeID]life) error {
-	r.lifeMu.Lock()
-	defer r.lifeMu.Unlock()
+func (r *reconciler) storeLives(ctx context.Context, lives map[binnacle.NodeID]life) error {
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	var ids []binnacle.NodeID
 	for id := range lives {
-		if r.IsNode(id) {
+		if r.table.has(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -218,21 +220,35 @@ func (r *Registry) storeLives(ctx context.Context, lives map[binnacle.NodeID]lif
 			}
 			ops = append(ops, state.OpPut(prefixLives+string(id), b))
 		}
-		if err := r.o.Store.Txn(ctx, nil, ops); err != nil {
-			r.mu.Lock()
+		if err := r.store.Txn(ctx, nil, ops); err != nil {
+			r.table.mu.Lock()
 			for _, id := range ids {
-				if n := r.nodes[id]; n != nil {
+				if n := r.table.nodes[id]; n != nil {
 					n.dirty = true
 				}
 			}
-			r.mu.Unlock()
+			r.table.mu.Unlock()
 			return fmt.Errorf("keep node states: %w", err)
 		}
 	}
 	return nil
 }
 
-func (r *Registry) recordTransition(ctx context.Context, t transition) {
+// erase removes all stored data of a node.
+func (r *reconciler) erase(ctx context.Context, rec Record) error {
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	if err := r.store.Txn(ctx, nil, []state.Op{
+		state.OpDelete(PrefixNodes + string(rec.ID)),
+		state.OpDelete(prefixKeys + rec.KeyFP),
+		state.OpDelete(prefixLives + string(rec.ID)),
+	}); err != nil {
+		return err
+	}
+	return r.table.reload(ctx, rec.ID)
+}
+
+func (r *reconciler) recordTransition(ctx context.Context, t transition) {
 	n := t.node
 	r.log.Info("node changed state", "node", n.ID, "name", n.Name, "from", t.from, "to", n.State, "cause", n.StateCause, "flapping", t.damped)
 	e := api.Event{Group: n.Group, Node: n.ID, Actor: "manager"}
@@ -242,7 +258,7 @@ func (r *Registry) recordTransition(ctx context.Context, t transition) {
 	if t.flapped {
 		f := e
 		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s comes and goes (%s); its changes are not recorded until it is stable", n.Name, n.StateCause)
-		r.recordEvent(ctx, f)
+		r.events.record(ctx, f)
 	}
 	// While a node flaps, only a change that ends the flapping gets an event.
 	if t.damped && n.State != api.Down && n.State != api.Left {
@@ -263,16 +279,5 @@ func (r *Registry) recordTransition(ctx context.Context, t transition) {
 	case api.Left:
 		e.Kind, e.Message = events.NodeLeft, fmt.Sprintf("%s left: %s", n.Name, n.StateCause)
 	}
-	r.recordEvent(ctx, e)
-}
-
-// recordEvent appends an event. A failure is only logged, because the change has
-// already happened.
-func (r *Registry) recordEvent(ctx context.Context, e api.Event) {
-	if r.o.Events == nil {
-		return
-	}
-	if _, err := r.o.Events.Append(ctx, e); err != nil {
-		r.log.Error("event not kept", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
-	}
+	r.events.record(ctx, e)
 }
