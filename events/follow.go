@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,8 +45,11 @@ func (l *Log) loadFrom(ctx context.Context, first uint64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for first == 0 && len(kvs) > 0 && len(l.events) > 0 && key(l.events[0].ID) < kvs[0].Key {
-		l.events = l.events[1:]
+	if first == 0 && len(kvs) > 0 {
+		l.events = slices.DeleteFunc(l.events, func(e api.Event) bool {
+			i, stored := slices.BinarySearchFunc(kvs, key(e.ID), func(kv state.KV, key string) int { return strings.Compare(kv.Key, key) })
+			return !stored && i < len(kvs) // a newer one was appended after the read
+		})
 	}
 	for _, kv := range kvs {
 		l.applyLocked(state.Change{KV: kv})
@@ -83,11 +87,4 @@ func (l *Log) addLocked(e api.Event) {
 	l.events = append(l.events, e)
 	l.beginCountingLocked(e.Group)
 	l.publishLocked(e)
-}
-
-// dropLocked forgets the events up to an id.
-func (l *Log) dropLocked(id uint64) {
-	for len(l.events) > 0 && l.events[0].ID <= id {
-		l.events = l.events[1:]
-	}
 }

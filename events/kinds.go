@@ -40,7 +40,7 @@ const (
 	// NodeIdentityConflict: two machines run as one node; the message names both and
 	// says what to do.
 	NodeIdentityConflict = "node.identity_conflict"
-	// NodeForgotten: an operator removed a node; a valid token enrolls it anew.
+	// NodeForgotten: an operator removed a node, or the manager did after it was gone; a valid token enrolls it anew.
 	NodeForgotten = "node.forgotten"
 	// NodeRevoked: an operator barred a node's key and id for good.
 	NodeRevoked = "node.revoked"

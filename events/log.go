@@ -1,6 +1,6 @@
 // Package events is the cluster's event log. An event is durable before Append
 // returns, and IDs only rise. The log keeps a bounded number of events and drops the
-// oldest.
+// oldest. Events about nodes that come and go are counted separately from the others.
 //
 // It does not interpret events: the features append them, and the manager serves the
 // log and its stream. A counter per kind feeds metrics and annotations.
@@ -45,7 +45,8 @@ const (
 // Options say where the log is kept.
 type Options struct {
 	Store *state.Store
-	// Keep is the number of events kept; 0 means DefaultKeep.
+	// Keep is the number of events kept, and again of those about nodes that come and
+	// go; 0 means DefaultKeep.
 	Keep int
 	// NodeName returns a node's name, or "". It may be nil.
 	NodeName func(binnacle.NodeID) string
@@ -226,8 +227,7 @@ func (l *Log) nextBatch() []*pending {
 func (l *Log) commit(ctx context.Context, batch []*pending) error {
 	l.mu.Lock()
 	first := l.last + 1
-	excess := max(0, len(l.events)+len(batch)-l.keep)
-	old := l.events[:min(excess, batchMax, len(l.events))]
+	old := l.expiredLocked(batch)
 	l.mu.Unlock()
 
 	conds := []state.Cond{state.IfAbsent(key(first))} // ids have no gaps
@@ -236,16 +236,16 @@ func (l *Log) commit(ctx context.Context, batch []*pending) error {
 		p.event.ID = first + uint64(i)
 		ops = append(ops, state.OpPut(key(p.event.ID), p.bytes))
 	}
-	for _, e := range old {
-		ops = append(ops, state.OpDelete(key(e.ID)))
+	for _, id := range old {
+		ops = append(ops, state.OpDelete(key(id)))
 	}
 	if err := l.store.Txn(ctx, conds, ops); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(old) > 0 {
-		l.dropLocked(old[len(old)-1].ID)
+	for _, id := range old {
+		l.dropLocked(id)
 	}
 	for _, p := range batch {
 		l.addLocked(p.event)
