@@ -79,6 +79,9 @@ type Token struct {
 	// Uses counts enrollments; UsesMax 0 means no limit.
 	Uses    int `json:"uses"`
 	UsesMax int `json:"uses_max"`
+	// ShortLived is set for a join token whose nodes are forgotten soon after they
+	// leave or are lost.
+	ShortLived bool `json:"short_lived,omitempty"`
 	// CreatedBy is the id of the API token that created this one, if known.
 	CreatedBy string `json:"created_by,omitempty"`
 }
@@ -93,6 +96,8 @@ type NewToken struct {
 	// ExpiresIn is in seconds; 0 means never.
 	ExpiresIn float64 `json:"expires_in,omitempty"`
 	UsesMax   int     `json:"uses_max,omitempty"`
+	// ShortLived is for join tokens only; see Token.
+	ShortLived bool `json:"short_lived,omitempty"`
 	// CreatedBy is set by the manager; see Token.
 	CreatedBy string `json:"-"`
 }

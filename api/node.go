@@ -72,6 +72,8 @@ type Node struct {
 	Commit string `json:"commit,omitempty"`
 	// Certificates are those of the node's last report. The one that expires first comes first.
 	Certificates []Certificate `json:"certificates,omitempty"`
+	// ShortLived is set if the node enrolled with a token that has Token.ShortLived.
+	ShortLived bool `json:"short_lived,omitempty"`
 }
 
 // LeaseInfo shows a node's lease without its signature.

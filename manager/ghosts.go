@@ -66,7 +66,9 @@ func (m *Manager) dropNode(id binnacle.NodeID) error {
 // forgetLocally drops what each manager of a group has of a node in memory alone.
 func (m *Manager) forgetLocally(id binnacle.NodeID) {
 	m.activity.Forget(id)
+	m.metrics.ForgetNode(id)
 	m.keeper.Forget(id)
 	m.nodeAPI.Forget(id)
 	m.diagnostics.Forget(id)
+	m.programs.forget(id)
 }

@@ -231,7 +231,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Dir: filepath.Join(o.DataDir, "metrics"), Retention: max(o.MetricsRetention, minMetricsRetention), Discard: o.MetricsRetention == 0, Histograms: o.MetricsHistograms,
 		MaxBytes: o.MetricsMaxBytes, MaxSeries: o.MetricsMaxSeries, MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode,
 		Query:  tsmetrics.QueryLimits{MaxSamples: o.maxSamples(debug.SetMemoryLimit(-1)), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
-		Events: m.events, Rules: m.ruleGroups, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		Events: m.events, Rules: m.ruleGroups, ReadmittedAt: m.registry.ReadmittedAt, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the metrics store: %w", err)
 	}
@@ -253,7 +253,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, err
 	}
 	if m.activity, err = activity.Open(activity.Options{
-		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Readmissions: m.registry, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}

@@ -153,6 +153,9 @@ type Options struct {
 	// ForgetAfter is how long a node may be down or gone before it is forgotten;
 	// 0 means for ever. Who comes back later enrolls anew with a join token.
 	ForgetAfter time.Duration
+	// ForgetShortLivedAfter is how long a short-lived node may be unreachable or gone
+	// before it is forgotten; 0 means that only ForgetAfter applies.
+	ForgetShortLivedAfter time.Duration
 
 	// BackupDir gets a backup of control state and keys each BackupEvery; empty
 	// means DataDir/backups, and 0 makes none. BackupKeep are kept.
@@ -202,11 +205,14 @@ func DefaultOptions() Options {
 		DownAfter:       5 * time.Minute,
 		SeatHold:        10 * time.Minute,
 		ForgetAfter:     7 * 24 * time.Hour,
-		Alerts:          defaultAlertOptions(),
-		DNSZone:         "binnacle",
-		DNSTTL:          5 * time.Second,
-		LeaseLife:       licensing.DefaultLeaseLife,
-		BackupEvery:     time.Hour, BackupKeep: 48,
+
+		ForgetShortLivedAfter: time.Minute,
+
+		Alerts:      defaultAlertOptions(),
+		DNSZone:     "binnacle",
+		DNSTTL:      5 * time.Second,
+		LeaseLife:   licensing.DefaultLeaseLife,
+		BackupEvery: time.Hour, BackupKeep: 48,
 	}
 }
 
@@ -320,6 +326,9 @@ func (o Options) Validate() error {
 		if n.n < n.min {
 			bad("%s %d: want at least %d", n.flag, n.n, n.min)
 		}
+	}
+	if o.ForgetShortLivedAfter < 0 {
+		bad("--forget-short-lived-after %v: want a positive duration, or 0 to apply only --forget-after", o.ForgetShortLivedAfter)
 	}
 	if o.ForgetAfter > 0 && o.ForgetAfter < o.DownAfter {
 		bad("--forget-after %v: want at least --down-after (%v), or 0 for never", o.ForgetAfter, o.DownAfter)

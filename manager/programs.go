@@ -13,6 +13,12 @@ type programs struct {
 	last map[binnacle.NodeID]string // the process that was seen last
 }
 
+func (p *programs) forget(id binnacle.NodeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.last, id)
+}
+
 // nodeOfProgram attributes telemetry of a supervised program to its node. KrakenD, for
 // one, sends where its own file says, and not to the agent.
 func (m *Manager) nodeOfProgram(process string, peer netip.Addr) (binnacle.Origin, bool) {

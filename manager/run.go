@@ -57,6 +57,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("alert receivers", m.notifier.Run)
 	run("refused senders", m.reportRefusedSenders)
 	run("ghosts", m.forgetGhosts)
+	run("short-lived nodes", m.forgetShortLived)
 	run("backups", m.backups.Run)
 	run("revocations", m.revocations.Run)
 	run("credential lists", m.credentials.Run)

@@ -84,13 +84,14 @@ func (e *enroller) enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 	var rec Record
 	var use use
 	for range maxConflicts {
-		if use, err = e.tokens.check(ctx, q.TokenID, q.Secret, now); err != nil {
+		var back *readmission
+		if use, back, err = e.checkToken(ctx, q, keyFP, now); err != nil {
 			if errors.As(err, new(*api.Problem)) {
 				e.limiter.failed(peer, now)
 			}
 			return Record{}, nil, err
 		}
-		rec, err = e.admit(ctx, q, use, pub, keyFP, peer, now)
+		rec, err = e.admit(ctx, q, use, back, pub, keyFP, peer, now)
 		if !errors.Is(err, state.ErrConflict) {
 			break
 		}
@@ -136,8 +137,8 @@ func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {
 }
 
 // admit decides on one enrollment and writes the record. It returns ErrConflict if the
-// state that it read has changed.
-func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed25519.PublicKey, keyFP string, peer netip.Addr, now time.Time) (Record, error) {
+// state that it read has changed. back may be nil.
+func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, back *readmission, pub ed25519.PublicKey, keyFP string, peer netip.Addr, now time.Time) (Record, error) {
 	old, version, err := e.byFingerprint(ctx, keyFP)
 	if err != nil {
 		return Record{}, err
@@ -146,14 +147,17 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed
 	if known && !old.Revoked.IsZero() {
 		return Record{}, errRevoked(old)
 	}
+	if !known && back != nil {
+		old.Group = back.Group
+	}
 	group, err := chooseGroup(q.Group, u.token.Group, old.Group)
 	if err != nil {
 		return Record{}, err
 	}
 	// A repeat with the same key may follow a lost response, so it is not another use
 	// of the token. A move to another group is, because it reveals that group's
-	// configuration.
-	uses := !known || group != old.Group
+	// configuration. A readmitted node was counted when it first enrolled.
+	uses := !known && back == nil || group != old.Group
 	if uses {
 		if err := u.allowsUse(); err != nil {
 			return Record{}, err
@@ -165,10 +169,10 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, pub ed
 	rec := Record{
 		ID: old.ID, Group: group, Labels: q.Labels, KeyFP: keyFP, PublicKey: pub,
 		Address: reachable(q.Address, peer), GossipAddress: reachable(q.GossipAddress, peer), Version: q.Version,
-		Enrolled: old.Enrolled, Token: u.token.ID,
+		Enrolled: old.Enrolled, Token: u.token.ID, ShortLived: u.token.ShortLived, Readmitted: old.Readmitted,
 	}
 	if !known {
-		rec.ID, rec.Enrolled = newNodeID(), now.UTC()
+		rec.ID, rec.Enrolled, rec.Readmitted = newNodeID(), now.UTC(), back != nil
 	}
 	rec.Name = e.chooseName(q.Name, rec.ID, now)
 	if !uses {

@@ -38,7 +38,7 @@ func (r *Registry) ForgetGhost(ctx context.Context, id binnacle.NodeID, after ti
 		return false, nil
 	}
 	why := fmt.Sprintf(": %s since %s, longer than %v", n.State, n.StateSince.UTC().Format(time.RFC3339), after)
-	if err := r.forget(ctx, id, "manager", why); err != nil {
+	if err := r.forget(ctx, id, "manager", why, false); err != nil {
 		return false, err
 	}
 	return true, nil

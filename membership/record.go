@@ -20,6 +20,8 @@ const (
 	PrefixNodes = "membership/nodes/" // of a Record each
 	prefixKeys  = "membership/keys/"
 	prefixLives = "membership/lives/"
+
+	prefixReadmissions = "membership/readmissions/" // by fingerprint of the key
 )
 
 // Record is a node's registration, fixed at enrollment. Records are values; Labels and
@@ -40,6 +42,11 @@ type Record struct {
 	Enrolled      time.Time `json:"enrolled"`
 	// Token is the id of the join token used last.
 	Token string `json:"token"`
+	// ShortLived is copied from that token.
+	ShortLived bool `json:"short_lived,omitempty"`
+	// Readmitted is set for a short-lived node that had another ID until it was cut off
+	// and forgotten.
+	Readmitted bool `json:"readmitted,omitempty"`
 	// Revoked is when the node was barred for good, zero for members.
 	Revoked   time.Time `json:"revoked,omitzero"`
 	RevokedBy string    `json:"revoked_by,omitempty"`

@@ -78,6 +78,7 @@ func (n *node) view(v Verdict) api.Node {
 		GossipAddress: n.gossipAddress,
 		Version:       n.versionName,
 		Managed:       true,
+		ShortLived:    n.rec.ShortLived,
 		State:         v.State,
 		StateSince:    v.Since,
 		StateCause:    v.Cause,

@@ -17,16 +17,17 @@ import (
 // Forget removes a node. With a valid token it can enroll again, under a new ID. An
 // unknown node yields an *api.Problem with status 404.
 func (r *Registry) Forget(ctx context.Context, id binnacle.NodeID, actor string) error {
-	return r.forget(ctx, id, actor, "")
+	return r.forget(ctx, id, actor, "", false)
 }
 
-// forget is Forget with a reason for people, which may be empty.
-func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why string) error {
+// forget is Forget with a reason for people, which may be empty. If readmit is set,
+// the node gets a readmission.
+func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why string, readmit bool) error {
 	rec, ok := r.Record(id)
 	if !ok {
 		return errNoNode(id)
 	}
-	if err := r.reconciler.erase(ctx, rec); err != nil {
+	if err := r.reconciler.erase(ctx, rec, readmit); err != nil {
 		return fmt.Errorf("forget node %s: %w", id, err)
 	}
 	r.announceChange()

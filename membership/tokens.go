@@ -86,7 +86,7 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 	}
 	now := time.Now().UTC()
 	tok := storedToken{
-		Token: api.Token{ID: jt.ID, Kind: KindJoin, Name: n.Name, Group: n.Group, Created: now, UsesMax: n.UsesMax, CreatedBy: n.CreatedBy},
+		Token: api.Token{ID: jt.ID, Kind: KindJoin, Name: n.Name, Group: n.Group, Created: now, UsesMax: n.UsesMax, ShortLived: n.ShortLived, CreatedBy: n.CreatedBy},
 		Hash:  hashSecret(jt.Secret),
 	}
 	tok.BootstrapKey = bootstrap.TokenKey(jt.Secret).Public().(ed25519.PublicKey)
@@ -239,7 +239,7 @@ type use struct {
 
 // check looks a token up and checks its secret and expiry, but not its uses:
 // see allowsUse. It answers the same *api.Problem for a token that does not
-// exist and for a wrong secret.
+// exist and for a wrong secret. An expired token is returned with its error.
 func (t *Tokens) check(ctx context.Context, id, secret string, now time.Time) (use, error) {
 	unknown := problem(http.StatusUnauthorized, "The join token is not valid",
 		"the manager does not know this join token: it was revoked, or belongs to another cluster; create one with `binnacle token create`")

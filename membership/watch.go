@@ -234,14 +234,23 @@ func (r *reconciler) storeLives(ctx context.Context, lives map[binnacle.NodeID]l
 	return nil
 }
 
-// erase removes all stored data of a node.
-func (r *reconciler) erase(ctx context.Context, rec Record) error {
+// erase removes all stored data of a node. If readmit is set, it leaves a readmission.
+func (r *reconciler) erase(ctx context.Context, rec Record, readmit bool) error {
+	readmissionOp := state.OpDelete(prefixReadmissions + rec.KeyFP)
+	if readmit {
+		b, err := json.Marshal(readmission{KeyFP: rec.KeyFP, Token: rec.Token, Group: rec.Group, Forgotten: time.Now().UTC()})
+		if err != nil {
+			return err
+		}
+		readmissionOp = state.OpPut(prefixReadmissions+rec.KeyFP, b)
+	}
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	if err := r.store.Txn(ctx, nil, []state.Op{
 		state.OpDelete(PrefixNodes + string(rec.ID)),
 		state.OpDelete(prefixKeys + rec.KeyFP),
 		state.OpDelete(prefixLives + string(rec.ID)),
+		readmissionOp,
 	}); err != nil {
 		return err
 	}

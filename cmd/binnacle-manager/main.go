@@ -149,6 +149,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.DurationVar(&o.DownAfter, "down-after", o.DownAfter, "`DURATION` from unreachable to down")
 	f.DurationVar(&o.SeatHold, "seat-hold", o.SeatHold, "`DURATION` a seat is kept after a node left or went down")
 	f.DurationVar(&o.LeaseLife, "lease-life", o.LeaseLife, "`DURATION` that a node stays a full member without a manager")
+	f.DurationVar(&o.ForgetShortLivedAfter, "forget-short-lived-after", o.ForgetShortLivedAfter, "`DURATION` after which a short-lived node that left or is unreachable is forgotten; 0 means that only --forget-after applies")
 	f.DurationVar(&o.ForgetAfter, "forget-after", o.ForgetAfter, "`DURATION` after which a node that is down or gone is forgotten; 0 means never")
 	f.StringVar(&o.BackupDir, "backup-dir", o.BackupDir, "`DIR` for backups of control state and keys (default backups below --data-dir)")
 	f.DurationVar(&o.BackupEvery, "backup-every", o.BackupEvery, "`DURATION` between backups; 0 makes none")

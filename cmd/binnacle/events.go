@@ -40,7 +40,7 @@ func newEvents(conn *connection) *cobra.Command {
 			var list []api.Event
 			err = conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if node != "" {
-					id, err := nodeID(ctx, c, node)
+					id, err := pastNodeID(ctx, c, node)
 					if err != nil {
 						return err
 					}

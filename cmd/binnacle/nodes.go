@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,43 +20,28 @@ import (
 )
 
 func newNodes(conn *connection) *cobra.Command {
+	var filter nodeFilter
 	cmd := &cobra.Command{
-		Use:   "nodes",
-		Short: "List the nodes; show, forget or revoke one",
-		Args:  noArgs,
+		Use:     "nodes",
+		Short:   "List the nodes; show, forget or revoke one",
+		Example: "  binnacle nodes --group edge --state unreachable,down\n  binnacle nodes --name 'gw-*' --label zone=eu-1\n  binnacle nodes --short-lived=false",
+		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := filter.check(); err != nil {
+				return usageError{err}
+			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				nodes, err := c.Nodes(ctx)
 				if err != nil {
 					return err
 				}
+				nodes = slices.DeleteFunc(nodes, func(n api.Node) bool { return !filter.matches(n) })
 				return conn.print(cmd.OutOrStdout(), nodes, func(w io.Writer) { printNodes(w, nodes) })
 			})
 		},
 	}
-	act := func(use, short, done string, do func(context.Context, *api.Client, binnacle.NodeID) error) *cobra.Command {
-		return &cobra.Command{
-			Use: use + " NODE", Short: short, Args: exactArgs(1),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-					id, err := nodeID(ctx, c, args[0])
-					if err != nil {
-						return err
-					}
-					if err := do(ctx, c, id); err != nil {
-						return err
-					}
-					printf(cmd.OutOrStdout(), "%s %s\n", args[0], done)
-					return nil
-				})
-			},
-		}
-	}
-	cmd.AddCommand(
-		newNodesShow(conn),
-		act("forget", "Forget a node; a valid join token enrolls it anew", "is forgotten", func(ctx context.Context, c *api.Client, id binnacle.NodeID) error { return c.Forget(ctx, id) }),
-		newNodesRevoke(conn),
-	)
+	filter.register(cmd.Flags())
+	cmd.AddCommand(newNodesShow(conn), newNodesForget(conn), newNodesRevoke(conn))
 	return conn.watchable(cmd)
 }
 
@@ -154,6 +140,9 @@ func printNode(w io.Writer, n api.Node) {
 	}
 	printf(w, "node\t%s\nid\t%s\ngroup\t%s\nstate\t%s for %s%s\naddress\t%s\nversion\t%s\nlast poll\t%s ago\n",
 		n.Name, n.ID, n.Group, n.State, since(n.StateSince), cause, n.Address, n.Version, since(n.LastPoll))
+	if n.ShortLived {
+		fmt.Fprintln(w, "short-lived\tyes")
+	}
 	if n.Commit != "" {
 		printf(w, "commit\t%s\n", n.Commit)
 	}
@@ -255,6 +244,37 @@ func nodeID(ctx context.Context, c *api.Client, s string) (binnacle.NodeID, erro
 	if err != nil {
 		return "", err
 	}
+	return findNode(nodes, s)
+}
+
+// pastNodeID is nodeID for queries of history. It also finds a forgotten node, by its id
+// or by the newest of the last 1,000 node.forgotten events with that name.
+func pastNodeID(ctx context.Context, c *api.Client, s string) (binnacle.NodeID, error) {
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	if !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == s || string(n.ID) == s }) {
+		if nodeIDPattern.MatchString(s) {
+			return binnacle.NodeID(s), nil
+		}
+		forgotten, err := c.FindEvents(ctx, api.EventFilter{Kind: "node.forgotten", Limit: 1000})
+		if err != nil {
+			return "", err
+		}
+		for _, e := range slices.Backward(forgotten) {
+			if e.NodeName == s {
+				return e.Node, nil
+			}
+		}
+	}
+	return findNode(nodes, s)
+}
+
+var nodeIDPattern = regexp.MustCompile(`^n-[0-9a-f]{12}$`)
+
+// findNode picks a node from a list by id or by name.
+func findNode(nodes []api.Node, s string) (binnacle.NodeID, error) {
 	var found []binnacle.NodeID
 	for _, n := range nodes {
 		if string(n.ID) == s {

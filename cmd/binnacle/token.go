@@ -25,7 +25,7 @@ func newToken(conn *connection) *cobra.Command {
 	var expires time.Duration
 	create := &cobra.Command{
 		Use: "create", Short: "Create a token and print it; it is shown this once", Args: noArgs,
-		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --name ci --role operator --group edge\n  binnacle token create --name login --right jwt:revoke@edge",
+		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --group edge --short-lived\n  binnacle token create --name ci --role operator --group edge\n  binnacle token create --name login --right jwt:revoke@edge",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.ExpiresIn = expires.Seconds()
 			if t.Role != "" && !cmd.Flags().Changed("kind") {
@@ -52,6 +52,7 @@ func newToken(conn *connection) *cobra.Command {
 	f.StringVar(&group, "group", "", "`GROUP` that nodes enrolled with it belong to; with --role operator the one group that it may change")
 	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until it ends; 0 means never")
 	f.IntVar(&t.UsesMax, "uses", 0, "how many nodes may enroll with it; 0 means any `NUMBER`")
+	f.BoolVar(&t.ShortLived, "short-lived", false, "forget its nodes soon after they leave or become unreachable, as for pods and autoscaled machines")
 	list := &cobra.Command{
 		Use: "list", Short: "List tokens, without their secrets", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,7 +68,11 @@ func newToken(conn *connection) *cobra.Command {
 						if !t.Expires.IsZero() {
 							exp = t.Expires.Local().Format(time.DateTime)
 						}
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", t.ID, t.Kind, t.Name, may(t.Role, t.Rights), t.Group, t.Uses, t.Created.Local().Format(time.DateTime), exp)
+						kind := t.Kind
+						if t.ShortLived {
+							kind += " (short-lived)"
+						}
+						printf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, t.Uses, t.Created.Local().Format(time.DateTime), exp)
 					}
 				})
 			})

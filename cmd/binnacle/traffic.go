@@ -97,7 +97,7 @@ func newReasons(conn *connection) *cobra.Command {
 // with a port is taken as it is, because it may have been called only in the past.
 func resolveNames(ctx context.Context, c *api.Client, node binnacle.NodeID, backend binnacle.BackendID) (_ binnacle.NodeID, _ binnacle.BackendID, err error) {
 	if node != "" {
-		if node, err = nodeID(ctx, c, string(node)); err != nil {
+		if node, err = pastNodeID(ctx, c, string(node)); err != nil {
 			return "", "", err
 		}
 	}

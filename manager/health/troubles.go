@@ -146,6 +146,10 @@ var conditionWords = map[string]struct {
 	api.CondExempt:           {api.Warning, "runs its revision only by exemption"},
 }
 
+func hasAliveNode(s *Seen, g binnacle.Group) bool {
+	return slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Group == g && n.State == api.Alive })
+}
+
 func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 	add := func(what string, severity api.Severity, since time.Time, text, cause string) {
 		if cause = ended(cause); cause != "" {
@@ -158,6 +162,8 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 	switch {
 	case !n.Managed && n.State != api.Alive: // nothing else is expected of it, and it may be meant
 		add("state", api.Warning, n.StateSince, "is unmanaged and sends nothing", "")
+	case n.ShortLived && (n.State == api.Suspect || n.State == api.Unreachable) && hasAliveNode(s, n.Group):
+		add("state", api.Info, n.StateSince, "is short-lived and does not respond", n.StateCause)
 	case n.State == api.Down:
 		add("state", api.Critical, n.StateSince, "is down", n.StateCause)
 	case n.State == api.Unreachable:

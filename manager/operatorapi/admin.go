@@ -64,6 +64,9 @@ func (a *API) handleCreateToken(w http.ResponseWriter, r *http.Request) error {
 	case "join":
 		created, err = a.Tokens.Create(r.Context(), n)
 	case "api":
+		if n.ShortLived {
+			return httpkit.Fail(http.StatusBadRequest, "short_lived applies only to join tokens; for an API token, set expires_in")
+		}
 		created, err = a.Access.Create(r.Context(), n)
 	default:
 		err = httpkit.Fail(http.StatusBadRequest, "kind %q: want join or api", n.Kind)
@@ -76,6 +79,9 @@ func (a *API) handleCreateToken(w http.ResponseWriter, r *http.Request) error {
 		"group": string(created.Group),
 	} {
 		changed(r.Context(), what, "", value)
+	}
+	if created.ShortLived {
+		changed(r.Context(), "short-lived", "", "true")
 	}
 	a.record(r.Context(), api.Event{Kind: events.TokenCreated, Actor: principal(r.Context()).Name, Message: "created the " + n.Kind + " token " + tokenText(created.Token)})
 	return httpkit.WriteJSONStatus(w, http.StatusCreated, created)

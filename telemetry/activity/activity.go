@@ -34,6 +34,8 @@ type Options struct {
 	// Damaged receives the report of a damaged checkpoint. If it is nil, the damage
 	// is only logged.
 	Damaged damage.Reporter
+	// Readmissions may be nil.
+	Readmissions Readmissions
 
 	Log     *slog.Logger
 	Metrics *vm.Set

@@ -26,6 +26,7 @@ type Aggregator struct {
 
 	mu        sync.Mutex // guards all below
 	senders   map[binnacle.NodeID]*sender
+	forgotten map[binnacle.NodeID]bool // nodes whose roll-ups go once they have ended
 	keys      index
 	rollups   map[rollupID]*rollup
 	flows     []*rollup   // those that are written evenly
@@ -80,6 +81,7 @@ func Open(o Options) (*Aggregator, error) {
 		o:         o,
 		log:       o.Log.With("component", "activity"),
 		senders:   map[binnacle.NodeID]*sender{},
+		forgotten: map[binnacle.NodeID]bool{},
 		rollups:   map[rollupID]*rollup{},
 		bakes:     map[binnacle.Group]bool{},
 		endpoints: callers{},
@@ -112,13 +114,17 @@ func (a *Aggregator) SetBake(g binnacle.Group, on bool) {
 }
 
 // Forget drops a node: its aggregates, its streams and its requests_total. Its
-// roll-ups end. The manager calls it when a node is forgotten or revoked.
+// roll-ups end, and then leave memory. The manager calls it when a node is forgotten or revoked.
 func (a *Aggregator) Forget(id binnacle.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s := a.senders[id]; s != nil {
 		a.streams -= len(s.streams)
 		delete(a.senders, id)
+		a.forgotten[id] = true
+		for _, st := range s.streams {
+			*st = stream{} // a cell of the metrics store may still point to it
+		}
 	}
 	for kid := range a.keys.byID {
 		if kid.node == id && (kid.kind == kindNode || kid.kind == kindNodeBackend) {

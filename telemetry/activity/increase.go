@@ -208,6 +208,9 @@ func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int6
 		from = max(cur.start, in.began)
 		if in.began == 0 {
 			from = a.firstFrom(cur)
+			if a.countedBefore(cur) { // it is only the base of the next point
+				inc, _ = subtract(cur, cur, &in.scratch)
+			}
 		}
 	} else {
 		var grown bool

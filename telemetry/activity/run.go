@@ -103,6 +103,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 		}
 	}
 	a.releaseChartsLocked(at)
+	if what.all {
+		a.dropForgottenLocked(at)
+	}
 	a.mu.Unlock()
 	if err != nil {
 		a.self.refused.Inc()

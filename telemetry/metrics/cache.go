@@ -307,6 +307,27 @@ func (c *cache) sweep(idleSince time.Time) {
 	}
 }
 
+// ForgetNode frees what the store has cached to decode a node's exports. The node's
+// series stay, and leave memory when the TSDB next writes a block.
+func (s *Store) ForgetNode(id binnacle.NodeID) {
+	for i := range s.cache.shards {
+		sh := &s.cache.shards[i]
+		its := map[string]*resource{}
+		sh.mu.RLock()
+		for k, r := range sh.m {
+			if r.owner.managed && r.owner.instance == string(id) {
+				its[k] = r
+			}
+		}
+		sh.mu.RUnlock()
+		for k, r := range its {
+			if s.cache.sweepResource(r, time.Now()) {
+				s.cache.forget([]byte(k), r)
+			}
+		}
+	}
+}
+
 // sweepResource reports whether r should be dropped, and if so marks it as gone.
 func (c *cache) sweepResource(r *resource, idleSince time.Time) bool {
 	r.mu.Lock()

@@ -138,7 +138,7 @@ func (w *writer) classicSeries(res *resource, fam *family, p *point, attrs wire.
 // classic appends the classic samples of a point.
 func (w *writer) classic(fam *family, p *point, t int64, start uint64, e *explicit, dp *wire.Point) error {
 	one := func(s *Series, v float64, o storage.AppendV2Options) error {
-		if zero, ok := fam.zeroAt(s, start, t); ok {
+		if zero, ok := w.zeroAt(fam, s, start, t); ok {
 			if err := s.appendZeroFloat(w.app, zero); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 	"github.com/prometheus/prometheus/rules"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/state/damage"
 )
 
@@ -78,6 +79,9 @@ type Options struct {
 	Events Events
 	// Rules returns the rules and alerts that Handler serves. It may be nil.
 	Rules func() []*rules.Group
+	// ReadmittedAt returns when a node that was forgotten while it ran got its new ID, or
+	// the zero time. It may be nil.
+	ReadmittedAt func(binnacle.NodeID) time.Time
 	// Damaged takes reports of files that were damaged and put aside; nil leaves
 	// them to the log.
 	Damaged damage.Reporter

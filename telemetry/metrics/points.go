@@ -34,7 +34,7 @@ func (w *writer) number(res *resource, fam *family, dp *wire.Point) error {
 		t, v, start = at, d.value, d.start
 	}
 	if fam.key.kind == kindCounter || fam.key.kind == kindCounterDelta {
-		if zero, ok := fam.zeroAt(s, start, t); ok {
+		if zero, ok := w.zeroAt(fam, s, start, t); ok {
 			if err := s.appendZeroFloat(w.app, zero); err != nil {
 				return err
 			}
@@ -99,7 +99,7 @@ func (w *writer) native(fam *family, p *point, t int64, start uint64, e nativeFo
 		return err
 	}
 	var empty *smallHistogram
-	if zero, ok := fam.zeroAt(p.series, start, t); ok {
+	if zero, ok := w.zeroAt(fam, p.series, start, t); ok {
 		empty = w.buckets.recycler.get()
 		if err := p.series.appendZero(w.app, zero, &empty.Histogram, h); err != nil {
 			return err

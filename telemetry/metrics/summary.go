@@ -28,7 +28,7 @@ func (w *writer) summary(res *resource, fam *family, dp *wire.Point) error {
 		count, sum = staleNaN, staleNaN
 	} else {
 		for _, s := range p.shape.classic[:2] {
-			if zero, ok := fam.zeroAt(s, dp.Start, t); ok {
+			if zero, ok := w.zeroAt(fam, s, dp.Start, t); ok {
 				if err := s.appendZeroFloat(w.app, zero); err != nil {
 					return err
 				}

@@ -34,6 +34,16 @@ func (f *family) zeroAt(s *Series, start uint64, t int64) (int64, bool) {
 	return st, t-st < maxZeroAge
 }
 
+// zeroAt is family.zeroAt, but leaves out the start of a stream that began before its node
+// was readmitted. The series of the node's earlier ID already hold that increase.
+func (w *writer) zeroAt(f *family, s *Series, start uint64, t int64) (int64, bool) {
+	zero, ok := f.zeroAt(s, start, t)
+	if readmittedAt := w.s.opts.ReadmittedAt; ok && zero == millis(start) && w.origin.Managed && readmittedAt != nil {
+		ok = zero >= readmittedAt(w.origin.Node).UnixMilli()
+	}
+	return zero, ok
+}
+
 // maxZeroAge is the greatest age of a zero sample in ms: half of the TSDB's head
 // window. An older one would count as out of order, or set the start of all blocks in
 // an empty store.

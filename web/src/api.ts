@@ -71,6 +71,7 @@ export interface Node {
   version: string;
   commit?: string;
   managed: boolean;
+  short_lived?: boolean;
   state: NodeState;
   state_since?: string;
   state_cause?: string;
@@ -509,6 +510,7 @@ export interface Token {
   uses: number;
   /** 0 means no limit. */
   uses_max: number;
+  short_lived?: boolean;
 }
 
 export interface Alerts {

@@ -26,7 +26,7 @@ export function TokensPage({ store }: { store: Store }) {
   const columns: Column<Token>[] = [
     { key: "name", label: "Token", sort: (t) => t.name || t.id, cell: (t) => t.name || t.id },
     { key: "kind", label: "Kind", sort: (t) => t.kind, cell: (t) => t.kind },
-    { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "default"}` : mayDo(t)) },
+    { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "default"}${t.short_lived ? ", short-lived" : ""}` : mayDo(t)) },
     { key: "uses", label: "Uses", num: true, sort: (t) => t.uses, raw: (t) => t.uses, cell: (t) => (t.kind === "join" ? (t.uses_max > 0 ? `${exact(t.uses)} of ${exact(t.uses_max)}` : exact(t.uses)) : NONE) },
     { key: "created", label: "Created", sort: (t) => parseTime(t.created), cell: (t) => <Time at={parseTime(t.created)} now={now} /> },
     { key: "expires", label: "Ends", sort: (t) => parseTime(t.expires), cell: (t) => ends(t, now) },
@@ -128,7 +128,8 @@ function NewToken({ store }: { store: Store }) {
   const [operates, setOperates] = useState(""); // the one group of an operator; all where it is empty
   const [life, setLife] = useState(86400);
   const [uses, setUses] = useState(1);
-  const body = kind === "join" ? { kind, name, group, expires_in: life, uses_max: uses } : { kind, name, role, rights, expires_in: life, ...(role === "operator" && operates !== "" && { group: operates }) };
+  const [shortLived, setShortLived] = useState(false);
+  const body = kind === "join" ? { kind, name, group, expires_in: life, uses_max: uses, ...(shortLived && { short_lived: true }) } : { kind, name, role, rights, expires_in: life, ...(role === "operator" && operates !== "" && { group: operates }) };
   const action = createToken(body);
   const doing = useStore(store, (s) => s.doing.get(action.key));
   const made = doing?.state === "done" ? (doing.body as CreatedToken) : undefined;
@@ -156,6 +157,12 @@ function NewToken({ store }: { store: Store }) {
                 <label class="field short">Group <input list="groups" value={group} onInput={(e) => setGroup(e.currentTarget.value)} /></label>
                 <datalist id="groups">{known.map((g) => <option key={g} value={g} />)}</datalist>
                 <label class="field short">Uses <input type="number" min={0} value={uses} onInput={(e) => setUses(Math.max(0, Math.floor(Number(e.currentTarget.value))))} title="0 means no limit" /></label>
+                <label class="field short" title="Short-lived nodes, such as pods, are forgotten soon after they leave or become unreachable.">Nodes
+                  <select value={shortLived ? "short" : "long"} onChange={(e) => setShortLived(e.currentTarget.value === "short")} data-testid="token-nodes">
+                    <option value="long">long-lived</option>
+                    <option value="short">short-lived</option>
+                  </select>
+                </label>
               </>
             ) : (
               <>
