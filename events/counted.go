@@ -18,7 +18,7 @@ var kinds = []string{
 	RolloutPromoted, RolloutRollingBack, RolloutReport, RolloutCompleted, RolloutFailed, RolloutAborted,
 	RolloutSuperseded, LicenseInstalled, LicenseRefused, LicenseWarning, LicenseExpired, TokenCreated,
 	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict, OTLPSenderRefused,
-	IncidentStarted, IncidentUpdated, IncidentEnded,
+	IncidentStarted, IncidentUpdated, IncidentEnded, PreviewEnded,
 }
 
 // beginCountingLocked creates a group's counters at 0 for all kinds. A scraper sees an

@@ -40,10 +40,10 @@ func TestWhoSeesClients(t *testing.T) {
 	}
 	reader, shop := []string{access.RightTracesRead}, []string{access.RightToOperate("shop")}
 	f(nil, api.ClientFilter{}, "needs the role operator or the right traces:read")
-	f(reader, api.ClientFilter{}, "[{192.0.2.1 1 0} {192.0.2.2 1 0}]")
-	f(reader, api.ClientFilter{Node: node}, "[{192.0.2.1 1 0}]")
+	f(reader, api.ClientFilter{}, "[{192.0.2.1 1 0 } {192.0.2.2 1 0 }]")
+	f(reader, api.ClientFilter{Node: node}, "[{192.0.2.1 1 0 }]")
 	f(reader, api.ClientFilter{Node: "n-none"}, "no managed node")
-	f(shop, api.ClientFilter{}, "[{192.0.2.2 1 0}]")
+	f(shop, api.ClientFilter{}, "[{192.0.2.2 1 0 }]")
 	f(shop, api.ClientFilter{Group: "payments"}, "may not see")
 	f(shop, api.ClientFilter{Node: node}, "may not see")
 	f(shop, api.ClientFilter{Node: node, Group: "shop"}, "[] <nil>")
