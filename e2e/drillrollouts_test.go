@@ -32,7 +32,7 @@ type drillFleet struct {
 }
 
 var drillFleets = []drillFleet{
-	{"three", 3, 18, 10 * time.Second, []string{"--steps", "1/1m,100%/30s"}},
+	{"three", 3, 18, 10 * time.Second, []string{"--steps", "1/45s,100%/15s"}},
 	{"one", 1, 2, time.Minute, nil},
 }
 

@@ -55,14 +55,14 @@ func TestClientsCoverFiveMinutes(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.Add("n-1", "edge", requests("192.0.2.2", 3))
 		s.Add("n-2", "shop", requests("192.0.2.2", 4))
-		f(Filter{}, "1m0s [{192.0.2.2 7 0} {192.0.2.1 5 0}]")
-		f(Filter{Node: "n-1"}, "1m0s [{192.0.2.1 5 0} {192.0.2.2 3 0}]")
-		f(Filter{Groups: []binnacle.Group{"shop"}}, "1m0s [{192.0.2.2 4 0}]")
+		f(Filter{}, "1m0s [{192.0.2.2 7 0 } {192.0.2.1 5 0 }]")
+		f(Filter{Node: "n-1"}, "1m0s [{192.0.2.1 5 0 } {192.0.2.2 3 0 }]")
+		f(Filter{Groups: []binnacle.Group{"shop"}}, "1m0s [{192.0.2.2 4 0 }]")
 		time.Sleep(4*time.Minute + time.Second)
 		s.Add("n-1", "edge", requests("192.0.2.3", 1)) // takes the place of the first minute
-		f(Filter{}, "4m1s [{192.0.2.2 7 0} {192.0.2.3 1 0}]")
+		f(Filter{}, "4m1s [{192.0.2.2 7 0 } {192.0.2.3 1 0 }]")
 		s.Forget("n-2")
-		f(Filter{}, "4m1s [{192.0.2.2 3 0} {192.0.2.3 1 0}]")
+		f(Filter{}, "4m1s [{192.0.2.2 3 0 } {192.0.2.3 1 0 }]")
 		time.Sleep(time.Hour)
 		f(Filter{}, "4m1s []")
 	})
@@ -85,7 +85,7 @@ func TestGroup(t *testing.T) {
 		b.Add("n-2", "shop", d)
 
 		clients := a.Clients(t.Context(), Filter{Groups: []binnacle.Group{"edge"}}, 10)
-		if fmt.Sprint(clients.Busiest.Items, clients.Unreachable) != "[{192.0.2.1 10 0}] [c]" {
+		if fmt.Sprint(clients.Busiest.Items, clients.Unreachable) != "[{192.0.2.1 10 0 }] [c]" {
 			t.Errorf("got %+v; want 10 requests, and c unreachable", clients)
 		}
 		f := func(since, until time.Time, want ...api.LogLine) {
