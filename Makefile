@@ -125,7 +125,7 @@ drill-service: ## Show that three nodes behind HAProxy behave as one service. SC
 	@scripts/load ./e2e 'TestDrillService($(or $(SCENES),.*))'
 
 .PHONY: drill-rollouts
-drill-rollouts: ## Try mistakes and harmless changes on real processes, by preview and by gates; 15 minutes. CHANGES=regexp and FLEETS=one|three choose some.
+drill-rollouts: ## Try mistakes and harmless changes on real processes, by preview and by gates; 25 minutes. CHANGES=regexp and FLEETS=one|three choose some.
 	@scripts/load ./e2e TestDrillRollouts
 
 .PHONY: bench-node
