@@ -25,10 +25,12 @@ func TestAccessInAManagerGroup(t *testing.T) {
 	b.must(job, "token", "create", "--name=leftover", "--role=admin")
 	says("(leftover)", job, "token", "revoke", "job")
 
-	t.Log("a follower names the manager that recorded this")
-	says("a (leader)", "audit")
-	says("a (leader)", "audit", "verify")
-	says("a (leader)", "audit", "export", "-")
+	t.Log("a follower has what the leader recorded")
+	testkit.WaitFor(t, "the follower has the leader's records", func() bool { return strings.Contains(b.must("audit"), "leftover") })
+	if export := b.must("audit", "export", "-"); !strings.Contains(export, `"manager":"a"`) {
+		t.Errorf("the follower's export does not name the leader:\n%s", export)
+	}
+	b.must("audit", "verify")
 
 	t.Log("a manager is removed while it is stopped")
 	b.manager.stop(t)

@@ -58,6 +58,9 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 		<-r.Context().Done()
 	})
 	mux.HandleFunc("GET /prometheus/api/v1/query_range", queryRange)
+	mux.HandleFunc("GET /prometheus/api/v1/query", func(w http.ResponseWriter, _ *http.Request) {
+		writeTestJSON(w, map[string]any{"status": "success", "data": map[string]any{"resultType": "vector", "result": []any{}}})
+	})
 	mux.HandleFunc("GET /prometheus/api/v1/query_exemplars", func(w http.ResponseWriter, _ *http.Request) {
 		at := float64(time.Now().Add(-time.Minute).UnixMilli()) / 1000
 		writeTestJSON(w, map[string]any{"status": "success", "data": []any{map[string]any{
