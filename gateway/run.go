@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -30,6 +31,8 @@ type Options struct {
 	// and has said that it is not ready; nil is what the block says, or the
 	// agent's default.
 	DrainDelay *time.Duration
+	// Labels are added to those of the @cluster block, which take precedence.
+	Labels map[string]string
 	// WorkerCommand starts a worker; empty is this program's worker command.
 	WorkerCommand []string
 	// LogFormat (text or json) and LogLevel are passed on to the worker.
@@ -105,6 +108,9 @@ func runMember(ctx context.Context, o Options, block *Block) error {
 	ao.DieWithParent, ao.WorkerCommand = o.DieWithParent, o.WorkerCommand
 	ao.LogFormat, ao.LogLevel = o.LogFormat, o.LogLevel
 	ao.Log, ao.Metrics, ao.ReadFile = o.Log, o.Metrics, o.read
+	ao.Labels = map[string]string{}
+	maps.Copy(ao.Labels, o.Labels)
+	maps.Copy(ao.Labels, block.Labels)
 	if o.DrainDelay != nil {
 		ao.DrainDelay = *o.DrainDelay
 	}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -116,6 +117,7 @@ func newRun() *cobra.Command {
 	file := config(cmd)
 	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "end the worker with this process, whatever ends it (demos and tests); otherwise it keeps serving until the next start")
 	delay := cmd.Flags().Duration("drain-delay", agent.DefaultOptions().DrainDelay, "how long to keep serving after SIGTERM while reporting not ready, so that load balancers notice; overrides drain_delay of the @cluster block")
+	labels := cmd.Flags().StringToString("label", nil, "a label of the node as `KEY=VALUE`, unless the @cluster block has this key or VALUE is empty; repeatable")
 	format := cmd.Flags().String("log-format", "text", "text or json")
 	level := cmd.Flags().String("log-level", "info", "debug, info, warn or error")
 	port := cmd.Flags().IntP("port", "p", 0, "the port for traffic, instead of the one in the file")
@@ -136,12 +138,13 @@ func newRun() *cobra.Command {
 		if *port < 0 || *port > 65535 {
 			return usageError{fmt.Errorf("--port %d: want a port from 1 to 65535", *port)}
 		}
+		maps.DeleteFunc(*labels, func(_, value string) bool { return value == "" })
 		set := metrics.NewSet()
 		log, flush := openLog(cmd.ErrOrStderr(), set, *format, l)
 		defer flush()
 		return gateway.Run(cmd.Context(), gateway.Options{
 			DrainDelay: delay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
-			ConfigFile: *file, DieWithParent: *dieWithParent,
+			ConfigFile: *file, DieWithParent: *dieWithParent, Labels: *labels,
 			LogFormat: *format, LogLevel: l.String(), Reload: hup,
 			Log: log, Metrics: set,
 		})
