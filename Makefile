@@ -42,7 +42,7 @@ test: build web/node_modules ## Run the unit and in-process tests, and one short
 	@scripts/test
 
 .PHONY: test-e2e
-test-e2e: build e2e/testdata/oidc-provider/node_modules ## Run the tests with real processes, brokers and browsers, the large ones, and those of packaging.
+test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run the tests with real processes, brokers and browsers, the large ones, and those of packaging.
 	@scripts/test e2e
 
 .PHONY: dist
@@ -151,7 +151,7 @@ test-power: ## Cut the power of a manager's disk while telemetry comes in; needs
 	@scripts/load ./e2e TestPowerLoss
 
 .PHONY: reference
-reference: ## Rewrite what is generated from the code: docs/reference, the dashboards and the alert rules.
+reference: ## Rewrite what is generated from the code: docs/reference, the OpenAPI description, the page's types, the dashboards and the alert rules.
 	$(GO) test . ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden|TestSchema' -update
 
 .PHONY: man
@@ -257,4 +257,4 @@ check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test
 
 .PHONY: clean
 clean: ## Remove what was built.
-	rm -rf $(BIN) dist web/node_modules e2e/testdata/oidc-provider/node_modules
+	rm -rf $(BIN) dist web/node_modules e2e/testdata/*/node_modules

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/openapi/openapitest"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
@@ -184,8 +185,12 @@ func (c *cluster) runManager() {
 		}
 		return nil
 	})
+	caller := c.caller()
+	if cmp.Or(c.programs, bin) == bin { // released managers respond as they did then
+		caller = openapitest.Client(c.t, caller)
+	}
 	var err error
-	if c.client, err = api.NewClient(c.base, c.token("admin.token"), c.caller()); err != nil {
+	if c.client, err = api.NewClient(c.base, c.token("admin.token"), caller); err != nil {
 		c.t.Fatal(err)
 	}
 }

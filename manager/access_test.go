@@ -43,7 +43,7 @@ func bodyOf(h http.Handler, method, path, token, body string) string {
 
 func TestAnonymousCallsAreCountedInTheAuditLog(t *testing.T) {
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "admin" })
-	h := m.operatorAPI.Handler()
+	h := m.handler
 	const calls = 10
 	for _, path := range []string{"/logout", "/login", "/login/sso/logout", "/v1/login/device", "/v1/login/token", "/v1/tokens"} {
 		before := m.audit.Head().Seq
@@ -94,7 +94,7 @@ func TestTokensNameTheirCreator(t *testing.T) {
 	admin := newAPIToken(t, m, "admin")
 	for _, body := range []string{`{"kind":"join"}`, `{"kind":"api","name":"ci","role":"admin"}`} {
 		var got api.Token
-		if err := json.Unmarshal([]byte(bodyOf(m.operatorAPI.Handler(), http.MethodPost, "/v1/tokens", admin.Secret, body)), &got); err != nil || got.CreatedBy != admin.ID {
+		if err := json.Unmarshal([]byte(bodyOf(m.handler, http.MethodPost, "/v1/tokens", admin.Secret, body)), &got); err != nil || got.CreatedBy != admin.ID {
 			t.Errorf("%s: got %+v, %v; want the creator %s", body, got, err, admin.ID)
 		}
 	}
@@ -131,7 +131,7 @@ func TestGroupOperatorSeesOwnSpans(t *testing.T) {
 	if rejected, why, err := m.traces.WriteTraces(t.Context(), binnacle.Origin{}, spans); rejected > 0 || err != nil {
 		t.Fatal(why, err)
 	}
-	h, token := m.operatorAPI.Handler(), newAPIToken(t, m, "viewer", "operator@edge", "operator@shop")
+	h, token := m.handler, newAPIToken(t, m, "viewer", "operator@edge", "operator@shop")
 	const none = `"data":[]`
 	for path, want := range map[string]string{
 		"traces": "own-backend", "traces/1": "own-backend", "v3/traces/1": "own-gateway", "traces?traceID=1&traceID=2": "own-gateway",
@@ -162,7 +162,7 @@ func TestRefusedSenderIsAnEvent(t *testing.T) {
 	if _, err := m.identifyUnmanaged(t.Context(), proxy); err == nil {
 		t.Fatal("a proxy without a token was accepted")
 	}
-	h, token := m.operatorAPI.Handler(), newAPIToken(t, m, "viewer")
+	h, token := m.handler, newAPIToken(t, m, "viewer")
 	testkit.WaitFor(t, "an event with the reason", func() bool {
 		return strings.Contains(bodyOf(h, http.MethodGet, "/v1/events", token.Secret, ""), "a proxy needs a token")
 	})

@@ -52,7 +52,7 @@ func startEditing(t *testing.T) (m *Manager, c *api.Client, secret string) {
 
 func TestEditRoutes(t *testing.T) {
 	m, c, secret := startEditing(t)
-	h := m.operatorAPI.Handler()
+	h := m.handler
 	f := func(call, header, body string, status int, want string) {
 		t.Helper()
 		method, path, _ := strings.Cut(call, " ")

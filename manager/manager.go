@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -92,6 +93,7 @@ type Manager struct {
 	credentials *credentiallists.Lists
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
+	handler     http.Handler // of operatorAPI
 
 	revocations *revocations.Keeper // they outlive a restore of the store
 	programs    programs
@@ -320,6 +322,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents, EncryptedKeys: o.keyEncrypter(),
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
+	m.handler = m.operatorAPI.Handler()
 
 	// Listeners last.
 	if err := m.openPageTLS(); err != nil {

@@ -178,7 +178,7 @@ func logIn(t *testing.T, r *http.Request, do func(http.ResponseWriter, *http.Req
 func TestRoutesByRole(t *testing.T) {
 	m := startTest(t, nil)
 	payments, all := newFleetOfPayments(t, m), callers(t, m)
-	h := m.operatorAPI.Handler()
+	h := m.handler
 	seen := map[string]bool{}
 	for _, rt := range m.operatorAPI.Routes() {
 		if seen[rt.Pattern] {

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/openapi/openapitest"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership"
 )
 
-// startTest runs a whole manager on loopback ports of its own.
+// startTest runs a whole manager on loopback ports of its own. Each response of its operator
+// API is checked against the OpenAPI description.
 func startTest(t *testing.T, change func(*Options)) *Manager {
 	t.Helper()
 	o := DefaultOptions()
@@ -29,6 +31,7 @@ func startTest(t *testing.T, change func(*Options)) *Manager {
 	if err != nil {
 		t.Fatal(err)
 	}
+	m.handler = openapitest.Middleware(t)(m.handler)
 	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { done <- m.Run(ctx) }()

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/openapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/replication"
@@ -25,7 +26,7 @@ type Route struct {
 }
 
 // Routes is the deny-by-default table of the operator API and the page. A test
-// walks it with every role.
+// walks it with every role. internal/openapi/describe/operations.go describes each route.
 func (a *API) Routes() []Route {
 	page := plain(web.Handler())
 	promAPI, traceAPI := withWarnings(a.Metrics.Handler(promPrefix)), a.TraceAPI
@@ -66,6 +67,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/events/stream", access.Viewer, "", wholeCluster, a.handleEventStream},
 		{"GET /v1/license", access.Viewer, "", wholeCluster, a.handleLicense},
 		{"GET /v1/schema/config", access.Viewer, "", wholeCluster, handleConfigSchema},
+		{"GET /v1/openapi.json", access.Viewer, "", wholeCluster, handleOpenAPI},
 		{"GET /metrics", access.Viewer, "", wholeCluster, a.handleMetrics},
 		{"GET /grafana/", access.Viewer, "", wholeCluster, plain(grafanaFiles())},
 		{"GET " + promPrefix + "/", access.Viewer, "", wholeCluster, prom},
@@ -204,6 +206,12 @@ func (a *API) handleReady(w http.ResponseWriter, _ *http.Request) error {
 		return httpkit.Fail(http.StatusServiceUnavailable, "this manager is cut off from its group, and its nodes have moved to the other managers")
 	}
 	return httpkit.WriteJSON(w, map[string]string{"status": "ready"})
+}
+
+func handleOpenAPI(w http.ResponseWriter, _ *http.Request) error {
+	w.Header().Set("Content-Type", "application/json")
+	_, err := w.Write(openapi.JSON)
+	return err
 }
 
 // handleMetrics serves the manager's own counters in Prometheus text form.

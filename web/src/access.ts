@@ -22,21 +22,6 @@ export function may(me: Me | undefined, role: Role, right = "", group = ""): boo
   return role === "operator" && rights.some((r) => (group === "" ? r.startsWith(OPERATOR_OF) : r === OPERATOR_OF + group));
 }
 
-/** A browser that is logged in. */
-export interface Session {
-  id: string;
-  name: string;
-  role: string;
-  rights?: string[];
-  /** The id of the token that it belongs to and ends with. */
-  token?: string;
-  address?: string;
-  created: string;
-  expires: string;
-  /** Whether it is the visitor's own. */
-  current?: boolean;
-}
-
 /** What the views need beyond looking at the fleet, as the manager's table of routes has it. */
 const NEEDS: Partial<Record<Page, { role: Role; right?: string }>> = {
   config: { role: "operator" },

@@ -1,319 +1,321 @@
-// The JSON shapes of the operator API, as the Go package api writes them. Times
-// are RFC 3339 strings, durations seconds. A field that Go omits when it is
-// empty is optional here. TestAPITypes (go test ./web) holds both sides equal.
+// Code generated from the OpenAPI description by `make reference`. DO NOT EDIT.
 
-/** Live aggregates. null in place of it means that there are no data. */
+/** APIKey describes an API key without its value. */
+export interface APIKey {
+  name: string;
+  roles: string[] | null;
+  /** `issued` is false for a key from a configuration file. */
+  issued: boolean;
+  revoked: boolean;
+  /** `changed` is when it was issued or revoked. */
+  changed?: string;
+  expires?: string;
+}
+
+/** APIKeyRevocation is the body of POST /v1/groups/{group}/api-keys/revoke. It identifies a key by either its name or its value. */
+export interface APIKeyRevocation {
+  name?: string;
+  secret?: string;
+}
+
+/** APIKeys is the response of GET /v1/groups/{group}/api-keys. */
+export interface APIKeys {
+  /** `items` are sorted by name. They include the keys in the group's current revision. */
+  items: APIKey[] | null;
+  /** `coverage` is that of the latest change of a key. */
+  coverage: Coverage;
+}
+
+/** Activity is the one form in which live aggregates are shown, everywhere. A null *Activity means that there are no data; zero requests are an Activity with null ratio and latency. */
 export interface Activity {
-  /** Length of the sliding window in seconds. */
+  /** `window` is the length of the sliding window in seconds. */
   window: number;
   requests: number;
   requests_per_second: number;
-  /** 5xx answers, time-outs and transport failures. */
+  /** `errors` counts 5xx answers, time-outs and transport failures. */
   errors: number;
-  /** null without requests. */
   error_ratio: number | null;
   client_errors: number;
   limited: number;
-  /** null without requests. */
   latency: Latency | null;
-  /** Since enrollment, over restarts. */
+  /** `requests_total` counts since enrollment, over restarts. */
   requests_total: number;
   last_seen?: string;
 }
 
-/** Quantiles in seconds. */
-export interface Latency {
-  p50: number;
-  p95: number;
-  p99: number;
+/** ActivityBy names what an activity listing is keyed by. */
+export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backend" | "endpoint" | "revision";
+
+/** ActivityList answers GET /v1/activity. */
+export interface ActivityList {
+  by: ActivityBy;
+  window: number;
+  /** `time` is where the window ends. It moves on every two seconds; by node and backend every ten over five minutes, and every minute over an hour. */
+  time: string;
+  rows: ActivityRow[] | null;
 }
 
+/** ActivityRow is one row of GET /v1/activity. Only the keys that the listing is by are set. */
 export interface ActivityRow {
   node?: string;
   backend?: string;
   group?: string;
   method?: string;
   route?: string;
-  revision?: number | null;
+  revision?: number;
   activity: Activity | null;
 }
 
-export type NodeState = "alive" | "suspect" | "unreachable" | "down" | "left";
-
-export interface Condition {
-  kind: string;
-  cause: string;
+/** Alert is one result of an alert rule. Its labels identify it. */
+export interface Alert {
+  labels: Record<string, string>;
+  annotations: Record<string, string>;
+  /** `since` is when the rule first gave this result. */
   since: string;
 }
 
-export interface LedgerEntry {
-  number: number;
-  sha256: string;
-  time: string;
+/** AlertReceiver is the state of an Alertmanager or a webhook. */
+export interface AlertReceiver {
+  /** `name` is the format and a number, such as slack-1. */
+  name: string;
+  /** `host` is the host of its URL. The rest of the URL is a secret. */
+  host: string;
+  /** `waiting` counts the alerts that are due and not yet delivered. */
+  waiting: number;
+  last_delivery?: string;
+  /** `error` says why the last attempt failed. It is empty after a success. */
   error?: string;
 }
 
-export interface Ledger {
-  desired: LedgerEntry | null;
-  attempted: LedgerEntry | null;
-  applied: LedgerEntry | null;
-  last_good: LedgerEntry | null;
-  out_of_memory?: string;
+/** A list of AlertReceiver objects. */
+export interface AlertReceiverList {
+  items: AlertReceiver[];
 }
 
-export interface Node {
-  id: string;
-  name: string;
-  group: string;
-  labels?: Record<string, string>;
-  address: string;
-  gossip_address?: string;
-  version: string;
-  commit?: string;
-  managed: boolean;
-  short_lived?: boolean;
-  state: NodeState;
-  state_since?: string;
-  state_cause?: string;
-  conditions: Condition[] | null;
-  enrolled?: string;
-  last_poll?: string;
-  lease: LeaseInfo | null;
-  ledger: Ledger | null;
-  activity: Activity | null;
-  series?: number;
-  series_limit?: number;
-  /** The one that expires first comes first. */
-  certificates?: Certificate[];
+/** Alerts is the answer of GET /v1/alerts. */
+export interface Alerts {
+  /** `firing` lists the alerts that fire now, the most severe first. */
+  firing: Alert[];
+  receivers: AlertReceiver[];
 }
 
-export interface Certificate {
-  use: string;
-  file: string;
-  names?: string[];
-  issuer?: string;
-  serial: string;
-  expires: string;
-  /** Why the node ignores what is in the files now. */
-  problem?: string;
+/** AuditList is the response to GET /v1/audit. */
+export interface AuditList {
+  items: AuditRecord[];
+  /** `other_logs` names the managers of the group whose records are left out, such as "a (leader), c". Managers of older versions do not share theirs. */
+  other_logs?: string;
 }
 
-export interface LeaseInfo {
-  issued: string;
-  expires: string;
-  state?: "valid" | "warning" | "fallen";
+/** AuditRecord is one line of the audit log: a change, or a call that was refused, with who made it. */
+export interface AuditRecord {
+  /** `seq` rises by one with each record. */
+  seq: number;
+  time: string;
+  /** `actor` is the name of the caller: a token's name, a person's, or "anonymous". */
+  actor: string;
+  role?: string;
+  /** `token` is the id of the token that the caller used, or that the session belongs to. */
+  token?: string;
+  /** `session` is the id of the session, for somebody who had logged in. */
+  session?: string;
+  /** `from` is the caller's address, as the manager saw it. */
+  from?: string;
+  /** `action` is the route, such as "POST /v1/nodes/{id}/drain". */
+  action: string;
+  /** `target` is what the call was about, such as "node gw-2". */
+  target?: string;
+  /** `status` is the HTTP status of the answer. */
+  status: number;
+  /** `reason` says why a call was refused or failed. */
+  reason?: string;
+  /** `before` and `after` hold what the call changed, without secrets. */
+  before?: Record<string, string>;
+  /** `before` and `after` hold what the call changed, without secrets. */
+  after?: Record<string, string>;
+  /** `repeated` counts further refusals of the same kind that this record stands for. */
+  repeated?: number;
+  /** `manager` names the manager whose log has the record. It is set in lists of a manager group, and is not stored. `seq`, `prev` and `hash` refer to that log. */
+  manager?: string;
+  /** `prev` is the hash of the record before. */
+  prev: string;
+  /** `hash` is the SHA-256 of this record's line up to this field. */
+  hash: string;
 }
 
+/** AuditVerdict is the answer to a check of the audit log. */
+export interface AuditVerdict {
+  ok: boolean;
+  /** `records` is the number of records that are as they were written. */
+  records: number;
+  first?: number;
+  last?: number;
+  /** `head` is the hash of the last record. Keep it elsewhere: a log that does not contain it any more was rewritten. */
+  head?: string;
+  /** `fault` names the first record that is not as it was written. */
+  fault?: string;
+  /** `other_logs` is as in AuditList. Those logs were not checked. */
+  other_logs?: string;
+}
+
+/** Backend is a service that nodes call. */
 export interface Backend {
   id: string;
   address: string;
   port?: number;
   activity: Activity | null;
-  /** How many nodes called it in the window. */
+  /** `callers` counts the nodes that called it in the window. */
   callers: number;
-  /** The backend's row of the node x backend matrix; in an overview only its cells with errors. */
+  /** `nodes` is the backend's row of the node x backend matrix; in an Overview only its cells with errors. */
   nodes?: ActivityRow[];
+  /** `endpoints` are those whose requests called this backend, as far as the telemetry says so. */
   endpoints?: string[];
 }
 
-export interface LicenseSummary {
-  plan: string;
-  state: "valid" | "warning" | "expired" | "missing";
-  /** 0 means unlimited. */
-  seats: number;
-  seats_used: number;
-  expires?: string;
+/** A list of Backend objects. */
+export interface BackendList {
+  items: Backend[];
 }
 
-export type RolloutState = "queued" | "running" | "paused" | "rolling_back" | "completed" | "failed" | "aborted" | "superseded";
+/** BeginLogin is the body of POST /v1/login/device. */
+export interface BeginLogin {
+  /** `challenge` is the SHA-256, in base64url, of a secret that only this caller has. */
+  challenge: string;
+}
 
-/** Brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
-export interface Rollout {
+/** Certificate describes a TLS certificate that a node has in use. */
+export interface Certificate {
+  /** `use` is "server" or "client". */
+  use: string;
+  file: string;
+  /** `names` holds the first of its DNS names and IP addresses, or else its common name. */
+  names?: string[];
+  issuer?: string;
+  /** `serial` is in hexadecimal. */
+  serial: string;
+  expires: string;
+  /** `problem` says why the node ignores what is in the files now. It is empty if they hold this certificate. */
+  problem?: string;
+}
+
+/** ClientCount is an estimate of one client's requests. The true number is between `count` and `count`+`error`. */
+export interface ClientCount {
+  address: string;
+  count: number;
+  error?: number;
+  /** `key` is the name of the API key that identifies the client. `address` is then one of the addresses that used it. */
+  key?: string;
+}
+
+/** ClientRanking lists the clients with the most requests of some kind. */
+export interface ClientRanking {
+  /** `total` is the exact number of such requests, by all clients. */
+  total: number;
+  /** `items` are sorted by Count, highest first. */
+  items: ClientCount[] | null;
+  /** `max_unlisted` is the most requests that a client outside `items` can have made. */
+  max_unlisted: number;
+}
+
+/** Clients is the response of GET /v1/clients. */
+export interface Clients {
+  /** `since` is the start of the period, which ends now. */
+  since: string;
+  /** `busiest` counts all requests, and `rejected` those that the gateway refused on purpose. */
+  busiest: ClientRanking;
+  /** `busiest` counts all requests, and `rejected` those that the gateway refused on purpose. */
+  rejected: ClientRanking;
+  /** `unreachable` names the managers that did not respond. Their nodes are not counted. */
+  unreachable?: string[];
+}
+
+/** Cluster answers GET /v1/cluster. */
+export interface Cluster {
   id: string;
-  group: string;
-  from: number;
-  to: number;
-  strategy: string;
-  state: RolloutState;
-  author?: string;
+  version: string;
   started: string;
-  ended?: string;
-  confirmed: string[] | null;
-  refused?: Record<string, string>;
-  /** Told and not answered yet; a node of a later step is in no list. */
-  pending: string[] | null;
-  reason?: string;
-  /** Of strategy "steps"; step is the index of the one under way. */
-  steps?: RolloutStep[];
-  step?: number;
-  max_unavailable?: number;
-  /** Nodes that confirmed the way back after a failure. */
-  returned?: string[];
-  /** Intended effects, which do not fail it. */
-  expect?: string[];
-  /** Added or changed endpoints that got no request while it was watched. */
-  untested?: string[];
-  report?: RolloutReport;
+  managers: Manager[] | null;
+  /** `nodes` counts managed nodes by state; `unmanaged` counts the others. */
+  nodes: Record<string, number> | null;
+  /** `nodes` counts managed nodes by state; `unmanaged` counts the others. */
+  unmanaged: number;
+  activity: Activity | null;
+  license: LicenseSummary;
+  rollouts: Rollout[] | null;
+  health: Health | null;
+  /** `remotes` lists the remote engines that telemetry is sent to or read from. */
+  remotes?: Remote[];
+  /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
+  commit?: string;
 }
 
-/** A step has nodes or percent; bake is in seconds, 0 means that it has no gate. */
-export interface NewStep {
-  nodes?: number;
-  percent?: number;
-  bake: number;
+/** CollectLogin is the body of POST /v1/login/token. */
+export interface CollectLogin {
+  code: string;
+  /** `verifier` is the secret behind the challenge. */
+  verifier: string;
 }
 
-export interface NewRollout {
-  revision: number;
-  strategy: string;
-  steps?: NewStep[];
-  max_unavailable?: number;
-  when_busy?: string;
-  expect?: string[];
-}
-
-export type StepState = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed";
-
-export interface RolloutStep extends NewStep {
-  state: StepState;
-  added?: string[];
-  started?: string;
-  bake_started?: string;
-  ended?: string;
-  verdict?: Verdict;
-  promoted_by?: string;
-}
-
-export type VerdictResult = "pass" | "fail" | "inconclusive";
-
-/** What a gate found, with its evidence. */
-export interface Verdict {
-  result: VerdictResult;
-  reason: string;
-  at: string;
-  /** "nodes", or "before" where the canaries' own minutes before the step took the place of others. */
-  control?: string;
-  canaries?: string[];
-  controls?: string[];
-  from?: string;
-  baseline_from?: string;
-  looks: number;
-  test?: string;
-  budget?: number;
-  history?: History;
-  comparisons?: Comparison[];
-  left_out?: number;
-  untested?: string[];
-  saturation?: Saturation[];
-}
-
-/** What answering costs a node of each side, in the mean; it fails by thresholds. */
-export interface Saturation {
-  /** cpu, in cores, or memory, in bytes. */
-  what: string;
-  canary: number;
-  control: number;
-  limit: number;
-  canary_query: string;
-  control_query: string;
-  control_at: string;
-  result: VerdictResult;
-}
-
-export interface Sample {
-  requests: number;
-  bad: number;
-}
-
+/** Comparison is one question asked of the evidence. */
 export interface Comparison {
+  /** `what` is compared: errors, client_errors_401, client_errors_403, client_errors_404, client_errors_other, slower_than_p50, slower_than_p99, incomplete, empty, redirects, failed_calls, or harmed for all bad responses together. */
   what: string;
-  /** Empty for all traffic. */
+  /** `endpoint` is "GET /users/{id}", empty for all traffic. */
   endpoint?: string;
-  /** Seconds: what "slow" means here. */
+  /** `threshold`, in seconds, is what "slow" means here. */
   threshold?: number;
+  /** Query is PromQL that gives the numbers again; evaluate it at the verdict's time. */
   canary_query: string;
   control_query: string;
   canary: Sample;
   control: Sample;
+  /** `baseline` is the group before the step; it counts only where that is said. */
   baseline?: Sample;
+  /** `evidence` that the canary is worse, as an e-value: under equal quality it exceeds `needed` with a probability of at most 1/`needed`. */
   evidence: number;
+  /** `evidence` that the canary is worse, as an e-value: under equal quality it exceeds `needed` with a probability of at most 1/`needed`. */
   needed: number;
+  /** `upper` bounds the canary's share minus the control's, in points of one. */
   upper?: number;
+  /** `result` is fail, pass, or inconclusive for too few requests. */
   result: VerdictResult;
   note?: string;
+  /** `exact` is the newest test at a milestone of requests; only for the errors of all traffic. */
   exact?: ExactTest;
 }
 
-/** What the group served in the hours before, in spells of equal length. */
-export interface History {
-  from: string;
-  to: string;
-  /** PromQL for one spell, by outcome. */
-  query: string;
-  spell_seconds: number;
-  spells: number;
-  sum: Sample;
-  /** The highest share of errors of a spell. */
-  worst: number;
-  used: boolean;
-  note?: string;
+/** Condition is something true of a node beside its state. */
+export interface Condition {
+  /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready or exempt. */
+  kind: string;
+  cause: string;
+  since: string;
 }
 
-/** The test of errors that is made once at a milestone of requests. */
-export interface ExactTest {
-  canary: Sample;
-  control: Sample;
-  fails_from: number;
-  failed?: boolean;
-  alpha: number;
-  ceiling: number;
-  usual?: number;
-  power?: number;
-}
-
-export interface RolloutReport {
-  before_from: string;
-  before_to: string;
-  after_from: string;
-  after_to: string;
-  all: ReportLine;
-  endpoints?: ReportLine[];
-  note?: string;
-}
-
-export interface ReportLine {
-  endpoint?: string;
-  before: ReportSide;
-  after: ReportSide;
-}
-
-export interface ReportSide {
-  requests: number;
-  errors: number;
-  client_errors: number;
-  error_ratio: number | null;
-  p50: number | null;
-  p99: number | null;
-}
-
-/** A configuration line. */
-export interface Group {
-  name: string;
-  format: string;
-  /** What its nodes should run; 0 is their own file. */
-  desired: number;
-  /** The revision that the next edit changes. */
-  current?: number;
-  /** The web address of a group that is managed in git. */
-  git?: string;
-  /** What a rollback leads to. */
-  rollback_to?: number;
-  revisions: number;
+/** Coverage says which nodes of a group enforce a change of its credential list. */
+export interface Coverage {
+  /** `nodes` counts all nodes of the group except those that have left. */
   nodes: number;
-  activity: Activity | null;
+  confirmed: number;
+  /** `missing` lists the first 100 of the other nodes, by name. */
+  missing: MissingNode[] | null;
 }
 
-export interface Revision {
+/** CreatedAPIKey is the response to NewAPIKey. `secret` is shown only here. */
+export interface CreatedAPIKey {
+  name: string;
+  roles: string[] | null;
+  /** `issued` is false for a key from a configuration file. */
+  issued: boolean;
+  revoked: boolean;
+  /** `changed` is when it was issued or revoked. */
+  changed?: string;
+  expires?: string;
+  secret: string;
+  coverage: Coverage;
+}
+
+/** CreatedRevision answers it. `existing` is true when the same bytes were a revision already. */
+export interface CreatedRevision {
   number: number;
   sha256: string;
   group: string;
@@ -321,340 +323,373 @@ export interface Revision {
   author?: string;
   message?: string;
   created: string;
+  /** `bytes` is the size of the configuration as pushed. */
   bytes: number;
+  /** `warnings` came up in validation without refusing the revision; one says so when the build was not tried. */
   warnings?: Fault[];
-  /** yaml, toml or template; absent when nodes get the text that was written. */
+  /** `source` says what the configuration was made from: yaml, toml or template. It is empty when nodes get the text that was written. */
   source?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
   commit?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
   commit_url?: string;
+  existing: boolean;
 }
 
-/** The answer to an edit. */
-export interface Edited extends Revision {
+/** CreatedToken answers POST /v1/tokens; `secret` is shown this once. */
+export interface CreatedToken {
+  id: string;
+  /** "join" or "api" */
+  kind: string;
+  name?: string;
+  /** `role` and `rights` are set for API tokens. */
+  role?: string;
+  /** `role` and `rights` are set for API tokens. */
+  rights?: string[];
+  group?: string;
+  created: string;
+  expires?: string;
+  /** `uses` counts enrollments; `uses_max` 0 means no limit. */
+  uses: number;
+  /** `uses` counts enrollments; `uses_max` 0 means no limit. */
+  uses_max: number;
+  /** `short_lived` is set for a join token whose nodes are forgotten soon after they leave or are lost. */
+  short_lived?: boolean;
+  /** `created_by` is the id of the API token that created this one, if known. */
+  created_by?: string;
+  secret: string;
+}
+
+/** CredentialChange is the response to a change of a credential list. */
+export interface CredentialChange {
+  /** `changed` counts the entries that were not already as requested. */
+  changed: number;
+  coverage: Coverage;
+  warning?: string;
+}
+
+/** DeviceLogin says how a person confirms a login on any device. */
+export interface DeviceLogin {
+  /** `url` is where the person goes and types `user_code`. `full_url` holds both, where the identity provider has one. */
+  url: string;
+  /** `url` is where the person goes and types `user_code`. `full_url` holds both, where the identity provider has one. */
+  user_code: string;
+  /** `url` is where the person goes and types `user_code`. `full_url` holds both, where the identity provider has one. */
+  full_url?: string;
+  expires: string;
+  /** `code` collects the token, together with the secret behind the challenge. */
+  code: string;
+}
+
+/** Diff is the structural difference between two configurations, with the traffic of what it touches. */
+export interface Diff {
+  group: string;
+  from: number;
+  to: number;
+  /** `traffic_from` and `traffic_to` bound the traffic shown: 24 hours. */
+  traffic_from: string;
+  /** `traffic_from` and `traffic_to` bound the traffic shown: 24 hours. */
+  traffic_to: string;
+  endpoints: EndpointDiff[] | null;
+  /** `service` lists what differs outside of endpoints, by key or namespace. */
+  service: FieldDiff[] | null;
+  /** `lines` is a unified diff where the format has no structure to compare. */
+  lines?: string;
+  /** `removes_traffic` is true when an endpoint with traffic goes. */
+  removes_traffic: boolean;
+  /** `note` says what is missing, such as traffic that could not be read. */
+  note?: string;
+}
+
+/** Edited answers an edit. */
+export interface Edited {
+  number: number;
+  sha256: string;
+  group: string;
+  parent: number;
+  author?: string;
+  message?: string;
+  created: string;
+  /** `bytes` is the size of the configuration as pushed. */
+  bytes: number;
+  /** `warnings` came up in validation without refusing the revision; one says so when the build was not tried. */
+  warnings?: Fault[];
+  /** `source` says what the configuration was made from: yaml, toml or template. It is empty when nodes get the text that was written. */
+  source?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
+  commit?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
+  commit_url?: string;
+  /** `unchanged` says that the edit changed nothing. Revision is the current one then. */
   unchanged: boolean;
+  /** `diff` compares what the group should run with the result. */
   diff?: Diff;
+  /** `rollout` brings the edit to the nodes, together with others of the same time. */
   rollout?: Rollout;
+  /** `preview` is the one that a dry run with preview=true has started. */
   preview?: Preview;
 }
 
-export type PreviewVerdict = "identical" | "compatible" | "partial" | "breaking" | "inconclusive";
-
-/** Compares a candidate with what a group runs, on copies of live requests. */
-export interface Preview {
-  id: string;
-  group: string;
-  sha256: string;
-  author?: string;
-  samples: number;
-  live_calls: boolean;
-  started: string;
-  deadline: string;
-  /** Absent while it runs. */
-  ended?: string;
-  waiting?: string;
-  verdict: PreviewVerdict;
-  summary: string;
-  nodes: PreviewNode[] | null;
-  endpoints: PreviewEndpoint[] | null;
-  omitted?: number;
-  untested?: string[];
-  warnings?: Fault[];
+/** Endpoint summarizes one endpoint of a configuration. */
+export interface Endpoint {
+  method: string;
+  path: string;
+  backends: EndpointBackend[] | null;
+  /** `timeout` is as written, such as "3s". */
+  timeout?: string;
+  /** `rate_limit` is for people, such as "100/s, 5/s per client". It holds for each node, unless it says "for the group" or "in Redis". */
+  rate_limit?: string;
+  /** `access` is for people: "anyone" without a token check, else such as "token, roles admin". */
+  access: string;
+  activity: Activity | null;
 }
 
-export interface PreviewNode {
-  id: string;
-  name: string;
-  state: string;
-  detail?: string;
-  revision: number;
-}
-
-export interface PreviewEndpoint {
-  endpoint: string;
-  change?: string;
-  compared: number;
-  different: number;
-  skipped?: Record<string, number>;
-  not_previewed?: string;
-  untested?: string[];
-  differences?: PreviewDifference[];
-  outcome?: string;
-  notes?: string[];
-}
-
-export interface PreviewDifference {
-  kind: string;
-  name?: string;
-  backend?: string;
-  from?: number;
-  to?: number;
-  reason?: string;
-  detail?: string;
-  unsent?: boolean;
-  count: number;
-  breaking: boolean;
-  text?: string;
-}
-
-/** What a flexible configuration is rendered from. */
-export interface Sources {
-  main: string;
-  files: Record<string, string> | null;
-  env?: Record<string, string>;
-}
-
+/** EndpointBackend is one call that an endpoint makes. */
 export interface EndpointBackend {
   hosts: string[] | null;
   url_pattern: string;
 }
 
-export interface Endpoint {
-  method: string;
-  path: string;
-  backends: EndpointBackend[] | null;
-  timeout?: string;
-  rate_limit?: string;
-  access: string;
-  activity: Activity | null;
+/** EndpointChange is a revision that changed an endpoint, compared with its parent. */
+export interface EndpointChange {
+  revision: number;
+  created: string;
+  author?: string;
+  message?: string;
+  /** `change` is added, removed or changed. */
+  change: string;
+  fields?: FieldDiff[];
 }
 
+/** EndpointChanges answers GET /v1/groups/{group}/changes?method=&route=. */
+export interface EndpointChanges {
+  /** `items` has the newest first. */
+  items: EndpointChange[] | null;
+  /** `oldest` is set if the search stopped early. It is the oldest revision that was examined. */
+  oldest?: number;
+}
+
+/** EndpointDiff is one endpoint that differs. */
+export interface EndpointDiff {
+  /** `endpoint` is "GET /users/{id}". */
+  endpoint: string;
+  /** `change` is added, removed or changed. */
+  change: string;
+  /** `fields` lists what changed, backends included: "/backend/0/host". */
+  fields?: FieldDiff[];
+  /** `traffic` is null when there was none to read. */
+  traffic: Traffic | null;
+}
+
+/** EndpointList answers GET /v1/groups/{g}/endpoints. */
 export interface EndpointList {
   revision: number;
   items: Endpoint[] | null;
 }
 
-export interface CreatedRevision extends Revision {
-  existing: boolean;
+/** Event is one entry of the event log. */
+export interface Event {
+  /** `id` rises with time within a cluster. */
+  id: number;
+  time: string;
+  /** `kind` is dotted, e.g. "node.joined"; docs list them. */
+  kind: string;
+  group?: string;
+  node?: string;
+  /** `node_name` is what the node was called then. */
+  node_name?: string;
+  /** `actor` is a token's name, a node's id or "manager". */
+  actor: string;
+  message: string;
+  data?: unknown;
 }
 
-/** One reason why a configuration is refused. */
+/** A list of Event objects. */
+export interface EventList {
+  items: Event[];
+}
+
+/** ExactTest is the test of errors that is made once at a milestone of requests. */
+export interface ExactTest {
+  canary: Sample;
+  control: Sample;
+  /** `fails_from` is the least number of bad requests of the canary that fails, given those of the control; more than all its requests if none does. */
+  fails_from: number;
+  failed?: boolean;
+  /** `alpha` is the most of equally good canaries that fail in minutes like the hours before, `ceiling` the most of them that fail whatever happens to both sides. */
+  alpha: number;
+  /** `alpha` is the most of equally good canaries that fail in minutes like the hours before, `ceiling` the most of them that fail whatever happens to both sides. */
+  ceiling: number;
+  /** `usual` is the share of errors that the test was made for, `power` the share of canaries with 2 points more that it finds; 0 where neither was needed. */
+  usual?: number;
+  /** `usual` is the share of errors that the test was made for, `power` the share of canaries with 2 points more that it finds; 0 where neither was needed. */
+  power?: number;
+}
+
+/** Fault is one reason why a configuration is refused. */
 export interface Fault {
+  /** `stage` is parse, schema, init or build. */
   stage: string;
-  /** One of the sources; absent for the configuration itself. */
+  /** `file` names one of the Sources. It is empty for the configuration itself. */
   file?: string;
-  /** 1-based, absent when unknown. */
+  /** `line` and `column` are 1-based, 0 when unknown. */
   line?: number;
+  /** `line` and `column` are 1-based, 0 when unknown. */
   column?: number;
+  /** `path` is a JSON pointer (RFC 6901), empty when unknown. */
   path?: string;
+  /** `message` says what is expected there. It holds no value of the configuration, so that anybody may read it. */
   message: string;
-  /** The message with the values of the file, for who may read it. */
+  /** `detail` says the same with the values that the file has. It is empty where there are none, and for all who may not read the configuration. */
   detail?: string;
 }
 
-export interface Diff {
-  group: string;
-  from: number;
-  to: number;
-  traffic_from: string;
-  traffic_to: string;
-  endpoints: EndpointDiff[] | null;
-  service: FieldDiff[] | null;
-  lines?: string;
-  removes_traffic: boolean;
-  note?: string;
-}
-
-export interface EndpointDiff {
-  endpoint: string;
-  change: string;
-  fields?: FieldDiff[];
-  traffic: Traffic | null;
-}
-
-export interface Traffic {
-  requests: number;
-  requests_per_second: number;
-  error_ratio: number;
-  last_seen?: string;
-}
-
+/** FieldDiff is one value that differs. `before` or `after` is empty when the value is on one side only; long values are cut. */
 export interface FieldDiff {
   path: string;
   before?: string;
   after?: string;
 }
 
-/** Answer of GET /v1/license. */
-export interface License extends LicenseSummary {
-  id: string;
-  customer: string;
-  issuer: string;
-  features: string[] | null;
-  cluster?: string;
-  not_before?: string;
-  /** Seconds. */
-  grace: number;
-  /** How long a node goes on without a manager, in seconds. */
-  lease_life: number;
-  /** How many nodes have a lease in which state. */
-  leases?: Record<string, number>;
-  /** Nodes that keep their lease to its end and get no other. */
-  over_seats?: number;
-  /** Requests per second per node; null means no limit. */
-  fallback_rate: number | null;
-  problem?: string;
-  /** Seconds until it expires, negative during the grace; null if it never does. */
-  left: number | null;
+/** GitLink is the body of PUT /v1/groups/{g}/git. */
+export interface GitLink {
+  /** `url` is the web address where the group's configuration is changed. */
+  url: string;
 }
 
-export interface Token {
-  id: string;
-  kind: "join" | "api";
-  name?: string;
-  role?: string;
-  rights?: string[];
-  group?: string;
-  created: string;
-  expires?: string;
-  created_by?: string;
-  uses: number;
-  /** 0 means no limit. */
-  uses_max: number;
-  short_lived?: boolean;
-}
-
-export interface Alerts {
-  firing: Alert[];
-  receivers: AlertReceiver[];
-}
-
-export interface Alert {
-  labels: Record<string, string>;
-  annotations: Record<string, string>;
-  since: string;
-}
-
-export interface AlertReceiver {
+/** Group is a configuration line. */
+export interface Group {
   name: string;
-  host: string;
-  waiting: number;
-  last_delivery?: string;
-  error?: string;
+  /** `format` is "krakend" or "opaque". */
+  format: string;
+  /** `desired` is what nodes of the group should run; 0 is their own file. */
+  desired: number;
+  /** `current` is the revision that the next edit changes; 0 if there is none. */
+  current?: number;
+  /** `git` is the web address of a group that is managed in git. Such a group takes pushes and refuses edits. */
+  git?: string;
+  /** `rollback_to` is the revision that a rollback leads to; 0 if there is none. */
+  rollback_to?: number;
+  revisions: number;
+  nodes: number;
+  activity: Activity | null;
 }
 
-/** A change, or a call that was refused. */
-export interface AuditRecord {
-  /** Rises by one with each record. */
-  seq: number;
-  time: string;
-  actor: string;
-  role?: string;
-  token?: string;
-  session?: string;
-  from?: string;
-  action: string;
-  target?: string;
-  status: number;
-  reason?: string;
-  before?: Record<string, string>;
-  after?: Record<string, string>;
-  /** How many further refusals of the same kind the record stands for. */
-  repeated?: number;
-  manager?: string;
-  prev: string;
-  hash: string;
+/** A list of Group objects. */
+export interface GroupList {
+  items: Group[];
 }
 
-export interface AuditVerdict {
-  ok: boolean;
-  records: number;
-  head?: string;
-  fault?: string;
-  other_logs?: string;
-  first?: number;
-  last?: number;
+/** GroupShares is the response of GET /v1/groups/{group}/shares. */
+export interface GroupShares {
+  /** `items` are sorted by path, method, backend and node name. */
+  items: NodeShare[] | null;
+  /** `unreachable` names the managers that did not respond. Their nodes are missing. */
+  unreachable?: string[];
 }
 
-export interface CreatedToken extends Token {
-  secret: string;
+/** Health says in words how the cluster is. The page, `binnacle status` and whoever else tells a person show the same. */
+export interface Health {
+  /** `summary` is what a person reads first: how many nodes serve, what fails and since when. Its phrases follow each other without anything between. */
+  summary: Phrase[];
+  /** `attention` lists what needs a person, the worst first. Lines of the severity "info" come last and need nobody. */
+  attention: Trouble[];
 }
 
-/** Answer of GET /v1/activity. */
-export interface ActivityList {
-  by: string;
-  window: number;
-  time: string;
-  rows: ActivityRow[] | null;
+/** History is what a group served in the hours before a rollout with the revision it then had, in spells of equal length. */
+export interface History {
+  from: string;
+  to: string;
+  /** `query` is PromQL for the requests of a spell, by outcome; evaluate it every `spell_seconds`. */
+  query: string;
+  /** `query` is PromQL for the requests of a spell, by outcome; evaluate it every `spell_seconds`. */
+  spell_seconds: number;
+  /** `spells` counts those with requests, `sum` is all of them, and `worst` the highest share of errors of one. */
+  spells: number;
+  /** `spells` counts those with requests, `sum` is all of them, and `worst` the highest share of errors of one. */
+  sum: Sample;
+  /** `spells` counts those with requests, `sum` is all of them, and `worst` the highest share of errors of one. */
+  worst: number;
+  /** `used` says that there was enough of it to direct the tests; if not, `note` has the reason. */
+  used: boolean;
+  /** `used` says that there was enough of it to direct the tests; if not, `note` has the reason. */
+  note?: string;
 }
 
-/** Response of GET /v1/traffic. */
-export interface TrafficList {
-  by: string;
+/** Incident is one problem with one cause, now or in the past. */
+export interface Incident {
+  /** `key` is the key of its Trouble. A later incident may have the same key. */
+  key: string;
+  kind: IncidentKind;
+  severity: Severity;
+  /** `summary` is a sentence that says what is wrong, since when and why. */
+  summary: Phrase[] | null;
+  /** `change` is a sentence that names the change just before the incident, or says that there was none. It begins with a space. Only incidents of the traffic have one. */
+  change?: Phrase[];
+  /** `since` is the start, and `until` the end. `until` is zero while the incident lasts. */
   since: string;
-  until: string;
-  rows: TrafficRow[] | null;
-}
-
-/** Only the keys that the list is by are set. In a row of a backend, requests are the calls to it. */
-export interface TrafficRow {
-  group?: string;
-  node?: string;
-  backend?: string;
-  method?: string;
-  route?: string;
-  requests: number;
-  requests_per_second: number;
-  errors: number;
-  client_errors: number;
-  limited: number;
-  latency: Latency | null;
-  /** Requests that were not served in full, whatever their status. */
-  failures: number;
-  reasons: ReasonCount[] | null;
-  /** By status code; 0 is a call without a response. */
-  statuses: Record<string, number> | null;
-  split?: LatencySplit;
-}
-
-/** The mean duration of an endpoint's requests, in seconds. */
-export interface LatencySplit {
-  backends: number;
-  gateway: number;
-}
-
-/** Why a request was not served in full. */
-export interface Reason {
-  reason: string;
-  /** failed, rejected or abandoned. */
-  kind: string;
-  text: string;
-}
-
-export interface ReasonCount extends Reason {
-  count: number;
-  /** The manager inferred it, because the gateway reports no reasons. */
-  derived?: boolean;
-  status?: number;
-  node_count: number;
-  nodes: string[] | null;
+  /** `since` is the start, and `until` the end. `until` is zero while the incident lasts. */
+  until?: string;
+  /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
+  cause?: string;
+  /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
+  reason?: string;
+  /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
+  requests?: number;
+  /** `groups` and `backends` list what is affected or to blame. */
+  groups?: string[];
+  /** `groups` and `backends` list what is affected or to blame. */
   backends?: string[];
+  /** `nodes` is set if only some nodes of the group are affected. */
+  nodes?: string[];
+  /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
+  endpoints?: IncidentEndpoint[];
+  /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
+  endpoint_count?: number;
+  /** `rollout` is the id of the rollout that `change` names. */
+  rollout?: string;
+  /** `alert` is the name of the rule, for "alert". */
+  alert?: string;
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  link?: string;
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  examples?: string;
 }
 
-export interface EndpointChange {
-  revision: number;
-  created: string;
-  author?: string;
-  message?: string;
-  change: string;
-  fields?: FieldDiff[];
+/** IncidentEndpoint names an endpoint. */
+export interface IncidentEndpoint {
+  group: string;
+  method: string;
+  route: string;
 }
 
-export interface EndpointChanges {
-  items: EndpointChange[] | null;
-  /** Where the search stopped, if it stopped early. */
-  oldest?: number;
+/** IncidentKind says what an incident is about. */
+export type IncidentKind = "failing" | "slow" | "no_traffic" | "alert" | "other";
+
+/** A list of Incident objects. */
+export interface IncidentList {
+  items: Incident[];
 }
 
-/** Response of GET /v1/requests. */
-export interface RequestList {
-  items: KeptRequest[] | null;
-  warnings?: string[];
+/** InstallLicense is the body of PUT /v1/license. */
+export interface InstallLicense {
+  license: string;
 }
 
+/** Invitation lets one more manager join, which gets the cluster key by it. */
+export interface Invitation {
+  token: string;
+  expires: string;
+  /** `join` is host:port for the new manager's --join. */
+  join: string;
+}
+
+/** KeptRequest is a request whose server span is in the trace store. */
 export interface KeptRequest {
   time: string;
   trace_id: string;
   span_id: string;
+  /** `duration` is in seconds. */
   duration: number;
   method: string;
   path: string;
@@ -665,354 +700,928 @@ export interface KeptRequest {
   group?: string;
   node?: string;
   slow?: boolean;
-  /** Absent if it was served in full. */
+  /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
   reason?: string;
+  /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
   reason_text?: string;
+  /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
   derived?: boolean;
+  /** `error` is the text of the error, and `backend` the backend that is to blame. */
   error?: string;
-  /** The backend that is to blame. */
+  /** `error` is the text of the error, and `backend` the backend that is to blame. */
   backend?: string;
 }
 
-/** A warning or an error of a node, with its repetitions. */
+/** Latency holds quantiles in seconds. */
+export interface Latency {
+  p50: number;
+  p95: number;
+  p99: number;
+}
+
+/** LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose client gave up are left out. */
+export interface LatencySplit {
+  /** `backends` is the time in which at least one call to a backend was under way. */
+  backends: number;
+  /** `gateway` is the rest. */
+  gateway: number;
+}
+
+/** LeaseInfo shows a node's lease without its signature. */
+export interface LeaseInfo {
+  issued: string;
+  expires: string;
+  /** `state` is valid, warning (half of its life is gone, or its last day runs) or fallen, by the manager's clock; empty where the node itself counts. */
+  state?: "valid" | "warning" | "fallen";
+}
+
+/** Ledger says how far a node has come with its configuration. A version advances when the node has confirmed it, never when it was sent. */
+export interface Ledger {
+  /** `desired` is set by the manager, the others by the node. */
+  desired: LedgerEntry | null;
+  attempted: LedgerEntry | null;
+  applied: LedgerEntry | null;
+  last_good: LedgerEntry | null;
+  /** `out_of_memory` is when the manager last learned that the node's worker ran out of memory. */
+  out_of_memory?: string;
+}
+
+/** LedgerEntry is one line of a node's ledger. */
+export interface LedgerEntry {
+  number: number;
+  sha256: string;
+  time: string;
+  error?: string;
+}
+
+/** License answers GET /v1/license. */
+export interface License {
+  plan: string;
+  /** `state` is valid, warning, expired or missing. */
+  state: "valid" | "warning" | "expired" | "missing";
+  /** `seats` is the limit; 0 means unlimited. */
+  seats: number;
+  seats_used: number;
+  expires?: string;
+  id: string;
+  customer: string;
+  issuer: string;
+  features: string[] | null;
+  /** `cluster` is the fingerprint of the only cluster key it serves, or empty. */
+  cluster?: string;
+  not_before?: string;
+  /** `grace` is license_grace in seconds. */
+  grace: number;
+  /** `left` is the time to the expiry in seconds, negative in the grace; null means that it does not end. */
+  left: number | null;
+  /** `lease_life` is how long nodes go on without a manager, in seconds. */
+  lease_life: number;
+  /** `leases` counts nodes by the state of their lease: valid, warning, fallen. */
+  leases?: Record<string, number>;
+  /** `over_seats` counts nodes that go on with their lease and get no other. */
+  over_seats?: number;
+  /** `fallback_rate` is in requests per second per node; null means no limit. */
+  fallback_rate: number | null;
+  /** `problem` says why the newest license file was not taken, if so. */
+  problem?: string;
+}
+
+/** LicenseSummary is the short form shown with the cluster. */
+export interface LicenseSummary {
+  plan: string;
+  /** `state` is valid, warning, expired or missing. */
+  state: "valid" | "warning" | "expired" | "missing";
+  /** `seats` is the limit; 0 means unlimited. */
+  seats: number;
+  seats_used: number;
+  expires?: string;
+}
+
+/** LogLine is a warning or an error of a node, with its repetitions. */
 export interface LogLine {
+  /** `first` and `last` are when the line was logged, by the node's clock. */
   first: string;
+  /** `first` and `last` are when the line was logged, by the node's clock. */
   last: string;
   count: number;
   level: string;
+  /** `source` is agent, worker or program. */
   source: string;
+  /** `message` is one line of printable text, with secrets masked. */
   message: string;
 }
 
-export interface NodeLogs {
-  items: LogLine[] | null;
-  /** Managers that did not respond. */
-  unreachable?: string[];
+/** LoginCode answers POST /v1/login-codes. */
+export interface LoginCode {
+  code: string;
+  expires: string;
 }
 
+/** Manager is one member of the manager group. */
+export interface Manager {
+  name: string;
+  address: string;
+  /** `node_address` is host:port of the node API: what a node's own file names. */
+  node_address?: string;
+  leader: boolean;
+  role?: ManagerRole;
+  /** `self` marks the manager that gave this answer. */
+  self?: boolean;
+  /** `silent_since` is set while it does not answer. The rest is then as it was before. */
+  silent_since?: string;
+  version?: string;
+  /** `nodes` counts the nodes that poll it. */
+  nodes?: number;
+  /** `clock` is by how many seconds its clock is ahead of the group's. */
+  clock?: number;
+  history?: ManagerHistory;
+  /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
+  commit?: string;
+}
+
+/** ManagerGroup answers GET /v1/managers. */
+export interface ManagerGroup {
+  managers: Manager[];
+  /** `writable` says whether changes are possible now. */
+  writable: boolean;
+  /** `summary` says how many managers may fail, or why nothing can be changed. */
+  summary: string;
+  attention: Trouble[];
+}
+
+/** ManagerHistory says how complete a manager's telemetry is. */
+export interface ManagerHistory {
+  /** `lag` is by how many seconds it is behind the other managers. */
+  lag: number;
+  catching_up?: boolean;
+  /** `holes` are the times for which it passes queries to another manager. */
+  holes?: TimeRange[];
+}
+
+/** ManagerRole is a manager's part in deciding. */
+export type ManagerRole = "leader" | "follower" | "copy";
+
+/** Me answers GET /v1/me: who the caller is to the manager. */
+export interface Me {
+  name: string;
+  role: "nobody" | "viewer" | "operator" | "admin";
+  rights: string[] | null;
+  /** `expires` is when the login ends by itself. */
+  expires?: string;
+}
+
+/** MissingNode is a node that has not confirmed a change. */
 export interface MissingNode {
   id: string;
   name: string;
   cause: string;
 }
 
-/** The nodes of a group that enforce a revocation or an API key. */
-export interface Coverage {
-  nodes: number;
-  confirmed: number;
-  missing: MissingNode[] | null;
-}
-
-export interface CredentialChange {
-  changed: number;
-  coverage: Coverage;
-  warning?: string;
-}
-
-export interface NewRevocations {
-  claim: string;
-  values: string[] | null;
-  expires?: string;
+/** NewAPIKey is the body of POST /v1/groups/{group}/api-keys. */
+export interface NewAPIKey {
+  name: string;
+  roles?: string[];
+  /** `expires_in` is in seconds. 0 means never. */
   expires_in?: number;
 }
 
+/** NewInvitation is the body of POST /v1/managers/invitations. */
+export interface NewInvitation {
+  /** `expires_in` is in seconds; 0 means an hour. */
+  expires_in?: number;
+}
+
+/** NewRevocations is the body of POST /v1/groups/{group}/revocations. It revokes every JWT whose claim has one of the values. */
+export interface NewRevocations {
+  claim: string;
+  values: string[] | null;
+  /** `expires` is when the last of these tokens expires. `expires_in` gives the same in seconds from now. Exactly one of them is required. */
+  expires?: string;
+  /** `expires` is when the last of these tokens expires. `expires_in` gives the same in seconds from now. Exactly one of them is required. */
+  expires_in?: number;
+}
+
+/** NewRollout is the body of POST /v1/groups/{g}/rollouts. Only `revision` must be set. */
+export interface NewRollout {
+  revision: number;
+  /** `strategy` is "all" or "steps"; empty means "all". */
+  strategy?: string;
+  /** `steps` of strategy "steps"; empty means the default: one node, 10 %, 50 % and all, each with a bake of two minutes, but for those that reach nobody new. */
+  steps?: NewStep[];
+  /** `max_unavailable` bounds the nodes that are applying the revision at the same time; 0 means a quarter of the group. */
+  max_unavailable?: number;
+  /** `when_busy` says what happens to a rollout of the group that is under way: "supersede" (the default) ends it, "queue" waits for its end. */
+  when_busy?: string;
+  /** `expect` lists intended effects of the revision, such as "rate_limit" or "authentication". They do not fail the rollout. */
+  expect?: string[];
+}
+
+/** NewStep is one step of a rollout: how much of the group has the revision when its nodes have confirmed, and how long they are watched then. */
+export interface NewStep {
+  /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
+  nodes?: number;
+  /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
+  percent?: number;
+  /** `bake` is in seconds. 0 means that nobody looks: the step has no gate. */
+  bake: number;
+}
+
+/** NewToken is the body of POST /v1/tokens. */
+export interface NewToken {
+  kind: "join" | "api";
+  name?: string;
+  role?: string;
+  rights?: string[];
+  group?: string;
+  /** `expires_in` is in seconds; 0 means never. */
+  expires_in?: number;
+  uses_max?: number;
+  /** `short_lived` is for join tokens only; see Token. */
+  short_lived?: boolean;
+}
+
+/** Node is one entry of GET /v1/nodes. */
+export interface Node {
+  id: string;
+  name: string;
+  group: string;
+  labels?: Record<string, string>;
+  /** `address` is host:port where the node serves traffic. */
+  address: string;
+  /** `gossip_address` is host:port of its gossip, or empty. */
+  gossip_address?: string;
+  version: string;
+  managed: boolean;
+  state: NodeState;
+  state_since?: string;
+  state_cause?: string;
+  conditions: Condition[] | null;
+  enrolled?: string;
+  last_poll?: string;
+  lease: LeaseInfo | null;
+  ledger: Ledger | null;
+  activity: Activity | null;
+  /** `series` is how many series of its metrics the manager has in memory, `series_limit` how many it may have now. Unmanaged senders share a limit, so theirs moves. */
+  series?: number;
+  /** `series` is how many series of its metrics the manager has in memory, `series_limit` how many it may have now. Unmanaged senders share a limit, so theirs moves. */
+  series_limit?: number;
+  /** `commit` identifies the source of the agent's build. Version 0.1.0 reports none. */
+  commit?: string;
+  /** `certificates` are those of the node's last report. The one that expires first comes first. */
+  certificates?: Certificate[];
+  /** `short_lived` is set if the node enrolled with a token that has `Token.short_lived`. */
+  short_lived?: boolean;
+}
+
+/** A list of Node objects. */
+export interface NodeList {
+  items: Node[];
+}
+
+/** NodeLogs is the response of GET /v1/nodes/{id}/logs. */
+export interface NodeLogs {
+  /** `items` are sorted by Last, oldest first. */
+  items: LogLine[] | null;
+  /** `unreachable` names the managers that did not respond. Lines may be missing then. */
+  unreachable?: string[];
+}
+
+/** NodeShare is the share that a node was last given of one limit. */
+export interface NodeShare {
+  /** `method` is empty for an async agent, and `path` is its name. */
+  method: string;
+  /** `method` is empty for an async agent, and `path` is its name. */
+  path: string;
+  /** `backend` counts the endpoint's backends from 1. It is 0 for the endpoint's own limit. */
+  backend?: number;
+  /** `rate` is the limit for the whole group, in requests to the endpoint per second. */
+  rate: number;
+  node: string;
+  name: string;
+  /** `fraction` is the node's part of Rate. */
+  fraction: number;
+  /** `demand` is the node's requests per second, including those that the limit refused. It is null if the node's telemetry is missing. */
+  demand: number | null;
+  time: string;
+}
+
+/** NodeState says what the manager knows of a node's life. */
+export type NodeState = "alive" | "suspect" | "unreachable" | "down" | "left";
+
+/** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
+export interface Overview {
+  /** `time` is the end of the step that `recent` covers: some seconds back, so that what is exported late is in it. It is not the manager's clock. */
+  time: string;
+  cluster: Cluster;
+  nodes: Node[] | null;
+  backends: Backend[] | null;
+  /** `recent` is the newest step of the charts, per Step seconds. */
+  recent: Activity | null;
+}
+
+/** Phrase is a piece of a text: words, or a moment that each reader writes in the time of the place. */
+export interface Phrase {
+  text?: string;
+  time?: string;
+  /** `severity` is set on what is wrong, and `link` is the path of its view on the page. */
+  severity?: Severity;
+  /** `severity` is set on what is wrong, and `link` is the path of its view on the page. */
+  link?: string;
+}
+
+/** Preview compares a candidate with what a group runs, on copies of live requests. */
+export interface Preview {
+  id: string;
+  group: string;
+  /** `sha256` is the hash that the candidate would have as a revision. */
+  sha256: string;
+  author?: string;
+  samples: number;
+  live_calls: boolean;
+  started: string;
+  deadline: string;
+  /** `ended` is zero while the preview runs. All that follows is provisional until then. */
+  ended?: string;
+  /** `waiting` says what a running preview waits for. */
+  waiting?: string;
+  verdict: PreviewVerdict;
+  /** `summary` counts the endpoints by their outcome, in sentences. */
+  summary: string;
+  /** `nodes` lists those that take part, and some that cannot. */
+  nodes: PreviewNode[] | null;
+  /** `endpoints` are sorted by importance, breaking ones first. */
+  endpoints: PreviewEndpoint[] | null;
+  /** `omitted` counts the endpoints that did not fit into the list. */
+  omitted?: number;
+  /** `untested` lists changed settings of the service that a preview cannot try. */
+  untested?: string[];
+  /** `warnings` came up when the candidate was validated. Only the response to the start has them. */
+  warnings?: Fault[];
+}
+
+/** PreviewDifference is one way in which the candidate differs from the running revision. */
+export interface PreviewDifference {
+  kind: string;
+  /** `name` is the path of a field, the name of a header, cookie, query parameter or auth block, the new method, or the url_pattern of the earlier call. A * stands for a name that may be data. */
+  name?: string;
+  /** `backend` is the url_pattern of the backend whose call differs. */
+  backend?: string;
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  from?: number;
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  to?: number;
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  reason?: string;
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  detail?: string;
+  /** `unsent` marks a different call that was not sent. */
+  unsent?: boolean;
+  /** `count` is the number of compared requests that have the difference. It is 0 for "auth_lost", which follows from the configurations alone. */
+  count: number;
+  /** `breaking` differences stop a rollout until they are accepted. */
+  breaking: boolean;
+  /** `text` says all of this in a sentence. The manager sets it. */
+  text?: string;
+}
+
+/** PreviewEndpoint is the result for one endpoint. */
+export interface PreviewEndpoint {
+  /** `endpoint` is a method and a path as the configuration has it, such as "GET /users/{id}". */
+  endpoint: string;
+  /** `change` is empty if the candidate does not change the endpoint. */
+  change?: string;
+  /** `compared` counts the requests that were compared, and `different` those with a difference. */
+  compared: number;
+  /** `compared` counts the requests that were compared, and `different` those with a difference. */
+  different: number;
+  /** `skipped` counts the copied requests that could not be compared, by cause. */
+  skipped?: Record<string, number>;
+  /** `not_previewed` says why no request to the endpoint is copied. */
+  not_previewed?: string;
+  /** `untested` lists changed settings that a preview cannot try, such as qos/ratelimit/router. */
+  untested?: string[];
+  differences?: PreviewDifference[];
+  /** `outcome` is breaking, different, identical, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
+  outcome?: string;
+  /** `outcome` is breaking, different, identical, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
+  notes?: string[];
+}
+
+/** PreviewNode is the part of one node in a preview. */
+export interface PreviewNode {
+  id: string;
+  name: string;
+  state: string;
+  /** `detail` says why the node is unable, has failed or has ended early. */
+  detail?: string;
+  /** `revision` is what the node compares the candidate with. 0 is its own file. */
+  revision: number;
+}
+
+/** PreviewVerdict sums up a preview. */
+export type PreviewVerdict = "identical" | "compatible" | "partial" | "breaking" | "inconclusive";
+
+/** Problem is an RFC 9457 problem document. */
+export interface Problem {
+  type?: string;
+  title: string;
+  status: number;
+  /** `detail` says what, where and what to do. */
+  detail?: string;
+  /** `faults` lists every reason a configuration was refused. */
+  faults?: Fault[];
+  /** `warnings` are what else is to be known of that configuration. */
+  warnings?: Fault[];
+}
+
+/** Reason says why a request was not served in full. GET /v1/reasons lists all. */
+export interface Reason {
+  /** `reason` is the identifier, such as unknown_key. */
+  reason: string;
+  /** `kind` is failed, rejected or abandoned. */
+  kind: string;
+  /** `text` is a short phrase, such as "unknown signing key". */
+  text: string;
+}
+
+/** ReasonCount counts the failures with one reason. */
+export interface ReasonCount {
+  /** `reason` is the identifier, such as unknown_key. */
+  reason: string;
+  /** `kind` is failed, rejected or abandoned. */
+  kind: string;
+  /** `text` is a short phrase, such as "unknown signing key". */
+  text: string;
+  count: number;
+  /** `derived` says that the manager inferred the reason from status codes and error types, because the gateway reports none. A reason can occur both derived and reported. */
+  derived?: boolean;
+  /** `status` is the most frequent status code of these requests, or 0 for calls to a backend. */
+  status?: number;
+  /** `node_count` is the number of nodes with such failures. `nodes` names up to ten of them, and `backends` up to ten backends that are to blame. Both have the most affected first. */
+  node_count: number;
+  /** `node_count` is the number of nodes with such failures. `nodes` names up to ten of them, and `backends` up to ten backends that are to blame. Both have the most affected first. */
+  nodes: string[] | null;
+  /** `node_count` is the number of nodes with such failures. `nodes` names up to ten of them, and `backends` up to ten backends that are to blame. Both have the most affected first. */
+  backends?: string[];
+}
+
+/** A list of Reason objects. */
+export interface ReasonList {
+  items: Reason[];
+}
+
+/** Remote is the state of the remote engine of one signal, as this manager sees it. */
+export interface Remote {
+  /** `signal` is "metrics" or "traces". */
+  signal: string;
+  /** `write` is missing if the signal is not forwarded, `read` if it is not read back. */
+  write?: RemoteWrite;
+  /** `write` is missing if the signal is not forwarded, `read` if it is not read back. */
+  read?: RemoteRead;
+}
+
+/** RemoteRead is the state of the query API of a remote engine. */
+export interface RemoteRead {
+  /** `window` is how many seconds of the past the manager keeps itself. */
+  window: number;
+  /** `away_since` and `problem` are set while the engine answers no queries. */
+  away_since?: string;
+  /** `away_since` and `problem` are set while the engine answers no queries. */
+  problem?: string;
+}
+
+/** RemoteWrite is the state of the queue to a remote engine. */
+export interface RemoteWrite {
+  /** `items` and `bytes` wait in the queue, which holds up to `max_bytes`. */
+  items: number;
+  /** `items` and `bytes` wait in the queue, which holds up to `max_bytes`. */
+  bytes: number;
+  /** `items` and `bytes` wait in the queue, which holds up to `max_bytes`. */
+  max_bytes: number;
+  /** `behind_since` is when the oldest waiting item arrived. It is missing while the queue keeps up. */
+  behind_since?: string;
+  /** `problem` says why the last request failed. `refusing` means that waiting will not help, as with a wrong token. */
+  problem?: string;
+  /** `problem` says why the last request failed. `refusing` means that waiting will not help, as with a wrong token. */
+  refusing?: boolean;
+  /** `lost_at` is when items were last given up, and `lost_because` is the reason. */
+  lost_at?: string;
+  /** `lost_at` is when items were last given up, and `lost_because` is the reason. */
+  lost_because?: string;
+}
+
+/** Rendered is a configuration with the sources that it was rendered from. */
+export interface Rendered {
+  config: string;
+  sources: Sources;
+}
+
+/** ReportLine is one line of a report. */
+export interface ReportLine {
+  endpoint?: string;
+  before: ReportSide;
+  after: ReportSide;
+}
+
+/** ReportSide is what one window shows. Latencies are seconds, null without requests, as the ratio is. */
+export interface ReportSide {
+  requests: number;
+  errors: number;
+  client_errors: number;
+  error_ratio: number | null;
+  p50: number | null;
+  p99: number | null;
+}
+
+/** RequestList answers GET /v1/requests. */
+export interface RequestList {
+  /** `items` has the newest first. */
+  items: KeptRequest[] | null;
+  /** `warnings` say what the search left out, or why a request may not have been kept. */
+  warnings?: string[];
+}
+
+/** RestartOrder asks for one graceful restart of the worker. */
+export interface RestartOrder {
+  id: string;
+}
+
+/** Revision describes one immutable configuration of a group. */
+export interface Revision {
+  number: number;
+  sha256: string;
+  group: string;
+  parent: number;
+  author?: string;
+  message?: string;
+  created: string;
+  /** `bytes` is the size of the configuration as pushed. */
+  bytes: number;
+  /** `warnings` came up in validation without refusing the revision; one says so when the build was not tried. */
+  warnings?: Fault[];
+  /** `source` says what the configuration was made from: yaml, toml or template. It is empty when nodes get the text that was written. */
+  source?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
+  commit?: string;
+  /** `commit` and `commit_url` name the commit that it was pushed from. */
+  commit_url?: string;
+}
+
+/** A list of Revision objects. */
+export interface RevisionList {
+  items: Revision[];
+}
+
+/** Revocation is one revoked value of a claim. */
 export interface Revocation {
   claim: string;
   value: string;
   revoked: string;
   expires: string;
+  /** `confirmed` counts the nodes that enforce it. */
   confirmed: number;
 }
 
+/** Revocations is the response of GET /v1/groups/{group}/revocations. */
 export interface Revocations {
+  /** `items` are the newest revocations that match the query. */
   items: Revocation[] | null;
+  /** `total` counts all revocations of the group, and `limit` is the most that it can have. */
   total: number;
+  /** `total` counts all revocations of the group, and `limit` is the most that it can have. */
   limit: number;
+  /** `coverage` is that of the first item. */
   coverage: Coverage;
 }
 
-export interface APIKey {
-  name: string;
-  roles: string[] | null;
-  issued: boolean;
-  revoked: boolean;
-  changed?: string;
-  expires?: string;
+/** RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by which the node enrolled, and which its machine may still hold. */
+export interface RevokedNode {
+  /** `token` is the id of that token; empty when it was no longer good. */
+  token?: string;
+  /** `token_revoked` is false for a token that was kept and is still good. */
+  token_revoked: boolean;
+  /** `token_nodes` is the number of other members that enrolled by the token. */
+  token_nodes: number;
+  /** `detail` says all of this in a sentence for people; it may be empty. */
+  detail?: string;
 }
 
-export interface APIKeys {
-  items: APIKey[] | null;
-  coverage: Coverage;
+/** Rollout brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
+export interface Rollout {
+  id: string;
+  group: string;
+  from: number;
+  to: number;
+  strategy: string;
+  state: RolloutState;
+  author?: string;
+  started: string;
+  ended?: string;
+  /** `confirmed` and `refused` list nodes; `pending` those that were told and have not answered yet. A node of a later step is in none of them. */
+  confirmed: string[] | null;
+  /** `confirmed` and `refused` list nodes; `pending` those that were told and have not answered yet. A node of a later step is in none of them. */
+  refused?: Record<string, string>;
+  /** `confirmed` and `refused` list nodes; `pending` those that were told and have not answered yet. A node of a later step is in none of them. */
+  pending: string[] | null;
+  /** `reason` says why it stands where it stands. */
+  reason?: string;
+  /** `steps` of strategy "steps"; `step` is the index of the one under way. */
+  steps?: RolloutStep[];
+  /** `steps` of strategy "steps"; `step` is the index of the one under way. */
+  step: number;
+  max_unavailable?: number;
+  /** `returned` lists the nodes that confirmed the way back after a failure. */
+  returned?: string[];
+  /** `expect` is that of NewRollout. */
+  expect?: string[];
+  /** `untested` lists up to 50 added or changed endpoints that got no request while the rollout was watched. It is set when the rollout completes. */
+  untested?: string[];
+  /** `report` compares before and after; it is written when a rollout ends. */
+  report?: RolloutReport;
 }
 
-export interface NewAPIKey {
-  name: string;
-  roles?: string[];
-  expires_in?: number;
+/** A list of Rollout objects. */
+export interface RolloutList {
+  items: Rollout[];
 }
 
-export interface CreatedAPIKey extends APIKey {
-  secret: string;
-  coverage: Coverage;
+/** RolloutReport compares the group before a rollout with after it. */
+export interface RolloutReport {
+  /** `before_from` to `before_to`, and `after_from` to `after_to`, are the windows. */
+  before_from: string;
+  /** `before_from` to `before_to`, and `after_from` to `after_to`, are the windows. */
+  before_to: string;
+  /** `before_from` to `before_to`, and `after_from` to `after_to`, are the windows. */
+  after_from: string;
+  /** `before_from` to `before_to`, and `after_from` to `after_to`, are the windows. */
+  after_to: string;
+  /** `all` is all traffic; `endpoints` are ordered by their requests, the busiest first, at most 100. */
+  all: ReportLine;
+  /** `all` is all traffic; `endpoints` are ordered by their requests, the busiest first, at most 100. */
+  endpoints?: ReportLine[];
+  /** `note` says what is missing, if anything is. */
+  note?: string;
 }
 
-/** The true number is between count and count + error. */
-export interface ClientCount {
-  address: string;
-  count: number;
-  error?: number;
-  /** The name of the API key that identifies the client. */
-  key?: string;
-}
+/** RolloutState says where a rollout stands. */
+export type RolloutState = "queued" | "running" | "paused" | "rolling_back" | "completed" | "failed" | "aborted" | "superseded";
 
-export interface ClientRanking {
-  total: number;
-  items: ClientCount[] | null;
-  max_unlisted: number;
-}
-
-export interface Clients {
-  since: string;
-  busiest: ClientRanking;
-  rejected: ClientRanking;
-  unreachable?: string[];
-}
-
-export interface NodeShare {
-  method: string;
-  path: string;
-  /** Counts from 1; absent for the endpoint's own limit. */
-  backend?: number;
-  /** The limit for the whole group, per second. */
-  rate: number;
-  node: string;
-  name: string;
-  fraction: number;
-  demand: number | null;
-  time: string;
-}
-
-export interface GroupShares {
-  items: NodeShare[] | null;
-  unreachable?: string[];
-}
-
-/** Answers of Jaeger's query API. Times and durations are microseconds. */
-export interface JaegerList<T> {
-  data: T[] | null;
-  errors?: { code: number; msg: string }[] | null;
-}
-
-export interface JaegerTrace {
-  traceID: string;
-  spans: JaegerSpan[];
-  processes: Record<string, { serviceName: string; tags: JaegerTag[] | null }>;
-  warnings?: string[] | null;
-}
-
-export interface JaegerSpan {
-  spanID: string;
-  operationName: string;
-  references: { refType: string; traceID: string; spanID: string }[] | null;
-  startTime: number;
-  duration: number;
-  tags: JaegerTag[] | null;
-  logs?: { timestamp: number; fields: JaegerTag[] | null }[] | null;
-  processID: string;
-  warnings?: string[] | null;
-}
-
-export interface JaegerTag {
-  key: string;
-  type: string;
-  value: string | number | boolean;
-}
-
-export interface Manager {
-  name: string;
-  /** host:port of the page and the operator API. */
-  address: string;
-  /** host:port of the node API: what a node's own file names. */
-  node_address?: string;
-  leader: boolean;
-  role?: "leader" | "follower" | "copy";
-  /** It gave this answer. */
-  self?: boolean;
-  silent_since?: string;
-  version?: string;
-  commit?: string;
+/** RolloutStep is one step with what came of it. */
+export interface RolloutStep {
+  /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
   nodes?: number;
-  /** By how many seconds its clock is ahead of the group's. */
-  clock?: number;
-  history?: ManagerHistory;
+  /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
+  percent?: number;
+  /** `bake` is in seconds. 0 means that nobody looks: the step has no gate. */
+  bake: number;
+  state: StepState;
+  /** `added` lists the nodes that got the revision in this step. */
+  added?: string[];
+  started?: string;
+  bake_started?: string;
+  ended?: string;
+  /** `verdict` is the newest one of the step's gate. */
+  verdict?: Verdict;
+  /** `promoted_by` names who let the step pass without its gate. */
+  promoted_by?: string;
 }
 
-export interface ManagerHistory {
-  /** In seconds. */
-  lag: number;
-  catching_up?: boolean;
-  holes?: TimeRange[];
+/** Sample is a number of requests and how many of them were bad. */
+export interface Sample {
+  requests: number;
+  bad: number;
 }
 
+/** Saturation is one measure of the gateway processes of both sides, of one node in the mean. */
+export interface Saturation {
+  /** `what` is cpu, in cores, or memory, in bytes of resident memory. */
+  what: string;
+  /** `canary` is the least of the last 30 s. `control` is the most of the same time, or, where the minutes before the step are the control, of those. */
+  canary: number;
+  /** `canary` is the least of the last 30 s. `control` is the most of the same time, or, where the minutes before the step are the control, of those. */
+  control: number;
+  /** `limit` is what fails the canary above it. */
+  limit: number;
+  /** `canary_query` is PromQL to evaluate at the verdict's time, `control_query` at `control_at`. */
+  canary_query: string;
+  /** `canary_query` is PromQL to evaluate at the verdict's time, `control_query` at `control_at`. */
+  control_query: string;
+  /** `canary_query` is PromQL to evaluate at the verdict's time, `control_query` at `control_at`. */
+  control_at: string;
+  /** `result` is fail or pass. */
+  result: VerdictResult;
+}
+
+/** Session is a browser that is logged in. */
+export interface Session {
+  id: string;
+  name: string;
+  role: string;
+  rights?: string[];
+  /** `token` is the id of the token that the session belongs to and ends with. */
+  token?: string;
+  /** `address` is where the browser was when it logged in, or its proxy. */
+  address?: string;
+  created: string;
+  expires: string;
+  /** `current` marks the session of who asks. */
+  current?: boolean;
+}
+
+/** A list of Session objects. */
+export interface SessionList {
+  items: Session[];
+}
+
+/** Severity says how soon a person should look. */
+export type Severity = "critical" | "warning" | "info";
+
+/** SimulatedNode is one node of a Simulation. */
+export interface SimulatedNode {
+  id: string;
+  name: string;
+  group: string;
+  /** `state` is that of its lease then: none, valid, warning or fallen. */
+  state: string;
+  /** `lease_expires` is the end of the lease it holds now, `warns` when it would begin to warn, `falls` when its last lease would end. */
+  lease_expires?: string;
+  /** `lease_expires` is the end of the lease it holds now, `warns` when it would begin to warn, `falls` when its last lease would end. */
+  warns?: string;
+  /** `lease_expires` is the end of the lease it holds now, `warns` when it would begin to warn, `falls` when its last lease would end. */
+  falls?: string;
+  /** `requests_per_second` is what it serves now, `limited_per_second` what of that is above the fallback rate. */
+  requests_per_second: number;
+  /** `requests_per_second` is what it serves now, `limited_per_second` what of that is above the fallback rate. */
+  limited_per_second: number;
+  /** `effect` says in words what happens to it. */
+  effect: string;
+}
+
+/** Simulation answers GET /v1/license/simulate: what would happen to each node. Nothing is changed by asking. */
+export interface Simulation {
+  /** `scenario` says in words what is played through, `summary` what comes of it. */
+  scenario: string;
+  /** `scenario` says in words what is played through, `summary` what comes of it. */
+  summary: string;
+  /** `now` is when it was asked; `until` is the moment that the states are of. */
+  now: string;
+  /** `now` is when it was asked; `until` is the moment that the states are of. */
+  until: string;
+  /** `fallback_rate` is in requests per second per node; null means no limit. */
+  fallback_rate: number | null;
+  /** `falls` counts nodes without a valid lease at `until`; `limited_per_second` is how many requests per second of today's traffic would get 429 then. */
+  falls: number;
+  /** `falls` counts nodes without a valid lease at `until`; `limited_per_second` is how many requests per second of today's traffic would get 429 then. */
+  limited_per_second: number;
+  nodes: SimulatedNode[] | null;
+}
+
+/** Sources are all that a flexible configuration needs to be rendered again. They are as secret as the configuration itself. */
+export interface Sources {
+  /** `main` names the file that is rendered. */
+  main: string;
+  /** `files` has the text of `main` and of the files in the three folders, by names such as "settings/service.json". */
+  files: Record<string, string> | null;
+  /** `env` has the environment variables that the templates read. */
+  env?: Record<string, string>;
+}
+
+/** StepState says where a step stands. */
+export type StepState = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed";
+
+/** TargetGroup is one entry of GET /v1/discovery/http_sd. Source: Prometheus HTTP service discovery. */
+export interface TargetGroup {
+  targets: string[] | null;
+  labels: Record<string, string> | null;
+}
+
+/** TimeRange is the time from one moment to another. */
 export interface TimeRange {
   from: string;
   to: string;
 }
 
-export interface ManagerGroup {
-  managers: Manager[];
-  writable: boolean;
-  summary: string;
-  attention: Trouble[];
-}
-
-export interface Cluster {
+/** Token is a join or API token without its secret. */
+export interface Token {
   id: string;
-  version: string;
-  commit?: string;
-  started: string;
-  managers: Manager[] | null;
-  nodes: Partial<Record<NodeState, number>> | null;
-  unmanaged: number;
-  activity: Activity | null;
-  license: LicenseSummary;
-  rollouts: Rollout[] | null;
-  health: Health | null;
-  remotes?: Remote[];
+  /** "join" or "api" */
+  kind: string;
+  name?: string;
+  /** `role` and `rights` are set for API tokens. */
+  role?: string;
+  /** `role` and `rights` are set for API tokens. */
+  rights?: string[];
+  group?: string;
+  created: string;
+  expires?: string;
+  /** `uses` counts enrollments; `uses_max` 0 means no limit. */
+  uses: number;
+  /** `uses` counts enrollments; `uses_max` 0 means no limit. */
+  uses_max: number;
+  /** `short_lived` is set for a join token whose nodes are forgotten soon after they leave or are lost. */
+  short_lived?: boolean;
+  /** `created_by` is the id of the API token that created this one, if known. */
+  created_by?: string;
 }
 
-export interface Remote {
-  signal: string;
-  write?: RemoteWrite;
-  read?: RemoteRead;
+/** A list of Token objects. */
+export interface TokenList {
+  items: Token[];
 }
 
-export interface RemoteWrite {
-  items: number;
-  bytes: number;
-  max_bytes: number;
-  behind_since?: string;
-  problem?: string;
-  refusing?: boolean;
-  lost_at?: string;
-  lost_because?: string;
+/** Traffic is what an endpoint served in a window. */
+export interface Traffic {
+  requests: number;
+  requests_per_second: number;
+  error_ratio: number;
+  last_seen?: string;
 }
 
-export interface RemoteRead {
-  window: number;
-  away_since?: string;
-  problem?: string;
+/** TrafficList answers GET /v1/traffic. */
+export interface TrafficList {
+  by: ActivityBy;
+  /** `since` and `until` are the range that was read. It is aligned to ten seconds. */
+  since: string;
+  /** `since` and `until` are the range that was read. It is aligned to ten seconds. */
+  until: string;
+  /** `rows` has the busiest first. Keys without requests in the range have no row. */
+  rows: TrafficRow[] | null;
 }
 
-export type Severity = "critical" | "warning" | "info";
-
-/** A piece of a text: words, or a moment that the reader writes in local time. */
-export interface Phrase {
-  text?: string;
-  time?: string;
-  severity?: Severity;
-  /** The path of its view. */
-  link?: string;
+/** TrafficRow is the traffic of one key in a range. Only the keys that the list is by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
+export interface TrafficRow {
+  group?: string;
+  node?: string;
+  backend?: string;
+  method?: string;
+  route?: string;
+  /** These fields mean the same as in Activity. */
+  requests: number;
+  requests_per_second: number;
+  errors: number;
+  client_errors: number;
+  limited: number;
+  latency: Latency | null;
+  /** `failures` counts the requests that were not served in full, whatever their status. It is the sum of `reasons`, and can exceed `requests`: those leave out what a node delivered late, and for a backend the calls that were given up or that a circuit breaker stopped. */
+  failures: number;
+  /** `reasons` has the most frequent first. */
+  reasons: ReasonCount[] | null;
+  /** `statuses` counts responses by status code; 0 is a call without a response. Codes from 100 to 399 are included only if the query names a node, a backend or a route. */
+  statuses: Record<string, number> | null;
+  /** `split` is set if the query is by endpoint and names a route, and its gateways report it. */
+  split?: LatencySplit;
 }
 
-/** One thing that needs attention. */
+/** Trouble is one thing that needs attention. */
 export interface Trouble {
-  /** The same for as long as it lasts. */
+  /** `key` stays the same for as long as the trouble lasts. */
   key: string;
   severity: Severity;
-  /** Subject and text read as one sentence. */
+  /** `subject` and `text` read as one sentence: whom it is about, and what is wrong. */
   subject: string;
+  /** `subject` and `text` read as one sentence: whom it is about, and what is wrong. */
   text: string;
   link: string;
+  /** `since` is when it began, if that is known. `longer` says that it may have begun earlier: nothing older is known. */
   since?: string;
-  /** It may have begun before since. */
+  /** `since` is when it began, if that is known. `longer` says that it may have begun earlier: nothing older is known. */
   longer?: boolean;
-  /** Set if it was found in the traffic. */
+  /** `incident` is set if the trouble was found in the traffic. Its Summary and Change then say the same as `subject`, `text` and `since`, with links. */
   incident?: Incident;
 }
 
-/** One problem with one cause, now or in the past. */
-export interface Incident {
-  key: string;
-  kind: string;
-  severity: Severity;
-  summary: Phrase[] | null;
-  /** The change just before it. */
-  change?: Phrase[];
-  since: string;
-  /** Absent while it lasts. */
-  until?: string;
-  cause?: string;
-  reason?: string;
-  requests?: number;
-  groups?: string[];
-  backends?: string[];
-  /** Set if only some nodes of the group are affected. */
-  nodes?: string[];
-  endpoints?: IncidentEndpoint[];
-  endpoint_count?: number;
-  rollout?: string;
-  alert?: string;
-  link?: string;
-  /** The path of the search for affected requests. */
-  examples?: string;
+/** Verdict is what a gate found, with its evidence. */
+export interface Verdict {
+  result: VerdictResult;
+  reason: string;
+  at: string;
+  /** `control` is "nodes" when other nodes were compared over the same minutes, and "before" when there were none and the canary nodes' own minutes before the step took their place. */
+  control?: string;
+  /** `canaries` and `controls` list the nodes; those of a large group are cut off. */
+  canaries?: string[];
+  /** `canaries` and `controls` list the nodes; those of a large group are cut off. */
+  controls?: string[];
+  /** `from` is the begin of the window, `at` its end. */
+  from?: string;
+  /** `baseline_from` is the begin of the minutes before the step, which end with `from`. */
+  baseline_from?: string;
+  /** `looks` counts how often the evidence was looked at. */
+  looks: number;
+  /** `test` names the statistical test, `budget` is the probability that a canary as good as its control fails, over all comparisons and looks. Where `history` is used it holds in minutes like the hours before; the test's Ceiling is for all others. */
+  test?: string;
+  /** `test` names the statistical test, `budget` is the probability that a canary as good as its control fails, over all comparisons and looks. Where `history` is used it holds in minutes like the hours before; the test's Ceiling is for all others. */
+  budget?: number;
+  /** `history` is what the hours before the rollout say of the errors that are usual; missing where the control is "before". */
+  history?: History;
+  /** `comparisons` has those of all traffic, and of single endpoints the ones with the strongest evidence; `left_out` counts the rest. */
+  comparisons?: Comparison[];
+  /** `comparisons` has those of all traffic, and of single endpoints the ones with the strongest evidence; `left_out` counts the rest. */
+  left_out?: number;
+  /** `untested` lists up to 50 added or changed endpoints that no step has seen a request for. */
+  untested?: string[];
+  /** `saturation` has what answering costs the nodes; it fails by thresholds. */
+  saturation?: Saturation[];
 }
 
-export interface IncidentEndpoint {
-  group: string;
-  method: string;
-  route: string;
-}
-
-/** How the cluster is, in the manager's words. */
-export interface Health {
-  summary: Phrase[];
-  /** The worst first. */
-  attention: Trouble[];
-}
-
-/** One event of GET /v1/activity/stream. */
-export interface Overview {
-  /** The end of the step that recent covers: some seconds back. It is not the manager's clock. */
-  time: string;
-  cluster: Cluster;
-  nodes: Node[] | null;
-  backends: Backend[] | null;
-  /** The newest step of the charts. */
-  recent: Activity | null;
-}
-
-export interface Event {
-  id: number;
-  time: string;
-  kind: string;
-  group?: string;
-  node?: string;
-  actor: string;
-  message: string;
-  data?: unknown;
-  node_name?: string;
-}
-
-export interface List<T> {
-  items: T[] | null;
-}
-
-/** Answer of GET /v1/me. */
-export interface Me {
-  name: string;
-  role: "nobody" | "viewer" | "operator" | "admin";
-  rights: string[] | null;
-  expires?: string;
-}
-
-/** RFC 9457 problem document. */
-export interface Problem {
-  title: string;
-  status: number;
-  detail?: string;
-  /** Every reason why a configuration was refused. */
-  faults?: Fault[];
-  warnings?: Fault[];
-  type?: string;
-}
+/** VerdictResult is one of three. */
+export type VerdictResult = "pass" | "fail" | "inconclusive";

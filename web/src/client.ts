@@ -1,6 +1,6 @@
 // Speaks the operator API and PromQL. Errors carry one sentence for the reader.
 
-import type { Event, Fault, List, Me, Problem } from "./api";
+import type { Event, EventList, Fault, Me, Problem } from "./api";
 import type { ExemplarSeries } from "./exemplars";
 import { parseTime } from "./format";
 import type { Matrix, Range } from "./series";
@@ -109,7 +109,7 @@ export async function queryExemplars(query: string, start: number, end: number, 
 /** Events after the one with id after, at most limit. */
 export async function listEvents(after: number, limit: number, signal: AbortSignal): Promise<Event[]> {
   const params = new URLSearchParams({ after: String(after), limit: String(limit) });
-  const body = await send<List<Event>>({ method: "GET", path: `/v1/events?${params}` }, signal);
+  const body = await send<EventList>({ method: "GET", path: `/v1/events?${params}` }, signal);
   return body.items ?? [];
 }
 

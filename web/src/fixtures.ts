@@ -40,7 +40,7 @@ export function trafficRow(over: Partial<TrafficRow> = {}): TrafficRow {
   return { requests: 600, requests_per_second: 10, errors: 0, client_errors: 0, limited: 0, latency: null, failures: 0, reasons: [], statuses: {}, ...over };
 }
 
-export const traffic = (...rows: TrafficRow[]): TrafficList => ({ by: "", since: iso(NOW - 60_000), until: iso(NOW), rows });
+export const traffic = (...rows: TrafficRow[]): TrafficList => ({ by: "cluster", since: iso(NOW - 60_000), until: iso(NOW), rows });
 
 export function reason(name: string, count: number, over: Partial<ReasonCount> = {}): ReasonCount {
   return { reason: name, kind: "failed", text: name, count, node_count: 1, nodes: ["n-1"], ...over };

@@ -2,12 +2,12 @@
 // types of their answers, and for each route the list of them. Pure functions;
 // live.ts does the reading.
 
-import type { Session } from "./access";
 import { lacks, may, mayReadRequests } from "./access";
 import type {
-  ActivityList, Alerts, APIKeys, AuditRecord, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, Event, Group, GroupShares, Incident, JaegerList, JaegerTrace,
-  License, List, ManagerGroup, Me, Node, NodeLogs, Reason, RequestList, Revision, Revocations, Rollout, Token, TrafficList, Trouble, Verdict,
+  ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, Clients, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentList,
+  License, ManagerGroup, Me, Node, NodeLogs, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
+import type { JaegerList, JaegerTrace } from "./jaeger";
 import { parseTime } from "./format";
 import { FIGURES_S, isNow, NOW, parseRoute, parseWindow, type Route, type Window, withKeys } from "./routes";
 import { byID, type Search, searchOf, secondSearch } from "./search";
@@ -37,15 +37,15 @@ export function loaded<T>(data: ReadonlyMap<string, Loaded<unknown>>, path: Path
 }
 
 const esc = encodeURIComponent;
-export const groupsPath: Path<List<Group>> = "/v1/groups";
-export const rolloutsPath: Path<List<Rollout>> = "/v1/rollouts";
+export const groupsPath: Path<GroupList> = "/v1/groups";
+export const rolloutsPath: Path<RolloutList> = "/v1/rollouts";
 export const licensePath: Path<License> = "/v1/license";
 export const managersPath: Path<ManagerGroup> = "/v1/managers";
-export const tokensPath: Path<List<Token>> = "/v1/tokens";
+export const tokensPath: Path<TokenList> = "/v1/tokens";
 export const alertsPath: Path<Alerts> = "/v1/alerts";
-export const auditPath: Path<List<AuditRecord>> = "/v1/audit?limit=1000";
+export const auditPath: Path<AuditList> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
-export const sessionsPath: Path<List<Session>> = "/v1/sessions";
+export const sessionsPath: Path<SessionList> = "/v1/sessions";
 export const groupPath = (group: string): string => `/v1/groups/${esc(group)}`;
 export const endpointsPath = (group: string): Path<EndpointList> => `${groupPath(group)}/endpoints`;
 /** A path with ".." in it is escaped as a whole, so that it cannot lead to another route. */
@@ -53,14 +53,14 @@ export const endpointPath = (group: string, method: string, path: string): strin
 export const sharesPath = (group: string): Path<GroupShares> => `${groupPath(group)}/shares`;
 export const revocationsPath = (group: string, value: string): Path<Revocations> => `${groupPath(group)}/revocations?limit=20&value=${esc(value)}`;
 export const apiKeysPath = (group: string): Path<APIKeys> => `${groupPath(group)}/api-keys`;
-export const revisionsPath = (group: string): Path<List<Revision>> => `/v1/groups/${esc(group)}/revisions`;
+export const revisionsPath = (group: string): Path<RevisionList> => `/v1/groups/${esc(group)}/revisions`;
 export const rolloutPath = (id: string): Path<Rollout> => `/v1/rollouts/${esc(id)}`;
 /** from and to of 0 are what the group should run and its newest revision. */
 export const structuralDiffPath = (group: string, from: number, to: number): Path<Diff> => `/v1/groups/${esc(group)}/diff?from=${from}&to=${to}`;
 /** The bytes of a configuration, as text. */
 export const bytesPath = (sha256: string): Path<string> => `/v1/configs/${esc(sha256)}`;
 /** The newest events of one node. */
-export const nodeEventsPath = (id: string): Path<List<Event>> => `/v1/events?node=${esc(id)}&limit=500`;
+export const nodeEventsPath = (id: string): Path<EventList> => `/v1/events?node=${esc(id)}&limit=500`;
 export const cellsPath: Path<ActivityList> = "/v1/activity?by=node%2Cbackend";
 export const servicesPath: Path<JaegerList<string>> = "/jaeger/api/services";
 export const operationsPath = (service: string): Path<JaegerList<string>> => `/jaeger/api/services/${esc(service)}/operations`;
@@ -109,10 +109,10 @@ export const repeatedPath = (w: Window, kind: "failovers" | "retries"): Path<Pro
 export const REQUESTS_S = 3600;
 export const HISTORY_S = 86_400;
 
-export const reasonsPath: Path<List<Reason>> = "/v1/reasons";
+export const reasonsPath: Path<ReasonList> = "/v1/reasons";
 export const trafficPath = (w: Window, params: { by: string } & Search): Path<TrafficList> => withParams("/v1/traffic", { ...params, ...bounds(w, FIGURES_S) });
-export const incidentsPath = (w: Window): Path<List<Incident>> => withParams("/v1/incidents", bounds(w, HISTORY_S));
-export const eventsPath = (w: Window): Path<List<Event>> => withParams("/v1/events", { limit: "1000", ...bounds(w, 0) });
+export const incidentsPath = (w: Window): Path<IncidentList> => withParams("/v1/incidents", bounds(w, HISTORY_S));
+export const eventsPath = (w: Window): Path<EventList> => withParams("/v1/events", { limit: "1000", ...bounds(w, 0) });
 export const nodeLogsPath = (id: string, w: Window): Path<NodeLogs> => withParams(`/v1/nodes/${esc(id)}/logs`, bounds(w, 0));
 export const clientsPath = (node: string): Path<Clients> => withParams("/v1/clients", { node });
 
@@ -168,7 +168,7 @@ export function groupsOfEndpoint(e: EndpointKey, w: Window, me: Me | undefined, 
 }
 
 /** Whether a revision's endpoints can be edited by form. YAML and TOML can be edited only as text. */
-export function takesForms(revisions: List<Revision> | undefined, number: number | undefined): boolean {
+export function takesForms(revisions: RevisionList | undefined, number: number | undefined): boolean {
   const source = revisions?.items?.find((r) => r.number === number)?.source;
   return source !== "yaml" && source !== "toml";
 }

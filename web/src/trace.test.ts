@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { JaegerSpan, JaegerTrace } from "./api";
+import type { JaegerSpan, JaegerTrace } from "./jaeger";
 import { viewTrace } from "./trace";
 
 const span = (spanID: string, parent: string, startTime: number, duration: number, tags: JaegerSpan["tags"] = []): JaegerSpan => ({

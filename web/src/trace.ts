@@ -1,7 +1,7 @@
 // A trace as rows of a waterfall, and traces as points: pure functions over
 // Jaeger's JSON. Times and durations are microseconds.
 
-import type { JaegerSpan, JaegerTag, JaegerTrace } from "./api";
+import type { JaegerSpan, JaegerTag, JaegerTrace } from "./jaeger";
 import { joinBackend } from "./series";
 
 export interface SpanRow {

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { sendTestAlert } from "../actions";
-import type { Alert, AlertReceiver, List } from "../api";
+import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { IncidentHistory } from "../components/incidents";
 import { Shape, Time, toneWord } from "../components/marks";
@@ -71,6 +71,6 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
 }
 
 function outcome(d: Doing): string {
-  const all = (d.body as List<AlertReceiver>).items ?? [];
+  const all = (d.body as AlertReceiverList).items ?? [];
   return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} took the test alert.`;
 }

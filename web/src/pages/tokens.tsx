@@ -2,9 +2,9 @@
 // is shown once.
 
 import { useState } from "preact/hooks";
-import { OPERATOR_OF, type Session } from "../access";
+import { OPERATOR_OF } from "../access";
 import { createToken, endSession, revokeToken } from "../actions";
-import type { CreatedToken, Token } from "../api";
+import type { CreatedToken, Session, Token } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Time } from "../components/marks";
 import { type Column, Table } from "../components/table";

@@ -3,7 +3,8 @@
 
 import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { JaegerTag, KeptRequest, Node } from "../api";
+import type { KeptRequest, Node } from "../api";
+import type { JaegerTag } from "../jaeger";
 import { Pending } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
