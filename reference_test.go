@@ -1,6 +1,7 @@
 package binnacle_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -86,9 +87,9 @@ var metricName = regexp.MustCompile(`^(binnacle_[a-z0-9_]+)(\{([^}]*)\}?.*)?$`)
 var notMetrics = map[string]bool{"binnacle_session": true, "binnacle_reason": true, "binnacle_gateway_": true}
 
 // metricsInCode finds the names of metrics in the string literals of all
-// packages, with their labels and the folder that counts them.
-func metricsInCode(t *testing.T) (labels map[string]string, folder map[string]string) {
-	labels, folder = map[string]string{}, map[string]string{}
+// packages, with their labels and the folders that name them.
+func metricsInCode(t *testing.T) (labels map[string]string, folders map[string][]string) {
+	labels, folders = map[string]string{}, map[string][]string{}
 	label := regexp.MustCompile(`([a-z_]+)=`)
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -127,7 +128,7 @@ func metricsInCode(t *testing.T) (labels map[string]string, folder map[string]st
 			if have := labels[m[1]]; have == "" {
 				labels[m[1]] = strings.Join(names, ", ")
 			}
-			folder[m[1]] = filepath.Dir(path)
+			folders[m[1]] = append(folders[m[1]], filepath.Dir(path))
 			return true
 		})
 		return nil
@@ -135,22 +136,49 @@ func metricsInCode(t *testing.T) (labels map[string]string, folder map[string]st
 	if err != nil {
 		t.Fatal(err)
 	}
-	return labels, folder
+	return labels, folders
 }
 
-// TestMetricReference writes docs/reference/metrics.md from the names in the
-// code and the words of metricWords.
+type metricDescription struct{ folder, text string }
+
+// metricDescriptions reads the file metrics.txt of each folder that names a metric. It has a
+// line "NAME description" for each metric that the package counts.
+func metricDescriptions(t *testing.T, folders map[string][]string) map[string]metricDescription {
+	all := map[string]metricDescription{}
+	for _, folder := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(folders))...)))) {
+		file := filepath.Join(folder, "metrics.txt")
+		lines, err := os.ReadFile(file)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(lines)) {
+			name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+			if !slices.Contains(folders[name], folder) {
+				t.Errorf("%s describes %q, which that package does not count", file, name)
+			} else if other, ok := all[name]; ok {
+				t.Errorf("%s describes %s, and so does %s", file, name, other.folder)
+			}
+			all[name] = metricDescription{folder, text}
+		}
+	}
+	return all
+}
+
+// TestMetricReference writes docs/reference/metrics.md and the manager's HELP texts from the
+// names in the code and their descriptions.
 func TestMetricReference(t *testing.T) {
-	labels, folder := metricsInCode(t)
+	labels, folders := metricsInCode(t)
+	descriptions := metricDescriptions(t, folders)
 	var b strings.Builder
 	b.WriteString(`# Metrics
 
-Made from the code and ` + "`metricwords_test.go`" + ` by ` + "`make reference`" + `; do not edit.
+Made from the code and each package's ` + "`metrics.txt`" + ` by ` + "`make reference`" + `; do not edit.
 
 Those of the manager are served at ` + "`/metrics`" + ` and copied into its own store every 15 s as ` + "`job=\"binnacle-manager\"`" + `. Those of the agent
 (` + "`binnacle_agent_…`" + `, ` + "`binnacle_gossip_…`" + `) and of the gateway come with the node's telemetry as ` + "`job=\"binnacle-agent\"`" + ` and ` + "`job=\"binnacle-gateway\"`" + `, with the
 node's id as ` + "`instance`" + `. Beside them stand the usual ` + "`go_…`" + ` and ` + "`process_…`" + ` metrics of each process.
-Alert on those that are marked: [monitoring.md](../monitoring.md) has rules for them.
+The [built-in rules](../alerts.md) cover those that say "Alert". [Histograms](../monitoring.md#histograms) come in two forms.
+The values of labels are explained with the [reasons](../reasons.md) and the [kinds of events](events.md).
 
 ## Traffic
 
@@ -177,22 +205,17 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 `)
 	var help strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		words, ok := metricWords[name]
-		if !ok {
-			t.Errorf("%s (%s) has no line in metricwords_test.go: say in a few words what it counts, then run make reference", name, folder[name])
+		d := descriptions[name]
+		if d.text == "" {
+			t.Errorf("%s is not described: add the line %q to %s/metrics.txt, then run make reference", name, name+" What it counts.", folders[name][0])
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | `%s` | %s |\n", name, labels[name], folder[name], words)
-		if !strings.HasPrefix(folder[name], "gateway/engine") && folder[name] != "internal/reason" { // those come with their own
-			fmt.Fprintln(&help, name, words)
-		}
-	}
-	for name := range metricWords {
-		if folder[name] == "" {
-			t.Errorf("metricwords_test.go describes %s, which the code does not count", name)
+		fmt.Fprintf(&b, "| `%s` | %s | `%s` | %s |\n", name, labels[name], d.folder, d.text)
+		if !strings.HasPrefix(d.folder, "gateway/engine") && d.folder != "internal/reason" { // those come with their own
+			fmt.Fprintln(&help, name, strings.ReplaceAll(d.text, "`", ""))
 		}
 	}
 	golden(t, "metrics.md", b.String())
-	goldenFile(t, "manager/metrichelp.txt", help.String())
+	goldenFile(t, "manager/internal/exposition/own.txt", help.String())
 }
 
 // TestLossesAreListed holds the table of docs/monitoring.md of what can happen to
@@ -208,16 +231,17 @@ func TestLossesAreListed(t *testing.T) {
 	if !found {
 		t.Fatal("docs/monitoring.md has no section on where telemetry can be lost")
 	}
+	metrics, _ := metricsInCode(t)
 	listed := map[string]bool{}
 	for _, name := range regexp.MustCompile("binnacle_[a-z_]+").FindAllString(section, -1) {
 		listed[name] = true
-		if _, ok := metricWords[name]; !ok {
+		if _, ok := metrics[name]; !ok {
 			t.Errorf("docs/monitoring.md names %s, which is no metric", name)
 		}
 	}
 	about := regexp.MustCompile(`^binnacle_(otlp|metrics|traces|activity|forward|events|own|agent_relay|agent_spool)_`)
 	tells := regexp.MustCompile(`refused|reject|dropped|lost|fail|error|damaged|quarantined|corrupt|truncated|invalid|late|gap|ignored|busy|wait|queue|retries|read_only|undecided|early`)
-	for name := range metricWords {
+	for name := range metrics {
 		if about.MatchString(name) && tells.MatchString(name) && !listed[name] {
 			t.Errorf("docs/monitoring.md does not say where %s belongs", name)
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/manager/internal/exposition"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -78,15 +78,12 @@ func newEventCounters(text []byte, known map[string]bool) (zeros []byte) {
 	return zeros
 }
 
-// metricHelp has a line "NAME description" for each metric. `make reference` generates it.
-//
-//go:embed metrichelp.txt
-var metricHelp string
-
 // describeMetrics gives Binnacle's own metrics the descriptions that Grafana's query editor shows.
 func (m *Manager) describeMetrics() {
-	for line := range strings.Lines(metricHelp) {
-		name, help, _ := strings.Cut(strings.TrimSpace(line), " ")
+	for name, help := range exposition.Descriptions() {
+		if !strings.HasPrefix(name, "binnacle_") {
+			continue // other senders use these names too
+		}
 		kind := model.MetricTypeUnknown
 		if strings.HasSuffix(name, "_total") {
 			kind = model.MetricTypeCounter

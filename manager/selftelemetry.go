@@ -25,6 +25,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/internal/exposition"
 	"github.com/binnacle-project/binnacle/otlp"
 )
 
@@ -132,7 +133,9 @@ func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // writeMetrics writes the manager's counters and those of its process.
 func (m *Manager) writeMetrics(w io.Writer) {
-	m.set.WritePrometheus(w)
+	var text strings.Builder
+	m.set.WritePrometheus(io.MultiWriter(w, &text))
+	exposition.WriteHistograms(w, text.String())
 	metrics.WriteProcessMetrics(w)
 }
 

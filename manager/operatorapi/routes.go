@@ -2,11 +2,13 @@ package operatorapi
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/internal/openapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/exposition"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
@@ -217,6 +219,7 @@ func handleOpenAPI(w http.ResponseWriter, _ *http.Request) error {
 // handleMetrics serves the manager's own counters in Prometheus text form.
 func (a *API) handleMetrics(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	a.WriteMetrics(w)
-	return nil
+	var text strings.Builder
+	a.WriteMetrics(&text)
+	return exposition.Write(w, text.String())
 }
