@@ -102,6 +102,9 @@ func (c *Client) CreateRevision(ctx context.Context, g binnacle.Group, r NewRevi
 	if r.DryRun {
 		q.Set("dry_run", "true")
 	}
+	if r.KeepCurrent {
+		q.Set("keep_current", "true")
+	}
 	if r.ForRollout {
 		q.Set("for_rollout", "true")
 	}

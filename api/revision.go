@@ -54,6 +54,8 @@ type NewRevision struct {
 	// ForRollout says that a rollout follows. An unknown group is then refused as a
 	// likely typo, unless Format is set or the configuration names the group.
 	ForRollout bool
+	// KeepCurrent stores the revision without making it the one that the next edit changes.
+	KeepCurrent bool
 }
 
 // Fault is one reason why a configuration is refused.

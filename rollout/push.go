@@ -125,7 +125,9 @@ func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (e
 func (rs *revisionStore) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
 	rs.db.writeMu.Lock()
 	defer rs.db.writeMu.Unlock()
-	if old := rs.byHash(d.Group, d.SHA256); old != nil {
+	if old := rs.byHash(d.Group, d.SHA256); old != nil && d.keepCurrent {
+		return api.CreatedRevision{Revision: old.Revision, Existing: true}, nil
+	} else if old != nil {
 		rev, err := rs.pushAgain(ctx, old, d)
 		return api.CreatedRevision{Revision: rev, Existing: true}, err
 	}
@@ -187,9 +189,13 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		}
 		group.Format = d.format
 		group.Last++
-		group.Current = group.Last
-		if d.Parent == 0 { // only an edit comes with a parent
-			group.Pushed = group.Last
+		switch {
+		case d.keepCurrent:
+			group.Current = grp.current()
+		case d.Parent == 0: // only an edit comes with a parent
+			group.Current, group.Pushed = group.Last, group.Last
+		default:
+			group.Current = group.Last
 		}
 		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, grp.desired.Number)
 		if rev.Parent == 0 && len(grp.revisions) > 0 {

@@ -32,6 +32,7 @@ func newConfigPush(conn *connection) *cobra.Command {
 	var dryRun, noWait, wait, noSources, preview bool
 	var flags rolloutFlags
 	var previews previewFlags
+	var unattended unattendedFlags
 	cmd := &cobra.Command{
 		Use:   "push FILE",
 		Short: "Validate a configuration and make it a revision; with --rollout, bring it to the nodes",
@@ -50,7 +51,14 @@ rollout to its end, and ends with 4 when it did not complete.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
 Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), until
---accept accepts them.`,
+--accept accepts them.
+
+A pipeline or a Job may repeat the same push. --keep-edits then protects revisions by others: it
+pushes nothing, with a warning, or with exit code 3 if the file has changed since this token's last
+push. With --keep-edits, --if-no-revision or --wait-for-manager, a group that has no revision or
+no node gets the file at once, without steps.`,
+		Example: `  binnacle config push krakend.json --rollout=steps
+  binnacle config push krakend.json --rollout=steps --inconclusive=abort --keep-edits --wait-for-manager=10m`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			conf, sources, err := readConfig(cmd.InOrStdin(), args[0])
@@ -76,7 +84,7 @@ Nothing is pushed if that finds breaking differences (exit code 6) or has no evi
 					return err
 				}
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
+			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd)+time.Duration(unattended.patience))
 			defer cancel()
 			push := api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format, Commit: commit, CommitURL: commitURL, ForRollout: flags.strategy != ""}
 			if sources != nil && !noSources {
@@ -86,49 +94,37 @@ Nothing is pushed if that finds breaking differences (exit code 6) or has no evi
 					push.Sources = sources
 				}
 			}
-			rev, err := client.CreateRevision(ctx, binnacle.Group(group), push)
-			if sources != nil {
-				withoutLines(rev.Warnings, err)
+			out, g := cmd.OutOrStdout(), binnacle.Group(group)
+			var pushed bool
+			var started api.Rollout
+			err = unattended.patience.do(ctx, cmd.ErrOrStderr(), func() (err error) {
+				var first bool
+				if pushed, first, err = unattended.admits(ctx, out, client, g, push); !pushed {
+					return err
+				}
+				rollout := flags
+				if first && flags.strategy != "" {
+					rollout.strategy, rollout.steps = "all", ""
+				}
+				started, err = pushAndStart(ctx, cmd, client, g, args[0], sources != nil, push, rollout)
+				return err
+			})
+			switch {
+			case err != nil || started.ID == "":
+			case wait && !noWait:
+				err = follower{flags.inconclusive, unattended.patience}.follow(ctx, out, client, started)
+			default:
+				printStarted(out, started)
 			}
-			if err != nil {
+			if err != nil || !pushed || dryRun || unattended.git == "" {
 				return err
 			}
-			out := cmd.OutOrStdout()
-			for _, f := range rev.Warnings {
-				printf(cmd.ErrOrStderr(), "warning: %s\n", f)
-			}
-			if dryRun {
-				d, err := client.DiffConfig(ctx, binnacle.Group(group), conf)
-				var p *api.Problem
-				switch {
-				case errors.As(err, &p) && p.Status == http.StatusNotFound: // the revision would be accepted
-					printf(out, "group %s is new: its first revision makes it\n", group)
-				case err != nil:
+			return unattended.patience.do(ctx, cmd.ErrOrStderr(), func() error {
+				if have, err := findGroup(ctx, client, g); err != nil || have.Git == unattended.git {
 					return err
-				default:
-					printDiff(out, d)
 				}
-				printf(out, "%s is valid (sha256 %.12s…); nothing was stored\n", args[0], rev.SHA256)
-				return nil
-			}
-			if rev.Existing {
-				printf(out, "revision %d of group %s already holds these bytes (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
-			} else {
-				printf(out, "revision %d of group %s (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
-			}
-			if flags.strategy == "" {
-				printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, group)
-				return nil
-			}
-			if rev.Existing {
-				if there, err := runsAlready(ctx, client, rev.Group, rev.Number); err != nil {
-					return err
-				} else if there {
-					printf(out, "group %s runs it already: no rollout is needed\n", rev.Group)
-					return nil
-				}
-			}
-			return flags.start(ctx, out, client, rev.Group, rev.Number, wait && !noWait)
+				return client.SetGit(ctx, g, unattended.git)
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -145,8 +141,57 @@ Nothing is pushed if that finds breaking differences (exit code 6) or has no evi
 	f.BoolVar(&noWait, "no-wait", false, "the same as --wait=false")
 	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop at lost fields or new failures")
 	previews.register(f, "preview-")
+	unattended.register(f)
 	flags.register(f)
 	return cmd
+}
+
+// pushAndStart makes a revision of the file, and starts the rollout that flags ask for. It
+// returns the zero Rollout if none is needed.
+func pushAndStart(ctx context.Context, cmd *cobra.Command, c *api.Client, g binnacle.Group, file string, rendered bool, push api.NewRevision, flags rolloutFlags) (none api.Rollout, err error) {
+	rev, err := c.CreateRevision(ctx, g, push)
+	if rendered {
+		withoutLines(rev.Warnings, err)
+	}
+	if err != nil {
+		return none, err
+	}
+	out := cmd.OutOrStdout()
+	for _, f := range rev.Warnings {
+		printf(cmd.ErrOrStderr(), "warning: %s\n", f)
+	}
+	if push.DryRun {
+		d, err := c.DiffConfig(ctx, g, push.Config)
+		var p *api.Problem
+		switch {
+		case errors.As(err, &p) && p.Status == http.StatusNotFound: // the revision would be accepted
+			printf(out, "group %s is new: its first revision makes it\n", g)
+		case err != nil:
+			return none, err
+		default:
+			printDiff(out, d)
+		}
+		printf(out, "%s is valid (sha256 %.12s…); nothing was stored\n", file, rev.SHA256)
+		return none, nil
+	}
+	if rev.Existing {
+		printf(out, "revision %d of group %s already holds these bytes (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
+	} else {
+		printf(out, "revision %d of group %s (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
+	}
+	if flags.strategy == "" {
+		printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, g)
+		return none, nil
+	}
+	if rev.Existing {
+		if there, err := runsAlready(ctx, c, rev.Group, rev.Number); err != nil {
+			return none, err
+		} else if there {
+			printf(out, "group %s runs it already: no rollout is needed\n", rev.Group)
+			return none, nil
+		}
+	}
+	return flags.start(ctx, out, c, rev.Group, rev.Number)
 }
 
 // runsAlready reports whether a revision is what the group should run, with nothing

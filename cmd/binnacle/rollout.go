@@ -33,7 +33,11 @@ func newRollout(conn *connection) *cobra.Command {
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
 			defer cancel()
-			return flags.start(ctx, cmd.OutOrStdout(), client, binnacle.Group(group), n, true)
+			ro, err := flags.start(ctx, cmd.OutOrStdout(), client, binnacle.Group(group), n)
+			if err != nil {
+				return err
+			}
+			return follower{inconclusive: flags.inconclusive}.follow(ctx, cmd.OutOrStdout(), client, ro)
 		},
 	}
 	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring there")

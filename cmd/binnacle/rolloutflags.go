@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,7 @@ type rolloutFlags struct {
 	queue          bool
 	yes            bool
 	timeout        time.Duration
+	inconclusive   string
 }
 
 const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"
@@ -33,6 +35,7 @@ func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.StringSliceVar(&r.expect, "expect", nil, expectUsage)
 	f.BoolVar(&r.queue, "queue", false, "wait for the end of another rollout of the group instead of superseding it")
 	f.BoolVarP(&r.yes, "yes", "y", false, "also when an endpoint that has traffic goes")
+	f.StringVar(&r.inconclusive, "inconclusive", "ask", "what to do while following if a gate lacks evidence (`ACTION`): ask waits for a person; promote or abort")
 	f.DurationVar(&r.timeout, "timeout", 0, "give up waiting after this `DURATION`; the rollout goes on (default 5m, in steps 2h)")
 }
 
@@ -56,6 +59,9 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 	if r.strategy != "all" && r.strategy != "steps" {
 		return req, usageError{fmt.Errorf("strategy %q: want all or steps", r.strategy)}
 	}
+	if !slices.Contains([]string{"", "ask", "promote", "abort"}, r.inconclusive) {
+		return req, usageError{fmt.Errorf("--inconclusive %q: want ask, promote or abort", r.inconclusive)}
+	}
 	if r.steps == "" {
 		return req, nil
 	}
@@ -69,31 +75,23 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 	return req, nil
 }
 
-// start shows what changes, starts the rollout and follows it.
-func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g binnacle.Group, n binnacle.Revision, wait bool) error {
+// start shows what changes, and starts the rollout.
+func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g binnacle.Group, n binnacle.Revision) (api.Rollout, error) {
 	req, err := r.request(n)
 	if err != nil {
-		return err
+		return api.Rollout{}, err
 	}
 	d, err := c.Diff(ctx, g, 0, n)
 	if err != nil {
-		return err
+		return api.Rollout{}, err
 	}
 	if d.From != n {
 		printDiff(w, d)
 	}
 	if d.RemovesTraffic && !r.yes {
-		return errNeedsYes
+		return api.Rollout{}, errNeedsYes
 	}
-	ro, err := c.StartRollout(ctx, g, req)
-	if err != nil {
-		return err
-	}
-	if !wait {
-		printStarted(w, ro)
-		return nil
-	}
-	return follow(ctx, w, c, ro)
+	return c.StartRollout(ctx, g, req)
 }
 
 // printStarted reports a rollout that the command does not follow.

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +17,31 @@ import (
 
 // follow prints a line per change of a rollout until it ends.
 func follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) error {
+	return follower{}.follow(ctx, w, c, ro)
+}
+
+// follower follows a rollout for which no person waits.
+type follower struct {
+	inconclusive string // the value of --inconclusive
+	patience     patience
+}
+
+// next returns the rollout's next state, after deciding a gate that asks.
+func (f follower) next(ctx context.Context, w io.Writer, c *api.Client, id string) (api.Rollout, error) {
+	ro, err := c.Rollout(ctx, id)
+	decide := map[string]func(context.Context, string) (api.Rollout, error){"promote": c.PromoteRollout, "abort": c.AbortRollout}[f.inconclusive]
+	if err != nil || decide == nil || ro.State != api.RolloutRunning || len(ro.Steps) == 0 || ro.Steps[ro.Step].State != api.StepAsking {
+		return ro, err
+	}
+	printf(w, "the gate of step %d lacks evidence, and --inconclusive is %s\n", ro.Step+1, f.inconclusive)
+	decided, err := decide(ctx, id)
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusConflict { // the rollout has moved on
+		return ro, nil
+	}
+	return decided, err
+}
+
+func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) error {
 	began := time.Now()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
@@ -32,11 +59,10 @@ func follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) err
 			return fmt.Errorf("stopped waiting, the rollout goes on (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
 		case <-tick.C:
 		}
-		next, err := c.Rollout(ctx, ro.ID)
-		if err != nil {
+		id := ro.ID
+		if err := f.patience.do(ctx, w, func() (err error) { ro, err = f.next(ctx, w, c, id); return err }); err != nil {
 			return err
 		}
-		ro = next
 	}
 	printUntested(w, ro)
 	if len(ro.Refused) > 0 {

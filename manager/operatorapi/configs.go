@@ -62,6 +62,7 @@ func (a *API) handleCreateRevision(w http.ResponseWriter, r *http.Request) error
 	rev := api.NewRevision{
 		Message: q.Get("message"), Author: principal(r.Context()).Name, DryRun: q.Get("dry_run") == "true", Format: q.Get("format"),
 		Commit: q.Get("commit"), CommitURL: q.Get("commit_url"), ForRollout: q.Get("for_rollout") == "true",
+		KeepCurrent: q.Get("keep_current") == "true",
 	}
 	if rev.Config, rev.Sources, err = readPush(w, r); err != nil {
 		return err

@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// errEdited stops a push that would overwrite somebody else's revision.
+var errEdited = errors.New("nothing was pushed")
+
+// unattendedFlags are the flags of a push that a pipeline or a Job repeats.
+type unattendedFlags struct {
+	keepEdits, ifNoRevision bool
+	git                     string
+	patience                patience
+}
+
+func (u *unattendedFlags) register(f *pflag.FlagSet) {
+	f.DurationVar((*time.Duration)(&u.patience), "wait-for-manager", 0, "try again for this `DURATION` while no manager answers, has a quorum or knows the token")
+	f.BoolVar(&u.keepEdits, "keep-edits", false, "push nothing if the group's current revision is by somebody else")
+	f.BoolVar(&u.ifNoRevision, "if-no-revision", false, "push nothing if the group runs a revision")
+	f.StringVar(&u.git, "git", "", "after the push, mark the group as managed in git at this `URL`")
+}
+
+// admits reports whether the push should go ahead. first is set if it is unattended and the
+// group has no revision or no node, so that a gate would have nothing to compare.
+func (u unattendedFlags) admits(ctx context.Context, w io.Writer, c *api.Client, name binnacle.Group, push api.NewRevision) (ok, first bool, err error) {
+	if !u.keepEdits && !u.ifNoRevision && u.patience == 0 {
+		return true, false, nil
+	}
+	groups, err := c.Groups(ctx)
+	if err != nil {
+		return false, false, err
+	}
+	var g api.Group
+	if i := slices.IndexFunc(groups, func(g api.Group) bool { return g.Name == name }); i >= 0 {
+		g = groups[i]
+	}
+	first = g.Desired == 0 || g.Nodes == 0
+	switch {
+	case u.ifNoRevision && g.Desired != 0:
+		printf(w, "group %s runs revision %d: nothing was pushed\n", name, g.Desired)
+		return false, false, nil
+	case !u.keepEdits, g.Desired == 0, u.git != "" && g.Git == u.git:
+		return true, first, nil
+	}
+	ok, err = checkEdits(ctx, w, c, g, push)
+	return ok, first, err
+}
+
+// checkEdits reports whether the caller may replace the current revision of g: if the caller
+// made it or rolled it out, or if the file says the same. Otherwise it returns errEdited for a
+// file that has changed since the caller's last push, so that no change is dropped silently.
+func checkEdits(ctx context.Context, w io.Writer, c *api.Client, g api.Group, push api.NewRevision) (bool, error) {
+	me, err := c.Me(ctx)
+	if err != nil {
+		return false, err
+	}
+	revisions, err := c.Revisions(ctx, g.Name)
+	if err != nil {
+		return false, err
+	}
+	rollouts, err := c.Rollouts(ctx)
+	if err != nil {
+		return false, err
+	}
+	var current, mine api.Revision
+	for _, r := range revisions { // newest last
+		if r.Number == g.Current {
+			current = r
+		}
+		if r.Author == me.Name {
+			mine = r
+		}
+	}
+	if current.Author == me.Name || slices.ContainsFunc(rollouts, func(r api.Rollout) bool {
+		return r.Group == g.Name && r.To == g.Current && r.Author == me.Name
+	}) {
+		return true, nil
+	}
+
+	trial := push
+	trial.DryRun = true
+	file, err := c.CreateRevision(ctx, g.Name, trial)
+	if err != nil {
+		return false, err
+	}
+	d, err := c.DiffConfig(ctx, g.Name, push.Config)
+	if err != nil {
+		return false, err
+	}
+	if d.From == g.Current && len(d.Endpoints)+len(d.Service) == 0 && d.Lines == "" {
+		return true, nil
+	}
+	edited := fmt.Sprintf("group %s has revision %d by %s. To keep it, take it into the file with `binnacle config pull`; to overwrite it, push without --keep-edits",
+		g.Name, g.Current, firstOf(current.Author, "somebody else"))
+	switch {
+	case mine.Number == 0: // remember the file, so that its next change is noticed
+		push.KeepCurrent = true
+		if _, err := c.CreateRevision(ctx, g.Name, push); err != nil {
+			return false, err
+		}
+	case mine.SHA256 != file.SHA256:
+		return false, fmt.Errorf("%w: the file has changed, but %s", errEdited, edited)
+	}
+	printf(w, "warning: the file was not rolled out: %s\n", edited)
+	return false, nil
+}
+
+// patience is how long a call is repeated while the managers cannot take it.
+type patience time.Duration
+
+// retryEvery is the pause between two such calls.
+const retryEvery = 2 * time.Second
+
+// do calls f until it succeeds or fails for good, and prints each new reason for waiting.
+func (p patience) do(ctx context.Context, w io.Writer, f func() error) error {
+	var last string
+	for deadline := time.Now().Add(time.Duration(p)); ; {
+		err := f()
+		problem, refused := errors.AsType[*api.Problem](err)
+		passing := errors.Is(err, api.ErrUnreachable) || refused && (problem.Status == http.StatusUnauthorized || problem.Status >= http.StatusBadGateway)
+		if !passing || !time.Now().Before(deadline) {
+			return err
+		}
+		if err.Error() != last {
+			last = err.Error()
+			printf(w, "waiting for the manager: %s\n", last)
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryEvery):
+		}
+	}
+}
