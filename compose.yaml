@@ -12,7 +12,8 @@
 # VictoriaMetrics and VictoriaTraces.
 name: binnacle
 
-# Each component gets the one token that it needs: gateways join.token, Grafana and
+# The service "credentials" generates three secrets, which the manager takes as declared
+# credentials. Each component gets the one that it needs: gateways join.token, Grafana and
 # the traffic reader.token. admin.token stays with the manager.
 x-binnacle: &binnacle
   image: binnacle:0.2.0
@@ -31,15 +32,22 @@ x-gateway: &gateway
     backends: {condition: service_started}
 
 services:
+  credentials:
+    <<: *binnacle
+    restart: "no"
+    command: [binnacle, token, generate, /tokens/admin.token, /shared/join/join.token, /shared/reader/reader.token]
+    volumes:
+      - tokens:/tokens
+      - join-token:/shared/join
+      - reader-token:/shared/reader
+
   manager:
     <<: *binnacle
     command:
       - binnacle-manager
       - run
       - --data-dir=/data
-      - --tokens-dir=/tokens
-      - --join-token-file=/shared/join/join.token
-      - --reader-token-file=/shared/reader/reader.token
+      - --credentials-dir=/tokens,/shared/join,/shared/reader
       - --http-addr=:9897
       - --node-addr=:9899
       - --gossip-addr=:9898
@@ -54,9 +62,11 @@ services:
       - "127.0.0.1:4318:4318"
     volumes:
       - manager-data:/data
-      - tokens:/tokens
-      - join-token:/shared/join
-      - reader-token:/shared/reader
+      - tokens:/tokens:ro
+      - join-token:/shared/join:ro
+      - reader-token:/shared/reader:ro
+    depends_on:
+      credentials: {condition: service_completed_successfully}
     healthcheck:
       test: [CMD, binnacle, --manager=http://127.0.0.1:9897, status]
       interval: 5s

@@ -84,6 +84,9 @@ type Token struct {
 	ShortLived bool `json:"short_lived,omitempty"`
 	// CreatedBy is the id of the API token that created this one, if known.
 	CreatedBy string `json:"created_by,omitempty"`
+	// Declared is set for a token from a file in the manager's --credentials-dir. Created
+	// is then the file's time, and uses are not counted.
+	Declared bool `json:"declared,omitempty"`
 }
 
 // NewToken is the body of POST /v1/tokens.

@@ -110,20 +110,26 @@ func TestCompose(t *testing.T) {
 	if got := gw.ExtraConfig["@cluster"]["manager"]; got != "manager:9899" || !strings.Contains(manager, "--node-addr=:9899") {
 		t.Errorf("the gateways look for the manager at %v, it has %s", got, manager)
 	}
-	if got := gw.ExtraConfig["@cluster"]["token_file"]; got != "/tokens/join.token" || !strings.Contains(manager, "--tokens-dir=/tokens") {
+	if got := gw.ExtraConfig["@cluster"]["token_file"]; got != "/tokens/join.token" {
 		t.Errorf("the gateways look for the token in %v", got)
 	}
 	// No component gets a token that it does not need.
 	for name, s := range f.Services {
 		for _, v := range s.Volumes {
-			if from, _, _ := strings.Cut(v, ":"); name != "manager" && (from == "tokens" || from == "manager-data") {
+			if from, _, _ := strings.Cut(v, ":"); name != "manager" && name != "credentials" && (from == "tokens" || from == "manager-data") {
 				t.Errorf("%s mounts %s, where admin.token is", name, from)
 			}
 		}
 	}
-	for volume, flag := range map[string]string{"join-token:/shared/join": "--join-token-file=/shared/join/join.token", "reader-token:/shared/reader": "--reader-token-file=/shared/reader/reader.token"} {
-		if !slices.Contains(f.Services["manager"].Volumes, volume) || !strings.Contains(manager, flag) {
-			t.Errorf("the manager does not leave a token in %s by %s", volume, flag)
+	_, declared, _ := strings.Cut(manager, "--credentials-dir=")
+	declared, _, _ = strings.Cut(declared, " ")
+	for _, volume := range []string{"tokens:/tokens/admin.token", "join-token:/shared/join/join.token", "reader-token:/shared/reader/reader.token"} {
+		_, file, _ := strings.Cut(volume, ":")
+		if s := f.Services["credentials"]; !slices.Contains(s.Command, file) || !slices.Contains(s.Volumes, filepath.Dir(volume)) {
+			t.Errorf("nothing generates %s", volume)
+		}
+		if !slices.Contains(f.Services["manager"].Volumes, filepath.Dir(volume)+":ro") || !slices.Contains(strings.Split(declared, ","), filepath.Dir(file)) {
+			t.Errorf("the manager does not read %s", volume)
 		}
 	}
 	if !slices.Contains(f.Services["gw-1"].Volumes, "join-token:/tokens:ro") {

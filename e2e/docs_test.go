@@ -194,7 +194,7 @@ func flatten(matches [][]string) (out []string) {
 // shell runs a line as a reader would, in a folder of its own.
 func (d *docs) shell(line string) (string, error) {
 	line = strings.NewReplacer(
-		"/var/lib/binnacle/", d.dir+"/data/", "demo-data/tokens/", d.dir+"/data/tokens/", "my-cluster/tokens/", d.dir+"/data/tokens/", "/etc/krakend/", d.dir+"/",
+		"/var/lib/binnacle-manager/", d.dir+"/data/", "demo-data/tokens/", d.dir+"/data/tokens/", "my-cluster/tokens/", d.dir+"/data/tokens/", "/etc/krakend/", d.dir+"/",
 		"http://127.0.0.1:9897", d.c.base, "10.0.0.5:9897", strings.TrimPrefix(d.c.base, "http://"),
 	).Replace(line)
 	ctx, cancel := context.WithTimeout(d.t.Context(), testkit.Timeout)

@@ -27,7 +27,7 @@ type Block struct {
 	// Manager is host:port of one or several managers of one cluster; without
 	// a port the default one is meant.
 	Manager addressList `json:"manager"`
-	// TokenFile holds the join token.
+	// TokenFile holds the join token, or a declared join secret.
 	TokenFile string `json:"token_file"`
 	// Name is the node's name for people; the host's name if it is not set.
 	Name string `json:"name"`

@@ -97,6 +97,7 @@ type Manager struct {
 
 	revocations *revocations.Keeper // they outlive a restore of the store
 	programs    programs
+	declared    declaredCredentials
 
 	httpLn, nodeLn, grpcLn, otlpLn net.Listener
 	pageTLS                        *tls.Config        // of httpLn, nil for plain HTTP
@@ -153,6 +154,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}()
 	buildinfo.Register(m.set)
+	if err := m.openDeclared(); err != nil {
+		return nil, err
+	}
 	// The cluster key, the control state, and the log of what happened.
 	var damagedKeys []damage.Report
 	if err := m.openKeys(ctx, func(r damage.Report) { damagedKeys = append(damagedKeys, r) }); err != nil {
@@ -189,12 +193,14 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.store, Fingerprint: m.authority.Fingerprint(), Log: o.Log}); err != nil {
 		return nil, fmt.Errorf("open the join tokens: %w", err)
 	}
-	if err := m.tokens.EnsureFile(ctx, filepath.Join(o.tokensDir(), "join.token")); err != nil {
+	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Log: o.Log}
+	if len(o.CredentialsDirs) > 0 {
+		m.tokens.Declare(m.declared.current)
+		rights.Declared = &m.declared.current
+	} else if err := m.tokens.EnsureFile(ctx, filepath.Join(o.tokensDir(), "join.token")); err != nil {
 		return nil, err
 	}
-	if m.access, err = access.Open(ctx, access.Options{
-		Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Log: o.Log,
-	}); err != nil {
+	if m.access, err = access.Open(ctx, rights); err != nil {
 		return nil, err
 	}
 

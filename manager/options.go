@@ -34,6 +34,9 @@ type Options struct {
 	// JoinTokenFile and ReaderTokenFile get a copy of that token alone, for those who
 	// may not see the others; empty means none.
 	JoinTokenFile, ReaderTokenFile string
+	// CredentialsDirs hold declared credentials, one in each file. They are read again
+	// when they change. With any, the first start makes no tokens.
+	CredentialsDirs []string
 
 	// Addresses to listen on. HTTPAddr serves the page and the operator API,
 	// NodeAddr the nodes (TLS 1.3), GossipAddr gossip over UDP and TCP. An empty

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -20,9 +21,13 @@ func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision ap
 	}
 	now := time.Now().UTC()
 	b := bootstrap.Bundle{Group: peer.Group, Revision: revision, Peer: peer.ID, PeerKey: peer.PublicKey, Issued: now, Expires: now.Add(bootstrap.Life)}
-	for _, t := range tokens {
+	for _, t := range append(tokens, r.o.Tokens.allDeclared()...) {
 		if t.BootstrapKey != nil && t.Group == peer.Group && t.UsesMax == 0 && (use{token: t}).expired(now) == nil {
-			b.Tokens = append(b.Tokens, bootstrap.Token{ID: t.ID, Key: t.BootstrapKey, Expires: t.Expires})
+			known := bootstrap.Token{ID: t.ID, Key: t.BootstrapKey, Expires: t.Expires}
+			if t.Declared {
+				known.Voucher = declared.Voucher(t.proof, r.o.Authority.Fingerprint())
+			}
+			b.Tokens = append(b.Tokens, known)
 		}
 	}
 	return b.Sign(r.o.Authority.Key())

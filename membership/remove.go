@@ -72,6 +72,10 @@ func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeO
 	}
 	done.TokenNodes = r.enrolledBy(done.Token)
 	done.Detail = aboutToken(done)
+	if name := r.DeclaredName(rec.Token); name != "" {
+		done.Token, done.TokenNodes = rec.Token, r.enrolledBy(rec.Token)
+		done.Detail = "its join secret is still valid, so whoever has the machine can enroll it again under another id: replace the file " + name + " in --credentials-dir"
+	}
 	r.announceChange()
 	r.log.Info("node revoked", "node", id, "name", rec.Name, "actor", o.Actor, "token", done.Token, "token_revoked", done.TokenRevoked)
 	message := rec.Name + " was revoked: its key is barred"

@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -39,6 +40,7 @@ type Tokens struct {
 	store       *state.Store
 	fingerprint string
 	log         *slog.Logger
+	declared    atomic.Pointer[[]storedToken]
 }
 
 // TokensOptions say where tokens are kept and which cluster they name.
@@ -56,6 +58,8 @@ type storedToken struct {
 	Hash []byte `json:"hash"`
 	// BootstrapKey is how peers know the token. Tokens of earlier versions have none.
 	BootstrapKey ed25519.PublicKey `json:"bootstrap_key,omitempty"`
+
+	proof string // of a declared secret
 }
 
 // OpenTokens returns the tokens of o.Store.
@@ -196,12 +200,13 @@ func checkNewToken(n api.NewToken) error {
 	return nil
 }
 
-// List returns all join tokens, expired ones too, ordered by id.
+// List returns all join tokens, expired ones too: the stored ones by id, then the declared ones.
 func (t *Tokens) List(ctx context.Context) ([]api.Token, error) {
 	stored, err := state.ListJSON[storedToken](ctx, t.store, PrefixTokens)
 	if err != nil {
 		return nil, fmt.Errorf("list join tokens: %w", err)
 	}
+	stored = append(stored, t.allDeclared()...)
 	out := make([]api.Token, len(stored))
 	for i, s := range stored {
 		out[i] = s.Token
@@ -247,7 +252,9 @@ func (t *Tokens) check(ctx context.Context, id, secret string, now time.Time) (u
 		return use{}, unknown
 	}
 	tok, version, err := state.GetJSON[storedToken](ctx, t.store, PrefixTokens+id)
-	if errors.Is(err, state.ErrNotFound) {
+	if d, ok := t.findDeclared(id); ok {
+		tok = d
+	} else if errors.Is(err, state.ErrNotFound) {
 		return use{}, unknown
 	} else if err != nil {
 		return use{}, fmt.Errorf("check join token: %w", err)
@@ -287,6 +294,9 @@ func (u use) allowsUse() error {
 
 // ops returns the operations that count the use, provided the token is unchanged.
 func (u use) ops() ([]state.Cond, []state.Op, error) {
+	if u.token.Declared {
+		return nil, nil, nil
+	}
 	u.token.Uses++
 	b, err := json.Marshal(u.token)
 	if err != nil {

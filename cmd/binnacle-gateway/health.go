@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -23,13 +24,19 @@ func newHealth() *cobra.Command {
 	}
 	url := cmd.Flags().String("url", "", "`URL` of the health endpoint (default $BINNACLE_HEALTH_URL, or "+defaultHealthURL+")")
 	dir := cmd.Flags().String("state-dir", "", "ask instead whether the node with this `DIR` has got its group's revision, as a startup probe")
+	required := cmd.Flags().Bool("require-revision", false, "with --state-dir, also fail while the group has no revision")
 	cmd.MarkFlagsMutuallyExclusive("url", "state-dir")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
 		defer cancel()
-		if *dir != "" {
+		switch {
+		case *required && *dir == "":
+			err = usageError{errors.New("--require-revision needs --state-dir")}
+		case *required:
+			err = agent.CheckRevision(ctx, *dir)
+		case *dir != "":
 			err = agent.CheckStarted(ctx, *dir)
-		} else {
+		default:
 			err = checkHealth(ctx, cmp.Or(*url, os.Getenv("BINNACLE_HEALTH_URL"), defaultHealthURL))
 		}
 		if err == nil {

@@ -73,7 +73,7 @@ underscores (BINNACLE_DATA_DIR), and in the YAML file of --config under its own 
 (data-dir: …). A flag beats the environment, which beats the file.
 
 The first start makes the cluster key, a community license, and in --tokens-dir the files
-join.token, admin.token, reader.token and otlp.token.`,
+join.token, admin.token, reader.token and otlp.token. With --credentials-dir it makes no tokens.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fillFlags(cmd.Flags(), configFile, os.LookupEnv); err != nil {
@@ -100,6 +100,7 @@ join.token, admin.token, reader.token and otlp.token.`,
 	f.StringVar(&configFile, "config", "", "YAML `FILE` with flags by their names (BINNACLE_CONFIG)")
 	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` for everything the manager keeps")
 	f.StringVar(&o.TokensDir, "tokens-dir", o.TokensDir, "`DIR` for the tokens of the first start (default tokens below --data-dir)")
+	f.StringSliceVar(&o.CredentialsDirs, "credentials-dir", nil, "`DIR` with declared credentials, one secret in each file, such as admin, reader and join.GROUP; changes apply without a restart; repeat it")
 	f.StringVar(&o.JoinTokenFile, "join-token-file", "", "also keep join.token in this `FILE`, for gateways that may not see the other tokens")
 	f.StringVar(&o.ReaderTokenFile, "reader-token-file", "", "also keep reader.token in this `FILE`, as for Grafana")
 	f.StringVar(&o.HTTPAddr, "http-addr", o.HTTPAddr, "`ADDR` of the page and the operator API")
@@ -172,11 +173,13 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 		dir = filepath.Join(o.DataDir, "tokens")
 	}
 	base, ca, sum := m.PageURL()
-	if m.Joined() {
-		fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         those of the other managers work here too\n", base, m.NodeAddr())
-	} else {
-		fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s (join, admin, reader, otlp)\n", base, m.NodeAddr(), dir)
+	tokens, admin := dir+" (join, admin, reader, otlp)", filepath.Join(dir, "admin.token")
+	if len(o.CredentialsDirs) > 0 {
+		tokens, admin = "declared in "+strings.Join(o.CredentialsDirs, ", "), "FILE"
+	} else if m.Joined() {
+		tokens, admin = "those of the other managers work here too", "admin.token"
 	}
+	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s\n", base, m.NodeAddr(), tokens)
 	if ca != "" {
 		fmt.Fprintf(w, "authority      %s (SHA-256 %s): let browsers and clients trust it\n", ca, sum)
 	}
@@ -184,11 +187,8 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 		fmt.Fprintf(w, "one-time login %s/login?code=%s\n", base, m.LoginCode())
 		return
 	}
-	if m.Joined() {
-		dir = ""
-	}
 	// Logs are read by more people than may be admin.
-	fmt.Fprintf(w, "login          binnacle login --manager %s --token-file %s prints a link\n", base, filepath.Join(dir, "admin.token"))
+	fmt.Fprintf(w, "login          binnacle login --manager %s --token-file %s prints a link\n", base, admin)
 }
 
 // fillFlags sets the flags that the command line left out, from the

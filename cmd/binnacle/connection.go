@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 )
 
 // defaultManager is asked when neither flag nor environment nor context name
@@ -104,11 +104,9 @@ func (c *connection) client() (*api.Client, error) {
 	}
 	token := os.Getenv("BINNACLE_TOKEN")
 	if t.TokenFile != "" {
-		b, err := os.ReadFile(t.TokenFile)
-		if err != nil {
+		if token, err = declared.ReadText(t.TokenFile); err != nil {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
 		}
-		token = strings.TrimSpace(string(b))
 	}
 	return c.connect(t, token)
 }

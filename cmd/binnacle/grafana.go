@@ -32,7 +32,7 @@ The token is one of a Grafana service account with the role Admin, which data so
 reaches the manager at --manager-url with the token of --reader-token-file: give it the manager's
 reader.token. Without it, data sources that exist keep the token they have.`,
 		Example: `  binnacle grafana provision --url http://grafana:3000 --grafana-token-file grafana.token \
-    --manager-url http://10.0.0.5:9897 --reader-token-file /var/lib/binnacle/tokens/reader.token`,
+    --manager-url http://10.0.0.5:9897 --reader-token-file /var/lib/binnacle-manager/tokens/reader.token`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := conn.target()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,13 +73,17 @@ func newToken(conn *connection) *cobra.Command {
 						if t.ShortLived {
 							kind += " (short-lived)"
 						}
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, t.Uses, t.Created.Local().Format(time.DateTime), exp)
+						uses := strconv.Itoa(t.Uses)
+						if t.Declared {
+							uses, exp = dash, "with its file"
+						}
+						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, uses, t.Created.Local().Format(time.DateTime), exp)
 					}
 				})
 			})
 		},
 	}
-	cmd.AddCommand(create, list, newTokenRevoke(conn))
+	cmd.AddCommand(create, list, newTokenRevoke(conn), newTokenGenerate(conn))
 	return cmd
 }
 

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -85,6 +85,9 @@ func (a *Agent) stillKnown(ctx context.Context, id *identity) bool {
 // prefers a refusal to a connection error.
 func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identity, api.EnrollResponse, error) {
 	tok, err := a.token()
+	if err == nil && tok.Fingerprint == "" {
+		tok.Fingerprint, err = a.learnFingerprint(ctx, tok)
+	}
 	if err != nil {
 		return nil, api.EnrollResponse{}, err
 	}
@@ -129,14 +132,14 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 	return id, resp, a.state.saveIdentity(id)
 }
 
-// token reads the join token. It is not cached, because the file may appear or change
-// while the node runs.
+// token reads the join token or join secret. It is not cached, because the file may appear
+// or change while the node runs.
 func (a *Agent) token() (membership.JoinToken, error) {
-	b, err := os.ReadFile(a.opts.TokenFile)
+	text, err := declared.ReadText(a.opts.TokenFile)
 	if err != nil {
 		return membership.JoinToken{}, fmt.Errorf("join token (token_file of the @cluster block): %w", err)
 	}
-	tok, err := membership.ParseJoinToken(string(b))
+	tok, err := parseToken(text)
 	if err != nil {
 		return membership.JoinToken{}, fmt.Errorf("join token file %s: %w", a.opts.TokenFile, err)
 	}

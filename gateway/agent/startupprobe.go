@@ -15,6 +15,15 @@ import (
 // revision, or has learned that its group has none. Before that a new node serves
 // only its own file, and an orchestrator may want to keep traffic from it.
 func CheckStarted(ctx context.Context, stateDir string) error {
+	return checkStarted(ctx, stateDir, false)
+}
+
+// CheckRevision is CheckStarted, but also fails while the node's group has no revision.
+func CheckRevision(ctx context.Context, stateDir string) error {
+	return checkStarted(ctx, stateDir, true)
+}
+
+func checkStarted(ctx context.Context, stateDir string, needsRevision bool) error {
 	s, err := AskStatus(ctx, stateDir)
 	switch {
 	case err != nil:
@@ -40,6 +49,9 @@ func CheckStarted(ctx context.Context, stateDir string) error {
 	}
 	if plan.Revision != nil && plan.Revision.Number != 0 {
 		return fmt.Errorf("the node has not applied revision %d", plan.Revision.Number)
+	}
+	if needsRevision {
+		return errors.New("the node's group has no revision yet")
 	}
 	return nil
 }

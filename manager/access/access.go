@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
@@ -34,6 +35,9 @@ type Options struct {
 	// TokensDir is where the first start leaves admin.token, reader.token and
 	// otlp.token, mode 0600.
 	TokensDir string
+	// Declared, unless nil, points to the credentials that files declare. The first start then
+	// makes no tokens.
+	Declared *[]declared.Credential
 	// AnonymousRole is what callers without a token are from anywhere; empty
 	// means viewer from loopback and nobody elsewhere.
 	AnonymousRole string
@@ -124,10 +128,13 @@ func Open(ctx context.Context, o Options) (*Access, error) {
 		a.anonymous = &role
 	}
 	a.store, a.follower = o.Store.Unfenced(), o.Store.Follow(prefixAll)
+	if o.Declared != nil {
+		a.setDeclared(*o.Declared)
+	}
 	if err := a.load(ctx); err != nil {
 		return nil, err
 	}
-	if !o.Store.Leads() {
+	if !o.Store.Leads() || o.Declared != nil {
 		return a, nil // a manager group has its tokens
 	}
 	for _, f := range []struct {

@@ -41,8 +41,10 @@ func (a *Access) Run(ctx context.Context) error {
 func (a *Access) missedChanges(ctx context.Context) ([]state.Change, error) {
 	gone := make(map[string]bool) // what is made during the read is not among them
 	a.mu.Lock()
-	for id := range a.tokens {
-		gone[tokenPrefix+id] = true
+	for id, t := range a.tokens {
+		if !t.Declared {
+			gone[tokenPrefix+id] = true
+		}
 	}
 	for hash := range a.sessions {
 		gone[sessionPrefix+hash] = true

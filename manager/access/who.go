@@ -9,16 +9,20 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/declared"
 )
 
-// byToken returns who holds the token "id.secret".
+// byToken returns who holds the token "id.secret", or a declared one.
 func (a *Access) byToken(s string) (Principal, bool) {
-	id, secret, ok := strings.Cut(s, ".")
-	if !ok {
-		return Principal{}, false
-	}
+	id, secret, _ := strings.Cut(s, ".")
+	declaredID := declared.Secret(s).ID()
 	a.mu.Lock()
 	t, ok := a.tokens[id]
+	if !ok {
+		t, ok = a.tokens[declaredID]
+		secret = s
+	}
 	a.mu.Unlock()
 	if !ok || subtle.ConstantTimeCompare([]byte(hash(secret)), []byte(t.Hash)) != 1 {
 		return Principal{}, false

@@ -30,6 +30,7 @@ const maxWait = 50 * time.Second
 func (a *API) handler() http.Handler {
 	mux := http.NewServeMux()
 	handle := func(pattern string, h httpkit.HandlerFunc) { mux.Handle(pattern, httpkit.Serve(a.log, h)) }
+	handle("GET /v1/vouchers/{id}", a.handleVoucher)
 	handle("POST /v1/enroll", a.atLeader(a.handleEnroll))
 	handle("POST /v1/renew", a.handleRenew)
 	handle("GET /v1/nodes/{id}/plan", a.node(a.handlePlan))
@@ -109,6 +110,9 @@ func (a *API) recordEnrollment(r *http.Request, req api.EnrollRequest, rec membe
 		return
 	}
 	record.Actor, record.Target, record.Token, record.Status = "node "+rec.Name, "group "+string(rec.Group), rec.Token, http.StatusCreated
+	if name := a.registry.DeclaredName(rec.Token); name != "" {
+		record.Target += " by " + name
+	}
 	if _, err := a.audit.Append(record); err != nil {
 		a.log.Error("an enrollment is missing in the audit log", "err", err, "node", rec.ID, "name", rec.Name)
 	}

@@ -111,6 +111,9 @@ func tokenText(t api.Token) string {
 
 func (a *API) handleRevokeToken(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
+	if t := a.tokenByID(r.Context(), id); t.Declared {
+		return httpkit.Fail(http.StatusUnprocessableEntity, "token %s is declared in a file: to revoke it, remove the file from the --credentials-dir of every manager", tokenText(t))
+	}
 	if r.URL.Query().Get("confirm") != "true" && a.Access.IsLastAdmin(id) {
 		return httpkit.Fail(http.StatusConflict, "token %s is the last one of an admin: without it nobody can make tokens, and the way back is a start of the manager in a terminal, which prints a login link: repeat the call with ?confirm=true to revoke it all the same", id)
 	}

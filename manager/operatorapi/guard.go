@@ -115,7 +115,7 @@ func (a *API) caller(r *http.Request) (access.Principal, error) {
 	p, err := a.Access.Who(r)
 	if errors.Is(err, access.ErrBadToken) {
 		a.loginFailed(r, "a bearer token that is unknown, revoked or expired")
-		return p, httpkit.Fail(http.StatusUnauthorized, "%v: see --tokens-dir of the manager, or make one with `binnacle token create`", err)
+		return p, httpkit.Fail(http.StatusUnauthorized, "%v: see --tokens-dir or --credentials-dir of the manager, or make one with `binnacle token create`", err)
 	}
 	return p, err
 }

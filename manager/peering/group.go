@@ -65,6 +65,11 @@ type Local struct {
 	Record func(context.Context, api.Event)
 	// AuditKey notes a request for the cluster key; err is nil if it is granted.
 	AuditKey func(r *http.Request, err error)
+	// IsDeclared reports whether a file declares the API token id. It may be nil.
+	IsDeclared func(id string) bool
+	// SecretExposed reports whether others than managers may know the secret of
+	// Join.SecretFile. It may be nil.
+	SecretExposed func() bool
 }
 
 // Group is this manager's view of its group. It is safe for concurrent use.

@@ -91,6 +91,8 @@ func (g *Group) handleKey(w http.ResponseWriter, r *http.Request) error {
 	q, err := readRequest[keyRequest](w, r)
 	if err == nil && r.TLS.ServerName != pki.SecretServerName {
 		err = g.redeem(r.Context(), q.Invitation)
+	} else if exposed := g.local.Load().SecretExposed; exposed != nil && exposed() {
+		err = httpkit.Fail(http.StatusForbidden, "the secret of --join-secret-file is also in a file of --credentials-dir: replace both with different secrets")
 	}
 	g.local.Load().AuditKey(r, err)
 	if err != nil {
@@ -122,7 +124,7 @@ func (g *Group) redeem(ctx context.Context, text string) error {
 	case time.Now().After(inv.Expires):
 		return refuse("expired at " + inv.Expires.Format(time.RFC3339))
 	}
-	if inv.Token != "" {
+	if isDeclared := g.local.Load().IsDeclared; inv.Token != "" && (isDeclared == nil || !isDeclared(inv.Token)) {
 		if maker, err := access.HolderOf(ctx, g.store, inv.Token); err != nil {
 			return err
 		} else if maker.Role != access.Admin {

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -13,11 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
@@ -85,7 +82,7 @@ func (j Join) credentials() (*tls.Config, keyRequest, error) {
 		}
 		return config, keyRequest{}, err
 	}
-	text, err := readText(j.InvitationFile)
+	text, err := declared.ReadText(j.InvitationFile)
 	if err != nil {
 		return nil, keyRequest{}, fmt.Errorf("--invitation-file: %w", err)
 	}
@@ -103,7 +100,7 @@ func (j Join) secretTLS() (*tls.Config, error) {
 	if j.SecretFile == "" {
 		return nil, nil
 	}
-	secret, err := readText(j.SecretFile)
+	secret, err := declared.ReadText(j.SecretFile)
 	if err != nil {
 		return nil, fmt.Errorf("--join-secret-file: %w", err)
 	}
@@ -111,17 +108,6 @@ func (j Join) secretTLS() (*tls.Config, error) {
 		return nil, fmt.Errorf("--join-secret-file %s has %d characters: want at least %d random ones, as from `openssl rand -hex 32`", j.SecretFile, len(secret), minSecretLength)
 	}
 	return pki.SecretTLS(secret)
-}
-
-// readText reads a short file as any editor or shell saves it.
-func readText(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(transform.NewReader(io.LimitReader(f, 4<<10), unicode.BOMOverride(transform.Nop)))
-	return strings.TrimSpace(string(b)), err
 }
 
 // ask posts a request to the managers in turn, until one grants or refuses it.

@@ -43,6 +43,8 @@ type Token struct {
 	ID      string            `json:"id"`
 	Key     ed25519.PublicKey `json:"key"` // of TokenKey
 	Expires time.Time         `json:"expires,omitzero"`
+	// Voucher binds a declared join secret to the key that signs the bundle.
+	Voucher []byte `json:"voucher,omitempty"`
 }
 
 // TokenKey derives the key with which a new node proves a join token to peers.

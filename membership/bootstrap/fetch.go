@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -38,7 +39,8 @@ const (
 type Request struct {
 	// Peers are host:port. A name stands for all its addresses.
 	Peers []string
-	// Secret and Fingerprint come from the join token.
+	// Secret and Fingerprint come from the join token. A declared join secret has no
+	// fingerprint, and the bundle must then vouch for the cluster key.
 	Secret, Fingerprint string
 	// Group is the group that the node wants; empty means the token's.
 	Group binnacle.Group
@@ -128,7 +130,7 @@ func (q Request) transport() (*http.Transport, error) {
 // clusterKey returns the key that the token's fingerprint names, if it signed the
 // first certificate of chain. Whether that node may act as a peer is up to its bundle.
 func (q Request) clusterKey(chain []*x509.Certificate) (ed25519.PublicKey, error) {
-	if len(chain) == 2 && pki.Fingerprint(chain[1].RawSubjectPublicKeyInfo) == q.Fingerprint {
+	if len(chain) == 2 && (q.Fingerprint == "" || pki.Fingerprint(chain[1].RawSubjectPublicKeyInfo) == q.Fingerprint) {
 		if key, ok := chain[1].PublicKey.(ed25519.PublicKey); ok && chain[0].CheckSignatureFrom(chain[1]) == nil {
 			return key, nil
 		}
@@ -161,9 +163,11 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	if err != nil {
 		return nil, err
 	}
-	switch _, ok := b.token(TokenKey(q.Secret).Public(), time.Now()); {
+	switch token, ok := b.token(TokenKey(q.Secret).Public(), time.Now()); {
 	case !ok:
 		return nil, errors.New("its bundle does not name this join token")
+	case q.Fingerprint == "" && !declared.Vouches(token.Voucher, q.Secret, pki.Fingerprint(chain[1].RawSubjectPublicKeyInfo)):
+		return nil, errors.New("its bundle is not from a manager that knows the join secret")
 	case q.Group != "" && q.Group != b.Group:
 		return nil, fmt.Errorf("the join token is for group %s, and this node asks for %s", b.Group, q.Group)
 	case b.Revision.Number == 0 || fmt.Sprintf("%x", sha256.Sum256(o.Config)) != b.Revision.SHA256:
