@@ -25,7 +25,7 @@ func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision ap
 		if t.BootstrapKey != nil && t.Group == peer.Group && t.UsesMax == 0 && (use{token: t}).expired(now) == nil {
 			known := bootstrap.Token{ID: t.ID, Key: t.BootstrapKey, Expires: t.Expires}
 			if t.Declared {
-				known.Voucher = declared.Voucher(t.proof, r.o.Authority.Fingerprint())
+				known.Voucher = declared.Claim{Fingerprint: r.o.Authority.Fingerprint(), Expires: b.Expires}.Voucher(t.proof)
 			}
 			b.Tokens = append(b.Tokens, known)
 		}

@@ -52,12 +52,12 @@ func (r *Registry) DeclaredName(id string) string {
 
 // Vouch proves to the holder of the declared join secret id that this manager knows it too.
 // An unknown id yields an *api.Problem with status 401.
-func (r *Registry) Vouch(id string) (api.Voucher, error) {
+func (r *Registry) Vouch(id, nonce string) (api.Voucher, error) {
 	tok, ok := r.o.Tokens.findDeclared(id)
 	if !ok {
 		return api.Voucher{}, problem(http.StatusUnauthorized, "The join secret is not valid",
 			"the manager does not know this join secret: put it into a file join.GROUP in the --credentials-dir of every manager")
 	}
 	fingerprint := r.o.Authority.Fingerprint()
-	return api.Voucher{Fingerprint: fingerprint, MAC: declared.Voucher(tok.proof, fingerprint)}, nil
+	return api.Voucher{Fingerprint: fingerprint, MAC: declared.Claim{Fingerprint: fingerprint, Nonce: nonce}.Voucher(tok.proof)}, nil
 }

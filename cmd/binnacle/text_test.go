@@ -149,7 +149,7 @@ func TestTextStaysText(t *testing.T) {
 	// These call no manager, or write what it answers into files.
 	elsewhere := []string{"binnacle demo", "binnacle context", "binnacle completion", "binnacle help", "binnacle license issue", "binnacle license keygen",
 		"binnacle license inspect", "binnacle grafana", "binnacle alert rules", "binnacle backup", "binnacle audit export", "binnacle config schema",
-		"binnacle config pull", "binnacle config edit", "binnacle version"}
+		"binnacle config pull", "binnacle config edit", "binnacle version", "binnacle token generate"}
 	managers := map[string]string{"answers": wickedManager(t, false), "refuses": wickedManager(t, true)}
 
 	var walk func(*cobra.Command)

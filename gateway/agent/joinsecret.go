@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"net/http"
@@ -32,12 +33,13 @@ func (a *Agent) learnFingerprint(ctx context.Context, tok membership.JoinToken) 
 	// The voucher authenticates itself, and the request carries only the secret's public id.
 	rt := transport(&tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
 	defer rt.CloseIdleConnections()
+	nonce := rand.Text()
 	for _, addr := range distinct(a.opts.Managers, a.managers.ranking()) {
 		try, cancel := context.WithTimeout(ctx, 10*time.Second)
-		v, err := api.NewNodeClient(addr, rt).Voucher(try, tok.ID)
+		v, err := api.NewNodeClient(addr, rt).Voucher(try, tok.ID, nonce)
 		cancel()
 		switch {
-		case err == nil && declared.Vouches(v.MAC, tok.Secret, v.Fingerprint):
+		case err == nil && declared.Claim{Fingerprint: v.Fingerprint, Nonce: nonce}.Verify(v.MAC, tok.Secret):
 			return v.Fingerprint, nil
 		case err == nil:
 			err = fmt.Errorf("the server at %s did not prove that it knows the join secret", addr)

@@ -137,14 +137,26 @@ func (s Secret) ID() string { return "d-" + hex.EncodeToString(mac(string(s), "i
 // itself is never sent.
 func (s Secret) Proof() string { return base64.RawURLEncoding.EncodeToString(mac(string(s), "proof")) }
 
-// Voucher returns the value by which a manager that knows a secret vouches for the
-// fingerprint of its cluster key. proof is the secret's Proof. A node that has checked the
-// voucher can trust the fingerprint as if it came from a join token.
-func Voucher(proof, fingerprint string) []byte { return mac(proof, "voucher\n"+fingerprint) }
+// Claim is a manager's statement that a fingerprint is that of its cluster key. A node that has
+// checked the claim's voucher can trust the fingerprint as if it came from a join token.
+//
+// Nonce or Expires keeps a voucher from being replayed after the key was replaced.
+type Claim struct {
+	Fingerprint string
+	// Nonce is chosen by the node that asks a manager.
+	Nonce string
+	// Expires is that of the bootstrap bundle that carries the voucher.
+	Expires time.Time
+}
 
-// Vouches reports whether voucher is the Voucher of proof and fingerprint.
-func Vouches(voucher []byte, proof, fingerprint string) bool {
-	return hmac.Equal(voucher, Voucher(proof, fingerprint))
+// Voucher returns the value that only a holder of the secret with this Proof can compute.
+func (c Claim) Voucher(proof string) []byte {
+	return mac(proof, fmt.Sprintf("voucher %q %q %d", c.Fingerprint, c.Nonce, c.Expires.Unix()))
+}
+
+// Verify reports whether voucher is the Voucher of c.
+func (c Claim) Verify(voucher []byte, proof string) bool {
+	return hmac.Equal(voucher, c.Voucher(proof))
 }
 
 func mac(key, purpose string) []byte {

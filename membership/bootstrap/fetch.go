@@ -163,10 +163,11 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	if err != nil {
 		return nil, err
 	}
+	claim := declared.Claim{Fingerprint: pki.Fingerprint(chain[1].RawSubjectPublicKeyInfo), Expires: b.Expires}
 	switch token, ok := b.token(TokenKey(q.Secret).Public(), time.Now()); {
 	case !ok:
 		return nil, errors.New("its bundle does not name this join token")
-	case q.Fingerprint == "" && !declared.Vouches(token.Voucher, q.Secret, pki.Fingerprint(chain[1].RawSubjectPublicKeyInfo)):
+	case q.Fingerprint == "" && !claim.Verify(token.Voucher, q.Secret):
 		return nil, errors.New("its bundle is not from a manager that knows the join secret")
 	case q.Group != "" && q.Group != b.Group:
 		return nil, fmt.Errorf("the join token is for group %s, and this node asks for %s", b.Group, q.Group)

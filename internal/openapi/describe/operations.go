@@ -204,6 +204,7 @@ var operations = map[string]operation{
 			query("format", &schema{Type: "string", Enum: []any{"krakend", "opaque"}}, "The format of a new group. The default is krakend."),
 			query("commit", text, "The commit that the configuration comes from."),
 			query("commit_url", text, "The web address of that commit."),
+			query("keep_current", boolean, "Stores the revision without making it the one that the next edit changes."),
 			query("for_rollout", boolean, "Refuses an unknown group as a likely typo, unless format is set or the configuration names the group."),
 		},
 		body: pushed,
