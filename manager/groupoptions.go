@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/manager/peering"
+	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 func (o Options) validateGroup() error {
@@ -26,6 +28,10 @@ func (o Options) validateGroup() error {
 	for _, addr := range o.Join.Addrs {
 		errs = append(errs, checkManagerAddr("--join", addr))
 	}
+	errs = append(errs, o.validateMembers())
+	if o.RestoreIdentityFile != "" && o.RestoreFrom == "" {
+		errs = append(errs, errors.New("--restore-identity-file needs --restore-from"))
+	}
 	if len(o.Join.Addrs) == 0 && o.Join.InvitationFile != "" {
 		errs = append(errs, errors.New("--invitation-file needs --join: the address of a manager of the group"))
 	}
@@ -33,6 +39,38 @@ func (o Options) validateGroup() error {
 		errs = append(errs, fmt.Errorf("--replication-max-bytes %d: want at least 67108864 (64 MiB)", n))
 	}
 	return errors.Join(errs...)
+}
+
+func (o Options) validateMembers() error {
+	members := o.join().Members
+	switch {
+	case len(members) == 0:
+		return nil
+	case len(o.Join.Addrs) > 0 || o.Join.OrCreate || o.Join.InvitationFile != "":
+		return errors.New("--members replaces --join, --join-or-create and --invitation-file: leave them out")
+	case o.AdvertiseAddr == "":
+		return errors.New("--members needs --advertise-addr: this manager's address, as the list has it")
+	case len(members) > 1 && o.Join.SecretFile == "":
+		return errors.New("--members needs --join-secret-file: a random secret that all managers share")
+	case len(members) > etcd.MaxMembers:
+		return fmt.Errorf("--members has %d addresses: want at most %d", len(members), etcd.MaxMembers)
+	}
+	for i, addr := range members {
+		if err := checkManagerAddr("--members", addr); err != nil {
+			return err
+		}
+		if slices.Contains(members[:i], addr) {
+			return fmt.Errorf("--members names %s twice", addr)
+		}
+	}
+	return nil
+}
+
+// declaredAddr returns this manager's address as --members spells it.
+func (o Options) declaredAddr() string {
+	_, text, _ := net.SplitHostPort(o.NodeAddr) // Validate checks it
+	port, _ := strconv.Atoi(text)
+	return withPort(o.AdvertiseAddr, port)
 }
 
 func checkManagerAddr(flag, addr string) error {
@@ -57,7 +95,13 @@ func withPort(addr string, port int) string {
 // so a file given for that can only be meant as its invitation.
 func (o Options) join() peering.Join {
 	j := o.Join
-	j.Addrs = nil
+	j.Addrs, j.Members = nil, nil
+	for _, addr := range o.Join.Members {
+		addr = withPort(addr, binnacle.PortNode)
+		if j.Members = append(j.Members, addr); addr != o.declaredAddr() {
+			j.Addrs = append(j.Addrs, addr)
+		}
+	}
 	for _, addr := range o.Join.Addrs {
 		j.Addrs = append(j.Addrs, withPort(addr, binnacle.PortNode))
 	}
@@ -102,6 +146,7 @@ func firstAddress() string {
 func (o Options) sharedSettings() map[string]string {
 	given := map[bool]string{true: "(given)", false: "(none)"}
 	return map[string]string{
+		"members":            cmp.Or(strings.Join(o.join().Members, ","), given[false]),
 		"down-after":         o.DownAfter.String(),
 		"seat-hold":          o.SeatHold.String(),
 		"forget-after":       o.ForgetAfter.String(),

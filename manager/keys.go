@@ -48,7 +48,7 @@ func (m *Manager) openKeys(ctx context.Context, report damage.Reporter) (err err
 	if err := m.mendKeys(report); err != nil {
 		return fmt.Errorf("mend damaged keys: %w", err)
 	}
-	if o.Join, err = o.join().FetchKey(ctx, o.DataDir, m.log); err != nil {
+	if err := m.findCluster(ctx); err != nil {
 		return err
 	}
 	if m.authority, err = pki.OpenAuthority(filepath.Join(o.DataDir, "ca")); err != nil {

@@ -59,6 +59,11 @@ type Options struct {
 	AdvertiseAddr string
 	// Join says how a new manager gets into a group.
 	Join peering.Join
+	// RestoreFrom is a backup from which the cluster is founded, in place of a new one. It is
+	// ignored once the cluster exists. RestoreIdentityFile decrypts the keys in it.
+	RestoreFrom, RestoreIdentityFile string
+	// RecoverOnce makes this manager a group of one before it starts, once for each value.
+	RecoverOnce string
 	// ReplicationMaxBytes bounds the telemetry that is kept for other managers while they
 	// are away; 0 means the default.
 	ReplicationMaxBytes int64

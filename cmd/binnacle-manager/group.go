@@ -19,6 +19,10 @@ func groupFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.StringVar(&o.Join.InvitationFile, "invitation-file", "", "`FILE` with what \"binnacle managers invite\" printed, for --join")
 	f.StringVar(&o.Join.SecretFile, "join-secret-file", "", "`FILE` with a random secret that all managers share, in place of invitations; whoever knows it gets the cluster key")
 	f.BoolVar(&o.Join.OrCreate, "join-or-create", false, "found a new cluster if no manager of --join answers; give it to one manager only")
+	f.StringSliceVar(&o.Join.Members, "members", nil, "declare the whole group by the `HOST[:PORT]` of each manager's --advertise-addr, the same list at all; the first founds the cluster if all are empty, and managers that are not named are removed")
+	f.StringVar(&o.RestoreFrom, "restore-from", "", "found the cluster from this backup, a `FILE` or the folder of a scheduled one; ignored once the cluster exists")
+	f.StringVar(&o.RestoreIdentityFile, "restore-identity-file", "", "`FILE` with the age identity that decrypts the cluster key in that backup")
+	f.StringVar(&o.RecoverOnce, "recover-once", "", "run \"recover\" before the start, once for each `LABEL`, unless the group has a quorum; give it to the one survivor only")
 	f.Int64Var(&o.ReplicationMaxBytes, "replication-max-bytes", o.ReplicationMaxBytes, "disk for the telemetry that other managers have not fetched yet, the oldest goes first (`BYTES`)")
 	stateFlags(f, &o.State)
 }

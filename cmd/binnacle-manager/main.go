@@ -85,15 +85,7 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 			}
 			o.Log = log
 			manager.LimitMemory(o.Log)
-			m, err := manager.Open(cmd.Context(), o)
-			if errors.Is(err, context.Canceled) {
-				return nil // stopped while it started
-			}
-			if err != nil {
-				return err
-			}
-			announce(cmd.OutOrStdout(), o, m)
-			return m.Run(cmd.Context())
+			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) { announce(cmd.OutOrStdout(), o, m) })
 		},
 	}
 	f := cmd.Flags()

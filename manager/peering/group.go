@@ -115,6 +115,7 @@ func New(o Options) (_ *Group, err error) {
 		return nil, err
 	}
 	g.Handle("GET "+pathHeartbeat, httpkit.Serve(g.log, g.handleHeartbeat))
+	g.open.Handle("GET "+pathStanding, httpkit.Serve(g.log, g.handleStanding))
 	return g, nil
 }
 
@@ -169,8 +170,19 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "the choice of a leader", g.elect) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the upkeep of members", g.reconcileMembers) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the search for moved members", g.findMoved) })
+	ended := make(chan error, 2)
+	if len(g.o.Join.Members) > 0 {
+		d := declaration{Group: g, atStart: g.all()}
+		wg.Go(func() { ended <- g.repeatAsMember(ctx, time.Second, "the removal of surplus members", d.step) })
+		wg.Go(func() {
+			ended <- g.repeatAsMember(ctx, standingEvery, "the check of this manager's membership", g.checkStanding)
+		})
+	}
 	for pause(ctx, HeartbeatEvery) {
 		g.noteCutOff()
+		if len(ended) > 0 && ctx.Err() == nil {
+			return <-ended
+		}
 		if err := g.checkMembership(); err != nil {
 			return err
 		}

@@ -31,6 +31,8 @@ type heartbeat struct {
 	Commit  string    `json:"commit,omitempty"`
 	Started time.Time `json:"started"`
 	Now     time.Time `json:"now"`
+	// Members is its Join.Members.
+	Members []string `json:"members,omitempty"`
 	// The rest is missing while it starts.
 	Epoch    uint64             `json:"epoch,omitempty"`
 	HTTPAddr string             `json:"http_addr,omitempty"`
@@ -60,7 +62,7 @@ type view struct {
 }
 
 func (g *Group) ownHeartbeat() heartbeat {
-	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: g.started, Now: time.Now()}
+	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: g.started, Now: time.Now(), Members: g.o.Join.Members}
 	local := g.local.Load()
 	if local == nil {
 		return h

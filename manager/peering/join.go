@@ -42,6 +42,9 @@ type Join struct {
 	InvitationFile, SecretFile string
 	// OrCreate founds a new cluster if none of Addrs answers.
 	OrCreate bool
+	// Members declares the whole group by its node ports, the founder first. Addrs are then
+	// the others, and a new manager waits for them without limit.
+	Members []string
 }
 
 // errNobody says that no manager of Join.Addrs answered.
@@ -66,8 +69,10 @@ func (j Join) FetchKey(ctx context.Context, dataDir string, log *slog.Logger) (J
 	} else if err != nil {
 		return j, err
 	}
-	if err := atomicfile.Write(filepath.Join(dataDir, joinedFile), []byte(newID()+"\n"), 0o600); err != nil {
-		return j, err
+	if !wasMember(dataDir) {
+		if err := atomicfile.Write(filepath.Join(dataDir, joinedFile), []byte(newID()+"\n"), 0o600); err != nil {
+			return j, err
+		}
 	}
 	j.OrCreate = false
 	return j, pki.ImportAuthority(dir, key.Key, key.Cert)
@@ -137,7 +142,7 @@ func (j Join) ask(ctx context.Context, c *http.Client, path string, in, out any,
 		if !answered {
 			last = fmt.Errorf("%w: %w", errNobody, last)
 		}
-		if waited := time.Since(began); waited > joinFor || j.OrCreate && !answered && waited > createAfter {
+		if waited := time.Since(began); waited > joinFor && len(j.Members) == 0 || j.OrCreate && !answered && waited > createAfter {
 			return last
 		}
 		if round%10 == 0 {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -62,6 +61,9 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 		return nil, errors.Join(err, g.store.Close())
 	}
 	g.watch(ctx, members)
+	if err := g.checkStanding(ctx); err != nil {
+		return nil, errors.Join(err, g.store.Close())
+	}
 	return g.store, nil
 }
 
@@ -111,8 +113,7 @@ func (g *Group) checkSurroundings(ctx context.Context) error {
 func (g *Group) join(ctx context.Context) ([]etcd.Member, error) {
 	j := g.o.Join
 	j.Addrs = slices.DeleteFunc(slices.Clone(j.Addrs), func(addr string) bool { return addr == g.o.Addr })
-	_, err := os.Stat(filepath.Join(g.o.DataDir, memberFile))
-	wasMember := err == nil || g.Joined()
+	wasMember := wasMember(g.o.DataDir)
 	if len(j.Addrs) == 0 {
 		if wasMember && !g.o.External.Enabled() {
 			return nil, errors.New("this manager belongs to a group and has no control state: start it with --join, or restore a backup")
@@ -121,7 +122,7 @@ func (g *Group) join(ctx context.Context) ([]etcd.Member, error) {
 	}
 	j.OrCreate = j.OrCreate && !wasMember
 	var admitted admission
-	err = j.ask(ctx, g.client, pathMembers, application{g.Self(), g.o.External.Enabled()}, &admitted, g.log)
+	err := j.ask(ctx, g.client, pathMembers, application{g.Self(), g.o.External.Enabled()}, &admitted, g.log)
 	if j.OrCreate && errors.Is(err, errNobody) {
 		return nil, nil
 	} else if err != nil {
@@ -196,5 +197,8 @@ func (g *Group) checkMembership() error {
 }
 
 func (g *Group) errNoMember(why string) error {
-	return fmt.Errorf("this manager %s: to use it again, move %s away and start it with --join", why, filepath.Join(g.o.DataDir, stateFolder))
+	if len(g.o.Join.Members) > 0 {
+		return noMemberError(fmt.Sprintf("this manager %s: to use it again, name it in --members, together with the others", why))
+	}
+	return noMemberError(fmt.Sprintf("this manager %s: to use it again, move %s away and start it with --join", why, filepath.Join(g.o.DataDir, stateFolder)))
 }

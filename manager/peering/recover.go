@@ -56,6 +56,8 @@ func Recover(ctx context.Context, dataDir string, external etcd.External, log *s
 	return "", err
 }
 
+var errHasQuorum = errors.New("has a quorum, so nothing needs to be recovered")
+
 // refuseIfLed keeps a recovery from replacing a group that works.
 func refuseIfLed(ctx context.Context, dataDir, id string, members []member, log *slog.Logger) error {
 	authority, err := pki.OpenAuthority(filepath.Join(dataDir, caFolder))
@@ -69,7 +71,7 @@ func refuseIfLed(ctx context.Context, dataDir, id string, members []member, log 
 	defer t.Close()
 	for _, m := range members {
 		if h, err := t.fetchHeartbeat(ctx, m.Addr); err == nil && h.Quorum {
-			return fmt.Errorf("manager %s at %s has a quorum, so nothing needs to be recovered: start this manager as usual", m.Name, m.Addr)
+			return fmt.Errorf("manager %s at %s %w: start this manager as usual", m.Name, m.Addr, errHasQuorum)
 		}
 	}
 	return nil

@@ -87,10 +87,12 @@ func (g *guard) lastFree() uint64 {
 	return g.free
 }
 
+const lockFile = "lock"
+
 // lockDir locks the directory for this process. Two etcd servers on one directory
 // would block silently.
 func lockDir(dir string) (*os.File, error) {
-	path := filepath.Join(dir, "lock")
+	path := filepath.Join(dir, lockFile)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock control state: %w", err)

@@ -18,6 +18,9 @@ import (
 // The epoch of the new state is above that of the snapshot and of every earlier
 // restore of it.
 func Restore(ctx context.Context, o Options, r io.Reader) (state.Restored, error) {
+	if entries, _ := os.ReadDir(o.Dir); len(entries) == 1 && entries[0].Name() == lockFile && Claim(o.Dir) == nil {
+		_ = os.Remove(filepath.Join(o.Dir, lockFile)) // Claim has left it; a failure is reported next
+	}
 	if entries, err := os.ReadDir(o.Dir); err == nil && len(entries) > 0 {
 		return state.Restored{}, fmt.Errorf("restore control state: %s is not empty: move it away first, and keep it", o.Dir)
 	} else if err != nil && !errors.Is(err, os.ErrNotExist) {

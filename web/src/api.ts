@@ -357,6 +357,8 @@ export interface CreatedToken {
   short_lived?: boolean;
   /** `created_by` is the id of the API token that created this one, if known. */
   created_by?: string;
+  /** `declared` is set for a token from a file in the manager's --credentials-dir. `created` is then the file's time, and uses are not counted. */
+  declared?: boolean;
   secret: string;
 }
 
@@ -1522,6 +1524,8 @@ export interface Token {
   short_lived?: boolean;
   /** `created_by` is the id of the API token that created this one, if known. */
   created_by?: string;
+  /** `declared` is set for a token from a file in the manager's --credentials-dir. `created` is then the file's time, and uses are not counted. */
+  declared?: boolean;
 }
 
 /** A list of Token objects. */
