@@ -57,6 +57,10 @@ manifests: ## Render the plain Kubernetes manifests from the chart.
 test-dist: ## Install, upgrade and purge the packages in dist/ on a fresh Debian, and run its images; needs root, debootstrap and systemd-nspawn.
 	@scripts/test-dist
 
+.PHONY: test-kubernetes
+test-kubernetes: binaries ## Install, change, scale, upgrade and restore the chart under traffic; needs root and scripts/install-kubernetes. SCENES=regexp chooses some.
+	@scripts/test-kubernetes
+
 .PHONY: race
 race: ## Run the packages with shared state under the race detector; needs a C compiler.
 	@scripts/test race
