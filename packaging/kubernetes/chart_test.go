@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -29,9 +30,15 @@ var variants = map[string]string{
 	"gateways":              "{manager: {enabled: false}, gateway: {replicas: null, cluster: {manager: 'm.example:9899', gossip: 'off'}}}",
 	"full": `
 image: {registry: registry.example.com/a/, tag: "1", pullSecrets: [{name: pull}]}
+extraObjects: [{apiVersion: v1, kind: ServiceAccount, metadata: {name: extra}}]
 manager:
   replicas: 3
   config: {tls: auto, traces-sample: ["errors: status=error keep=100%"]}
+  restore: {volume: {persistentVolumeClaim: {claimName: backups}}, identitySecret: age}
+  recover: {label: first}
+  ingress: {enabled: true}
+  envFrom: [{secretRef: {name: env}}]
+  sidecars: [{name: proxy, image: proxy}]
   persistence: {storageClass: fast}
   nodeSelector: {disk: ssd}
   env: [{name: GOGC, value: "200"}]
@@ -45,7 +52,12 @@ gateway:
   tolerations: [{operator: Exists}]
   volumes: [{name: keys, secret: {secretName: keys}}]
   volumeMounts: [{name: keys, mountPath: /keys}]
-  service: {type: LoadBalancer, annotations: {a: b}}
+  service: {type: LoadBalancer, annotations: {a: b}, externalTrafficPolicy: Local}
+  rollout: {manager: "https://m.example:9897", caSecret: ca, gitURL: "https://git.example/a", commit: "1234567", podLabels: {team: a}}
+  autoscaling: {enabled: true, behavior: {scaleDown: {stabilizationWindowSeconds: 60}}}
+  ingress: {enabled: true, className: a, hosts: [a.example], tls: [{secretName: tls}]}
+  httpRoute: {enabled: true, parentRefs: [{name: edge}]}
+  initContainers: [{name: fetch, image: fetch}]
 networkPolicy: {nodesFrom: [], trafficFrom: [{ipBlock: {cidr: 10.0.0.0/8}}]}
 dashboards: {enabled: true}
 serviceMonitor: {enabled: true, labels: {release: p}, tlsConfig: {serverName: localhost}}
@@ -56,12 +68,17 @@ prometheusRule: {enabled: true}
 // TestReferences follows the names and selectors by which objects refer to each other.
 func TestReferences(t *testing.T) {
 	for release, values := range variants {
-		all := objects(t, release, values)
+		all := objectsIn(t, &cluster{}, release, values)
 		var pods []core.PodTemplateSpec
 		for key, o := range all {
 			switch o := o.(type) {
 			case *apps.Deployment:
 				pods = append(pods, o.Spec.Template)
+			case *batch.Job:
+				pods = append(pods, o.Spec.Template)
+				if len(o.Name) > 63 {
+					t.Errorf("%s: the name is too long", key)
+				}
 			case *apps.StatefulSet:
 				pods = append(pods, o.Spec.Template)
 				if len(o.Name) > 52 || all["Service/"+o.Spec.ServiceName] == nil {
@@ -73,6 +90,14 @@ func TestReferences(t *testing.T) {
 			for _, v := range pod.Spec.Volumes {
 				if v.ConfigMap != nil && all["ConfigMap/"+v.ConfigMap.Name] == nil {
 					t.Errorf("there is no ConfigMap %s", v.ConfigMap.Name)
+				}
+				if v.Secret != nil && strings.HasSuffix(v.Secret.SecretName, "-credentials") {
+					secret := all["Secret/"+v.Secret.SecretName].(*core.Secret)
+					for _, item := range v.Secret.Items {
+						if secret.Data[item.Key] == nil {
+							t.Errorf("the Secret %s has no key %s", secret.Name, item.Key)
+						}
+					}
 				}
 			}
 		}
@@ -115,14 +140,22 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFirstManagerCreates(t *testing.T) {
-	files := objects(t, "binnacle", "manager: {replicas: 3}")["ConfigMap/binnacle-manager"].(*core.ConfigMap).Data
+func TestManagersShareTheirList(t *testing.T) {
+	all := objects(t, "binnacle", "manager: {replicas: 3, recover: {label: a, ordinal: 1}}")
 	for i := range 3 {
-		flags := parse(t, files[fmt.Sprintf("binnacle-manager-%d.yaml", i)]).Object
-		peers := strings.Split(flags["join"].(string), ",")
-		if flags["join-or-create"] != (i == 0) || len(peers) != 2 || slices.Contains(peers, flags["advertise-addr"].(string)) {
-			t.Errorf("manager %d: got %v; want it to join the two others", i, flags)
+		flags := parse(t, all["ConfigMap/binnacle-manager"].(*core.ConfigMap).Data[fmt.Sprintf("binnacle-manager-%d.yaml", i)]).Object
+		if members := flags["members"].([]any); len(members) != 3 || members[i] != flags["advertise-addr"] {
+			t.Errorf("manager %d: got %v; want three members, with itself in this place", i, flags)
 		}
+		if _, got := flags["recover-once"]; got != (i == 1) {
+			t.Errorf("manager %d: got recover-once %v; want it only at manager 1", i, got)
+		}
+	}
+	checksum := func(values string) string {
+		return objects(t, "binnacle", values)["StatefulSet/binnacle-manager"].(*apps.StatefulSet).Spec.Template.Annotations["checksum/config"]
+	}
+	if checksum("manager: {replicas: 3}") == checksum("manager: {replicas: 5}") {
+		t.Error("the managers do not restart when their list changes")
 	}
 }
 
@@ -130,8 +163,9 @@ func TestGatewayWaitsForRevision(t *testing.T) {
 	for values, want := range map[string]bool{
 		"{}":                          true,
 		"{waitForRevision: false}":    false,
-		"{config: {endpoints: [{}]}}": false,
-		"{config: {endpoints: [{}]}, waitForRevision: true}": true,
+		"{config: {endpoints: [{}]}}": true,
+		"{config: {endpoints: [{}]}, waitForRevision: true}":     true,
+		"{config: {endpoints: [{}]}, rollout: {enabled: false}}": true,
 	} {
 		pod := objects(t, "binnacle", "gateway: "+values)["Deployment/binnacle-gateway"].(*apps.Deployment).Spec.Template
 		if got := pod.Spec.Containers[0].StartupProbe != nil; got != want {
@@ -181,13 +215,26 @@ func TestMonitoring(t *testing.T) {
 
 func TestBadValues(t *testing.T) {
 	for values, want := range map[string]string{
-		"manager: {replicas: 2}":                              "replicas",
-		"manager: {enabled: false}":                           "gateway.cluster.manager",
-		"manager: {config: {data-dir: /x}}":                   "manager.config.data-dir",
-		"gateway: {replica: 2}":                               "replica",
-		"gateway: {kind: DaemonSet}":                          "kind",
-		"gateway: {preStopSeconds: 60}":                       "terminationGracePeriodSeconds",
-		"manager: {replicas: 3, joinSecret: {create: false}}": "manager.joinSecret.name",
+		"manager: {replicas: 2}":                                                "replicas",
+		"manager: {enabled: false}":                                             "gateway.cluster.manager",
+		"manager: {config: {data-dir: /x}}":                                     "manager.config.data-dir",
+		"gateway: {replica: 2}":                                                 "replica",
+		"gateway: {kind: DaemonSet}":                                            "kind",
+		"gateway: {preStopSeconds: 60}":                                         "terminationGracePeriodSeconds",
+		"manager: {replicas: 3, joinSecret: {create: false}}":                   "manager.joinSecret.name",
+		"manager: {config: {metrics-retension: 1h}}":                            "--metrics-retension",
+		"manager: {config: {from: x}}":                                          "--from",
+		"manager: {config: {telemetry: {metrics: {raed: x}}}}":                  "--metrics-raed",
+		"manager: {recover: {label: a, ordinal: 1}}":                            "manager.recover.ordinal",
+		"manager: {restore: {volume: {emptyDir: {}}}}":                          "identitySecret",
+		"gateway: {cluster: {gruop: edge}}":                                     "gruop",
+		"gateway: {cluster: {allow: {file: [/a]}}}":                             "file",
+		"gateway: {httpRoute: {enabled: true}}":                                 "gateway.httpRoute.parentRefs",
+		"image: {digest: {gateway: abc}}":                                       "digest",
+		"image: {tag: 0.1.0}":                                                   "image.tag",
+		"credentials: null":                                                     "--reset-then-reuse-values",
+		"{manager: {config: {tls: auto}}, gateway: {rollout: {enabled: true}}}": "gateway.rollout.manager",
+		"{manager: {enabled: false}, gateway: {cluster: {manager: m}, rollout: {manager: 'http://m'}}}": "tokenSecret",
 	} {
 		if _, err := render("binnacle", values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v; want an error that names %s", values, err, want)
@@ -199,8 +246,8 @@ func TestBadValues(t *testing.T) {
 // since everybody can read them.
 func TestManifests(t *testing.T) {
 	for file, values := range map[string]string{
-		"single.yaml": "manager: {joinSecret: {create: false}}",
-		"group.yaml":  "manager: {replicas: 3, joinSecret: {name: binnacle-manager-group}}",
+		"single.yaml": "credentials: {existingSecret: binnacle-credentials}",
+		"group.yaml":  "{credentials: {existingSecret: binnacle-credentials}, manager: {replicas: 3, joinSecret: {name: binnacle-manager-group}}}",
 	} {
 		documents, err := render("binnacle", values)
 		if err != nil {

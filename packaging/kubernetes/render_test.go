@@ -15,17 +15,49 @@ import (
 	"helm.sh/helm/v4/pkg/chart/common/util"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 )
 
 var separator = regexp.MustCompile(`(?m)^---$`)
 
-// render returns the YAML documents of a release in the namespace binnacle.
-func render(release, values string) ([]string, error) {
+// cluster holds what lookup finds, and says whether a release is upgraded.
+type cluster struct {
+	existing []runtime.Object
+	upgrade  bool
+}
+
+func (c *cluster) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
+	resource, _ := meta.UnsafeGuessKindToResource(schema.FromAPIVersionAndKind(apiVersion, kind))
+	return fake.NewSimpleDynamicClient(scheme.Scheme, c.existing...).Resource(resource), true, nil
+}
+
+// upgradeOf returns a cluster in which Helm has installed the release binnacle.
+func upgradeOf(installed map[string]runtime.Object) *cluster {
+	c := &cluster{upgrade: true}
+	for _, o := range installed {
+		m := o.(metav1.Object)
+		annotations := map[string]string{"meta.helm.sh/release-name": "binnacle"}
+		maps.Copy(annotations, m.GetAnnotations())
+		m.SetAnnotations(annotations)
+		c.existing = append(c.existing, o)
+	}
+	return c
+}
+
+// render returns the YAML documents of a release in the namespace binnacle, as
+// "helm template" prints them.
+func render(release, values string) ([]string, error) { return renderIn(nil, release, values) }
+
+func renderIn(c *cluster, release, values string) ([]string, error) {
 	chart, err := loader.Load("chart")
 	if err != nil {
 		return nil, err
@@ -34,11 +66,20 @@ func render(release, values string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := util.ToRenderValues(chart, given, common.ReleaseOptions{Name: release, Namespace: "binnacle", IsInstall: true}, nil)
+	options := common.ReleaseOptions{Name: release, Namespace: "binnacle", Revision: 1, IsInstall: true}
+	if c != nil && c.upgrade {
+		options.Revision, options.IsInstall, options.IsUpgrade = 2, false, true
+	}
+	all, err := util.ToRenderValues(chart, given, options, nil)
 	if err != nil {
 		return nil, err
 	}
-	files, err := engine.Render(chart, all)
+	var files map[string]string
+	if c == nil {
+		files, err = engine.Render(chart, all)
+	} else {
+		files, err = engine.RenderWithClientProvider(chart, all, c)
+	}
 	var documents []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		for _, d := range separator.Split(files[name], -1) {
@@ -54,7 +95,12 @@ func render(release, values string) ([]string, error) {
 // Kubernetes itself are decoded strictly into their types.
 func objects(t *testing.T, release, values string) map[string]runtime.Object {
 	t.Helper()
-	documents, err := render(release, values)
+	return objectsIn(t, nil, release, values)
+}
+
+func objectsIn(t *testing.T, c *cluster, release, values string) map[string]runtime.Object {
+	t.Helper()
+	documents, err := renderIn(c, release, values)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,6 +108,9 @@ func objects(t *testing.T, release, values string) map[string]runtime.Object {
 	all := map[string]runtime.Object{}
 	for _, d := range documents {
 		u := parse(t, d)
+		if u.Object == nil { // only comments
+			continue
+		}
 		key := u.GetKind() + "/" + u.GetName()
 		if all[key] != nil {
 			t.Errorf("%s is rendered twice", key)
@@ -86,7 +135,7 @@ func parse(t *testing.T, document string) *unstructured.Unstructured {
 }
 
 func isCustom(u *unstructured.Unstructured) bool {
-	return u.GetAPIVersion() == "monitoring.coreos.com/v1"
+	return u.GetAPIVersion() == "monitoring.coreos.com/v1" || u.GetKind() == "HTTPRoute"
 }
 
 // TestOldestKubernetes checks that the oldest version in Chart.yaml knows every kind
@@ -109,7 +158,7 @@ func TestOldestKubernetes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for release, values := range variants {
-		documents, err := render(release, values)
+		documents, err := renderIn(&cluster{}, release, values)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,9 +12,14 @@ metadata:
 data:
   krakend.json: |
     {
-      "endpoints": [],
       "extra_config": {
         "@cluster": {
+          "bootstrap": {
+            "listen": ":9896",
+            "peers": [
+              "binnacle-gateway-peers.binnacle.svc.cluster.local:9896"
+            ]
+          },
           "manager": "binnacle-manager.binnacle.svc.cluster.local:9899",
           "state_dir": "/data/gateway",
           "token_file": "/run/secrets/binnacle/token"
@@ -52,7 +57,7 @@ spec:
         app.kubernetes.io/component: gateway
         app.kubernetes.io/version: "0.2.0"
       annotations:
-        checksum/config: "7d667207535db132091fa5480625f66fc0d720ac2032337b89e3902cf8042083"
+        checksum/config: "e8d58ee54ab3385a82a16a425b26c1122e1e9404b25c54cfa62dd7989f766930"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -86,28 +91,40 @@ spec:
         - name: gateway
           image: "binnacle-gateway:0.2.0"
           imagePullPolicy: IfNotPresent
-          command: [binnacle-gateway]
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          command: [binnacle-gateway]
+          args:
+            - run
+            - --config=/etc/binnacle/krakend.json
+            - --log-format=json
+            # Rollouts spread their steps over zones, or else over machines.
+            - --label=topology.kubernetes.io/zone=$(POD_ZONE)
+            - --label=host=$(POD_HOST)
+          env:
+            - name: POD_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: POD_HOST
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           resources:
             limits:
               memory: 1Gi
             requests:
               cpu: 250m
               memory: 256Mi
-          args: [run, --config=/etc/binnacle/krakend.json, --log-format=json]
           ports:
             - {name: traffic, containerPort: 8080}
             - {name: gossip-tcp, containerPort: 9898}
             - {name: gossip-udp, containerPort: 9898, protocol: UDP}
+            - {name: bootstrap, containerPort: 9896}
           # A new pod gets no traffic until it runs the revision of its group.
           startupProbe:
             exec:
-              command: [binnacle-gateway, health, "--state-dir=/data/gateway"]
+              command: [binnacle-gateway, health, "--state-dir=/data/gateway", --require-revision]
             periodSeconds: 3
             timeoutSeconds: 5
             failureThreshold: 1200
@@ -138,9 +155,11 @@ spec:
           emptyDir: {}
         - name: config
           configMap: {name: binnacle-gateway}
-        # The token may come later: the gateway reads it at each attempt to enroll.
         - name: token
-          secret: {secretName: "binnacle-join-token", optional: true, defaultMode: 288} # 0440
+          secret:
+            secretName: "binnacle-credentials"
+            items: [{key: "join-short-lived.default", path: token}]
+            defaultMode: 288 # 0440
 ---
 apiVersion: v1
 kind: Service
@@ -162,6 +181,25 @@ spec:
   ports:
     - {name: traffic, port: 80, targetPort: traffic}
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: binnacle-gateway-peers
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/version: "0.2.0"
+spec:
+  clusterIP: None
+  selector:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: gateway
+  ports:
+    - {name: bootstrap, port: 9896, targetPort: bootstrap}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -181,7 +219,6 @@ spec:
       app.kubernetes.io/instance: "binnacle"
       app.kubernetes.io/component: gateway
 ---
-# Each pod has its own file, because only the first may create the cluster.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -197,7 +234,10 @@ data:
     name: binnacle-manager-0
     data-dir: /data/manager
     http-addr: ":9897"
+    credentials-dir: /run/secrets/credentials
     advertise-addr: binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    members:
+      - binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
     anonymous-role: nobody
     forget-after: 1h
     log-format: json
@@ -234,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.2.0"
       annotations:
-        checksum/config: "53a08c574603332d71b6d87e0514ab645106713298fc4045623804c0f1c6a435"
+        checksum/config: "4401a08d3bcec9a125b14095b815aaf0ef7e5e19cb0b3d6ca7596a274fa9ef02"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -268,19 +308,13 @@ spec:
         - name: manager
           image: "binnacle-manager:0.2.0"
           imagePullPolicy: IfNotPresent
-          command: [binnacle-manager]
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          resources:
-            limits:
-              memory: 2Gi
-            requests:
-              cpu: 250m
-              memory: 1Gi
+          command: [binnacle-manager]
           args:
             - run
             - --config=/etc/binnacle/$(POD_NAME).yaml
@@ -292,7 +326,13 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             # These are for the command line under "kubectl exec".
             - {name: BINNACLE_MANAGER, value: "http://localhost:9897"}
-            - {name: BINNACLE_TOKEN_FILE, value: /data/manager/tokens/admin.token}
+            - {name: BINNACLE_TOKEN_FILE, value: /run/secrets/credentials/admin}
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
           ports:
             - {name: http, containerPort: 9897}
             - {name: nodes, containerPort: 9899}
@@ -317,11 +357,16 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
             - {name: config, mountPath: /etc/binnacle, readOnly: true}
+            - {name: credentials, mountPath: /run/secrets/credentials, readOnly: true}
       volumes:
         - name: tmp
           emptyDir: {}
         - name: config
           configMap: {name: binnacle-manager}
+        - name: credentials
+          secret:
+            secretName: "binnacle-credentials"
+            defaultMode: 288
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -406,7 +451,13 @@ spec:
             matchLabels:
               app.kubernetes.io/name: binnacle
     - ports: [{port: 9897}]
-      from: [{"namespaceSelector":{}}]
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: binnacle
+              app.kubernetes.io/instance: "binnacle"
+              app.kubernetes.io/component: rollout
+        - namespaceSelector: {}
     - ports: [{port: 4317}, {port: 4318}]
       from: [{"namespaceSelector":{}}]
 ---
@@ -431,6 +482,7 @@ spec:
     - ports:
         - {port: 9898}
         - {port: 9898, protocol: UDP}
+        - {port: 9896}
       from:
         - podSelector:
             matchLabels:
@@ -441,3 +493,106 @@ spec:
               app.kubernetes.io/name: binnacle
     - ports: [{port: 8080}]
       from: []
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: binnacle-rollout
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: rollout
+    app.kubernetes.io/version: "0.2.0"
+data:
+  krakend.json: |
+    {
+      "endpoints": [],
+      "version": 3
+    }
+---
+# A Job cannot be changed, so its name depends on its content. Argo CD runs it at each sync.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: binnacle-rollout-bbf75c72
+  namespace: "binnacle"
+  labels:
+    app.kubernetes.io/name: binnacle
+    app.kubernetes.io/instance: "binnacle"
+    app.kubernetes.io/component: rollout
+    app.kubernetes.io/version: "0.2.0"
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
+spec:
+  ttlSecondsAfterFinished: 600
+  backoffLimit: 3
+  podFailurePolicy:
+    rules:
+      - action: Ignore
+        onPodConditions: [{type: DisruptionTarget, status: "True"}]
+      # A configuration that was refused or has failed is not tried again.
+      - action: FailJob
+        onExitCodes: {containerName: push, operator: In, values: [2, 3, 4, 6, 7]}
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: binnacle
+        app.kubernetes.io/instance: "binnacle"
+        app.kubernetes.io/component: rollout
+        app.kubernetes.io/version: "0.2.0"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      restartPolicy: Never
+      containers:
+        - name: push
+          image: "binnacle-manager:0.2.0"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          command: [binnacle]
+          args:
+            - config
+            - push
+            - /etc/binnacle/krakend.json
+            - --format=krakend
+            - --wait-for-manager=10m
+            - --group=default
+            - --rollout=steps
+            - "--steps=1/30s,100%/30s"
+            - --inconclusive=promote
+            - --keep-edits
+          env:
+            - {name: BINNACLE_MANAGER, value: "http://binnacle-manager.binnacle.svc.cluster.local:9897"}
+            - {name: BINNACLE_TOKEN_FILE, value: /run/secrets/binnacle/token}
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 50m
+              memory: 64Mi
+          volumeMounts:
+            - {name: config, mountPath: /etc/binnacle, readOnly: true}
+            - {name: token, mountPath: /run/secrets/binnacle, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: binnacle-rollout}
+        - name: token
+          secret:
+            secretName: "binnacle-credentials"
+            items: [{key: admin.rollout, path: token}]
+            defaultMode: 288 # 0440

@@ -1,8 +1,16 @@
+# Names begin with RELEASE-binnacle. These replace its second part, or all of it.
+nameOverride: ""
+fullnameOverride: ""
+
 image:
   # Where you pushed binnacle-manager and binnacle-gateway, such as registry.example.com/platform.
   registry: ""
   # The default is the chart's appVersion.
   tag: ""
+  # Pins each image, as "sha256:...".
+  digest:
+    manager: ""
+    gateway: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -18,16 +26,22 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
+# The admin, reader and join secrets. Helm generates the Secret NAME-credentials unless it
+# exists. "helm template" and Argo CD generate none, so create it as docs/kubernetes.md shows.
+credentials:
+  # Your own Secret, if it has another name.
+  existingSecret: ""
+
 manager:
   enabled: true
-  # 1, or a group of 3 or 5. Remove managers from the group before you lower it.
+  # 1, or a group of 3 or 5.
   replicas: 1
   # Flags of "binnacle-manager run". The chart sets addresses, folders and the group.
   config:
     # Sidecars and port forwards arrive from loopback, so loopback needs a token too.
     anonymous-role: nobody
     log-format: json
-    # Each new pod of a Deployment is a new node. These release the old ones soon.
+    # These release replaced pods whose join token is not short-lived.
     seat-hold: 1m
     forget-after: 1h
     # 8 GiB and 6 GiB. Raise them together with persistence.size.
@@ -35,21 +49,43 @@ manager:
     traces-max-bytes: 6442450944
   # Managers admit each other by a shared secret.
   joinSecret:
-    # Generates one at the first install, unless name is set.
+    # Helm generates the Secret NAME-manager-group, unless it exists or name is set.
     create: true
     # Your own Secret, with 32 or more random characters under the key "secret".
-    # Use it with "helm template" and Argo CD, which would generate a new one each time.
     name: ""
+  # Restores a backup instead of creating a new cluster. It has no effect on an existing one.
+  restore:
+    # The source of a volume with the backup, such as {secret: {secretName: backup}}.
+    volume: {}
+    file: binnacle.backup
+    # The Secret with the age identity for the backup, under the key "identity".
+    identitySecret: ""
+  # Lets one pod go on alone after the quorum is lost for good. It acts once for each label.
+  recover:
+    label: ""
+    ordinal: 0
   persistence:
+    # This applies at the first install. Later, resize the claims themselves.
     size: 20Gi
     storageClass: ""
   service:
     type: ClusterIP
     annotations: {}
+    externalTrafficPolicy: ""
+    loadBalancerClass: ""
+    loadBalancerSourceRanges: []
+  # These publish the page and the API. They have the same keys as those of the gateway.
+  ingress:
+    enabled: false
+  httpRoute:
+    enabled: false
   resources:
     requests: {cpu: 250m, memory: 1Gi}
     limits: {memory: 2Gi}
   env: []
+  envFrom: []
+  initContainers: []
+  sidecars: []
   volumes: []
   volumeMounts: []
   podAnnotations: {}
@@ -66,24 +102,62 @@ gateway:
   enabled: true
   # Pods of a StatefulSet keep their identity and their last good revision on a volume.
   kind: Deployment
-  # null leaves the number to an autoscaler.
+  # null leaves the number to your own autoscaler.
   replicas: 3
-  # The KrakenD configuration that a gateway serves until it gets a revision.
+  # A HorizontalPodAutoscaler, which takes the place of replicas.
+  autoscaling:
+    enabled: false
+    minReplicas: 3
+    maxReplicas: 10
+    targetCPUUtilizationPercentage: 70
+    # These replace the CPU target.
+    metrics: []
+    behavior: {}
+  # The KrakenD configuration. It is stored in a ConfigMap, so keep secrets out of it.
   config:
     version: 3
     port: 8080
     endpoints: []
+  # A Job rolls out each change of config, and fails the upgrade if a gate fails.
+  rollout:
+    # auto runs it if this release has a manager without TLS, or if manager is set below.
+    # Without the Job, pods serve config only while their group has no revision.
+    enabled: auto
+    # steps has gates, and all has none.
+    strategy: steps
+    # Helm's --timeout must cover these. A step with little traffic lasts four times as long.
+    steps: 1/30s,100%/30s
+    # What follows a step that had too little traffic for a verdict: promote or abort.
+    inconclusive: promote
+    # true replaces a configuration that was edited on the page or pushed by somebody else.
+    overwriteEdits: false
+    # The repository's web address. It makes the configuration read-only on the page.
+    gitURL: ""
+    # The commit that is shown with the revision.
+    commit: ""
+    # More flags of "binnacle config push", such as --yes or --expect=rate_limit.
+    args: []
+    # The URL of the API, for a manager with TLS or outside this release.
+    manager: ""
+    # The Secret with its certificate authority, under the key "ca.crt".
+    caSecret: ""
+    # The Secret with an operator's token under the key "token", instead of the credentials.
+    tokenSecret: ""
+    resources:
+      requests: {cpu: 50m, memory: 64Mi}
+      limits: {memory: 256Mi}
+    podAnnotations: {}
+    podLabels: {}
   # Keys of the @cluster block, such as group, labels and allow. Set manager to
   # join a manager outside this release.
   cluster: {}
-  # The Secret with a join token under the key "token". The default is NAME-join-token.
+  # The Secret with a join token under the key "token", instead of the credentials.
   tokenSecret: ""
-  # true keeps traffic from a new pod until it has joined and got its group's revision.
-  # false lets it serve config at once, even without a manager. auto waits only if
-  # config has no endpoints.
+  # auto and true keep traffic from a new pod until it has its group's revision.
+  # false lets it serve config at once, even if that is outdated or has failed its gate.
   waitForRevision: auto
   # Lets a new pod get its revision from running pods while no manager answers.
-  bootstrapFromPeers: false
+  bootstrapFromPeers: true
   # A deleted pod serves this long before it drains, so that proxies drop it first.
   preStopSeconds: 5
   # This must exceed preStopSeconds plus drain_delay (5 s) and max_shutdown_wait_time (10 s).
@@ -98,10 +172,31 @@ gateway:
     type: ClusterIP
     port: 80
     annotations: {}
+    externalTrafficPolicy: ""
+    loadBalancerClass: ""
+    loadBalancerSourceRanges: []
+  ingress:
+    enabled: false
+    className: ""
+    annotations: {}
+    # Without any, the rule matches all hosts.
+    hosts: []
+    path: /
+    tls: []
+  # This needs the Gateway API.
+  httpRoute:
+    enabled: false
+    annotations: {}
+    parentRefs: []
+    hostnames: []
+    path: /
   resources:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 1Gi}
   env: []
+  envFrom: []
+  initContainers: []
+  sidecars: []
   volumes: []
   volumeMounts: []
   podAnnotations: {}
@@ -120,7 +215,7 @@ networkPolicy:
   enabled: true
   # The gateways' traffic port.
   trafficFrom: []
-  # The page, the API and /metrics.
+  # The page, the API and /metrics. The rollout Job is always admitted.
   apiFrom:
     - namespaceSelector: {}
   # OTLP from other senders.
@@ -145,10 +240,13 @@ serviceMonitor:
   enabled: false
   labels: {}
   interval: 30s
-  # The Secret with a viewer's token under the key "token". The default is NAME-reader-token.
+  # The Secret with a viewer's token under the key "token", instead of the credentials.
   tokenSecret: ""
   tlsConfig: {}
 
 prometheusRule:
   enabled: false
   labels: {}
+
+# More objects of the release. Each is a map or a string, and may use templates.
+extraObjects: []

@@ -3,21 +3,18 @@ The prefix of all names. A StatefulSet's name may have 52 characters; a longer
 prefix is cut and kept distinct by a hash.
 */}}
 {{- define "binnacle.name" -}}
-{{- $name := ternary .Release.Name (print .Release.Name "-binnacle") (contains "binnacle" .Release.Name) | replace "." "-" -}}
+{{- $chart := .Values.nameOverride | default "binnacle" -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (print .Release.Name "-" $chart) (contains $chart .Release.Name)) | replace "." "-" -}}
 {{- if gt (len $name) 42 }}{{ trunc 35 $name }}-{{ sha256sum $name | trunc 6 }}{{ else }}{{ $name }}{{ end -}}
 {{- end }}
 
-{{- define "binnacle.tokenSecret" -}}
-{{ .Values.gateway.tokenSecret | default (print (include "binnacle.name" .) "-join-token") }}
-{{- end }}
-
-{{- define "binnacle.readerSecret" -}}
-{{ .Values.serviceMonitor.tokenSecret | default (print (include "binnacle.name" .) "-reader-token") }}
-{{- end }}
-
-{{/* The Secret by which managers admit each other; empty if there is none. */}}
-{{- define "binnacle.joinSecret" -}}
-{{- with .Values.manager.joinSecret }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "binnacle.name" $ }}-manager-group{{ end }}{{ end -}}
+{{/*
+"true" if lookup works, as under Helm and Flux. It is empty under "helm template" and
+Argo CD. Helm may always list Secrets, and even an empty list has a kind.
+*/}}
+{{- define "binnacle.connected" -}}
+{{- if not (hasKey . "connected") }}{{ $_ := set . "connected" (lookup "v1" "Secret" .Release.Namespace "" | empty | not) }}{{ end }}
+{{- if .connected }}true{{ end -}}
 {{- end }}
 
 {{- define "binnacle.managerScheme" -}}
@@ -44,7 +41,8 @@ labels:
   {{- include "binnacle.labels" . | nindent 2 }}
 {{- end }}
 
-{{- define "binnacle.pod" -}}
+{{/* What all pods have in common, also those of Jobs. */}}
+{{- define "binnacle.basePod" -}}
 {{- $root := first . }}
 {{- $values := get $root.Values (last .) -}}
 automountServiceAccountToken: false
@@ -56,7 +54,17 @@ securityContext:
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- range $key, $value := pick $values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
+{{- range $key, $value := pick $values "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
+{{- if $value }}
+{{ toYaml (dict $key $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "binnacle.pod" -}}
+{{- $values := get (first .).Values (last .) }}
+{{- include "binnacle.basePod" . }}
+{{- range $key, $value := pick $values "affinity" "topologySpreadConstraints" "initContainers" }}
 {{- if $value }}
 {{ toYaml (dict $key $value) }}
 {{- end }}
@@ -77,30 +85,47 @@ topologySpreadConstraints:
 {{- define "binnacle.container" -}}
 {{- $root := first . }}
 {{- $image := $root.Values.image -}}
-image: "{{ with $image.registry }}{{ trimSuffix "/" . }}/{{ end }}binnacle-{{ last . }}:{{ $image.tag | default $root.Chart.AppVersion }}"
+image: "{{ with $image.registry }}{{ trimSuffix "/" . }}/{{ end }}binnacle-{{ last . }}:{{ $image.tag | default $root.Chart.AppVersion }}{{ with get $image.digest (last .) }}@{{ . }}{{ end }}"
 imagePullPolicy: {{ $image.pullPolicy }}
-command: [binnacle-{{ last . }}]
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
-resources:
-  {{- toYaml (get $root.Values (last .)).resources | nindent 2 }}
 {{- end }}
 
-{{/* Takes the persistence values of a component. */}}
+{{/* What the Services of both components have in common. */}}
+{{- define "binnacle.service" -}}
+{{- $service := (get (first .).Values (last .)).service -}}
+type: {{ $service.type }}
+{{- range $key, $value := pick $service "externalTrafficPolicy" "loadBalancerClass" "loadBalancerSourceRanges" }}
+{{- if $value }}
+{{ toYaml (dict $key $value) }}
+{{- end }}
+{{- end }}
+selector:
+  {{- include "binnacle.selector" . | nindent 2 }}
+{{- end }}
+
+{{/* The size of the claims. Kubernetes refuses to change it in an existing StatefulSet. */}}
+{{- define "binnacle.claimSize" -}}
+{{- $root := first . }}
+{{- $existing := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (print (include "binnacle.name" $root) "-" (last .)) }}
+{{- with dig "spec" "volumeClaimTemplates" list $existing }}{{ (first .).spec.resources.requests.storage }}
+{{- else }}{{ (get $root.Values (last .)).persistence.size }}{{ end -}}
+{{- end }}
+
 {{- define "binnacle.claim" -}}
 volumeClaimTemplates:
   - metadata:
       name: data
     spec:
       accessModes: [ReadWriteOnce]
-      {{- with .storageClass }}
+      {{- with (get (first .).Values (last .)).persistence.storageClass }}
       storageClassName: {{ quote . }}
       {{- end }}
       resources:
         requests:
-          storage: {{ quote .size }}
+          storage: {{ include "binnacle.claimSize" . | quote }}
 {{- end }}

@@ -9,14 +9,12 @@
 {{- if le (int $values.terminationGracePeriodSeconds) (int $values.preStopSeconds) }}
 {{- fail "gateway.terminationGracePeriodSeconds must exceed gateway.preStopSeconds, or no time is left to drain" }}
 {{- end }}
-{{- $manager := printf "%s-manager.%s.svc.%s:9899" (include "binnacle.name" .) .Release.Namespace .Values.clusterDomain }}
-{{- $block := dict "manager" $manager "token_file" "/run/secrets/binnacle/token" "state_dir" "/data/gateway" }}
-{{- if $values.bootstrapFromPeers }}
-{{- $peers := printf "%s-peers.%s.svc.%s:9896" $name .Release.Namespace .Values.clusterDomain }}
-{{- $_ := set $block "bootstrap" (dict "listen" ":9896" "peers" (list $peers)) }}
-{{- end }}
-{{- $config := mergeOverwrite (deepCopy $values.config) (dict "extra_config" (dict "@cluster" (mergeOverwrite $block $values.cluster))) }}
-{{- if dig "extra_config" "router" "disable_health" false $config }}
+{{- $rollout := include "binnacle.rollout" . }}
+{{- $wait := ne (toString $values.waitForRevision) "false" }}
+{{- $node := include "binnacle.nodeFile" . | fromJson }}
+{{- $config := ternary $node (mergeOverwrite (deepCopy $values.config) $node) (and $wait (not (empty $rollout))) }}
+{{- $token := include "binnacle.joinToken" . | fromJson }}
+{{- if dig "extra_config" "router" "disable_health" false $values.config }}
 {{- fail "remove disable_health from gateway.config: the readiness probe needs the health endpoint" }}
 {{- end }}
 apiVersion: v1
@@ -24,6 +22,10 @@ kind: ConfigMap
 metadata:
   name: {{ $name }}
   {{- include "binnacle.metadata" $component | nindent 2 }}
+  {{- if and (dig "extra_config" "@cluster" "allow" "" $node) (not (hasKey $values.cluster "allow")) }}
+  annotations:
+    binnacle/default-allow: "true"
+  {{- end }}
 data:
   krakend.json: |
     {{- toPrettyJson $config | nindent 4 }}
@@ -34,14 +36,14 @@ metadata:
   name: {{ $name }}
   {{- include "binnacle.metadata" $component | nindent 2 }}
 spec:
-  {{- if not (kindIs "invalid" $values.replicas) }}
+  {{- if not (or $values.autoscaling.enabled (kindIs "invalid" $values.replicas)) }}
   replicas: {{ $values.replicas }}
   {{- end }}
   minReadySeconds: 10
   {{- if $stateful }}
   serviceName: {{ $name }}
   podManagementPolicy: Parallel
-  {{- include "binnacle.claim" $values.persistence | nindent 2 }}
+  {{- include "binnacle.claim" $component | nindent 2 }}
   {{- else }}
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}
@@ -55,7 +57,7 @@ spec:
         {{- include "binnacle.labels" $component | nindent 8 }}
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ toJson $config | sha256sum | quote }}
+        checksum/config: {{ ternary $config $node (empty $rollout) | toJson | sha256sum | quote }}
         {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "binnacle.pod" $component | nindent 6 }}
@@ -63,11 +65,25 @@ spec:
       containers:
         - name: gateway
           {{- include "binnacle.container" $component | nindent 10 }}
-          args: [run, --config=/etc/binnacle/krakend.json, --log-format=json]
-          {{- with $values.env }}
+          command: [binnacle-gateway]
+          args:
+            - run
+            - --config=/etc/binnacle/krakend.json
+            - --log-format=json
+            # Rollouts spread their steps over zones, or else over machines.
+            - --label=topology.kubernetes.io/zone=$(POD_ZONE)
+            - --label=host=$(POD_HOST)
           env:
-            {{- toYaml . | nindent 12 }}
+            - name: POD_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: POD_HOST
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with $values.envFrom }}
+          envFrom: {{ toJson . }}
           {{- end }}
+          resources:
+            {{- toYaml $values.resources | nindent 12 }}
           ports:
             - {name: traffic, containerPort: {{ int $config.port }}}
             - {name: gossip-tcp, containerPort: 9898}
@@ -75,11 +91,11 @@ spec:
             {{- if $values.bootstrapFromPeers }}
             - {name: bootstrap, containerPort: 9896}
             {{- end }}
-          {{- if eq (toString $values.waitForRevision) "auto" | ternary (empty $config.endpoints) $values.waitForRevision }}
+          {{- if $wait }}
           # A new pod gets no traffic until it runs the revision of its group.
           startupProbe:
             exec:
-              command: [binnacle-gateway, health, {{ print "--state-dir=" (dig "extra_config" "@cluster" "state_dir" "" $config) | quote }}]
+              command: [binnacle-gateway, health, {{ print "--state-dir=" (dig "extra_config" "@cluster" "state_dir" "" $config) | quote }}{{ if $rollout }}, --require-revision{{ end }}]
             periodSeconds: 3
             timeoutSeconds: 5
             failureThreshold: 1200
@@ -105,6 +121,7 @@ spec:
             - {name: config, mountPath: /etc/binnacle, readOnly: true}
             - {name: token, mountPath: /run/secrets/binnacle, readOnly: true}
             {{- with $values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with $values.sidecars }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         {{- if not $stateful }}
         - name: data
@@ -114,9 +131,15 @@ spec:
           emptyDir: {}
         - name: config
           configMap: {name: {{ $name }}}
-        # The token may come later: the gateway reads it at each attempt to enroll.
         - name: token
-          secret: {secretName: {{ include "binnacle.tokenSecret" . | quote }}, optional: true, defaultMode: 288} # 0440
+          secret:
+            secretName: {{ quote $token.name }}
+            items: [{key: {{ quote $token.key }}, path: token}]
+            defaultMode: 288 # 0440
+            {{- if eq $token.key "token" }}
+            # A token that a person creates may come later.
+            optional: true
+            {{- end }}
         {{- with $values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
 ---
 apiVersion: v1
@@ -126,9 +149,7 @@ metadata:
   {{- include "binnacle.metadata" $component | nindent 2 }}
   annotations: {{ toJson $values.service.annotations }}
 spec:
-  type: {{ $values.service.type }}
-  selector:
-    {{- include "binnacle.selector" $component | nindent 4 }}
+  {{- include "binnacle.service" $component | nindent 2 }}
   ports:
     - {name: traffic, port: {{ $values.service.port }}, targetPort: traffic}
 {{- if $values.bootstrapFromPeers }}
@@ -144,6 +165,33 @@ spec:
     {{- include "binnacle.selector" $component | nindent 4 }}
   ports:
     - {name: bootstrap, port: 9896, targetPort: bootstrap}
+{{- end }}
+{{- with $values.autoscaling }}
+{{- if .enabled }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $name }}
+  {{- include "binnacle.metadata" $component | nindent 2 }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: {{ $values.kind }}, name: {{ $name }}}
+  minReplicas: {{ .minReplicas }}
+  maxReplicas: {{ .maxReplicas }}
+  metrics:
+    {{- if .metrics }}
+    {{- toYaml .metrics | nindent 4 }}
+    {{- else }}
+    - type: ContainerResource
+      containerResource:
+        name: cpu
+        container: gateway
+        target: {type: Utilization, averageUtilization: {{ .targetCPUUtilizationPercentage }}}
+    {{- end }}
+  {{- with .behavior }}
+  behavior: {{ toJson . }}
+  {{- end }}
+{{- end }}
 {{- end }}
 ---
 apiVersion: policy/v1

@@ -1,46 +1,59 @@
+{{- /* Takes a list of the manager's reference, a prefix and settings. Nested keys are joined by dashes. */}}
+{{- define "binnacle.checkFlags" }}
+{{- range $key, $value := last . }}
+{{- $flag := print (index $ 1) $key }}
+{{- if kindIs "map" $value }}{{ include "binnacle.checkFlags" (list (first $) (print $flag "-") $value) }}
+{{- else if not (or (kindIs "invalid" $value) (regexMatch (printf "(?m)^\\| `--%s[ `]" (regexQuoteMeta $flag)) (first $))) }}
+{{- fail (printf "manager.config: \"binnacle-manager run\" has no flag --%s" $flag) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- if .Values.manager.enabled }}
 {{- $name := print (include "binnacle.name" .) "-manager" }}
-{{- $component := list . "manager" }}
 {{- $values := .Values.manager }}
-{{- $domain := printf "%s-peers.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
 {{- $secret := include "binnacle.joinSecret" . }}
-{{- $ordinals := until (int $values.replicas) }}
-{{- if and (rest $ordinals) (not $secret) }}
+{{- $members := list }}
+{{- range until (int $values.replicas) }}
+{{- $members = append $members (printf "%s-%d.%s-peers.%s.svc.%s:9899" $name . $name $.Release.Namespace $.Values.clusterDomain) }}
+{{- end }}
+{{- if and (rest $members) (not $secret) }}
 {{- fail "a group of managers needs manager.joinSecret.create or manager.joinSecret.name" }}
 {{- end }}
-{{- range list "name" "data-dir" "http-addr" "node-addr" "advertise" "advertise-addr" "join" "join-or-create" "join-secret-file" }}
+{{- if and $values.recover.label (ge (int $values.recover.ordinal) (len $members)) }}
+{{- fail "manager.recover.ordinal must be less than manager.replicas" }}
+{{- end }}
+{{- range list "name" "data-dir" "http-addr" "node-addr" "advertise" "advertise-addr" "join" "join-or-create" "join-secret-file" "members" "credentials-dir" "restore-from" "restore-identity-file" "recover-once" }}
 {{- if hasKey $values.config . }}{{ fail (printf "remove manager.config.%s: the chart sets it" .) }}{{ end }}
 {{- end }}
-# Each pod has its own file, because only the first may create the cluster.
+{{- $flags := .Files.Get "files/binnacle-manager.md" | splitList "## binnacle-manager run" | last | splitList "\n## " | first }}
+{{- include "binnacle.checkFlags" (list $flags "" (omit $values.config "telemetry")) }}
+{{- include "binnacle.checkFlags" (list $flags "" ($values.config.telemetry | default dict)) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  {{- include "binnacle.metadata" $component | nindent 2 }}
+  {{- include "binnacle.metadata" (list . "manager") | nindent 2 }}
 data:
-  {{- range $i := $ordinals }}
+  {{- range $i, $address := $members }}
   {{ $name }}-{{ $i }}.yaml: |
     name: {{ $name }}-{{ $i }}
     data-dir: /data/manager
     http-addr: ":9897"
-    advertise-addr: {{ $name }}-{{ $i }}.{{ $domain }}:9899
+    credentials-dir: /run/secrets/credentials
+    advertise-addr: {{ $address }}
+    members:
+      {{- toYaml $members | nindent 6 }}
     {{- if $secret }}
     join-secret-file: /run/secrets/binnacle/secret
     {{- end }}
-    {{- with without $ordinals $i }}
-    join: {{ range $n, $peer := . }}{{ if $n }},{{ end }}{{ $name }}-{{ $peer }}.{{ $domain }}:9899{{ end }}
-    join-or-create: {{ eq $i 0 }}
+    {{- if $values.restore.volume }}
+    restore-from: {{ print "/run/restore/" $values.restore.file | quote }}
+    restore-identity-file: /run/secrets/restore/identity
+    {{- end }}
+    {{- if and $values.recover.label (eq $i (int $values.recover.ordinal)) }}
+    recover-once: {{ quote $values.recover.label }}
     {{- end }}
     {{- with $values.config }}{{ toYaml . | nindent 4 }}{{ end }}
   {{- end }}
-{{- if and $secret (not $values.joinSecret.name) }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-group
-  {{- include "binnacle.metadata" $component | nindent 2 }}
-data:
-  secret: {{ lookup "v1" "Secret" .Release.Namespace $secret | dig "data" "secret" (randAlphaNum 48 | b64enc) | quote }}
-{{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ spec:
         {{- include "binnacle.labels" $component | nindent 8 }}
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ toJson $values.config | sha256sum | quote }}
+        checksum/config: {{ include (print .Template.BasePath "/manager-config.yaml") . | sha256sum | quote }}
         {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "binnacle.pod" $component | nindent 6 }}
@@ -32,6 +32,7 @@ spec:
       containers:
         - name: manager
           {{- include "binnacle.container" $component | nindent 10 }}
+          command: [binnacle-manager]
           args:
             - run
             - --config=/etc/binnacle/$(POD_NAME).yaml
@@ -43,11 +44,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             # These are for the command line under "kubectl exec".
             - {name: BINNACLE_MANAGER, value: "{{ lower $scheme }}://localhost:9897"}
-            - {name: BINNACLE_TOKEN_FILE, value: /data/manager/tokens/admin.token}
+            - {name: BINNACLE_TOKEN_FILE, value: /run/secrets/credentials/admin}
             {{- if $values.config.tls }}
             - {name: BINNACLE_CA_FILE, value: /data/manager/tls/ca.pem}
             {{- end }}
             {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with $values.envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
+          resources:
+            {{- toYaml $values.resources | nindent 12 }}
           ports:
             - {name: http, containerPort: 9897}
             - {name: nodes, containerPort: 9899}
@@ -75,7 +81,13 @@ spec:
             {{- if $secret }}
             - {name: join-secret, mountPath: /run/secrets/binnacle, readOnly: true}
             {{- end }}
+            - {name: credentials, mountPath: /run/secrets/credentials, readOnly: true}
+            {{- if $values.restore.volume }}
+            - {name: restore, mountPath: /run/restore, readOnly: true}
+            - {name: restore-identity, mountPath: /run/secrets/restore, readOnly: true}
+            {{- end }}
             {{- with $values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with $values.sidecars }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         - name: tmp
           emptyDir: {}
@@ -85,8 +97,26 @@ spec:
         - name: join-secret
           secret: {secretName: {{ quote $secret }}, defaultMode: 288} # 0440
         {{- end }}
+        - name: credentials
+          secret:
+            secretName: {{ include "binnacle.credentials" . | quote }}
+            defaultMode: 288
+            {{- if not (or .Values.credentials.existingSecret (include "binnacle.connected" .)) }}
+            # Until it is created, an upgraded manager works with the tokens that it has stored.
+            optional: true
+            {{- end }}
+        {{- with $values.restore.volume }}
+        - name: restore
+          {{- toYaml . | nindent 10 }}
+        - name: restore-identity
+          secret:
+            secretName: {{ required "manager.restore needs identitySecret to decrypt the cluster key" $values.restore.identitySecret | quote }}
+            defaultMode: 288
+            # Delete it after the restore.
+            optional: true
+        {{- end }}
         {{- with $values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
-  {{- include "binnacle.claim" $values.persistence | nindent 2 }}
+  {{- include "binnacle.claim" $component | nindent 2 }}
 ---
 apiVersion: v1
 kind: Service
@@ -95,9 +125,7 @@ metadata:
   {{- include "binnacle.metadata" $component | nindent 2 }}
   annotations: {{ toJson $values.service.annotations }}
 spec:
-  type: {{ $values.service.type }}
-  selector:
-    {{- include "binnacle.selector" $component | nindent 4 }}
+  {{- include "binnacle.service" $component | nindent 2 }}
   ports:
     - {name: {{ lower $scheme }}, port: 9897, targetPort: http}
     - {name: nodes, port: 9899, targetPort: nodes}

@@ -32,7 +32,7 @@ spec:
       scheme: {{ include "binnacle.managerScheme" . }}
       interval: {{ .Values.serviceMonitor.interval }}
       authorization:
-        credentials: {name: {{ include "binnacle.readerSecret" . | quote }}, key: token}
+        credentials: {{ include "binnacle.readerToken" . }}
       {{- with .Values.serviceMonitor.tlsConfig }}
       tlsConfig: {{ toJson . }}
       {{- end }}

@@ -31,7 +31,13 @@ spec:
       {{- end }}
     {{- if eq . "manager" }}
     - ports: [{port: 9897}]
-      from: {{ toJson $policy.apiFrom }}
+      {{- with $policy.apiFrom }}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "binnacle.selector" (list $ "rollout") | nindent 14 }}
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     - ports: [{port: 4317}, {port: 4318}]
       from: {{ toJson $policy.otlpFrom }}
     {{- else }}
