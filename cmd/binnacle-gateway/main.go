@@ -90,7 +90,7 @@ func newRoot() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newSupervise(), newAdopt(), newRelease())
+	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newProfile(), newSupervise(), newAdopt(), newRelease())
 	version.Add(root, "binnacle-gateway", noArgs)
 	return root
 }

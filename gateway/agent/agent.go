@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/gateway/internal/profiles"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -221,6 +222,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		wg.Go(func() { a.runMembership(bg) })
 		wg.Go(func() { a.credentials.run(bg) })
 	})
+	wg.Go(func() { profiles.Serve(bg, a.state.dir, profiles.Agent, a.log) })
 	a.awaitCredentials(ctx, join)
 	if err := a.supervisor.boot(ctx); err != nil {
 		err = errors.Join(err, a.supervisor.stop())

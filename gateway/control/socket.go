@@ -43,6 +43,15 @@ func Listen(dir, name string) (*net.UnixListener, error) {
 
 // Dial connects to the socket name in dir.
 func Dial(ctx context.Context, dir, name string) (*Client, error) {
+	c, err := DialConn(ctx, dir, name)
+	if err != nil {
+		return nil, err
+	}
+	return NewClient(c.(*net.UnixConn)), nil
+}
+
+// DialConn is Dial for a socket that speaks another protocol.
+func DialConn(ctx context.Context, dir, name string) (net.Conn, error) {
 	short, done, err := shorten(dir, name)
 	if err != nil {
 		return nil, fmt.Errorf("connect to control socket %s: %w", filepath.Join(dir, name), err)
@@ -53,7 +62,7 @@ func Dial(ctx context.Context, dir, name string) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to control socket %s: %w", filepath.Join(dir, name), err)
 	}
-	return NewClient(c.(*net.UnixConn)), nil
+	return c, nil
 }
 
 // shorten returns a socket path that fits into a sockaddr. If the plain path is too

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/gateway/internal/profiles"
 	"github.com/binnacle-project/binnacle/internal/logqueue"
 	"github.com/binnacle-project/binnacle/internal/nodelog"
 )
@@ -130,6 +132,9 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 			log.Error("the control socket failed; the worker serves on, but nobody can direct it", "err", err)
 		}
 	})
+	if l.Socket != "" {
+		wg.Go(func() { profiles.Serve(cctx, filepath.Dir(l.Socket), profiles.Worker, log) })
+	}
 
 	limit := stopTime
 	select {

@@ -1,0 +1,262 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
+	"github.com/binnacle-project/binnacle/internal/nodelog"
+)
+
+// bundlePaths are the files of a support bundle with their sources. None of these responses has
+// configurations, tokens, traces or client addresses. The profiles have only stacks and counts;
+// goroutine?debug=2 is left out because it prints arguments.
+var bundlePaths = [][2]string{
+	{"settings.json", "/v1/settings"},
+	{"ready.json", "/readyz"},
+	{"cluster.json", "/v1/cluster"},
+	{"managers.json", "/v1/managers"},
+	{"nodes.json", "/v1/nodes"},
+	{"groups.json", "/v1/groups"},
+	{"rollouts.json", "/v1/rollouts"},
+	{"alerts.json", "/v1/alerts"},
+	{"incidents.json", "/v1/incidents?since=24h"},
+	{"events.json", "/v1/events?limit=1000"},
+	{"license.json", "/v1/license"},
+	{"metrics.txt", "/metrics"},
+	{"goroutines.txt", "/debug/pprof/goroutine?debug=1"},
+	{"heap.pprof", "/debug/pprof/heap"},
+}
+
+// bundleManifest is manifest.json of a bundle, and the output of -o json.
+type bundleManifest struct {
+	File    string    `json:"file"`
+	Created time.Time `json:"created"`
+	// Version, Commit and Platform are those of this program.
+	Version  string       `json:"version"`
+	Commit   string       `json:"commit"`
+	Platform string       `json:"platform"`
+	Files    []bundleFile `json:"files"`
+}
+
+type bundleFile struct {
+	Name string `json:"name"`
+	// Error says why the file is missing from the bundle.
+	Error string `json:"error,omitempty"`
+
+	content []byte
+	err     error
+}
+
+func newSupportBundle(conn *connection) *cobra.Command {
+	var cpu, timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "support-bundle [FILE]",
+		Short: "Collect versions, settings, status and profiles for a bug report, without secrets",
+		Long: `Support-bundle writes a .tar.gz file with a folder for each manager that --manager names. It needs an admin
+token. FILE defaults to binnacle-support-TIME.tar.gz, and may be - for standard output.
+
+The bundle has no configurations, tokens, keys, logs or traces, and credentials in settings and messages
+are redacted. It does have the names and addresses of managers, nodes, backends, endpoints and operators.
+
+Whatever a manager does not deliver in time is left out, and listed in a warning and in manifest.json.
+
+Exit codes: 0 the bundle was written, possibly with gaps; 1 it could not be written; 2 flags or arguments
+are wrong; 3 the token was refused; 5 no manager responded.`,
+		Example: `  binnacle support-bundle
+  binnacle support-bundle --manager m1:9897,m2:9897,m3:9897 outage.tar.gz`,
+		Args: maxArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			m := bundleManifest{Created: time.Now().UTC(), Version: binnacle.Version, Commit: buildinfo.Commit(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+			m.File = cmp.Or(strings.Join(args, ""), m.Created.Format("binnacle-support-20060102-150405.tar.gz"))
+			summary := cmd.OutOrStdout()
+			switch {
+			case timeout <= 0:
+				return usageError{fmt.Errorf("--timeout %v: want more than 0", timeout)}
+			case cpu != 0 && cpu < time.Second:
+				return usageError{fmt.Errorf("--cpu-profile %v: want 0 or at least 1s", cpu)}
+			case m.File == "-" && isTerminal(summary):
+				return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
+			case m.File == "-":
+				summary = cmd.ErrOrStderr()
+			}
+			var err error
+			if m.Files, err = collectBundle(cmd.Context(), conn, cpu, timeout); err != nil {
+				return err
+			}
+			archive, err := m.archive()
+			if err == nil && m.File == "-" {
+				_, err = cmd.OutOrStdout().Write(archive)
+			} else if err == nil {
+				err = os.WriteFile(m.File, archive, 0o600)
+			}
+			if err != nil {
+				return err
+			}
+			collected := m.warnOfGaps(cmd.ErrOrStderr())
+			return conn.print(summary, m, func(w io.Writer) {
+				printf(w, "%s: %d of %d files, %d bytes\n", m.File, collected, len(m.Files), len(archive))
+			})
+		},
+	}
+	cmd.Flags().DurationVar(&cpu, "cpu-profile", 5*time.Second, "`DURATION` of the CPU profile; 0 leaves it out")
+	cmd.Flags().DurationVar(&timeout, "timeout", 15*time.Second, "`DURATION` to wait for the managers, in addition to --cpu-profile")
+	return cmd
+}
+
+// collectBundle asks all managers for all files at once, so that one that hangs delays nothing else.
+func collectBundle(ctx context.Context, conn *connection, cpu, timeout time.Duration) ([]bundleFile, error) {
+	t, token, err := conn.credentials()
+	if err != nil {
+		return nil, err
+	}
+	paths := bundlePaths
+	if cpu > 0 {
+		paths = append(slices.Clip(paths), [2]string{"cpu.pprof", fmt.Sprintf("/debug/pprof/profile?seconds=%d", cpu/time.Second)})
+	}
+	limited, cancel := context.WithTimeout(ctx, cpu+timeout)
+	defer cancel()
+	managers := slices.Compact(slices.Sorted(slices.Values(splitManagers(t.Manager))))
+	files := make([]bundleFile, len(managers)*len(paths))
+	var wg sync.WaitGroup
+	for i, base := range managers {
+		t.Manager = base
+		client, err := conn.connect(t, token)
+		if err != nil {
+			return nil, err
+		}
+		u, _ := url.Parse(base) // connect has parsed it
+		for j, p := range paths {
+			wg.Go(func() { files[i*len(paths)+j] = fetchFile(limited, client, strings.ReplaceAll(u.Host, ":", "_")+"/"+p[0], p[1]) })
+		}
+	}
+	wg.Wait()
+	return files, cmp.Or(ctx.Err(), uselessBundle(files))
+}
+
+// uselessBundle returns an error if no manager responded, or if all that did refused the token.
+func uselessBundle(files []bundleFile) error {
+	var refusal error
+	for _, f := range files {
+		p, responded := errors.AsType[*api.Problem](f.err)
+		switch {
+		case responded && p.Status == http.StatusUnauthorized:
+			refusal = p
+		case f.err == nil && !strings.HasSuffix(f.Name, "/ready.json"): // which needs no token
+			return nil
+		}
+	}
+	if refusal == nil && !slices.ContainsFunc(files, func(f bundleFile) bool { return f.err == nil || errors.As(f.err, new(*api.Problem)) }) {
+		return fmt.Errorf("%w: %s", api.ErrUnreachable, files[0].Error)
+	}
+	return refusal
+}
+
+func fetchFile(ctx context.Context, client *api.Client, name, path string) bundleFile {
+	f := bundleFile{Name: name}
+	f.content, _, f.err = client.Do(ctx, http.MethodGet, path, nil)
+	switch {
+	case f.err == nil && strings.HasSuffix(name, ".json"):
+		f.content, f.err = maskJSON(f.content)
+	case f.err == nil && strings.HasSuffix(name, "/metrics.txt"):
+		f.content = maskLabels(f.content)
+	}
+	switch {
+	case f.err != nil && ctx.Err() != nil && errors.Is(f.err, context.DeadlineExceeded):
+		f.Error = "timed out"
+	case f.err != nil:
+		f.Error = nodelog.Mask(f.err.Error())
+	}
+	return f
+}
+
+// maskJSON redacts what looks like a secret in each string. Messages can quote anything.
+func maskJSON(text []byte) ([]byte, error) {
+	var mask func(v any) any
+	mask = func(v any) any {
+		switch v := v.(type) {
+		case string:
+			return nodelog.Mask(v)
+		case []any:
+			for i := range v {
+				v[i] = mask(v[i])
+			}
+		case map[string]any:
+			for key := range v {
+				v[key] = mask(v[key])
+			}
+		}
+		return v
+	}
+	var v any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		return nil, fmt.Errorf("the response is not JSON: %w", err)
+	}
+	return json.MarshalIndent(mask(v), "", "  ")
+}
+
+// maskLabels does the same for the label values of metrics.
+func maskLabels(text []byte) []byte {
+	parts := strings.Split(string(text), `"`)
+	for i, part := range parts {
+		parts[i] = nodelog.Mask(part)
+	}
+	return []byte(strings.Join(parts, `"`))
+}
+
+// archive returns the bundle as a compressed tar file with one top folder.
+func (m bundleManifest) archive() ([]byte, error) {
+	manifest, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	zw := gzip.NewWriter(&out)
+	tw := tar.NewWriter(zw)
+	for _, f := range append([]bundleFile{{Name: "manifest.json", content: manifest}}, m.Files...) {
+		if f.err != nil {
+			continue
+		}
+		if err := tw.WriteHeader(&tar.Header{Name: "binnacle-support/" + f.Name, Mode: 0o600, Size: int64(len(f.content)), ModTime: m.Created}); err != nil {
+			return nil, err
+		}
+		if _, err := tw.Write(f.content); err != nil {
+			return nil, err
+		}
+	}
+	err = errors.Join(tw.Close(), zw.Close())
+	return out.Bytes(), err
+}
+
+// warnOfGaps lists the missing files, and returns the number of the others.
+func (m bundleManifest) warnOfGaps(w io.Writer) (collected int) {
+	for _, f := range m.Files {
+		if f.err == nil {
+			collected++
+		} else {
+			printf(w, "warning: %s is missing: %s\n", f.Name, f.Error)
+		}
+	}
+	return collected
+}
