@@ -184,6 +184,9 @@ type Options struct {
 	DNSZone string
 	DNSTTL  time.Duration
 
+	// Flags is what GET /v1/settings and support bundles show. It must hold no secrets.
+	Flags map[string]string
+
 	// Log takes messages; nil discards them.
 	Log *slog.Logger
 }

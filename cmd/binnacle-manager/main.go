@@ -83,7 +83,7 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 			if err != nil {
 				return err
 			}
-			o.Log = log
+			o.Log, o.Flags = log, publicFlags(cmd.Flags())
 			manager.LimitMemory(o.Log)
 			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) { announce(cmd.OutOrStdout(), o, m) })
 		},

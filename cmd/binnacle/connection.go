@@ -93,22 +93,31 @@ func firstOf(values ...string) string {
 
 // client returns a client for the flags.
 func (c *connection) client() (*api.Client, error) {
+	t, token, err := c.credentials()
+	if err != nil {
+		return nil, err
+	}
+	return c.connect(t, token)
+}
+
+// credentials checks the flags, and returns their target and its token.
+func (c *connection) credentials() (target, string, error) {
 	switch c.output {
 	case "table", "json", "yaml":
 	default:
-		return nil, usageError{fmt.Errorf("--output %q: want table, json or yaml", c.output)}
+		return target{}, "", usageError{fmt.Errorf("--output %q: want table, json or yaml", c.output)}
 	}
 	t, err := c.target()
 	if err != nil {
-		return nil, err
+		return target{}, "", err
 	}
 	token := os.Getenv("BINNACLE_TOKEN")
 	if t.TokenFile != "" {
 		if token, err = declared.ReadText(t.TokenFile); err != nil {
-			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
+			return target{}, "", usageError{fmt.Errorf("--token-file: %w", err)}
 		}
 	}
-	return c.connect(t, token)
+	return t, token, nil
 }
 
 // connect returns a client of t's managers. token may be empty.

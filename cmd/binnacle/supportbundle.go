@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -99,8 +100,11 @@ are wrong; 3 the token was refused; 5 no manager responded.`,
 			case m.File == "-":
 				summary = cmd.ErrOrStderr()
 			}
-			var err error
-			if m.Files, err = collectBundle(cmd.Context(), conn, cpu, timeout); err != nil {
+			clients, err := bundleClients(conn)
+			if err != nil {
+				return err
+			}
+			if m.Files, err = collectBundle(cmd.Context(), clients, cpu, timeout); err != nil {
 				return err
 			}
 			archive, err := m.archive()
@@ -123,49 +127,57 @@ are wrong; 3 the token was refused; 5 no manager responded.`,
 	return cmd
 }
 
-// collectBundle asks all managers for all files at once, so that one that hangs delays nothing else.
-func collectBundle(ctx context.Context, conn *connection, cpu, timeout time.Duration) ([]bundleFile, error) {
+// bundleClients returns a client for each manager, by the name of its folder in the bundle.
+func bundleClients(conn *connection) (map[string]*api.Client, error) {
 	t, token, err := conn.credentials()
 	if err != nil {
 		return nil, err
 	}
+	clients := map[string]*api.Client{}
+	for _, t.Manager = range splitManagers(t.Manager) {
+		client, err := conn.connect(t, token)
+		if err != nil {
+			return nil, err
+		}
+		u, _ := url.Parse(t.Manager) // connect has parsed it
+		clients[strings.ReplaceAll(u.Host, ":", "_")] = client
+	}
+	return clients, nil
+}
+
+// collectBundle asks all managers for all files at once, so that one that hangs delays nothing else.
+func collectBundle(ctx context.Context, clients map[string]*api.Client, cpu, timeout time.Duration) ([]bundleFile, error) {
 	paths := bundlePaths
 	if cpu > 0 {
 		paths = append(slices.Clip(paths), [2]string{"cpu.pprof", fmt.Sprintf("/debug/pprof/profile?seconds=%d", cpu/time.Second)})
 	}
 	limited, cancel := context.WithTimeout(ctx, cpu+timeout)
 	defer cancel()
-	managers := slices.Compact(slices.Sorted(slices.Values(splitManagers(t.Manager))))
-	files := make([]bundleFile, len(managers)*len(paths))
+	files := make([]bundleFile, len(clients)*len(paths))
 	var wg sync.WaitGroup
-	for i, base := range managers {
-		t.Manager = base
-		client, err := conn.connect(t, token)
-		if err != nil {
-			return nil, err
-		}
-		u, _ := url.Parse(base) // connect has parsed it
+	for i, folder := range slices.Sorted(maps.Keys(clients)) {
 		for j, p := range paths {
-			wg.Go(func() { files[i*len(paths)+j] = fetchFile(limited, client, strings.ReplaceAll(u.Host, ":", "_")+"/"+p[0], p[1]) })
+			wg.Go(func() { files[i*len(paths)+j] = fetchFile(limited, clients[folder], folder+"/"+p[0], p[1]) })
 		}
 	}
 	wg.Wait()
 	return files, cmp.Or(ctx.Err(), uselessBundle(files))
 }
 
-// uselessBundle returns an error if no manager responded, or if all that did refused the token.
+// uselessBundle returns an error if no manager responded, or if none accepted the token.
 func uselessBundle(files []bundleFile) error {
 	var refusal error
+	responded := false
 	for _, f := range files {
-		p, responded := errors.AsType[*api.Problem](f.err)
-		switch {
-		case responded && p.Status == http.StatusUnauthorized:
+		p, isProblem := errors.AsType[*api.Problem](f.err)
+		responded = responded || isProblem || f.err == nil
+		if isProblem && p.Status == http.StatusUnauthorized {
 			refusal = p
-		case f.err == nil && !strings.HasSuffix(f.Name, "/ready.json"): // which needs no token
+		} else if f.err == nil && !strings.HasSuffix(f.Name, "/ready.json") { // which needs no token
 			return nil
 		}
 	}
-	if refusal == nil && !slices.ContainsFunc(files, func(f bundleFile) bool { return f.err == nil || errors.As(f.err, new(*api.Problem)) }) {
+	if !responded {
 		return fmt.Errorf("%w: %s", api.ErrUnreachable, files[0].Error)
 	}
 	return refusal

@@ -1,49 +1,63 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
-// A real manager cannot be made to hang in some routes only.
-func TestBundleOfAManagerThatHangs(t *testing.T) {
-	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/v1/cluster", "/metrics":
-			<-r.Context().Done()
-		case "/readyz":
-			w.WriteHeader(http.StatusServiceUnavailable)
-		default:
-			fmt.Fprint(w, "{}")
-		}
-	}))
-	defer manager.Close()
-	var stdout bytes.Buffer
-	file := filepath.Join(t.TempDir(), "bundle.tar.gz")
-	args := []string{"support-bundle", file, "--manager", manager.URL, "--cpu-profile", "0", "--timeout", "3s", "-o", "json"}
-	var m bundleManifest
-	if code := run(t.Context(), args, &stdout, t.Output()); code != 0 || json.Unmarshal(stdout.Bytes(), &m) != nil {
-		t.Fatalf("exit code %d: %s", code, &stdout)
-	}
-	var missing []string
-	for _, f := range m.Files {
-		if f.Error != "" {
-			missing = append(missing, filepath.Base(f.Name))
-		}
-	}
-	if got, want := strings.Join(missing, " "), "ready.json cluster.json metrics.txt"; got != want {
-		t.Errorf("got the gaps %q; want %q", got, want)
-	}
+// unwellManager responds with the status for a path, or else for "". With 0 it hangs.
+type unwellManager map[string]int
 
-	manager.Close()
-	if code := run(t.Context(), args, io.Discard, t.Output()); code != exitAway {
-		t.Errorf("without a manager: exit code %d; want %d", code, exitAway)
+func (m unwellManager) RoundTrip(r *http.Request) (*http.Response, error) {
+	status, ok := m[r.URL.Path]
+	if !ok {
+		status = m[""]
 	}
+	if status == 0 {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
+	w := httptest.NewRecorder()
+	w.WriteHeader(status)
+	fmt.Fprint(w, "{}")
+	return w.Result(), nil
+}
+
+func TestBundleOfUnwellManagers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		collect := func(managers ...unwellManager) (missing []string, err error) {
+			clients := map[string]*api.Client{}
+			for i, m := range managers {
+				clients[fmt.Sprint(i)], _ = api.NewClient("http://manager.invalid", "", &http.Client{Transport: m})
+			}
+			files, err := collectBundle(t.Context(), clients, 0, time.Minute)
+			for _, f := range files {
+				if f.Error != "" {
+					missing = append(missing, f.Name)
+				}
+			}
+			return missing, err
+		}
+		missing, err := collect(unwellManager{"": 200}, unwellManager{"": 200, "/readyz": 503, "/v1/cluster": 0, "/metrics": 0})
+		if got, want := strings.Join(missing, " "), "1/ready.json 1/cluster.json 1/metrics.txt"; got != want || err != nil {
+			t.Errorf("got the gaps %q, %v; want %q", got, err, want)
+		}
+		if missing, err := collect(unwellManager{}, unwellManager{"": 200}); len(missing) != len(bundlePaths) || err != nil {
+			t.Errorf("one of two hangs: got the gaps %v, %v", missing, err)
+		}
+		if _, err := collect(unwellManager{}); !errors.Is(err, api.ErrUnreachable) {
+			t.Errorf("no response: got %v; want %v", err, api.ErrUnreachable)
+		}
+		if _, err := collect(unwellManager{"": 401, "/readyz": 200}); !errors.As(err, new(*api.Problem)) {
+			t.Errorf("a bad token: got %v; want the refusal", err)
+		}
+	})
 }

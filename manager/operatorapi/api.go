@@ -78,6 +78,8 @@ type Options struct {
 	Cluster binnacle.ClusterID
 	Name    string
 	Started time.Time
+	// Flags is what GET /v1/settings shows.
+	Flags map[string]string
 	// Addresses returns where the operator API and the node API listen.
 	Addresses func() (operators, nodes string)
 	// Replication passes on the queries that this manager lacks the telemetry for; nil

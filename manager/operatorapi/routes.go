@@ -143,6 +143,7 @@ func (a *API) Routes() []Route {
 		{"GET /v1/tokens", access.Admin, "", wholeCluster, a.handleTokens},
 		{"POST /v1/tokens", access.Admin, "", wholeCluster, a.handleCreateToken},
 		{"DELETE /v1/tokens/{id}", access.Admin, "", wholeCluster, a.handleRevokeToken},
+		{"GET /v1/settings", access.Admin, "", wholeCluster, a.handleSettings},
 		{"GET /debug/pprof/", access.Admin, "", wholeCluster, handleProfiles},
 		{"GET /v1/sessions", access.Admin, "", wholeCluster, a.handleSessions},
 		{"DELETE /v1/sessions/{id}", access.Admin, "", wholeCluster, a.handleEndSession},

@@ -1435,6 +1435,18 @@ export interface SessionList {
   items: Session[];
 }
 
+/** Settings is the response of GET /v1/settings. It describes the manager that responds. */
+export interface Settings {
+  name: string;
+  version: string;
+  commit: string;
+  go_version: string;
+  /** `platform` is the operating system and the architecture, such as linux/amd64. */
+  platform: string;
+  /** `flags` has the value of each flag, wherever it was set. Values that may be secret are replaced by REDACTED. It is empty for a manager that another program embeds. */
+  flags?: Record<string, string>;
+}
+
 /** Severity says how soon a person should look. */
 export type Severity = "critical" | "warning" | "info";
 

@@ -511,6 +511,10 @@ var operations = map[string]operation{
 		params:    []param{query("include_key", boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient.")},
 		responses: okAs("application/octet-stream", binary), errors: []int{409},
 	},
+	"GET /v1/settings": {
+		id: "getSettings", tag: "managers", summary: "Get this manager's version and flags, without secrets", command: "support-bundle",
+		responses: ok(api.Settings{}),
+	},
 	"GET /metrics": {
 		id: "getMetrics", tag: "managers", summary: "Get this manager's metrics in the Prometheus text format", command: "api GET /metrics",
 		responses: okAs("text/plain", text),
