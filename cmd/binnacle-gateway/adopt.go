@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway/adopt"
 )
 
@@ -27,7 +28,7 @@ stay as they are. The node's group must be of format opaque.
     binnacle-gateway release`,
 		Args: oneService(&o),
 	}
-	f := cmd.Flags()
+	f, output := cmd.Flags(), cli.AddOutput(cmd)
 	f.StringSliceVar(&o.Managers, "manager", nil, "`HOST[:PORT]` of the manager's node API; several of one group may be named")
 	f.StringVar(&o.TokenFile, "token-file", "", "`FILE` with the join token; the node gets a copy")
 	f.StringVar(&group, "group", "", "the `GROUP` to follow; the token's if not given")
@@ -55,26 +56,26 @@ stay as they are. The node's group must be of format opaque.
 		if err := adopt.Adopt(cmd.Context(), o); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is a supervised node now; `binnacle-gateway release %s` undoes that\n", o.Service, o.Service)
-		return err
+		return output.Print(cmd, map[string]any{"service": o.Service}, "%s is a supervised node now; `binnacle-gateway release %s` undoes that\n", o.Service, o.Service)
 	}
 	return cmd
 }
 
 func newRelease() *cobra.Command {
 	o := adopt.Options{Units: adopt.DefaultUnits, State: adopt.DefaultState}
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "release [SERVICE]",
 		Short: "Restore the original KrakenD service after adopt",
 		Args:  oneService(&o),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := adopt.Release(cmd.Context(), o); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s runs by itself again\n", o.Service)
-			return err
-		},
 	}
+	output := cli.AddOutput(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := adopt.Release(cmd.Context(), o); err != nil {
+			return err
+		}
+		return output.Print(cmd, map[string]any{"service": o.Service}, "%s runs by itself again\n", o.Service)
+	}
+	return cmd
 }
 
 // oneService takes the name of a service, krakend if there is none.

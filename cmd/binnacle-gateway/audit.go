@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/advice"
 )
@@ -30,7 +31,11 @@ func newAudit() *cobra.Command {
 	severity := f.StringP("severity", "s", "CRITICAL,HIGH,MEDIUM,LOW", "the severities to show")
 	format := f.StringP("format", "f", `{{ range .Recommendations }}{{.Rule}}{{"\t"}}[{{.Severity}}]{{"\t"}}{{.Message}}{{"\n"}}{{ end }}`,
 		"a Go template for .Recommendations, with the function marshal for JSON")
+	output := cli.AddOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if output.JSON() {
+			*format = `{"recommendations":{{ if .Recommendations }}{{ marshal .Recommendations }}{{ else }}[]{{ end }}}` + "\n"
+		}
 		wanted, ok := advice.ParseSeverities(*severity)
 		if !ok {
 			return usageError{fmt.Errorf("--severity %q: want some of CRITICAL,HIGH,MEDIUM,LOW", *severity)}

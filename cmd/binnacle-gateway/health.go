@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 )
 
@@ -25,6 +26,7 @@ func newHealth() *cobra.Command {
 	url := cmd.Flags().String("url", "", "`URL` of the health endpoint (default $BINNACLE_HEALTH_URL, or "+defaultHealthURL+")")
 	dir := cmd.Flags().String("state-dir", "", "ask instead whether the node with this `DIR` has got its group's revision, as a startup probe")
 	required := cmd.Flags().Bool("require-revision", false, "with --state-dir, also fail while the group has no revision")
+	output := cli.AddOutput(cmd)
 	cmd.MarkFlagsMutuallyExclusive("url", "state-dir")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
@@ -39,10 +41,10 @@ func newHealth() *cobra.Command {
 		default:
 			err = checkHealth(ctx, cmp.Or(*url, os.Getenv("BINNACLE_HEALTH_URL"), defaultHealthURL))
 		}
-		if err == nil {
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ready")
+		if err != nil {
+			return cmp.Or(output.Print(cmd, map[string]any{"ready": false, "error": err.Error()}, ""), err)
 		}
-		return err
+		return output.Print(cmd, map[string]any{"ready": true}, "ready\n")
 	}
 	return cmd
 }

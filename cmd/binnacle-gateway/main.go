@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/gateway"
@@ -62,6 +63,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	cli.Apply(root)
 	err := root.ExecuteContext(ctx)
 	var u usageError
 	switch {
@@ -160,7 +162,8 @@ func newCheck() *cobra.Command {
 		Args:    noArgs,
 	}
 	file := config(cmd)
-	format := cmd.Flags().String("format", "text", "text; json: an array of faults on stdout, [] when there are none; or report: an object with faults and warnings")
+	format := cmd.Flags().String("format", "text", "text; json: an array of faults on stdout, [] when there are none; or report: an object with faults and warnings, like -o json")
+	output := cli.AddOutput(cmd)
 	revision := cmd.Flags().Bool("revision", false, "judge standard input as a revision for other machines, whose files and variables are not here")
 	f := cmd.Flags()
 	f.BoolP("test-gin-routes", "t", false, "accepted for compatibility; routes are always checked")
@@ -169,11 +172,14 @@ func newCheck() *cobra.Command {
 	debug := f.CountP("debug", "d", "list what would be served")
 	verbose := f.BoolP("verbose", "v", false, "say which endpoints take the fast path, and which keys keep the others from it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if output.JSON() && *format == "text" {
+			*format = "report"
+		}
 		if *format != "text" && *format != "json" && *format != "report" {
 			return usageError{fmt.Errorf("--format %q: want text, json or report", *format)}
 		}
 		if *verbose && (*format != "text" || *revision) {
-			return usageError{errors.New("--verbose prints text about a file: leave out --format and --revision")}
+			return usageError{errors.New("--verbose prints text about a file: leave out --format, --output and --revision")}
 		}
 		name := *file
 		var r report

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 )
 
@@ -40,14 +40,12 @@ Exit codes: 0 the profile was saved; 1 the process did not deliver it; 2 flags o
 	process := f.String("process", "worker", "the `PROCESS` to profile: worker or agent")
 	duration := f.Duration("duration", 10*time.Second, "how long cpu and trace measure, in whole seconds")
 	text := f.Bool("text", false, "write heap, allocs or goroutine as text")
-	output := f.StringP("output", "o", "text", "`FORMAT` of the summary: text or json")
+	output := cli.AddOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name, path := args[0], args[1]
 		switch {
 		case *process != "worker" && *process != "agent":
 			return usageError{fmt.Errorf("--process %q: want worker or agent", *process)}
-		case *output != "text" && *output != "json":
-			return usageError{fmt.Errorf("--output %q: want text or json", *output)}
 		case *duration < time.Second:
 			return usageError{fmt.Errorf("--duration %v: want at least 1s", *duration)}
 		}
@@ -68,11 +66,8 @@ Exit codes: 0 the profile was saved; 1 the process did not deliver it; 2 flags o
 		if err := os.WriteFile(path, profile.Bytes(), 0o600); err != nil {
 			return err
 		}
-		if *output == "json" {
-			return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{"file": path, "process": *process, "profile": name, "bytes": profile.Len()})
-		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s profile of the %s, %d bytes\n", path, name, *process, profile.Len())
-		return err
+		return output.Print(cmd, map[string]any{"file": path, "process": *process, "profile": name, "bytes": profile.Len()},
+			"%s: %s profile of the %s, %d bytes\n", path, name, *process, profile.Len())
 	}
 	return cmd
 }

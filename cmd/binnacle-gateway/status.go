@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 )
@@ -23,7 +24,8 @@ func newStatus() *cobra.Command {
 	}
 	file := config(cmd)
 	dir := cmd.Flags().String("state-dir", "", "ask the node with this state folder, instead of the one of a configuration file")
-	format := cmd.Flags().String("format", "text", "text or json")
+	format := cmd.Flags().String("format", "text", "the same as --output")
+	output := cli.AddOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *format != "text" && *format != "json" {
 			return usageError{fmt.Errorf("--format %q: want text or json", *format)}
@@ -34,7 +36,7 @@ func newStatus() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *format == "json" {
+		if *format == "json" || output.JSON() {
 			enc := json.NewEncoder(cmd.OutOrStdout())
 			enc.SetIndent("", "  ")
 			return enc.Encode(s)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/manager"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/state/etcd"
@@ -37,6 +38,7 @@ func stateFlags(f *pflag.FlagSet, x *etcd.External) {
 
 func newRecover() *cobra.Command {
 	o := manager.DefaultOptions()
+	var output *cli.Output
 	cmd := &cobra.Command{
 		Use:   "recover --data-dir DIR",
 		Short: "Make the stopped survivor of a manager group a group of one",
@@ -57,13 +59,14 @@ away and start them with --join.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "This manager is now a group of one. Start it.")
+			text := "This manager is now a group of one. Start it.\n"
 			if kept != "" {
-				fmt.Fprintf(cmd.OutOrStdout(), "The last changes before the failure may be missing: check `binnacle events`.\nThe old state is kept in %s.\n", kept)
+				text += fmt.Sprintf("The last changes before the failure may be missing: check `binnacle events`.\nThe old state is kept in %s.\n", kept)
 			}
-			return nil
+			return output.Print(cmd, map[string]any{"old_state": kept}, "%s", text)
 		},
 	}
+	output = cli.AddOutput(cmd)
 	cmd.Flags().String("config", "", sharedConfigUsage)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of the manager")
 	stateFlags(cmd.Flags(), &o.State)

@@ -23,6 +23,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/manager"
@@ -43,6 +44,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	cli.Apply(root)
 	return root.ExecuteContext(ctx)
 }
 
@@ -71,6 +73,7 @@ func newRun(stderr io.Writer) *cobra.Command {
 Each flag may also stand in the environment, as BINNACLE_ and its name in capitals with
 underscores (BINNACLE_DATA_DIR), and in the YAML file of --config under its own name
 (data-dir: …). A flag beats the environment, which beats the file.
+Durations take s, m, h, d, w and y. Sizes take units such as MB and GB (powers of 1000), or MiB and GiB.
 
 The first start makes the cluster key, a community license, and in --tokens-dir the files
 join.token, admin.token, reader.token and otlp.token. With --credentials-dir it makes no tokens.`,
@@ -155,6 +158,8 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 	groupFlags(f, &o)
 	f.StringVar(&logLevel, "log-level", "info", "`LEVEL`: debug, info, warn or error")
 	f.StringVar(&logFormat, "log-format", "text", "`FORMAT`: text or json")
+	cli.AcceptUnits(f) // also for the commands that read the settings of run
+	cmd.SetUsageFunc(usageByTopic)
 	return cmd
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/manager"
 	"github.com/binnacle-project/binnacle/manager/backup"
 )
@@ -18,6 +19,7 @@ func newRestore() *cobra.Command {
 	defaults := manager.DefaultOptions()
 	o := manager.RestoreOptions{DataDir: defaults.DataDir, State: defaults.State}
 	var from string
+	var output *cli.Output
 	cmd := &cobra.Command{
 		Use:   "restore --data-dir DIR --from FILE",
 		Short: "Restore the control state and the keys from a backup",
@@ -55,11 +57,12 @@ enroll again, by their token.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "restored %d entries of %s, epoch %d becomes %d: start the manager\n",
+			return output.Print(cmd, map[string]any{"entries": done.Snapshot.Keys, "taken": done.Snapshot.Taken, "epoch": done.Epoch},
+				"restored %d entries of %s, epoch %d becomes %d: start the manager\n",
 				done.Snapshot.Keys, done.Snapshot.Taken.Local().Format(time.DateTime), done.Snapshot.Epoch, done.Epoch)
-			return nil
 		},
 	}
+	output = cli.AddOutput(cmd)
 	f := cmd.Flags()
 	f.String("config", "", sharedConfigUsage)
 	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of the manager")

@@ -75,8 +75,7 @@ your token ends or is revoked.`,
 				if err := c.EndSession(ctx, args[0]); err != nil {
 					return err
 				}
-				printf(cmd.OutOrStdout(), "%s is logged out\n", args[0])
-				return nil
+				return conn.done(cmd, result{"session": args[0]}, "%s is logged out\n", args[0])
 			})
 		},
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
@@ -24,7 +25,7 @@ func newAlert(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	cmd.AddCommand(newAlertTest(conn), newAlertRules())
+	cmd.AddCommand(newAlertTest(conn), newAlertRules(conn))
 	return conn.watchable(cmd)
 }
 
@@ -85,7 +86,7 @@ webhook. It fails if one of them does not take it.`,
 	}
 }
 
-func newAlertRules() *cobra.Command {
+func newAlertRules(conn *connection) *cobra.Command {
 	format := "prometheus"
 	cmd := &cobra.Command{
 		Use: "rules", Short: "Print the alert rules as a file", Args: noArgs,
@@ -101,6 +102,13 @@ evaluates the same rules; it takes an edited file with --alert-rules.`,
 			b, err := alerting.Files.ReadFile("rules/" + format + ".yaml")
 			if err != nil {
 				return err
+			}
+			if conn.output == "json" {
+				var rules any
+				if err := yaml.Unmarshal(b, &rules); err != nil {
+					return err
+				}
+				return conn.done(cmd, rules, "")
 			}
 			_, err = cmd.OutOrStdout().Write(b)
 			return err

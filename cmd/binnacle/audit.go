@@ -115,7 +115,10 @@ func newAuditExport(conn *connection) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return errors.Join(client.ExportAudit(cmd.Context(), f), f.Close())
+			if err := errors.Join(client.ExportAudit(cmd.Context(), f), f.Close()); err != nil {
+				return err
+			}
+			return conn.done(cmd, result{"file": args[0]}, "")
 		},
 	}
 }

@@ -40,9 +40,9 @@ binnacle-manager restore reads the backup.`,
 				if f, ok := cmd.OutOrStdout().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 					return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
 				}
-				summary, err := copyBackup(cmd.Context(), client, includeKey, cmd.OutOrStdout())
+				saved, err := copyBackup(cmd.Context(), client, includeKey, cmd.OutOrStdout())
 				if err == nil {
-					printf(cmd.ErrOrStderr(), "%s\n", summary)
+					printf(cmd.ErrOrStderr(), "%s\n", saved)
 				}
 				return err
 			}
@@ -53,7 +53,7 @@ binnacle-manager restore reads the backup.`,
 			}
 			defer os.Remove(next)
 			defer f.Close()
-			summary, err := copyBackup(cmd.Context(), client, includeKey, f)
+			saved, err := copyBackup(cmd.Context(), client, includeKey, f)
 			if err != nil {
 				return err
 			}
@@ -63,8 +63,7 @@ binnacle-manager restore reads the backup.`,
 			if err := os.Rename(next, args[0]); err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "%s: %s\n", args[0], summary)
-			return nil
+			return conn.done(cmd, result{"file": args[0], "entries": saved.Keys, "bytes": saved.size, "epoch": saved.Epoch, "includes_key": includeKey}, "%s: %s\n", args[0], saved)
 		},
 	}
 	cmd.Flags().BoolVar(&includeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
@@ -72,7 +71,7 @@ binnacle-manager restore reads the backup.`,
 }
 
 // copyBackup downloads a backup to w, verifies it on the way, and describes it.
-func copyBackup(ctx context.Context, client *api.Client, includeKey bool, w io.Writer) (summary string, err error) {
+func copyBackup(ctx context.Context, client *api.Client, includeKey bool, w io.Writer) (savedBackup, error) {
 	download := client.Backup
 	if includeKey {
 		download = client.BackupWithKey
@@ -96,11 +95,21 @@ func copyBackup(ctx context.Context, client *api.Client, includeKey bool, w io.W
 	size, err := download(ctx, io.MultiWriter(w, verifier))
 	verifier.Close()
 	if err := cmp.Or(err, <-verified); err != nil {
-		return "", err
+		return savedBackup{}, err
 	}
-	summary = fmt.Sprintf("%d entries, %d bytes, epoch %d", info.Keys, size, info.Epoch)
-	if includeKey {
-		summary += ", with the cluster key"
+	return savedBackup{info, size, includeKey}, nil
+}
+
+type savedBackup struct {
+	state.SnapshotInfo
+	size    int64
+	withKey bool
+}
+
+func (b savedBackup) String() string {
+	text := fmt.Sprintf("%d entries, %d bytes, epoch %d", b.Keys, b.size, b.Epoch)
+	if b.withKey {
+		text += ", with the cluster key"
 	}
-	return summary, nil
+	return text
 }

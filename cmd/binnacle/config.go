@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,11 +57,20 @@ Nothing is pushed if that finds breaking differences (exit code 6) or has no evi
 A pipeline or a Job may repeat the same push. --keep-edits then protects revisions by others: it
 pushes nothing, with a warning, or with exit code 3 if the file has changed since this token's last
 push. With --keep-edits, --if-no-revision or --wait-for-manager, a group that has no revision or
-no node gets the file at once, without steps.`,
+no node gets the file at once, without steps.
+
+With -o json it prints the revision's fields, "pushed", and where they apply "diff", "preview" and "rollout".`,
 		Example: `  binnacle config push krakend.json --rollout=steps
   binnacle config push krakend.json --rollout=steps --inconclusive=abort --keep-edits --wait-for-manager=10m`,
 		Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var res pushResult
+			defer func() { // also after a failed preview or rollout
+				if err == nil || res != (pushResult{}) {
+					err = cmp.Or(err, conn.done(cmd, res, ""))
+				}
+			}()
+			out, g := conn.progress(cmd), binnacle.Group(group)
 			conf, sources, err := readConfig(cmd.InOrStdin(), args[0])
 			if err != nil {
 				return err
@@ -80,7 +90,7 @@ no node gets the file at once, without steps.`,
 				}
 			}
 			if preview {
-				if err := previews.beforePush(cmd, client, binnacle.Group(group), conf, sources != nil); err != nil {
+				if res.Preview, err = previews.beforePush(cmd, out, client, g, conf, sources != nil); err != nil {
 					return err
 				}
 			}
@@ -94,7 +104,6 @@ no node gets the file at once, without steps.`,
 					push.Sources = sources
 				}
 			}
-			out, g := cmd.OutOrStdout(), binnacle.Group(group)
 			var pushed bool
 			var started api.Rollout
 			err = unattended.patience.do(ctx, cmd.ErrOrStderr(), func() (err error) {
@@ -106,14 +115,16 @@ no node gets the file at once, without steps.`,
 				if first && flags.strategy != "" {
 					rollout.strategy, rollout.steps = "all", ""
 				}
-				started, err = pushAndStart(ctx, cmd, client, g, args[0], sources != nil, push, rollout)
+				started, err = res.pushAndStart(ctx, cmd, out, client, g, args[0], sources != nil, push, rollout)
 				return err
 			})
 			switch {
 			case err != nil || started.ID == "":
 			case wait && !noWait:
-				err = follower{flags.inconclusive, unattended.patience}.follow(ctx, out, client, started)
+				started, err = follower{flags.inconclusive, unattended.patience}.follow(ctx, out, client, started)
+				res.Rollout = &started
 			default:
+				res.Rollout = &started
 				printStarted(out, started)
 			}
 			if err != nil || !pushed || dryRun || unattended.git == "" {
@@ -148,7 +159,7 @@ no node gets the file at once, without steps.`,
 
 // pushAndStart makes a revision of the file, and starts the rollout that flags ask for. It
 // returns the zero Rollout if none is needed.
-func pushAndStart(ctx context.Context, cmd *cobra.Command, c *api.Client, g binnacle.Group, file string, rendered bool, push api.NewRevision, flags rolloutFlags) (none api.Rollout, err error) {
+func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out io.Writer, c *api.Client, g binnacle.Group, file string, rendered bool, push api.NewRevision, flags rolloutFlags) (none api.Rollout, err error) {
 	rev, err := c.CreateRevision(ctx, g, push)
 	if rendered {
 		withoutLines(rev.Warnings, err)
@@ -156,7 +167,7 @@ func pushAndStart(ctx context.Context, cmd *cobra.Command, c *api.Client, g binn
 	if err != nil {
 		return none, err
 	}
-	out := cmd.OutOrStdout()
+	res.Pushed, res.CreatedRevision = !push.DryRun, &rev
 	for _, f := range rev.Warnings {
 		printf(cmd.ErrOrStderr(), "warning: %s\n", f)
 	}
@@ -169,6 +180,7 @@ func pushAndStart(ctx context.Context, cmd *cobra.Command, c *api.Client, g binn
 		case err != nil:
 			return none, err
 		default:
+			res.Diff = &d
 			printDiff(out, d)
 		}
 		printf(out, "%s is valid (sha256 %.12s…); nothing was stored\n", file, rev.SHA256)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path"
@@ -37,7 +38,10 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 					if err != nil {
 						return err
 					}
-					return writeSources(cmd, dir, sources)
+					if err := writeSources(conn.progress(cmd), dir, sources); err != nil {
+						return err
+					}
+					return conn.done(cmd, result{"dir": dir, "files": slices.Sorted(maps.Keys(sources.Files)), "env": slices.Sorted(maps.Keys(sources.Env))}, "")
 				}
 				text, etag, err := c.GroupConfig(ctx, group, revision)
 				if err != nil {
@@ -49,8 +53,7 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 				if err := os.WriteFile(args[0], text, 0o600); err != nil { // a file that exists keeps its mode
 					return err
 				}
-				printf(cmd.OutOrStdout(), "wrote revision %s of group %s to %s\n", strings.Trim(etag, `W/"`), group, args[0])
-				return nil
+				return conn.done(cmd, result{"file": args[0], "group": group, "etag": etag}, "wrote revision %s of group %s to %s\n", strings.Trim(etag, `W/"`), group, args[0])
 			})
 		},
 	}
@@ -62,7 +65,7 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 
 // writeSources writes the files of a flexible configuration, and none outside dir.
 // The values of its variables are not written: they do not belong in git.
-func writeSources(cmd *cobra.Command, dir string, s api.Sources) error {
+func writeSources(w io.Writer, dir string, s api.Sources) error {
 	if err := krakendfile.CheckSources(s); err != nil {
 		return fmt.Errorf("write the sources: %w", err)
 	}
@@ -81,10 +84,10 @@ func writeSources(cmd *cobra.Command, dir string, s api.Sources) error {
 		if err := root.WriteFile(name, []byte(s.Files[name]), 0o600); err != nil {
 			return err
 		}
-		printf(cmd.OutOrStdout(), "wrote %s\n", path.Join(dir, name))
+		printf(w, "wrote %s\n", path.Join(dir, name))
 	}
 	if len(s.Env) > 0 {
-		printf(cmd.OutOrStdout(), "the templates read these environment variables: %s\n", strings.Join(slices.Sorted(maps.Keys(s.Env)), ", "))
+		printf(w, "the templates read these environment variables: %s\n", strings.Join(slices.Sorted(maps.Keys(s.Env)), ", "))
 	}
 	return nil
 }

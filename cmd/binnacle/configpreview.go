@@ -100,19 +100,19 @@ changed endpoint had traffic.`,
 }
 
 // beforePush runs the preview of push --preview. An error means that nothing may be pushed.
-func (f *previewFlags) beforePush(cmd *cobra.Command, c *api.Client, g binnacle.Group, conf []byte, rendered bool) error {
+func (f *previewFlags) beforePush(cmd *cobra.Command, out io.Writer, c *api.Client, g binnacle.Group, conf []byte, rendered bool) (*api.Preview, error) {
 	p, err := f.run(cmd, c, g, conf)
 	if rendered {
 		withoutLines(nil, err)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	printPreview(cmd.OutOrStdout(), p)
+	printPreview(out, p)
 	if err := f.check(p); err != nil {
-		return fmt.Errorf("nothing was pushed: %w", err)
+		return &p, fmt.Errorf("nothing was pushed: %w", err)
 	}
-	return nil
+	return &p, nil
 }
 
 // run starts a preview and waits for its end. If the command is interrupted, it stops the preview.

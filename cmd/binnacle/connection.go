@@ -100,13 +100,15 @@ func (c *connection) client() (*api.Client, error) {
 	return c.connect(t, token)
 }
 
-// credentials checks the flags, and returns their target and its token.
-func (c *connection) credentials() (target, string, error) {
-	switch c.output {
-	case "table", "json", "yaml":
-	default:
-		return target{}, "", usageError{fmt.Errorf("--output %q: want table, json or yaml", c.output)}
+func (c *connection) checkOutput() error {
+	if c.output != "table" && c.output != "json" && c.output != "yaml" {
+		return usageError{fmt.Errorf("--output %q: want table, json or yaml", c.output)}
 	}
+	return nil
+}
+
+// credentials returns the target of the flags, and its token.
+func (c *connection) credentials() (target, string, error) {
 	t, err := c.target()
 	if err != nil {
 		return target{}, "", err

@@ -130,8 +130,7 @@ another manager than the context's, the context's token is not sent there.`,
 			if err := c.write(); err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "context %s is %s, and in use\n", args[0], t.Manager)
-			return nil
+			return conn.done(cmd, result{"name": args[0], "current": c.Current}, "context %s is %s, and in use\n", args[0], t.Manager)
 		},
 	}
 	change := func(use, short string, do func(c *contexts, name string) string) *cobra.Command {
@@ -149,8 +148,7 @@ another manager than the context's, the context's token is not sent there.`,
 				if err := c.write(); err != nil {
 					return err
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), done)
-				return nil
+				return conn.done(cmd, result{"name": args[0], "current": c.Current}, "%s\n", done)
 			},
 		}
 	}

@@ -113,7 +113,8 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	}
 	switch ro := edited.Rollout; {
 	case ro != nil && e.wait:
-		return follow(cmd.Context(), out, c, *ro)
+		_, err := follower{}.follow(cmd.Context(), out, c, *ro)
+		return err
 	case ro != nil:
 		printStarted(out, *ro)
 	case !edited.Unchanged:

@@ -15,7 +15,7 @@ import (
 
 func newGrafana(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "grafana", Short: "Bring the dashboards into a Grafana, or write them to files"}
-	cmd.AddCommand(newGrafanaProvision(conn), newGrafanaExport())
+	cmd.AddCommand(newGrafanaProvision(conn), newGrafanaExport(conn))
 	return cmd
 }
 
@@ -60,8 +60,11 @@ reader.token. Without it, data sources that exist keep the token they have.`,
 			if in.Token == "" {
 				return usageError{errors.New("no token of Grafana: --grafana-token-file, --token or GRAFANA_TOKEN")}
 			}
-			in.Say = func(format string, args ...any) { printf(cmd.OutOrStdout(), format+"\n", args...) }
-			return in.Install(cmd.Context())
+			in.Say = func(format string, args ...any) { printf(conn.progress(cmd), format+"\n", args...) }
+			if err := in.Install(cmd.Context()); err != nil {
+				return err
+			}
+			return conn.done(cmd, result{"url": in.URL}, "")
 		},
 	}
 	f := cmd.Flags()
@@ -74,7 +77,7 @@ reader.token. Without it, data sources that exist keep the token they have.`,
 	return cmd
 }
 
-func newGrafanaExport() *cobra.Command {
+func newGrafanaExport(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "export DIR",
 		Short: "Write dashboards and provisioning files below DIR",
@@ -99,10 +102,10 @@ the same files at /grafana/.`,
 				n++
 				return os.WriteFile(to, b, 0o644)
 			})
-			if err == nil {
-				printf(cmd.OutOrStdout(), "%d files below %s\n", n, args[0])
+			if err != nil {
+				return err
 			}
-			return err
+			return conn.done(cmd, result{"dir": args[0], "files": n}, "%d files below %s\n", n, args[0])
 		},
 	}
 }

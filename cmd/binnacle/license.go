@@ -30,7 +30,7 @@ func newLicense(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	cmd.AddCommand(newLicenseKeygen(), newLicenseIssue(), newLicenseInspect(), newLicenseInstall(conn), newLicenseSimulate(conn))
+	cmd.AddCommand(newLicenseKeygen(conn), newLicenseIssue(conn), newLicenseInspect(conn), newLicenseInstall(conn), newLicenseSimulate(conn))
 	return cmd
 }
 
@@ -82,7 +82,7 @@ func fallback(r *float64) string {
 	return fmt.Sprintf("%g requests/s per node after the end of a lease", *r)
 }
 
-func newLicenseKeygen() *cobra.Command {
+func newLicenseKeygen(conn *connection) *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "keygen",
@@ -105,15 +105,14 @@ func newLicenseKeygen() *cobra.Command {
 			if err := os.WriteFile(out+".pub", key.Public().PEM(), 0o644); err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "%s signs licenses: keep it offline\n%s.pub verifies them: give it to managers with --license-keys\nkey id %s\n", out, out, key.Public().ID())
-			return nil
+			return conn.done(cmd, result{"private_key_file": out, "public_key_file": out + ".pub", "key_id": key.Public().ID()}, "%s signs licenses: keep it offline\n%s.pub verifies them: give it to managers with --license-keys\nkey id %s\n", out, out, key.Public().ID())
 		},
 	}
 	cmd.Flags().StringVar(&out, "out", "", "`FILE` for the private key, mode 0600")
 	return cmd
 }
 
-func newLicenseIssue() *cobra.Command {
+func newLicenseIssue(conn *connection) *cobra.Command {
 	var c licensing.Claims
 	var keyFile, out string
 	var expiresIn, notBeforeIn time.Duration
@@ -145,14 +144,12 @@ func newLicenseIssue() *cobra.Command {
 				return err
 			}
 			if out == "" || out == "-" {
-				fmt.Fprintln(cmd.OutOrStdout(), token)
-				return nil
+				return conn.done(cmd, result{"license": token}, "%s\n", token)
 			}
 			if err := os.WriteFile(out, []byte(token+"\n"), 0o644); err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "%s: plan %s for %s, %s seats, expires %s\n", out, c.Plan, c.Customer, seats(c.Seats), when(c.Expires))
-			return nil
+			return conn.done(cmd, result{"file": out, "license": token}, "%s: plan %s for %s, %s seats, expires %s\n", out, c.Plan, c.Customer, seats(c.Seats), when(c.Expires))
 		},
 	}
 	f := cmd.Flags()
@@ -171,7 +168,7 @@ func newLicenseIssue() *cobra.Command {
 	return cmd
 }
 
-func newLicenseInspect() *cobra.Command {
+func newLicenseInspect(conn *connection) *cobra.Command {
 	var keys, cluster string
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
@@ -187,7 +184,8 @@ func newLicenseInspect() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
+			out := conn.progress(cmd)
+			w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 			printf(w, "license\t%s\nissuer\t%s (key %s)\ncustomer\t%s\nplan\t%s\nseats\t%s\nfeatures\t%s\nissued\t%s\nexpires\t%s\ngrace\t%v\nfallback\t%s\n",
 				l.ID, l.Issuer, l.KeyID, l.Customer, l.Plan, seats(l.Seats), strings.Join(l.Features, ", "), l.Issued.Local().Format(time.DateTime), when(l.Expires), l.Grace, fallback(l.FallbackRate))
 			if l.Cluster != "" {
@@ -197,7 +195,7 @@ func newLicenseInspect() *cobra.Command {
 				return err
 			}
 			if keys == "" {
-				fmt.Fprintln(cmd.OutOrStdout(), "\nsignature not checked: name the issuer's public key with --keys")
+				fmt.Fprintln(out, "\nsignature not checked: name the issuer's public key with --keys")
 			} else {
 				pub, err := licensing.ReadIssuerPublicKeys(keys)
 				if err != nil {
@@ -210,10 +208,13 @@ func newLicenseInspect() *cobra.Command {
 				if _, err := licensing.ParseLicense(token, pub, holder, time.Now()); err != nil {
 					return fmt.Errorf("%s: %w", args[0], err)
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), "\nvalid: signed by a key of", keys)
+				fmt.Fprintln(out, "\nvalid: signed by a key of", keys)
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "\nPlans:")
-			w = tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', 0)
+			if done, err := conn.encode(cmd.OutOrStdout(), inspected(l, keys != "")); done {
+				return err
+			}
+			fmt.Fprintln(out, "\nPlans:")
+			w = tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 			fmt.Fprintln(w, "PLAN\tSEATS\tENDS\tGOSSIP\tREMOTE CONFIG\tRATE\tWHEN")
 			for _, p := range licensing.Plans {
 				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", p.Name, p.Seats, p.Ends, yes(p.Gossip), yes(p.RemoteConfig), p.Rate, p.When)
@@ -245,4 +246,16 @@ func newLicenseInstall(conn *connection) *cobra.Command {
 			})
 		},
 	}
+}
+
+// inspected is the JSON of license inspect.
+func inspected(l licensing.License, verified bool) result {
+	r := result{
+		"id": l.ID, "issuer": l.Issuer, "key_id": l.KeyID, "customer": l.Customer, "plan": l.Plan, "seats": l.Seats, "features": l.Features,
+		"cluster": l.Cluster, "issued": l.Issued, "grace": l.Grace.Seconds(), "fallback_rate": l.FallbackRate, "verified": verified,
+	}
+	if !l.Expires.IsZero() {
+		r["expires"] = l.Expires
+	}
+	return r
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 )
@@ -49,6 +50,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	cli.Apply(root)
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return 0
@@ -111,6 +113,9 @@ The manager is found by --manager, else BINNACLE_MANAGER, else the context in us
 context), else at ` + defaultManager + `. Callers from loopback may look without a token;
 everything else needs one (--token-file).
 
+With -o json or -o yaml, standard output holds only the result, and progress goes to standard error.
+Commands that print a file, such as config pull, print it unchanged. Durations take s, m, h, d, w and y.
+
 Exit codes: 0 done; 1 it could not be done; 2 flags or arguments are wrong; 3 the manager refused:
 a faulty configuration, no right, an endpoint with traffic would go; 4 a rollout ended otherwise
 than completed; 5 no manager answered; 6 a preview found breaking differences; 7 a preview has no
@@ -118,6 +123,7 @@ evidence.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
+	root.PersistentPreRunE = func(*cobra.Command, []string) error { return conn.checkOutput() }
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w (see '%s --help')", err, c.CommandPath())}
 	})

@@ -305,8 +305,7 @@ func newDrain(conn *connection, action, short string) *cobra.Command {
 				if err := c.NodeAction(ctx, id, action); err != nil {
 					return err
 				}
-				printf(cmd.OutOrStdout(), "%s: %s is ordered\n", args[0], action)
-				return nil
+				return conn.done(cmd, result{"node": id, "action": action}, "%s: %s is ordered\n", args[0], action)
 			})
 		},
 	}

@@ -33,11 +33,11 @@ func newRollout(conn *connection) *cobra.Command {
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
 			defer cancel()
-			ro, err := flags.start(ctx, cmd.OutOrStdout(), client, binnacle.Group(group), n)
+			ro, err := flags.start(ctx, conn.progress(cmd), client, binnacle.Group(group), n)
 			if err != nil {
 				return err
 			}
-			return follower{inconclusive: flags.inconclusive}.follow(ctx, cmd.OutOrStdout(), client, ro)
+			return conn.follow(ctx, cmd, client, follower{inconclusive: flags.inconclusive}, ro)
 		},
 	}
 	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring there")
@@ -98,7 +98,7 @@ func newRollout(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return follow(cmd.Context(), cmd.OutOrStdout(), client, ro)
+			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
 		},
 	}
 	cmd.AddCommand(start, status, watch,
@@ -117,10 +117,10 @@ func steer(conn *connection, word, short string, call func(*api.Client, context.
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				ro, err := call(c, ctx, args[0])
-				if err == nil {
-					printf(cmd.OutOrStdout(), "rollout %s is %s\n", ro.ID, ro.State)
+				if err != nil {
+					return err
 				}
-				return err
+				return conn.done(cmd, ro, "rollout %s is %s\n", ro.ID, ro.State)
 			})
 		},
 	}
@@ -141,10 +141,9 @@ func newRollback(conn *connection) *cobra.Command {
 				return err
 			}
 			if ro.State == api.RolloutAborted { // one in steps was under way
-				printf(cmd.OutOrStdout(), "rollout %s is aborted: %s\n", ro.ID, ro.Reason)
-				return nil
+				return conn.done(cmd, ro, "rollout %s is aborted: %s\n", ro.ID, ro.Reason)
 			}
-			return follow(cmd.Context(), cmd.OutOrStdout(), client, ro)
+			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring back")
@@ -175,14 +174,13 @@ follows it to the end. With NODE it orders one graceful restart of that node's w
 				if err := client.NodeAction(cmd.Context(), id, "restart"); err != nil {
 					return err
 				}
-				printf(cmd.OutOrStdout(), "%s: restart is ordered; the event node.restarted says when it is done\n", id)
-				return nil
+				return conn.done(cmd, result{"node": id, "action": "restart"}, "%s: restart is ordered; the event node.restarted says when it is done\n", id)
 			}
 			ro, err := client.RestartGroup(cmd.Context(), binnacle.Group(group))
 			if err != nil {
 				return err
 			}
-			return follow(cmd.Context(), cmd.OutOrStdout(), client, ro)
+			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to restart")

@@ -15,12 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// follow prints a line per change of a rollout until it ends.
-func follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) error {
-	return follower{}.follow(ctx, w, c, ro)
-}
-
-// follower follows a rollout for which no person waits.
+// follower follows a rollout. Its fields are for those for which no person waits.
 type follower struct {
 	inconclusive string // the value of --inconclusive
 	patience     patience
@@ -41,7 +36,8 @@ func (f follower) next(ctx context.Context, w io.Writer, c *api.Client, id strin
 	return decided, err
 }
 
-func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) error {
+// follow prints a line per change of a rollout until it ends. It returns the last state that it saw.
+func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) (api.Rollout, error) {
 	began := time.Now()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
@@ -56,13 +52,14 @@ func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("stopped waiting, the rollout goes on (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
+			return ro, fmt.Errorf("stopped waiting, the rollout goes on (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
 		case <-tick.C:
 		}
-		id := ro.ID
-		if err := f.patience.do(ctx, w, func() (err error) { ro, err = f.next(ctx, w, c, id); return err }); err != nil {
-			return err
+		var next api.Rollout
+		if err := f.patience.do(ctx, w, func() (err error) { next, err = f.next(ctx, w, c, ro.ID); return err }); err != nil {
+			return ro, err
 		}
+		ro = next
 	}
 	printUntested(w, ro)
 	if len(ro.Refused) > 0 {
@@ -75,9 +72,9 @@ func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api
 		if len(ro.Steps) > 0 && ro.Steps[ro.Step].Verdict != nil {
 			printf(w, "  `binnacle rollout status %s --evidence` shows what the gate measured\n", ro.ID)
 		}
-		return fmt.Errorf("%w: %s: %s", errRollout, ro.State, binnacle.Line(ro.Reason))
+		return ro, fmt.Errorf("%w: %s: %s", errRollout, ro.State, binnacle.Line(ro.Reason))
 	}
-	return nil
+	return ro, nil
 }
 
 // progress is one line on where a rollout stands. It changes only with news.

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 )
 
 func newLicenseSimulate(conn *connection) *cobra.Command {
@@ -28,7 +27,10 @@ func newLicenseSimulate(conn *connection) *cobra.Command {
 			if managerGone != "" {
 				flag, text = "--manager-gone", managerGone
 			}
-			d, err := parseDays(text)
+			d, err := cli.ParseDuration(text)
+			if d < 0 {
+				err = errors.New("must not be negative")
+			}
 			if err != nil {
 				return usageError{fmt.Errorf("%s %q: %w", flag, text, err)}
 			}
@@ -62,29 +64,6 @@ func printSimulation(w io.Writer, s api.Simulation) {
 	for _, n := range s.Nodes {
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%.0f/s\t%s\n", n.Name, n.Group, n.State, moment(n.Warns), moment(n.Falls), n.RequestsPerSecond, n.Effect)
 	}
-}
-
-// parseDays reads a duration as Go writes it, or whole days with a d before the
-// rest: 6d, 1d12h.
-func parseDays(s string) (time.Duration, error) {
-	const day = 24 * time.Hour
-	var d time.Duration
-	rest := s
-	if days, after, ok := strings.Cut(s, "d"); ok {
-		n, err := strconv.ParseUint(days, 10, 16)
-		if err != nil {
-			return 0, errors.New("want a duration such as 0s, 36h or 6d")
-		}
-		d, rest = time.Duration(n)*day, after
-	}
-	if rest != "" || s == "" {
-		more, err := time.ParseDuration(rest)
-		if err != nil || more < 0 {
-			return 0, errors.New("want a duration such as 0s, 36h or 6d")
-		}
-		d += more
-	}
-	return d, nil
 }
 
 // seconds writes a period that the API gives in seconds.

@@ -62,8 +62,7 @@ With --device you confirm on any other machine or phone. The manager must have -
 			if err != nil {
 				return err
 			}
-			printf(cmd.OutOrStdout(), "logged in as %s, with the role %s; the token is in %s\n", token.Name, may(token.Role, token.Rights), file)
-			return nil
+			return conn.done(cmd, result{"name": token.Name, "role": token.Role, "rights": token.Rights, "token_file": file}, "logged in as %s, with the role %s; the token is in %s\n", token.Name, may(token.Role, token.Rights), file)
 		},
 	}
 	cmd.Flags().BoolVar(&device, "device", false, "show a code to type on another device, for machines without a browser")

@@ -125,13 +125,13 @@ is revoked only after a question, or with --yes.`,
 				if err != nil {
 					return err
 				}
-				printf(cmd.OutOrStdout(), "%s is revoked\n", args[0])
+				err = conn.done(cmd, result{"token": id}, "%s is revoked\n", args[0])
 				for _, t := range createdWith(tokens, id) {
 					if t.Expires.IsZero() || t.Expires.After(time.Now()) {
 						printf(cmd.ErrOrStderr(), "The %s token %s (%s) was created with %s and stays valid.\n", t.Kind, t.ID, t.Name, t.CreatedBy)
 					}
 				}
-				return nil
+				return err
 			})
 		},
 	}

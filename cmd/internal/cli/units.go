@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"errors"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// AcceptUnits lets durations have days, weeks and years, flags named "…-bytes" have units such as
+// GB, and log levels and formats have capitals.
+func AcceptUnits(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if _, done := f.Value.(converted); done {
+			return
+		}
+		switch kind := f.Value.Type(); {
+		case kind == "duration":
+			f.Value = converted{f.Value, func(text string) (string, error) {
+				d, err := ParseDuration(text)
+				return d.String(), err
+			}}
+			if f.DefValue == "0s" {
+				f.DefValue = "0" // which the help of a custom value leaves out
+			}
+		case strings.HasPrefix(kind, "int") && strings.HasSuffix(f.Name, "-bytes"):
+			f.Value = converted{f.Value, plainBytes}
+		case f.Name == "log-level" || f.Name == "log-format" || f.Name == "output":
+			f.Value = converted{f.Value, func(text string) (string, error) {
+				return strings.Replace(strings.ToLower(text), "warning", "warn", 1), nil
+			}}
+		}
+	})
+}
+
+// converted is a flag's value that rewrites its text before parsing it.
+type converted struct {
+	pflag.Value
+	convert func(string) (string, error)
+}
+
+// Set implements pflag.Value.
+func (c converted) Set(text string) error {
+	text, err := c.convert(text)
+	if err != nil {
+		return err
+	}
+	return c.Value.Set(text)
+}
+
+var (
+	longUnit    = regexp.MustCompile(`[\d.]+[dwy]`)
+	hoursOfUnit = map[byte]float64{'d': 24, 'w': 7 * 24, 'y': 365 * 24}
+)
+
+// ParseDuration is time.ParseDuration with Prometheus's further units: d, w and y.
+func ParseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(longUnit.ReplaceAllStringFunc(text, func(part string) string {
+		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
+		if err != nil {
+			return part
+		}
+		return strconv.FormatFloat(n*hoursOfUnit[part[len(part)-1]], 'f', -1, 64) + "h"
+	}))
+	if err != nil {
+		return 0, errors.New("want a duration such as 90s, 36h or 15d")
+	}
+	return d, nil
+}
+
+var size = regexp.MustCompile(`^([\d.]+(?:e\+?\d+)?) ?(?:([kmgt])(i?))?b?$`)
+
+// plainBytes converts a size to a number. As in Kubernetes, 1GB is 10^9 bytes and 1GiB is 2^30.
+func plainBytes(text string) (string, error) {
+	if _, err := strconv.ParseInt(text, 0, 64); err == nil {
+		return text, nil
+	}
+	if m := size.FindStringSubmatch(strings.ToLower(text)); m != nil {
+		n, err := strconv.ParseFloat(m[1], 64)
+		if base := map[string]float64{"": 1000, "i": 1024}[m[3]]; m[2] != "" {
+			n *= math.Pow(base, float64(1+strings.Index("kmgt", m[2])))
+		}
+		if err == nil && n < math.MaxInt64 && (n >= 1 || n == 0) { // 0 often means no limit, so nothing rounds to it
+			return strconv.FormatFloat(n, 'f', 0, 64), nil
+		}
+	}
+	return "", errors.New("want a size such as 500MB, 10GB or 10GiB")
+}
