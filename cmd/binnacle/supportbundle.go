@@ -171,7 +171,7 @@ func uselessBundle(files []bundleFile) error {
 	for _, f := range files {
 		p, isProblem := errors.AsType[*api.Problem](f.err)
 		responded = responded || isProblem || f.err == nil
-		if isProblem && p.Status == http.StatusUnauthorized {
+		if isProblem && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden) {
 			refusal = p
 		} else if f.err == nil && !strings.HasSuffix(f.Name, "/ready.json") { // which needs no token
 			return nil
@@ -196,7 +196,7 @@ func fetchFile(ctx context.Context, client *api.Client, name, path string) bundl
 	case f.err != nil && ctx.Err() != nil && errors.Is(f.err, context.DeadlineExceeded):
 		f.Error = "timed out"
 	case f.err != nil:
-		f.Error = nodelog.Mask(f.err.Error())
+		f.Error = binnacle.Line(nodelog.Mask(f.err.Error()))
 	}
 	return f
 }

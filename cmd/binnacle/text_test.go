@@ -144,6 +144,7 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
 		"binnacle endpoint add": {"--backend", "http://a/b"}, "binnacle endpoint set": {"--timeout", "1s"},
 		"binnacle login sso":      {"--device"},
+		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},
 		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
 	}
 	// These call no manager, or write what it answers into files.
