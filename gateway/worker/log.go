@@ -3,6 +3,8 @@ package worker
 import (
 	"io"
 	"log/slog"
+
+	"github.com/binnacle-project/binnacle/internal/jsonlog"
 )
 
 // NewLogger returns the logger of a gateway process. format is text or json;
@@ -15,7 +17,7 @@ func NewLogger(w io.Writer, format, level string) *slog.Logger {
 	}
 	o := &slog.HandlerOptions{Level: l}
 	if format == "json" {
-		return slog.New(slog.NewJSONHandler(w, o))
+		return slog.New(jsonlog.New(w, o))
 	}
 	return slog.New(slog.NewTextHandler(w, o))
 }
