@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/google/licensecheck"
 )
 
 const licensesFile = "third-party-licenses"
@@ -39,19 +41,33 @@ func (r *release) collectLicenses() error {
 	}
 	var text []byte
 	t := newTree()
+	r.licenses = map[string][]string{}
 	for _, library := range slices.Sorted(maps.Keys(dirs)) {
 		before := len(text)
 		for _, e := range t.list(dirs[library]) {
 			if !e.IsDir() && licenseName.MatchString(e.Name()) {
-				text = fmt.Appendf(text, "==== %s: %s\n\n%s\n", library, e.Name(), t.read(dirs[library], e.Name()))
+				content := t.read(dirs[library], e.Name())
+				text = fmt.Appendf(text, "==== %s: %s\n\n%s\n", library, e.Name(), content)
+				r.noteLicenses(library, content)
 			}
 		}
 		if len(text) == before {
 			log.Printf("Warning: %s has no license file.", library)
+		} else if len(r.licenses[library]) == 0 {
+			log.Printf("Warning: the license of %s is not recognized.", library)
 		}
 	}
 	if t.err != nil {
 		return t.err
 	}
 	return os.WriteFile(filepath.Join(r.work, licensesFile), text, 0o644)
+}
+
+// noteLicenses adds the licenses in one of a library's files to r.licenses.
+func (r *release) noteLicenses(library string, content []byte) {
+	for _, m := range licensecheck.Scan(content).Match {
+		if !m.IsURL && !slices.Contains(r.licenses[library], m.ID) {
+			r.licenses[library] = append(r.licenses[library], m.ID)
+		}
+	}
 }

@@ -31,6 +31,8 @@ type release struct {
 	commit  string
 	time    time.Time // of every file
 	archs   []string
+	// licenses are the SPDX ids of each library's licenses, by NAME@VERSION.
+	licenses map[string][]string
 }
 
 func main() {

@@ -26,6 +26,13 @@ func packed(t *testing.T, umask int) *release {
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte("text"), 0o666))
 	}
 	write(r.work, licensesFile)
+	page, err := r.pagePackages()
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := r.read("LICENSE")
+	r.licenses = map[string][]string{}
+	r.noteLicenses(page[0].name+"@"+page[0].version, text)
 	for _, p := range programs {
 		write(r.work, p.name, "man", p.name+".1")
 		for shell := range completionPaths {
@@ -74,6 +81,7 @@ func TestRelease(t *testing.T) {
 		{"skopeo --override-os linux --override-arch arm64 inspect --config oci-archive:binnacle-gateway_1.2.3-rc.1.oci.tar", `"User": "65532:65532"`},
 		{"grep image: *-group.yaml", `"binnacle-manager:1.2.3-rc.1"`},
 		{"grep purl *_amd64.cdx.json", "pkg:npm/preact@"},
+		{`jq -r '.components[] | select(.purl // "" | startswith("pkg:npm")) | .licenses[0].license.id' *_amd64.cdx.json`, "Apache-2.0"},
 	} {
 		tool, _, _ := strings.Cut(c.command, " ")
 		t.Run(tool, func(t *testing.T) {

@@ -41,7 +41,7 @@ func (r *release) sbom(arch string) (*cdx.BOM, error) {
 			return nil, err
 		}
 		components[p.name] = cdx.Component{
-			BOMRef: p.name, Type: cdx.ComponentTypeApplication, Name: p.name, Version: r.version,
+			BOMRef: p.name, Type: cdx.ComponentTypeApplication, Name: p.name, Version: r.version, Licenses: licensesOf(license),
 			Hashes: &[]cdx.Hash{{Algorithm: cdx.HashAlgoSHA256, Value: fmt.Sprintf("%x", sha256.Sum256(binary))}},
 		}
 		libraries, err := r.libraries(p, arch)
@@ -59,7 +59,7 @@ func (r *release) sbom(arch string) (*cdx.BOM, error) {
 	bom := cdx.NewBOM()
 	bom.Metadata = &cdx.Metadata{Timestamp: r.time.Format(time.RFC3339), Component: &cdx.Component{
 		BOMRef: "release", Type: cdx.ComponentTypeApplication, Name: "Binnacle", Version: r.version,
-		Licenses: &cdx.Licenses{{License: &cdx.License{ID: license}}},
+		Licenses: licensesOf(license),
 	}}
 	bom.Components = new(slices.SortedFunc(maps.Values(components), func(a, b cdx.Component) int { return strings.Compare(a.BOMRef, b.BOMRef) }))
 	bom.Dependencies = new(append(graph, cdx.Dependency{Ref: "release", Dependencies: &names}))
@@ -73,24 +73,40 @@ func (r *release) libraries(p program, arch string) ([]cdx.Component, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []cdx.Component{library("golang", "stdlib", strings.TrimPrefix(info.GoVersion, "go"))}
+	list := []cdx.Component{r.library("golang", "stdlib", strings.TrimPrefix(info.GoVersion, "go"))}
+	list[0].Licenses = licensesOf("BSD-3-Clause")
 	for _, m := range info.Deps {
-		list = append(list, library("golang", m.Path, m.Version))
+		list = append(list, r.library("golang", m.Path, m.Version))
 	}
 	if p.name != manager.name {
 		return list, nil
 	}
 	page, err := r.pagePackages()
 	for _, p := range page {
-		list = append(list, library("npm", p.name, p.version))
+		list = append(list, r.library("npm", p.name, p.version))
 	}
 	return list, err
 }
 
-func library(ecosystem, name, version string) cdx.Component {
+func (r *release) library(ecosystem, name, version string) cdx.Component {
 	escape := strings.NewReplacer("@", "%40", "+", "%2B").Replace
 	purl := "pkg:" + ecosystem + "/" + escape(name) + "@" + escape(version)
-	return cdx.Component{BOMRef: purl, PackageURL: purl, Type: cdx.ComponentTypeLibrary, Name: name, Version: version}
+	return cdx.Component{
+		BOMRef: purl, PackageURL: purl, Type: cdx.ComponentTypeLibrary, Name: name, Version: version,
+		Licenses: licensesOf(r.licenses[name+"@"+version]...),
+	}
+}
+
+// licensesOf returns nil for no SPDX id.
+func licensesOf(ids ...string) *cdx.Licenses {
+	if len(ids) == 0 {
+		return nil
+	}
+	var list cdx.Licenses
+	for _, id := range ids {
+		list = append(list, cdx.LicenseChoice{License: &cdx.License{ID: id}})
+	}
+	return &list
 }
 
 // npmPackage is a dependency of the page; dir is relative to web/.
