@@ -331,7 +331,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	m.handler = m.operatorAPI.Handler()
 
 	// Listeners last.
-	if err := m.openPageTLS(); err != nil {
+	if err := m.openPageTLS(ctx); err != nil {
 		return nil, err
 	}
 	return m, m.listen()

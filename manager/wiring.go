@@ -149,7 +149,7 @@ func (m *Manager) hosts() []string {
 }
 
 // openPageTLS makes the TLS configuration of :9897, if it has one.
-func (m *Manager) openPageTLS() (err error) {
+func (m *Manager) openPageTLS(ctx context.Context) (err error) {
 	switch {
 	case m.opts.TLSCert != "":
 		if m.pageTLS, err = pagetls.Files(m.opts.TLSCert, m.opts.TLSKey, m.log); err != nil {
@@ -157,7 +157,7 @@ func (m *Manager) openPageTLS() (err error) {
 		}
 	case m.opts.TLS == TLSAuto:
 		host, _, _ := net.SplitHostPort(m.opts.HTTPAddr) // Validate looked at it
-		if m.pageCA, err = pagetls.Auto(filepath.Join(m.opts.DataDir, "tls"), append(m.hosts(), host)); err != nil {
+		if m.pageCA, err = m.openPageAuthority(ctx, append(m.hosts(), host)); err != nil {
 			return fmt.Errorf("--tls=auto: %w", err)
 		}
 		m.pageTLS = m.pageCA.Config()
