@@ -85,6 +85,10 @@ test-net: binaries ## Membership with real processes in network namespaces; need
 test-group: binaries ## Five faults of one manager in three, RUNS times each (default 10, half an hour); needs root, ip and iptables.
 	BINNACLE_NET=1 $(GO) test -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
 
+.PHONY: test-declared
+test-declared: ## Scale a declared manager group, lose its volumes, recover and restore it, by flags alone.
+	@scripts/load ./e2e TestDeclaredGroup
+
 .PHONY: lint
 lint: web/node_modules ## gofmt, go vet, staticcheck, actionlint, and the page's type check and linter.
 	@scripts/lint

@@ -79,7 +79,8 @@ func (g declaredGroup) found() {
 	g.by["b"].must("token", "create", "--name", "witness")
 }
 
-func TestDeclaredGroupScales(t *testing.T) {
+// TestDeclaredGroup scales a group and loses its volumes. See make test-declared for all steps.
+func TestDeclaredGroup(t *testing.T) {
 	testkit.Parallel(t)
 	g := prepareDeclaredGroup(t)
 	g.found()
@@ -96,28 +97,6 @@ func TestDeclaredGroupScales(t *testing.T) {
 	g.whole("abc")
 	g.by["b"].manager.logs(t, "joining again")
 
-	// If they restart with the new list instead, they are removed in order.
-	g.stop("abc")
-	g.run("abc", "a")
-	g.await("any one may fail", "a", "b", "c")
-	g.whole("a")
-	for _, name := range []string{"b", "c"} {
-		g.by[name].manager.endsWith(t, "was removed from its group")
-	}
-	if strings.Contains(a.manager.out.String(), "goes on with its copy") {
-		t.Error("a recovered although the group had a quorum")
-	}
-	g.run("bc", "abc")
-	g.whole("abc")
-	a.waitStates(testkit.Timeout, map[string]api.NodeState{"gw": api.Alive})
-}
-
-func TestDeclaredGroupLosesVolumes(t *testing.T) {
-	testkit.Parallel(t)
-	g := prepareDeclaredGroup(t)
-	g.found()
-	a := g.by["a"]
-
 	// The first loses its volume, and starts while the others are away.
 	g.stop("abc")
 	g.loseVolumes("a")
@@ -127,6 +106,23 @@ func TestDeclaredGroupLosesVolumes(t *testing.T) {
 		t.Fatalf("the empty manager serves by itself: %s", resp.Status)
 	}
 	g.run("bc", "abc")
+	g.whole("abc")
+	a.waitStates(testkit.Timeout, map[string]api.NodeState{"gw": api.Alive})
+	if !testkit.FullLoad() {
+		return
+	}
+
+	// If surplus managers restart with the new list, they are removed in order, even the leader.
+	g.stop("abc")
+	g.run("abc", "c")
+	g.whole("c")
+	for _, name := range []string{"a", "b"} {
+		g.by[name].manager.endsWith(t, "was removed from its group")
+	}
+	if strings.Contains(g.by["c"].manager.out.String(), "goes on with its copy") {
+		t.Error("c recovered although the group had a quorum")
+	}
+	g.run("ab", "abc")
 	g.whole("abc")
 
 	// Two volumes are lost. The flag stays set at the survivor's next start.
@@ -157,4 +153,14 @@ func TestDeclaredGroupLosesVolumes(t *testing.T) {
 	if out := a.must("token", "list"); !strings.Contains(out, "later") {
 		t.Fatalf("the backup was restored again:\n%s", out)
 	}
+}
+
+func TestGroupSharesThePageAuthority(t *testing.T) {
+	testkit.Parallel(t)
+	g := prepareDeclaredGroup(t)
+	g.run("ab", "ab", "--tls=auto")
+	a, b := g.by["a"], g.by["b"]
+	b.base = strings.Replace(b.base, "http:", "https:", 1)
+	b.manager.logs(t, "msg=ready")
+	b.must("whoami", "--ca-file", filepath.Join(a.dataDir(), "tls", "ca.pem"))
 }

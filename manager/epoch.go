@@ -55,16 +55,21 @@ func (m *Manager) noteRestore(ctx context.Context) error {
 		if err := m.access.EndSessions(ctx); err != nil {
 			return fmt.Errorf("end the sessions of before the restore: %w", err)
 		}
-		m.log.Warn("control state was restored from a backup: what was changed since then is not known", "epoch_before", was, "epoch", now, "revocations", m.revocations.Told())
-		m.record(ctx, api.Event{
-			Kind: events.StateRestored, Actor: "manager",
-			Message: fmt.Sprintf("control state was restored from a backup, and its epoch rose from %d to %d: nodes go on with their leases and take what this state wants of them; nodes that enrolled since the backup enroll anew. %s Browsers log in again. The tokens that are good: %s", was, now, m.revocations.Told(), m.tokensThere(ctx)),
-		})
+		m.recordRestore(ctx, was, now)
 	}
 	if _, err := state.PutJSON(ctx, m.store, keyEpoch, now); err != nil && !errors.Is(err, state.ErrReadOnly) {
 		return fmt.Errorf("keep the epoch of this start: %w", err)
 	}
 	return nil
+}
+
+func (m *Manager) recordRestore(ctx context.Context, was, now uint64) {
+	message := fmt.Sprintf("the managers that are no longer among --members have left: %s goes on with its copy of the control state, whose epoch rose from %d to %d. If a change was made while it was away, that is missing. Browsers log in again", m.name, was, now)
+	if !m.opts.shrunk {
+		m.log.Warn("control state was restored from a backup: what was changed since then is not known", "epoch_before", was, "epoch", now, "revocations", m.revocations.Told())
+		message = fmt.Sprintf("control state was restored from a backup, and its epoch rose from %d to %d: nodes go on with their leases and take what this state wants of them; nodes that enrolled since the backup enroll anew. %s Browsers log in again. The tokens that are good: %s", was, now, m.revocations.Told(), m.tokensThere(ctx))
+	}
+	m.record(ctx, api.Event{Kind: events.StateRestored, Actor: "manager", Message: message})
 }
 
 // tokensThere names the tokens for people: a restored state may have others than they

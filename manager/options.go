@@ -64,6 +64,8 @@ type Options struct {
 	RestoreFrom, RestoreIdentityFile string
 	// RecoverOnce makes this manager a group of one before it starts, once for each value.
 	RecoverOnce string
+	// shrunk says that Serve has just recovered the state, because the other members left.
+	shrunk bool
 	// ReplicationMaxBytes bounds the telemetry that is kept for other managers while they
 	// are away; 0 means the default.
 	ReplicationMaxBytes int64

@@ -23,6 +23,7 @@ func Serve(ctx context.Context, o Options, opened func(*Manager)) error {
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("component", "manager")
 	for {
 		m, err := Open(ctx, o)
+		o.shrunk = false
 		if err == nil {
 			opened(m)
 			err = m.Run(ctx)
@@ -41,6 +42,7 @@ func Serve(ctx context.Context, o Options, opened func(*Manager)) error {
 			if err != nil {
 				return fmt.Errorf("shrink the group to --members: %w", err)
 			}
+			o.shrunk = true
 			log.Warn("the managers that are no longer among --members have left: this one goes on with its copy of the control state", "old_state", kept)
 		default:
 			return err
