@@ -115,6 +115,15 @@ func TestDeclaredCredentials(t *testing.T) {
 	says("--inconclusive is promote", push("/edited", "--steps=100%/1s", "--inconclusive=promote"))
 	says("was not rolled out", push("/one", asJob...))
 	c.refuses("the file has changed", push("/two", asJob...)...)
+
+	// A Job that meets an existing group remembers its first file, and takes over with an equal one.
+	asLate := []string{"--keep-edits", "--token-file", textFile(t, c.must("token", "create", "--role", "operator", "--name", "late"))}
+	says("was not rolled out", push("/first", asLate...))
+	says("was not rolled out", push("/first", asLate...))
+	c.refuses("the file has changed", push("/second", asLate...)...)
+	says("/edited", []string{"config", "pull", "--group", "edge"})
+	says("no rollout is needed", push("/edited", append(asLate, "--git", "https://git.example.com/edge")...))
+	says("is managed in git", []string{"config", "git", "--group", "edge"})
 	serves(old, "/edited")
 
 	// Replace the admin token with an overlap, and then with a faulty file.

@@ -1,4 +1,5 @@
-// Package jsonlog provides the handler behind --log-format=json in all programs.
+// Package jsonlog provides the handler behind --log-format=json in all programs. The encoding
+// is left to log/slog.
 package jsonlog
 
 import (
