@@ -82,7 +82,7 @@ are redacted. It does have the names and addresses of managers, nodes, backends,
 Whatever a manager does not deliver in time is left out, and listed in a warning and in manifest.json.
 
 Exit codes: 0 the bundle was written, possibly with gaps; 1 it could not be written; 2 flags or arguments
-are wrong; 3 the token was refused; 5 no manager responded.`,
+are wrong; 3 every request was refused; 5 no manager responded.`,
 		Example: `  binnacle support-bundle
   binnacle support-bundle --manager m1:9897,m2:9897,m3:9897 outage.tar.gz`,
 		Args: maxArgs(1),
@@ -164,23 +164,17 @@ func collectBundle(ctx context.Context, clients map[string]*api.Client, cpu, tim
 	return files, cmp.Or(ctx.Err(), uselessBundle(files))
 }
 
-// uselessBundle returns an error if no manager responded, or if none accepted the token.
+// uselessBundle returns an error if no manager delivered anything: a refusal, if there was one.
 func uselessBundle(files []bundleFile) error {
 	var refusal error
-	responded := false
 	for _, f := range files {
-		p, isProblem := errors.AsType[*api.Problem](f.err)
-		responded = responded || isProblem || f.err == nil
-		if isProblem && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden) {
+		if p, ok := errors.AsType[*api.Problem](f.err); ok && refusal == nil {
 			refusal = p
 		} else if f.err == nil && !strings.HasSuffix(f.Name, "/ready.json") { // which needs no token
 			return nil
 		}
 	}
-	if !responded {
-		return fmt.Errorf("%w: %s", api.ErrUnreachable, files[0].Error)
-	}
-	return refusal
+	return cmp.Or(refusal, fmt.Errorf("%w: %s", api.ErrUnreachable, files[0].Error))
 }
 
 func fetchFile(ctx context.Context, client *api.Client, name, path string) bundleFile {
