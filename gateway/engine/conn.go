@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -64,6 +65,7 @@ type trafficConn struct {
 	h2       bool      // HTTP/2 over TLS
 	since    time.Time // of the state
 	mark     int64     // bytes read when the state began
+	early    int       // bytes that were read along with the header of the current request, after its end
 	deadline time.Time // for reads, as http.Server wants it
 }
 
@@ -87,6 +89,7 @@ func (c *trafficConn) setState(nc net.Conn, s http.ConnState) {
 	}
 	c.state, c.since, c.mark = s, time.Now(), c.read.Load()
 	if s != http.StateActive {
+		c.early = 0
 		c.header.Refund(c.header.Held())
 	}
 }
@@ -98,13 +101,31 @@ func (c *trafficConn) idleSince() (time.Time, bool) {
 	return c.since, c.state == http.StateNew || c.state == http.StateIdle
 }
 
-// admit counts n bytes that were read. It reports false if they belong to a large
+// admit counts bytes that were read. It reports false if they belong to a large
 // header for which there is no memory.
-func (c *trafficConn) admit(n int64) bool {
+func (c *trafficConn) admit(read []byte) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	n := int64(len(read))
 	sent := c.read.Add(n) - c.mark
-	return sent <= freeHeaderBytes || c.state != http.StateNew && c.state != http.StateIdle || c.header.Grow(n*headerCost, sent*headerCost)
+	if c.state != http.StateNew && c.state != http.StateIdle {
+		return true
+	}
+	_, body, _ := bytes.Cut(read, []byte("\r\n\r\n"))
+	c.early = len(body)
+	return sent <= freeHeaderBytes || c.header.Grow(n*headerCost, sent*headerCost)
+}
+
+// bodyHasArrived reports whether the server holds the whole body of r in its buffer. It can
+// tell only for unencrypted HTTP/1.
+func bodyHasArrived(r *http.Request) bool {
+	c, _ := r.Context().Value(trafficConnKey{}).(*trafficConn)
+	if c == nil || r.TLS != nil || r.ProtoMajor != 1 || r.ContentLength <= 0 {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(c.early) >= r.ContentLength
 }
 
 // endIfQuiet reports whether the client sent no request within the grace period of the
@@ -137,7 +158,7 @@ func (c *trafficConn) endIfQuiet(began, now time.Time) (quiet, h2 bool) {
 func (c *trafficConn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.TCPConn.Read(b)
-		if n > 0 && !c.admit(int64(n)) {
+		if n > 0 && !c.admit(b[:n]) {
 			return 0, &net.OpError{Op: "read", Net: "tcp", Err: budget.ErrExhausted}
 		}
 		if !c.ending.Load() {

@@ -2,11 +2,8 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"time"
-
-	"github.com/go-jose/go-jose/v3/jwt"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/credentials"
@@ -77,13 +74,4 @@ func credentialsOf(b *builder) *Credentials {
 		return NewCredentials()
 	}
 	return b.shared.credentials
-}
-
-// revokedClaim returns the name of a claim by which a verified token is revoked, or "".
-func (c *Credentials) revokedClaim(token *jwt.JSONWebToken, claims map[string]any) string {
-	return c.list.RevokedClaim(claims, func() []byte {
-		var payload json.RawMessage
-		_ = token.UnsafeClaimsWithoutVerification(&payload) // it has been decoded before
-		return payload
-	}, time.Now())
 }

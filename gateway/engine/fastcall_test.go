@@ -72,12 +72,16 @@ func TestFastCallBehavesAsLura(t *testing.T) {
 			return ""
 		}
 		u.RawQuery += s.pick("", "q=a+b") // as Lura's load balancer does
-		r := &proxy.Request{Method: s.pick("GET", "GET", "GET", "get", "HEAD", "POST"), URL: u, Body: http.NoBody, Headers: http.Header{}}
+		r := &proxy.Request{Method: s.pick("GET", "GET", "GET", "get", "HEAD", "POST", "PUT", "DELETE"), URL: u, Body: http.NoBody, Headers: http.Header{}}
 		for range 2 {
 			r.Headers[s.pick("Authorization", "Cookie", "Content-Length", "Content-Type", "Host", "Referer", "lower")] = []string{s.pick("0", "4", "")}
 		}
-		if s.random.IntN(8) == 0 {
+		switch s.random.IntN(8) {
+		case 0:
 			r.Body = io.NopCloser(strings.NewReader("sent"))
+		case 1, 2:
+			u := streamedUpload(strings.NewReader("sent"))
+			r.Body, u.short = u, true
 		}
 		p := plainWith(&http.Client{Transport: s})
 		if fast {

@@ -14,6 +14,7 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/direct"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
 	"github.com/binnacle-project/binnacle/gateway/engine/rawjson"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -120,15 +121,20 @@ func fastPathSetting(service config.ExtraConfig) (on, valid bool) {
 type fastPath struct {
 	transport *direct.Transport
 	endpoints map[*config.Backend]*config.EndpointConfig // of the backends on the fast path
+	tokens    *tokencache.Cache[*signedToken]            // serves all endpoints; nil if the fast path is off
 }
 
 // chooseFastPath puts the endpoints that allow it on the fast path. It must run
 // before the endpoints are built.
 func (b *builder) chooseFastPath() {
-	if _, valid := fastPathSetting(b.cfg.ExtraConfig); !valid {
+	on, valid := fastPathSetting(b.cfg.ExtraConfig)
+	if !valid {
 		b.fault(b.blockPath("", byName["router"])+"/"+keyFastPath, "want true or false")
 	}
-	b.fast = fastPath{direct.New(b.transport), map[*config.Backend]*config.EndpointConfig{}}
+	b.fast = fastPath{transport: direct.New(b.transport), endpoints: map[*config.Backend]*config.EndpointConfig{}}
+	if on {
+		b.fast.tokens = tokencache.New[*signedToken](tokenCacheBytes)
+	}
 	b.gen.onRelease(b.fast.transport.Close)
 	for _, e := range b.cfg.Endpoints {
 		if len(preventsFastPath(b.cfg.ExtraConfig, e)) > 0 {

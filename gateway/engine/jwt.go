@@ -10,16 +10,15 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
-	gojose "github.com/go-jose/go-jose/v3"
 	"github.com/go-jose/go-jose/v3/jwt"
 	"github.com/krakend/go-auth0/v2"
 	"github.com/krakend/krakend-jose/v2"
-	ginjose "github.com/krakend/krakend-jose/v2/gin"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 	luragin "github.com/luraproject/lura/v2/router/gin"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
@@ -78,7 +77,7 @@ type tokenValidator struct {
 	conf             *jose.SignatureConfig
 	endpoint         *config.EndpointConfig
 	keys             *keySource
-	tokens           auth0.RequestTokenExtractor
+	signed           *tokencache.Validator[*signedToken] // nil if the fast path is off
 	keyID            jose.TokenIDGetter
 	rejecter         jose.Rejecter
 	credentials      *Credentials
@@ -92,9 +91,9 @@ func (b *builder) newTokenValidator(e *config.EndpointConfig, c *jose.SignatureC
 	v := &tokenValidator{
 		conf: c, endpoint: e, keys: keys, log: b.lura, next: next, credentials: credentialsOf(b),
 		keyID: jose.TokenIDGetterFactory(c.KeyIdentifyStrategy), rejecter: b.rejecters().New(b.lura, e),
-		tokens: auth0.FromMultiple(
-			auth0.RequestTokenExtractorFunc(ginjose.FromHeader(c.AuthHeaderName)),
-			auth0.RequestTokenExtractorFunc(ginjose.FromCookie(c.CookieKey))),
+	}
+	if b.fast.tokens != nil {
+		v.signed = b.fast.tokens.NewValidator()
 	}
 	// As in KrakenD, a duration that does not parse counts as unset.
 	leeway, _ := time.ParseDuration(c.Leeway)
@@ -111,14 +110,26 @@ func (b *builder) newTokenValidator(e *config.EndpointConfig, c *jose.SignatureC
 }
 
 func (v *tokenValidator) serve(c *gin.Context) {
-	token, err := v.token(c.Request)
+	text, err := v.tokenText(c.Request)
 	if err != nil {
 		v.refuse(c, tokenReason(err), err)
 		return
 	}
-	if !v.conf.CacheEnabled && v.keys.provider != nil {
-		v.keys.provider.Revalidate(c.Request.Context())
+	if v.signed != nil {
+		if known, ok := v.signed.Get(text); ok {
+			// A new key set has new keys, so a removed or replaced key ends what it has signed.
+			if v.revalidateKeys(c); v.keys.find(known.keyID) == known.key {
+				v.admit(c, known)
+				return
+			}
+		}
 	}
+	token, err := v.parse(text)
+	if err != nil {
+		v.refuse(c, tokenReason(err), err)
+		return
+	}
+	v.revalidateKeys(c)
 	id := jwks.ID{Strategy: v.conf.KeyIdentifyStrategy, Value: v.keyID.Get(token)}
 	key := v.keys.find(id)
 	if key == nil {
@@ -133,46 +144,51 @@ func (v *tokenValidator) serve(c *gin.Context) {
 		c.Request = c.Request.WithContext(ctx)
 		defer func() { c.Request = c.Request.WithContext(outer) }()
 	}
-	claims, err := v.verify(token, key)
+	signed, err := checkSignature(token, id, key)
 	if err != nil {
 		v.refuse(c, tokenReason(err), err)
 		return
 	}
-	if err := v.authorize(claims); err != nil {
+	if v.signed != nil {
+		v.signed.Add(text, signed, signed.size())
+	}
+	v.admit(c, signed)
+}
+
+func (v *tokenValidator) revalidateKeys(c *gin.Context) {
+	if !v.conf.CacheEnabled && v.keys.provider != nil {
+		v.keys.provider.Revalidate(c.Request.Context())
+	}
+}
+
+// admit serves a request if its token is valid now and has the required rights.
+func (v *tokenValidator) admit(c *gin.Context, t *signedToken) {
+	if err := v.verify(t); err != nil {
+		v.refuse(c, tokenReason(err), err)
+		return
+	}
+	if err := v.authorize(t.claims); err != nil {
 		v.refuse(c, reason.Role, err)
 		return
 	}
-	v.propagate(c, claims)
+	v.propagate(c, t.claims)
 	v.next(c)
 }
 
-// token returns the unverified token of a request, if it names the endpoint's algorithm.
-func (v *tokenValidator) token(r *http.Request) (*jwt.JSONWebToken, error) {
-	token, err := v.tokens.Extract(r)
-	if err == nil && (len(token.Headers) == 0 || token.Headers[0].Algorithm != v.conf.Alg) {
-		return nil, auth0.ErrInvalidAlgorithm
+// verify checks that a token is meant for the endpoint, and neither expired nor revoked.
+func (v *tokenValidator) verify(t *signedToken) error {
+	now := time.Now()
+	expected := jwt.Expected{Issuer: v.conf.Issuer, Audience: v.conf.Audience, Time: now}
+	if err := t.registered.ValidateWithLeeway(expected, v.leeway); err != nil {
+		return err
 	}
-	return token, err
-}
-
-// verify returns the claims of a token that is signed with key, valid and not revoked.
-func (v *tokenValidator) verify(token *jwt.JSONWebToken, key *gojose.JSONWebKey) (map[string]any, error) {
-	var registered jwt.Claims
-	claims := map[string]any{}
-	if err := token.Claims(*key, &registered, &claims); err != nil {
-		return nil, err
+	if claim := v.credentials.list.RevokedClaim(t.claims, func() []byte { return t.payload }, now); claim != "" {
+		return fmt.Errorf("%w by its claim %s", errRevoked, claim)
 	}
-	expected := jwt.Expected{Issuer: v.conf.Issuer, Audience: v.conf.Audience, Time: time.Now()}
-	if err := registered.ValidateWithLeeway(expected, v.leeway); err != nil {
-		return nil, err
+	if v.rejecter.Reject(t.claims) {
+		return errors.New("the token is revoked, or fails a condition")
 	}
-	if claim := v.credentials.revokedClaim(token, claims); claim != "" {
-		return nil, fmt.Errorf("%w by its claim %s", errRevoked, claim)
-	}
-	if v.rejecter.Reject(claims) {
-		return nil, errors.New("the token is revoked, or fails a condition")
-	}
-	return claims, nil
+	return nil
 }
 
 // authorize checks roles and scopes.

@@ -70,8 +70,10 @@ func (b *builder) backendFactory(remote *config.Backend) proxy.Proxy {
 	if b.fast.endpoints[remote] == nil || b.other != nil {
 		return plain
 	}
+	options, _ := remote.ExtraConfig[byName["backend/http/client"].key()].(map[string]any)
 	call := &fastCall{
 		transport: c.Transport, setsHeaders: b.scope != nil, parse: parser, plain: plain,
+		passes: remote.Encoding == encoding.NOOP, keepsBodies: options["send_body_on_redirect"] == true,
 		plainWith: func(other *http.Client) proxy.Proxy {
 			other.CheckRedirect = c.CheckRedirect
 			return proxy.NewHTTPProxyDetailed(remote, newExecutor(remote, other, nil), status, parser)

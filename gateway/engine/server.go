@@ -85,9 +85,9 @@ func endingSilentBodies(next http.Handler) http.Handler {
 	})
 }
 
-// waitsForBody reports whether r announces a body. An HTTP/1 server waits for it even if
-// no handler reads it.
-func waitsForBody(r *http.Request) bool { return r.ContentLength != 0 }
+// waitsForBody reports whether a body of r may still be on its way. An HTTP/1 server waits
+// for it even if no handler reads it.
+func waitsForBody(r *http.Request) bool { return r.ContentLength != 0 && !bodyHasArrived(r) }
 
 // protocols allows HTTP/2 over TLS always, and without it when asked for.
 func protocols(conf *tls.Config, h2c bool) *http.Protocols {

@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/gateway/engine/direct"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
@@ -71,6 +72,8 @@ func (v *transferValues) Value(key any) any {
 		return v.t
 	case budget.Key:
 		return &v.t.account
+	case direct.ShortBodyKey:
+		return v.t.upload != nil && v.t.upload.short
 	}
 	return v.Context.Value(key)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/direct"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
@@ -38,6 +39,7 @@ type upload struct {
 	body  io.Reader
 	rules *uploadRules
 	held  budget.Reader // reads body
+	short bool          // the body has arrived, and package direct can send it
 	// request is the client's with the upload as its body. The server must find its
 	// own body in the original.
 	request http.Request
@@ -54,6 +56,9 @@ type upload struct {
 func receiving(rules *uploadRules, routed bool) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		r, t := c.Request, transferOf(c)
+		if r.ProtoMajor == 2 && r.ContentLength == 0 && !routed {
+			r.Body = http.NoBody // as in HTTP/1
+		}
 		if r.Body == nil || r.Body == http.NoBody {
 			return
 		}
@@ -63,6 +68,7 @@ func receiving(rules *uploadRules, routed bool) gin.HandlerFunc {
 		u, ok := r.Body.(*upload)
 		if !ok { // also if the service's script has replaced the upload
 			u = &upload{body: r.Body, request: *r, held: budget.Reader{Body: r.Body, Length: r.ContentLength, Account: &t.account}}
+			u.short = !routed && r.ContentLength <= direct.MaxBodyBytes && bodyHasArrived(r)
 			u.request.Body, c.Request, t.upload = u, &u.request, u
 		}
 		u.rules, u.held.Rule = rules, &rules.held

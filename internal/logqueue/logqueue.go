@@ -17,6 +17,8 @@ const (
 	// atomicWrite is PIPE_BUF. The agent and its workers share one pipe, and the
 	// kernel may interleave larger writes.
 	atomicWrite = 4096
+	// pause follows each batch, so that a busy writer pays one system call for many lines.
+	pause = 5 * time.Millisecond
 	// closeTimeout bounds the wait for the reader when the process exits.
 	closeTimeout = 2 * time.Second
 )
@@ -73,6 +75,7 @@ func (q *Queue) run() {
 	defer close(q.done)
 	for batch := q.next(nil); len(batch) > 0; batch = q.next(batch) {
 		q.write(batch)
+		time.Sleep(pause)
 	}
 }
 

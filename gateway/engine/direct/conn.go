@@ -18,9 +18,9 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// errStale says that a connection from the pool failed before the first byte of
-// an answer. The backend has most likely closed it as idle, and a GET may be
-// repeated (RFC 9112, section 9.3.1).
+// errStale says that a request may be sent on another connection. One from the pool has
+// failed before the request was written or, for a GET, before the first byte of an answer.
+// The backend has most likely closed it as idle (RFC 9112, section 9.3.1).
 var errStale = errors.New("the idle connection is no longer usable")
 
 // maxDiscardBytes bounds what is read of a closed body to save its connection.
@@ -61,12 +61,12 @@ func (c *conn) recycle() {
 
 func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed already
 
-// exchange sends wire, the bytes of req, and reads the header of the answer. The
+// exchange sends wire, the header of req, and its body, and reads the header of the answer. The
 // caller gives up wire, and c, which returns to the pool or is closed when the answer ends.
 func (c *conn) exchange(req *http.Request, wire *bytes.Buffer, maxHeaderBytes int64) (*http.Response, error) {
 	b := &body{conn: c, ctx: req.Context(), stop: afterFunc(req.Context(), c.close)}
 	c.limit = io.LimitedReader{R: c.socket, N: maxHeaderBytes}
-	if err := c.send(wire); err != nil {
+	if err := c.send(req, wire); err != nil {
 		b.release(false)
 		return nil, err
 	}
@@ -93,12 +93,12 @@ func (c *conn) exchange(req *http.Request, wire *bytes.Buffer, maxHeaderBytes in
 }
 
 // send writes a request and waits for the first byte of the answer.
-func (c *conn) send(wire *bytes.Buffer) error {
+func (c *conn) send(req *http.Request, wire *bytes.Buffer) error {
 	// Nobody watched an idle connection, and bytes that came meanwhile must not
 	// be taken for this request's answer. The read that checks for them replaces
 	// the one that would find nothing right after the write: raw.Read calls the
 	// function again once the socket is readable.
-	wasIdle, sent := !c.idleSince.IsZero(), false
+	wasIdle, begun, sent := !c.idleSince.IsZero(), false, false
 	var writeErr error
 	err := c.raw.Read(func(fd uintptr) (done bool) {
 		if sent {
@@ -106,7 +106,10 @@ func (c *conn) send(wire *bytes.Buffer) error {
 		}
 		silent := isSilent(fd)
 		if silent || !wasIdle {
-			_, writeErr = c.socket.Write(wire.Bytes())
+			begun = true
+			if writeErr = writeBody(wire, req); writeErr == nil {
+				_, writeErr = c.socket.Write(wire.Bytes())
+			}
 			buffers.Put(wire) // before the wait, which may be long
 			sent = writeErr == nil
 		}
@@ -117,7 +120,7 @@ func (c *conn) send(wire *bytes.Buffer) error {
 		c.in.Reset(&c.limit)
 		_, err = c.in.Peek(1)
 	}
-	if wasIdle && (err != nil || !sent) {
+	if wasIdle && (!begun || req.Method == http.MethodGet && (err != nil || !sent)) {
 		return errStale
 	}
 	return cmp.Or(writeErr, err)

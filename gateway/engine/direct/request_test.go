@@ -2,6 +2,7 @@ package direct
 
 import (
 	"bytes"
+	"errors"
 	"net/http"
 	"net/url"
 	"testing"
@@ -32,6 +33,17 @@ func FuzzWriteRequest(f *testing.F) {
 		}
 		if err := req.Write(&want); err != nil || got.String()+"\r\n" != want.String() {
 			t.Errorf("got %q; want %q, %v", &got, &want, err)
+		}
+		for _, length := range []int64{-1, 0, int64(len(value))} {
+			got.Reset()
+			want.Reset()
+			post := withShortBody(req, http.MethodPost, value, length)
+			writeRequest(&got, post)
+			got.WriteString("\r\n")
+			err := errors.Join(writeBody(&got, post), withShortBody(req, http.MethodPost, value, length).Write(&want))
+			if len(value) <= MaxBodyBytes && (err != nil || got.String() != want.String()) {
+				t.Errorf("length %d: got %q; want %q, %v", length, &got, &want, err)
+			}
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// readCommonResponse is http.ReadResponse for the most common answer to a GET: status
+// readCommonResponse is http.ReadResponse for the most common answer: status
 // 200, a length, and a well-formed header that has arrived as a whole. For any other
 // answer it returns nil and consumes nothing.
 func readCommonResponse(in *bufio.Reader, req *http.Request) *http.Response {

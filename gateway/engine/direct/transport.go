@@ -2,13 +2,13 @@
 //
 // http.Transport runs two goroutines for each connection and passes every request
 // and answer through both. It needs them to send a body while an answer arrives.
-// A short GET does not: it can be written at once and its answer read afterwards,
+// A short request does not: it can be written at once and its answer read afterwards,
 // which saves the hand-overs and two stacks for each connection.
 //
-// This package does that for GET requests without a body over unencrypted HTTP/1.1,
-// and gives all other requests to an http.Transport. It parses the most common kind
-// of answer itself, and leaves the others to net/http. The engine uses it on the
-// fast path.
+// This package does that over unencrypted HTTP/1.1, for requests without a body or with
+// a short one that is in memory. It gives all other requests to an http.Transport. It
+// parses the most common kind of answer itself, and leaves the others to net/http. The
+// engine uses it on the fast path.
 package direct
 
 import (
@@ -24,9 +24,17 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// maxRequestBytes bounds the requests that are sent directly. They must fit into
-// the send buffer of a socket, because nobody reads while they are written.
-const maxRequestBytes = 8 << 10
+// These bound the header and the body of requests that are sent directly. They must fit
+// into the send buffer of a socket, because nobody reads while they are written.
+const (
+	maxRequestBytes = 8 << 10
+	MaxBodyBytes    = 4 << 10
+)
+
+// ShortBodyKey is a context key. The value true says that the body of a request has at most
+// MaxBodyBytes, and can be read without waiting. The transport reads it only when it has a
+// usable connection, and never sends it twice.
+type ShortBodyKey struct{}
 
 // defaultMaxHeaderBytes is http.Transport's bound on the header of an answer.
 const defaultMaxHeaderBytes = 10 << 20
@@ -80,7 +88,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.standard.RoundTrip(req)
 	}
 	askGzip := !t.standard.DisableCompression && first(req.Header["Accept-Encoding"]) == "" && first(req.Header["Range"]) == ""
-	ctx, addr := req.Context(), req.URL.Host
+	addr := req.URL.Host
 	if req.URL.Port() == "" {
 		addr = net.JoinHostPort(req.URL.Hostname(), "80")
 	}
@@ -89,22 +97,15 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if wire == nil {
 			return t.standard.RoundTrip(req)
 		}
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		trace := httptrace.ContextClientTrace(ctx)
-		c, err := t.pool.get(ctx, addr, trace)
-		if err != nil {
-			return nil, causeOr(ctx, err)
-		}
-		if trace != nil && trace.GotConn != nil {
-			trace.GotConn(httptrace.GotConnInfo{Conn: c.socket, Reused: !c.idleSince.IsZero()})
-		}
-		resp, err := c.exchange(req, wire, cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
+		resp, err := t.attempt(req, addr, wire)
 		if errors.Is(err, errStale) {
 			continue
-		} else if err != nil {
-			return nil, causeOr(ctx, err)
+		}
+		if hasBody(req) {
+			req.Body.Close()
+		}
+		if err != nil {
+			return nil, causeOr(req.Context(), err)
 		}
 		if askGzip {
 			decompress(resp)
@@ -113,7 +114,24 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// wireOf returns the bytes of req in one of the buffers, or nil if req is left to net/http.
+// attempt sends req on one connection. wire has its header.
+func (t *Transport) attempt(req *http.Request, addr string, wire *bytes.Buffer) (*http.Response, error) {
+	ctx := req.Context()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	trace := httptrace.ContextClientTrace(ctx)
+	c, err := t.pool.get(ctx, addr, trace)
+	if err != nil {
+		return nil, err
+	}
+	if trace != nil && trace.GotConn != nil {
+		trace.GotConn(httptrace.GotConnInfo{Conn: c.socket, Reused: !c.idleSince.IsZero()})
+	}
+	return c.exchange(req, wire, cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
+}
+
+// wireOf returns the header of req in one of the buffers, or nil if req is left to net/http.
 func wireOf(req *http.Request, askGzip bool) *bytes.Buffer {
 	wire := buffers.Get().(*bytes.Buffer)
 	wire.Reset()
@@ -130,8 +148,7 @@ func wireOf(req *http.Request, askGzip bool) *bytes.Buffer {
 // takes reports whether req is of a kind that can be sent directly.
 func (t *Transport) takes(req *http.Request) bool {
 	switch {
-	case t.pool == nil, req.Method != http.MethodGet, req.Close, req.TransferEncoding != nil,
-		req.Body != nil && req.Body != http.NoBody, req.ContentLength != 0, req.Trailer != nil,
+	case t.pool == nil, !fitsOneWrite(req), req.Close, req.TransferEncoding != nil, req.Trailer != nil,
 		req.URL == nil || req.URL.Scheme != "http" || req.URL.Host == "" || !httpguts.ValidHostHeader(req.URL.Host),
 		!isSimple(httptrace.ContextClientTrace(req.Context())):
 		return false
@@ -141,6 +158,21 @@ func (t *Transport) takes(req *http.Request) bool {
 	}
 	proxy, err := t.standard.Proxy(req)
 	return proxy == nil && err == nil
+}
+
+// fitsOneWrite reports whether req has a common method, and no body or a short one.
+func fitsOneWrite(req *http.Request) bool {
+	switch {
+	case hasBody(req):
+		return expectsBody(req.Method) && req.ContentLength <= MaxBodyBytes && req.Context().Value(ShortBodyKey{}) == true
+	case req.ContentLength != 0:
+		return false
+	case req.Method == http.MethodGet:
+		return true
+	}
+	// net/http repeats a request that has one of these headers.
+	return (expectsBody(req.Method) || req.Method == http.MethodDelete) &&
+		req.Header["Idempotency-Key"] == nil && req.Header["X-Idempotency-Key"] == nil
 }
 
 // isSimple reports whether a trace, which may be nil, has no hooks but GetConn and GotConn.

@@ -65,9 +65,11 @@ func (b *backend) serve(c net.Conn, number int) {
 	var request strings.Builder
 	in := bufio.NewReader(io.TeeReader(c, &request))
 	for last := false; !last; request.Reset() {
-		if _, err := http.ReadRequest(in); err != nil {
+		r, err := http.ReadRequest(in)
+		if err != nil {
 			return
 		}
+		io.Copy(io.Discard, r.Body)
 		answer := hello
 		b.mu.Lock()
 		b.requests = append(b.requests, fmt.Sprint(number, " ", &request))
@@ -201,11 +203,69 @@ func TestSameAsStandardTransport(t *testing.T) {
 	}
 }
 
+// withShortBody returns req with a body that is known to be short. It has none if length is negative.
+func withShortBody(req *http.Request, method, body string, length int64) *http.Request {
+	req = req.WithContext(context.WithValue(req.Context(), ShortBodyKey{}, true))
+	if req.Method = method; length >= 0 {
+		req.Body, req.ContentLength = io.NopCloser(struct{ io.Reader }{strings.NewReader(body)}), length
+	}
+	return req
+}
+
+// The second request meets a backend that reads it and hangs up. It must not come again.
+func TestWritesAreSentOnceAsByStandardTransport(t *testing.T) {
+	for _, c := range []struct {
+		method, body string
+		length       int64
+	}{
+		{"POST", "cargo", 5}, {"POST", "cargo", 0}, {"PUT", strings.Repeat("x", MaxBodyBytes), 0}, {"PATCH", "", 0},
+		{"POST", "", -1}, {"PUT", "", -1}, {"DELETE", "", -1},
+	} {
+		play := func(rt http.RoundTripper) string {
+			b := newBackend(t, hello, hangUp)
+			var results []string
+			for range 3 {
+				results = append(results, fetch(rt, withShortBody(newRequest(t.Context(), b.url), c.method, c.body, c.length)))
+			}
+			_, requests := b.seen()
+			if len(requests) != 3 {
+				t.Errorf("%s of length %d: the backend got %d requests; want 3", c.method, c.length, len(requests))
+			}
+			for i := range requests { // on a busy machine, http.Transport now and then gives up a good connection
+				_, requests[i], _ = strings.Cut(requests[i], " ")
+			}
+			return fmt.Sprintf("%q %q", requests, results)
+		}
+		standard := new(http.Transport)
+		defer standard.CloseIdleConnections()
+		if got, want := play(newTransport(t, standard.Clone())), play(standard); got != want {
+			t.Errorf("%s of length %d:\n got %.2000s\nwant %.2000s", c.method, c.length, got, want)
+		}
+	}
+}
+
+func TestBodyWaitsForAUsableConnection(t *testing.T) {
+	b, tr := newBackend(t), newTransport(t, new(http.Transport))
+	wantHello(t, tr, b)
+	conns, _ := b.seen()
+	conns[0].(*net.TCPConn).CloseWrite() // on loopback it has arrived when this returns
+	got := fetch(tr, withShortBody(newRequest(t.Context(), b.url), http.MethodPost, "cargo", 5))
+	if _, requests := b.seen(); !strings.HasSuffix(got, "hello") || len(requests) != 2 || !strings.HasSuffix(requests[1], "cargo") {
+		t.Errorf("got %q after %q; want hello after the whole body", got, requests)
+	}
+}
+
 func TestOtherRequestsGoToStandardTransport(t *testing.T) {
 	b := newBackend(t)
 	for name, change := range map[string]func(*http.Request, *http.Transport){
-		"DELETE":  func(r *http.Request, _ *http.Transport) { r.Method = http.MethodDelete },
-		"body":    func(r *http.Request, _ *http.Transport) { r.Body = io.NopCloser(strings.NewReader("a")) },
+		"HEAD":            func(r *http.Request, _ *http.Transport) { r.Method = http.MethodHead },
+		"GET with a body": func(r *http.Request, _ *http.Transport) { *r = *withShortBody(r, http.MethodGet, "a", 1) },
+		"body that may be on its way": func(r *http.Request, _ *http.Transport) {
+			r.Method, r.Body = http.MethodPost, io.NopCloser(strings.NewReader("a"))
+		},
+		"repeatable POST": func(r *http.Request, _ *http.Transport) {
+			r.Method, r.Header["Idempotency-Key"] = http.MethodPost, []string{"1"}
+		},
 		"TLS":     func(r *http.Request, _ *http.Transport) { r.URL.Scheme = "https" },
 		"upgrade": func(r *http.Request, _ *http.Transport) { r.Header.Set("Upgrade", "websocket") },
 		"long":    func(r *http.Request, _ *http.Transport) { r.Header.Set("A", strings.Repeat("b", maxRequestBytes)) },

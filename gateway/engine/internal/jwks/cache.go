@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"log/slog"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -171,7 +172,7 @@ func (c *Cache) run(f *fetch) {
 	defer cancel()
 	keys, err := c.download(ctx)
 	previous := c.last.Load()
-	if err != nil {
+	if err != nil || reflect.DeepEqual(keys, previous.keys) { // Find returns the same pointers while nothing changes
 		keys = previous.keys
 	}
 	switch {

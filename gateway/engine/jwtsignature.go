@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	gojose "github.com/go-jose/go-jose/v3"
+	"github.com/go-jose/go-jose/v3/jwt"
+	"github.com/krakend/go-auth0/v2"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+)
+
+// tokenCacheBytes bounds the signed tokens that the validators of one build remember.
+const tokenCacheBytes = 32 << 20
+
+// signedToken is a token whose signature is right. It may still be expired or revoked.
+// Requests share it, and must not change it.
+type signedToken struct {
+	keyID      jwks.ID
+	key        *gojose.JSONWebKey
+	payload    []byte
+	registered jwt.Claims
+	claims     map[string]any
+}
+
+// tokenText returns the token of a request, from the header or else the cookie, as krakend-jose does.
+func (v *tokenValidator) tokenText(r *http.Request) (string, error) {
+	const scheme = "Bearer "
+	text := r.Header.Get(cmp.Or(v.conf.AuthHeaderName, "Authorization"))
+	if len(text) > len(scheme) && strings.EqualFold(text[:len(scheme)], scheme) {
+		return text[len(scheme):], nil
+	}
+	if text != "" {
+		return text, nil
+	}
+	cookie, err := r.Cookie(cmp.Or(v.conf.CookieKey, "access_token"))
+	if err != nil {
+		return "", auth0.ErrTokenNotFound
+	}
+	return cookie.Value, nil
+}
+
+// parse returns an unverified token, if it names the endpoint's algorithm.
+func (v *tokenValidator) parse(text string) (*jwt.JSONWebToken, error) {
+	token, err := jwt.ParseSigned(text)
+	if err == nil && (len(token.Headers) == 0 || token.Headers[0].Algorithm != v.conf.Alg) {
+		return nil, auth0.ErrInvalidAlgorithm
+	}
+	return token, err
+}
+
+// checkSignature returns the content of a token that is signed with key.
+func checkSignature(token *jwt.JSONWebToken, id jwks.ID, key *gojose.JSONWebKey) (*signedToken, error) {
+	t := &signedToken{keyID: id, key: key, claims: map[string]any{}}
+	if err := token.Claims(*key, &t.registered, &t.claims, (*json.RawMessage)(&t.payload)); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// size estimates the memory of t from above. Decoded JSON takes the most for its structure.
+func (t *signedToken) size() int {
+	size := 512 + len(t.keyID.Value) + 3*len(t.payload)
+	for _, c := range t.payload {
+		switch c {
+		case '{':
+			size += 400
+		case ':', ',', '[':
+			size += 56
+		}
+	}
+	return size
+}
