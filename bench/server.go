@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -19,6 +18,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
+
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // server is one store in a process of its own.
@@ -100,24 +101,10 @@ func (s *server) stop() {
 	}
 }
 
-// clockTick is the unit of /proc/PID/stat on Linux, whatever the kernel's HZ.
-const clockTick = 10 * time.Millisecond
-
 // cpu returns the CPU time, user and system, that the process has used.
 func (s *server) cpu() (time.Duration, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	// The command name stands in parentheses and may hold anything; utime and
-	// stime are the 12th and 13th field after it.
-	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("/proc/%d/stat has %d fields", s.cmd.Process.Pid, len(fields))
-	}
-	user, err1 := strconv.ParseInt(fields[11], 10, 64)
-	system, err2 := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+system) * clockTick, errors.Join(err1, err2)
+	u, err := usage.Of(s.cmd.Process.Pid)
+	return u.CPU, err
 }
 
 // waitIdle waits until the process is idle.
@@ -138,19 +125,10 @@ func (s *server) waitIdle(ctx context.Context) error {
 	}
 }
 
-// memory returns the resident set now and at its peak, in bytes.
+// memory returns the resident set now and at its peak, in bytes. Both are 0 once the process has ended.
 func (s *server) memory() (now, peak int64) {
-	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-	for line := range strings.Lines(string(b)) {
-		var kib int64
-		if _, err := fmt.Sscanf(line, "VmRSS: %d", &kib); err == nil {
-			now = kib << 10
-		}
-		if _, err := fmt.Sscanf(line, "VmHWM: %d", &kib); err == nil {
-			peak = kib << 10
-		}
-	}
-	return now, peak
+	u, _ := usage.Of(s.cmd.Process.Pid)
+	return u.Resident, u.Peak
 }
 
 // disk returns the bytes of all files of the server's data.

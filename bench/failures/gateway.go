@@ -12,8 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 const (
@@ -123,18 +124,7 @@ func (g *gateway) send(k kind, n int) error {
 	return nil
 }
 
-// cpu returns the time that the threads of the process have run. It needs Linux.
-func (g *gateway) cpu() (sum time.Duration, err error) {
-	threads, err := procfs.AllThreads(g.cmd.Process.Pid)
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range threads {
-		stat, err := t.Schedstat()
-		if err != nil {
-			return 0, err
-		}
-		sum += time.Duration(stat.RunningNanoseconds)
-	}
-	return sum, nil
+func (g *gateway) cpu() (time.Duration, error) {
+	u, err := usage.Of(g.cmd.Process.Pid)
+	return u.CPU, err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -34,6 +35,10 @@ func compare(label string, ps []*process, rounds int, measure turn) error {
 	}
 	fmt.Printf("| %s |", label)
 	for i, own := range figures {
+		if math.IsNaN(own[0]) { // the contender cannot do this
+			fmt.Print(" |")
+			continue
+		}
 		fmt.Printf(" %.1f", median(own))
 		if i > 0 && slices.Min(figures[0]) > 0 {
 			ratios := make([]float64, rounds)

@@ -3,14 +3,19 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/net/http2"
 
 	"github.com/binnacle-project/binnacle/bench/internal/sample"
 )
@@ -23,15 +28,49 @@ const turnTimeout = 2 * time.Minute
 type client struct {
 	net.Conn
 	in *bufio.Reader
+	h2 *http2.ClientConn // after the first request of getHTTP2
 }
 
 // request makes one request on a connection.
 type request func(*client) error
 
 // get asks for path and copies the answer to w.
-func get(path string, w io.Writer) request {
-	wire := []byte("GET " + path + " HTTP/1.1\r\nHost: gateway\r\nUser-Agent: bench\r\nAccept: */*\r\n\r\n")
+func get(path string, w io.Writer, fields ...string) request {
+	wire := headOf("GET "+path, fields...)
 	return func(c *client) error { return c.exchange(wire, http.StatusOK, w) }
+}
+
+// post sends a JSON document of so many bytes along with its header.
+func post(path string, size int) request {
+	body := (sample.Record(7) + strings.Repeat(" ", size))[:size]
+	wire := append(headOf("POST "+path, "Content-Type: application/json", fmt.Sprint("Content-Length: ", size)), body...)
+	return func(c *client) error { return c.exchange(wire, http.StatusOK, io.Discard) }
+}
+
+func headOf(line string, fields ...string) []byte {
+	lines := append([]string{line + " HTTP/1.1", "Host: gateway", "User-Agent: bench", "Accept: */*"}, fields...)
+	return []byte(strings.Join(lines, "\r\n") + "\r\n\r\n")
+}
+
+// getHTTP2 asks for path on a connection that has negotiated HTTP/2.
+func getHTTP2(path string) request {
+	return func(c *client) (err error) {
+		if c.h2 == nil {
+			if c.h2, err = new(http2.Transport).NewClientConn(c.Conn); err != nil {
+				return err
+			}
+		}
+		resp, err := c.h2.RoundTrip(&http.Request{URL: &url.URL{Scheme: "https", Host: "gateway", Path: path}})
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return fmt.Errorf("%s: got %s; want 200", path, resp.Status)
+		}
+		_, err = io.Copy(io.Discard, resp.Body)
+		return err
+	}
 }
 
 // upload posts a record once the gateway has said 100 Continue.
@@ -77,7 +116,10 @@ func connect(p *process, n int) (cs clients, err error) {
 	for range n {
 		c, err := net.Dial("tcp", p.addrs)
 		if err == nil {
-			cs = append(cs, &client{c, bufio.NewReader(c)})
+			if p.tls != nil {
+				c = tls.Client(c, p.tls)
+			}
+			cs = append(cs, &client{Conn: c, in: bufio.NewReader(c)})
 			err = c.SetDeadline(time.Now().Add(turnTimeout))
 		}
 		if err != nil {

@@ -3,7 +3,10 @@
 // with the fast path off, and a bare net/http server and client that only copy
 // bytes.
 //
-// Each is a process of this same program, so that all link the same modules, as
+// The everyday part runs the built programs instead, with tokens, bodies, TLS and access
+// logs, beside Lura with KrakenD's modules and nginx.
+//
+// Elsewhere each is a process of this same program, so that all link the same modules, as
 // KrakenD does. They take short turns in rotating order, and each ratio compares
 // turns of one round. CPU time can be compared on a busy machine; latency needs a
 // quiet one.
@@ -14,13 +17,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 )
 
 const (
 	quickParts = "cpu,memory,latency"
-	allParts   = quickParts + ",connections,profile"
+	allParts   = quickParts + ",connections,profile,everyday"
 )
 
 // bench is one run.
@@ -29,6 +33,10 @@ type bench struct {
 	slowRounds int           // of the other parts
 	pacedTurn  time.Duration // of latency
 	backend    *process
+
+	// These are for the everyday part.
+	bin, beside string
+	rows        *regexp.Regexp
 }
 
 func main() {
@@ -36,16 +44,24 @@ func main() {
 	parts := flag.String("parts", "", "what to measure (default "+allParts+"; with -quick "+quickParts+")")
 	role := flag.String("role", "", "serve as this contender or as the backend; the benchmark sets it for its own processes")
 	backend := flag.String("backend", "", "addresses of the backend, for -role")
+	file := flag.String("file", "", "configuration, for -role")
+	b := &bench{rounds: 31, slowRounds: 9, pacedTurn: 3 * time.Second, rows: regexp.MustCompile("")}
+	flag.StringVar(&b.bin, "bin", "bin", "directory of the programs for the everyday part")
+	flag.StringVar(&b.beside, "beside", "", "directory of another binnacle-gateway, which becomes the baseline of the everyday part")
+	flag.TextVar(b.rows, "rows", b.rows, "regular expression that selects rows of the everyday part")
 	flag.Parse()
 
 	var err error
 	switch {
+	case *role == roleModules:
+		err = serveModules(*file)
 	case *role != "":
 		err = serve(*role, *backend)
 	case *quick:
-		err = (&bench{rounds: 5, slowRounds: 3, pacedTurn: 800 * time.Millisecond}).run(cmp.Or(*parts, quickParts))
+		b.rounds, b.slowRounds, b.pacedTurn = 5, 3, 800*time.Millisecond
+		err = b.run(cmp.Or(*parts, quickParts))
 	default:
-		err = (&bench{rounds: 31, slowRounds: 9, pacedTurn: 3 * time.Second}).run(cmp.Or(*parts, allParts))
+		err = b.run(cmp.Or(*parts, allParts))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -60,6 +76,10 @@ func (b *bench) run(parts string) (err error) {
 	defer b.backend.stop()
 	known := map[string]func([]*process) error{
 		"cpu": b.cpu, "memory": b.memory, "latency": b.latency, "connections": b.connections, "profile": b.profile,
+		"everyday": func([]*process) error { return b.everyday() },
+	}
+	if parts == "everyday" { // it starts its own contenders
+		return b.everyday()
 	}
 	var all []*process
 	for _, role := range contenders {

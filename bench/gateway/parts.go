@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // Connections of a turn. A paced one has more, so that a request that is due seldom
@@ -47,8 +49,15 @@ func sameAnswers(all []*process) error {
 // cpuOf measures the microseconds of CPU time that a request takes, over n of them.
 func cpuOf(n int, r request) turn {
 	return func(p *process) (float64, error) {
-		used, err := p.during(func() error { return saturate(p, conns, n, r) })
-		return float64(used.CPU.Microseconds()) / float64(n), err
+		before, err := usage.Of(p.cmd.Process.Pid)
+		if err != nil {
+			return 0, err
+		}
+		if err := saturate(p, conns, n, r); err != nil {
+			return 0, err
+		}
+		after, err := usage.Of(p.cmd.Process.Pid)
+		return float64((after.CPU - before.CPU).Microseconds()) / float64(n), err
 	}
 }
 

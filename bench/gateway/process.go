@@ -2,17 +2,15 @@ package main
 
 import (
 	"bytes"
+	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"runtime/pprof"
-	"syscall"
-	"time"
 
-	"github.com/prometheus/procfs"
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // order is what the benchmark writes to a process. Each is answered by a report.
@@ -27,7 +25,6 @@ const (
 // report is what a process says of itself.
 type report struct {
 	Addrs              string // separated by commas
-	CPU                time.Duration
 	Connections, HTTP2 int64  // that the backend accepted; requests that came by it
 	Profile            []byte // after orderStopProfile
 }
@@ -39,14 +36,10 @@ func obey(addrs string, seen *counters) error {
 	var profile bytes.Buffer
 	for orders.More() {
 		var o order
-		var usage syscall.Rusage
-		if err := errors.Join(orders.Decode(&o), syscall.Getrusage(syscall.RUSAGE_SELF, &usage)); err != nil {
+		if err := orders.Decode(&o); err != nil {
 			return err
 		}
-		r := report{
-			Addrs: addrs, CPU: time.Duration(usage.Utime.Nano() + usage.Stime.Nano()),
-			Connections: seen.connections.Load(), HTTP2: seen.http2.Load(),
-		}
+		r := report{Addrs: addrs, Connections: seen.connections.Load(), HTTP2: seen.http2.Load()}
 		switch o {
 		case orderStartProfile:
 			profile.Reset()
@@ -64,11 +57,12 @@ func obey(addrs string, seen *counters) error {
 	return nil
 }
 
-// process is this program in a role.
+// process is this program in a role, or another program.
 type process struct {
 	role, addrs string
 	cmd         *exec.Cmd
-	orders      io.WriteCloser
+	tls         *tls.Config    // of its clients; nil without TLS
+	orders      io.WriteCloser // nil for another program
 	reports     *json.Decoder
 }
 
@@ -125,15 +119,11 @@ func (p *process) during(work func() error) (report, error) {
 		return report{}, err
 	}
 	after, err := p.ask(orderReport)
-	return report{CPU: after.CPU - before.CPU, Connections: after.Connections - before.Connections, HTTP2: after.HTTP2 - before.HTTP2}, err
+	return report{Connections: after.Connections - before.Connections, HTTP2: after.HTTP2 - before.HTTP2}, err
 }
 
-// peakMiB returns the most memory that the process has had resident. It needs Linux.
+// peakMiB returns the most memory that the process has had resident.
 func (p *process) peakMiB() (float64, error) {
-	proc, err := procfs.NewProc(p.cmd.Process.Pid)
-	if err != nil {
-		return 0, err
-	}
-	status, err := proc.NewStatus()
-	return float64(status.VmHWM) / (1 << 20), err
+	u, err := usage.Of(p.cmd.Process.Pid)
+	return float64(u.Peak) / (1 << 20), err
 }

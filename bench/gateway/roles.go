@@ -170,6 +170,14 @@ func serveBackend() error {
 			_, _ = w.Write(body)
 		})
 	}
+	var keys atomic.Value // the benchmark posts them before a gateway asks
+	mux.HandleFunc("/keys", func(w http.ResponseWriter, r *http.Request) {
+		if set, _ := io.ReadAll(r.Body); len(set) > 0 {
+			keys.Store(set)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(keys.Load().([]byte))
+	})
 	plain, secure := httptest.NewUnstartedServer(mux), httptest.NewUnstartedServer(mux)
 	plain.Config.ConnState = func(_ net.Conn, s http.ConnState) {
 		if s == http.StateNew {
