@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
@@ -33,8 +34,12 @@ func (b *builder) logAccess(r *gin.Engine) {
 		r.Use(b.jsonAccessLog(w))
 		return
 	}
+	format := formatAccessLine
+	if _, ok := w.(*os.File); ok { // gin writes colors to a terminal
+		format = nil
+	}
 	r.Use(gin.LoggerWithConfig(gin.LoggerConfig{
-		Output: w, SkipPaths: b.router.LoggerSkipPaths,
+		Output: w, Formatter: format, SkipPaths: b.router.LoggerSkipPaths,
 		SkipQueryString: true, // it may hold keys and tokens
 		Skip:            isProbe,
 	}))

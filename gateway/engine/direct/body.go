@@ -72,7 +72,7 @@ func (b *body) release(reuse bool) {
 	if b.released.Swap(true) {
 		return
 	}
-	if c := b.conn; b.stop() && reuse && c.in.Buffered() == 0 {
+	if c := b.conn; b.stop() && reuse && c.in.Buffered() == 0 && !c.holdsUnread() {
 		c.recycle()
 	} else {
 		c.close()

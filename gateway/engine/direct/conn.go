@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -30,21 +31,23 @@ const maxDiscardBytes = 16 << 10
 // others may only close it.
 type conn struct {
 	pool   *pool
-	addr   string
-	socket net.Conn
-	raw    syscall.RawConn
-	limit  io.LimitedReader // reads socket, and bounds the header of an answer
-	in     *bufio.Reader    // reads limit; nil between answers
+	to     target
+	socket *socket
+	stream net.Conn             // socket, or TLS on it
+	tls    *tls.ConnectionState // nil without TLS
+	limit  io.LimitedReader     // reads stream, and bounds the header of an answer
+	in     *bufio.Reader        // reads limit; nil between answers
 
 	idleSince time.Time // zero until it first comes into the pool
 }
 
-func newConn(p *pool, addr string, socket net.Conn) (*conn, error) {
-	raw, err := socket.(syscall.Conn).SyscallConn()
+func newConn(p *pool, to target, tcp net.Conn) (*conn, error) {
+	raw, err := tcp.(syscall.Conn).SyscallConn()
 	if err != nil {
-		return nil, errors.Join(err, socket.Close())
+		return nil, errors.Join(err, tcp.Close())
 	}
-	return &conn{pool: p, addr: addr, socket: socket, raw: raw}, nil
+	s := &socket{Conn: tcp, raw: raw}
+	return &conn{pool: p, to: to, socket: s, stream: s}, nil
 }
 
 // readers are lent to connections for one answer. Most connections are idle or wait
@@ -59,13 +62,13 @@ func (c *conn) recycle() {
 	c.pool.put(c)
 }
 
-func (c *conn) close() { _ = c.socket.Close() } // fails only if it is closed already
+func (c *conn) close() { _ = c.stream.Close() } // fails only if it is closed already
 
 // exchange sends wire, the header of req, and its body, and reads the header of the answer. The
 // caller gives up wire, and c, which returns to the pool or is closed when the answer ends.
 func (c *conn) exchange(req *http.Request, wire *bytes.Buffer, maxHeaderBytes int64) (*http.Response, error) {
 	b := &body{conn: c, ctx: req.Context(), stop: afterFunc(req.Context(), c.close)}
-	c.limit = io.LimitedReader{R: c.socket, N: maxHeaderBytes}
+	c.socket.mode, c.limit = waiting, io.LimitedReader{R: c.stream, N: maxHeaderBytes}
 	if err := c.send(req, wire); err != nil {
 		b.release(false)
 		return nil, err
@@ -79,7 +82,7 @@ func (c *conn) exchange(req *http.Request, wire *bytes.Buffer, maxHeaderBytes in
 		// Clients and logs see these words, so they are http.Transport's.
 		return nil, fmt.Errorf("net/http: HTTP/1.x transport connection broken: %w", err)
 	}
-	c.limit.N = math.MaxInt64
+	c.limit.N, resp.TLS = math.MaxInt64, c.tls
 	b.keepAlive = !resp.Close && resp.StatusCode >= http.StatusOK
 	switch {
 	case switchesProtocol(resp):
@@ -100,7 +103,7 @@ func (c *conn) send(req *http.Request, wire *bytes.Buffer) error {
 	// function again once the socket is readable.
 	wasIdle, begun, sent := !c.idleSince.IsZero(), false, false
 	var writeErr error
-	err := c.raw.Read(func(fd uintptr) (done bool) {
+	err := c.socket.raw.Read(func(fd uintptr) (done bool) {
 		if sent {
 			return true
 		}
@@ -108,7 +111,7 @@ func (c *conn) send(req *http.Request, wire *bytes.Buffer) error {
 		if silent || !wasIdle {
 			begun = true
 			if writeErr = writeBody(wire, req); writeErr == nil {
-				_, writeErr = c.socket.Write(wire.Bytes())
+				_, writeErr = c.stream.Write(wire.Bytes())
 			}
 			buffers.Put(wire) // before the wait, which may be long
 			sent = writeErr == nil
@@ -129,21 +132,9 @@ func (c *conn) send(req *http.Request, wire *bytes.Buffer) error {
 // discardArrived reads the rest of a body as far as it has arrived, and reports
 // whether that was all of it. It never waits for the backend.
 func (c *conn) discardArrived(content io.Reader) bool {
-	c.limit = io.LimitedReader{R: impatient{c}, N: maxDiscardBytes}
+	c.socket.mode, c.limit.N = arrived, maxDiscardBytes
 	_, err := io.Copy(io.Discard, content)
 	return err == nil
-}
-
-// impatient reads from a connection, and fails where it would have to wait.
-type impatient struct{ *conn }
-
-// Read implements io.Reader.
-func (r impatient) Read(p []byte) (n int, err error) {
-	closed := r.raw.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), p) })
-	if n <= 0 {
-		return 0, cmp.Or(closed, err, io.ErrUnexpectedEOF)
-	}
-	return n, nil
 }
 
 // readHeader reads up to the body of the final answer.
@@ -162,20 +153,6 @@ func (c *conn) readHeader(req *http.Request) (*http.Response, error) {
 func switchesProtocol(resp *http.Response) bool {
 	return resp.StatusCode == http.StatusSwitchingProtocols && resp.Header.Get("Upgrade") != "" &&
 		httpguts.HeaderValuesContainsToken(resp.Header["Connection"], "Upgrade")
-}
-
-// isUsable reports whether an idle connection can take a request.
-func (c *conn) isUsable() (usable bool) {
-	err := c.raw.Control(func(fd uintptr) { usable = isSilent(fd) })
-	return err == nil && usable
-}
-
-// isSilent reports whether the peer of a non-blocking socket has neither sent
-// anything nor closed it.
-func isSilent(fd uintptr) bool {
-	var b [1]byte
-	_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
-	return errors.Is(err, syscall.EAGAIN)
 }
 
 // afterFunc is context.AfterFunc, without a second registration for a context

@@ -1,10 +1,12 @@
 package direct
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"maps"
 	"net"
+	"net/http"
 	"net/http/httptrace"
 	"slices"
 	"sync"
@@ -17,17 +19,24 @@ const sweepInterval = time.Second
 
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
+// target is where a connection leads.
+type target struct {
+	addr   string // host:port
+	secure bool
+}
+
 // pool dials connections and keeps the idle ones.
 type pool struct {
+	standard    *http.Transport // has the settings of TLS
 	dial        dialFunc
 	maxIdle     int             // for each host
 	idleTimeout time.Duration   // 0 is none
 	ctx         context.Context // of dials; ends when the pool is closed
 	cancel      context.CancelFunc
 
-	mu      sync.Mutex       // guards what follows, and all hosts and waiters
-	hosts   map[string]*host // by host:port
-	sweeper *time.Timer      // nil while there are no hosts
+	mu      sync.Mutex // guards what follows, and all hosts and waiters
+	hosts   map[target]*host
+	sweeper *time.Timer // nil while there are no hosts
 }
 
 // host is what the pool holds for one address.
@@ -58,22 +67,28 @@ func (w *waiter) serveLocked(c *conn, err error) bool {
 	return true
 }
 
-func newPool(dial dialFunc, maxIdle int, idleTimeout time.Duration) *pool {
-	p := &pool{dial: dial, maxIdle: maxIdle, idleTimeout: idleTimeout, hosts: map[string]*host{}}
+func newPool(standard *http.Transport) *pool {
+	p := &pool{
+		standard: standard, dial: standard.DialContext, hosts: map[target]*host{},
+		maxIdle: cmp.Or(standard.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost), idleTimeout: standard.IdleConnTimeout,
+	}
+	if p.dial == nil {
+		p.dial = new(net.Dialer).DialContext
+	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
 
-// get returns a connection to addr, which the caller then owns. trace may be nil.
-func (p *pool) get(ctx context.Context, addr string, trace *httptrace.ClientTrace) (*conn, error) {
-	c, w := p.takeOrQueue(addr)
+// get returns a connection, which the caller then owns. trace may be nil.
+func (p *pool) get(ctx context.Context, to target, trace *httptrace.ClientTrace) (*conn, error) {
+	c, w := p.takeOrQueue(to)
 	if c != nil {
 		return c, nil
 	}
 	if trace != nil && trace.GetConn != nil {
-		trace.GetConn(addr)
+		trace.GetConn(to.addr)
 	}
-	go p.dialFor(w, addr) // may outlast the request, for the benefit of the next
+	go p.dialFor(w, to) // may outlast the request, for the benefit of the next
 	select {
 	case <-w.ready:
 		return w.conn, w.err
@@ -86,10 +101,10 @@ func (p *pool) get(ctx context.Context, addr string, trace *httptrace.ClientTrac
 }
 
 // takeOrQueue returns an idle connection or else a place in the queue.
-func (p *pool) takeOrQueue(addr string) (*conn, *waiter) {
+func (p *pool) takeOrQueue(to target) (*conn, *waiter) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := p.hostLocked(addr)
+	h := p.hostLocked(to)
 	if last := len(h.idle) - 1; last >= 0 && !p.isExpired(h.idle[last]) {
 		c := h.idle[last]
 		h.idle = slices.Delete(h.idle, last, last+1)
@@ -100,15 +115,26 @@ func (p *pool) takeOrQueue(addr string) (*conn, *waiter) {
 	return nil, w
 }
 
-func (p *pool) dialFor(w *waiter, addr string) {
-	var c *conn
-	socket, err := p.dial(p.ctx, "tcp", addr)
-	if err == nil {
-		c, err = newConn(p, addr, socket)
-	}
+func (p *pool) dialFor(w *waiter, to target) {
+	c, err := p.connect(to)
 	if !p.serve(w, c, err) && c != nil {
 		p.put(c)
 	}
+}
+
+func (p *pool) connect(to target) (*conn, error) {
+	tcp, err := p.dial(p.ctx, "tcp", to.addr)
+	if err != nil {
+		return nil, err
+	}
+	c, err := newConn(p, to, tcp)
+	if err == nil && to.secure {
+		err = c.secure(p.ctx, p.standard)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 func (p *pool) serve(w *waiter, c *conn, err error) bool {
@@ -131,7 +157,7 @@ func (p *pool) keep(c *conn) bool {
 	if p.ctx.Err() != nil {
 		return false
 	}
-	h := p.hostLocked(c.addr)
+	h := p.hostLocked(c.to)
 	if first := h.waiting.Front(); first != nil {
 		return first.Value.(*waiter).serveLocked(c, nil)
 	}
@@ -142,11 +168,11 @@ func (p *pool) keep(c *conn) bool {
 	return true
 }
 
-func (p *pool) hostLocked(addr string) *host {
-	h := p.hosts[addr]
+func (p *pool) hostLocked(to target) *host {
+	h := p.hosts[to]
 	if h == nil {
 		h = new(host)
-		p.hosts[addr] = h
+		p.hosts[to] = h
 		if p.sweeper == nil {
 			p.sweeper = time.AfterFunc(sweepInterval, p.sweep)
 		}
@@ -161,7 +187,7 @@ func (p *pool) isExpired(c *conn) bool {
 // sweep closes the idle connections that are of no more use, and runs again for as
 // long as there are hosts.
 func (p *pool) sweep() {
-	p.closeIdle(func(c *conn) bool { return p.isExpired(c) || !c.isUsable() })
+	p.closeIdle(func(c *conn) bool { return p.isExpired(c) || !c.socket.isUsable() })
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.hosts) > 0 {
@@ -180,10 +206,10 @@ func (p *pool) close() {
 // one host at a time, so that requests get in between.
 func (p *pool) closeIdle(unwanted func(*conn) bool) {
 	p.mu.Lock()
-	addrs := slices.Collect(maps.Keys(p.hosts))
+	targets := slices.Collect(maps.Keys(p.hosts))
 	p.mu.Unlock()
-	for _, addr := range addrs {
-		for _, c := range p.remove(addr, unwanted) {
+	for _, to := range targets {
+		for _, c := range p.remove(to, unwanted) {
 			c.close()
 		}
 	}
@@ -191,10 +217,10 @@ func (p *pool) closeIdle(unwanted func(*conn) bool) {
 
 // remove takes out the unwanted idle connections of a host, and forgets a host that
 // has nothing left: redirects and DNS can name any number of them.
-func (p *pool) remove(addr string, unwanted func(*conn) bool) (removed []*conn) {
+func (p *pool) remove(to target, unwanted func(*conn) bool) (removed []*conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := p.hosts[addr]
+	h := p.hosts[to]
 	if h == nil {
 		return nil
 	}
@@ -206,7 +232,7 @@ func (p *pool) remove(addr string, unwanted func(*conn) bool) (removed []*conn) 
 		return true
 	})
 	if len(h.idle) == 0 && h.waiting.Len() == 0 {
-		delete(p.hosts, addr)
+		delete(p.hosts, to)
 	}
 	return removed
 }

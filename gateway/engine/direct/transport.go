@@ -5,7 +5,7 @@
 // A short request does not: it can be written at once and its answer read afterwards,
 // which saves the hand-overs and two stacks for each connection.
 //
-// This package does that over unencrypted HTTP/1.1, for requests without a body or with
+// This package does that over HTTP/1.1, for requests without a body or with
 // a short one that is in memory. It gives all other requests to an http.Transport. It
 // parses the most common kind of answer itself, and leaves the others to net/http. The
 // engine uses it on the fast path.
@@ -19,6 +19,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"sync"
 
 	"golang.org/x/net/http/httpguts"
@@ -46,6 +47,7 @@ const defaultMaxHeaderBytes = 10 << 20
 type Transport struct {
 	standard *http.Transport
 	pool     *pool // nil if the settings of standard rule out direct requests
+	takesTLS bool
 }
 
 // New returns a transport with the settings of standard, which must dial TCP
@@ -57,11 +59,7 @@ func New(standard *http.Transport) *Transport {
 		standard.DisableKeepAlives || standard.MaxIdleConnsPerHost < 0 || standard.Protocols != nil {
 		return t
 	}
-	dial := standard.DialContext
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
-	}
-	t.pool = newPool(dial, cmp.Or(standard.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost), standard.IdleConnTimeout)
+	t.pool, t.takesTLS = newPool(standard), speaksOnlyHTTP1(standard)
 	return t
 }
 
@@ -88,16 +86,13 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.standard.RoundTrip(req)
 	}
 	askGzip := !t.standard.DisableCompression && first(req.Header["Accept-Encoding"]) == "" && first(req.Header["Range"]) == ""
-	addr := req.URL.Host
-	if req.URL.Port() == "" {
-		addr = net.JoinHostPort(req.URL.Hostname(), "80")
-	}
+	to := targetOf(req.URL)
 	for {
 		wire := wireOf(req, askGzip)
 		if wire == nil {
 			return t.standard.RoundTrip(req)
 		}
-		resp, err := t.attempt(req, addr, wire)
+		resp, err := t.attempt(req, to, wire)
 		if errors.Is(err, errStale) {
 			continue
 		}
@@ -114,19 +109,30 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
+func targetOf(u *url.URL) target {
+	secure := u.Scheme == "https"
+	switch {
+	case u.Port() != "":
+		return target{u.Host, secure}
+	case secure:
+		return target{net.JoinHostPort(u.Hostname(), "443"), true}
+	}
+	return target{net.JoinHostPort(u.Hostname(), "80"), false}
+}
+
 // attempt sends req on one connection. wire has its header.
-func (t *Transport) attempt(req *http.Request, addr string, wire *bytes.Buffer) (*http.Response, error) {
+func (t *Transport) attempt(req *http.Request, to target, wire *bytes.Buffer) (*http.Response, error) {
 	ctx := req.Context()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	trace := httptrace.ContextClientTrace(ctx)
-	c, err := t.pool.get(ctx, addr, trace)
+	c, err := t.pool.get(ctx, to, trace)
 	if err != nil {
 		return nil, err
 	}
 	if trace != nil && trace.GotConn != nil {
-		trace.GotConn(httptrace.GotConnInfo{Conn: c.socket, Reused: !c.idleSince.IsZero()})
+		trace.GotConn(httptrace.GotConnInfo{Conn: c.stream, Reused: !c.idleSince.IsZero()})
 	}
 	return c.exchange(req, wire, cmp.Or(t.standard.MaxResponseHeaderBytes, defaultMaxHeaderBytes))
 }
@@ -149,7 +155,8 @@ func wireOf(req *http.Request, askGzip bool) *bytes.Buffer {
 func (t *Transport) takes(req *http.Request) bool {
 	switch {
 	case t.pool == nil, !fitsOneWrite(req), req.Close, req.TransferEncoding != nil, req.Trailer != nil,
-		req.URL == nil || req.URL.Scheme != "http" || req.URL.Host == "" || !httpguts.ValidHostHeader(req.URL.Host),
+		req.URL == nil || req.URL.Scheme != "http" && (req.URL.Scheme != "https" || !t.takesTLS),
+		req.URL.Host == "" || !httpguts.ValidHostHeader(req.URL.Host),
 		!isSimple(httptrace.ContextClientTrace(req.Context())):
 		return false
 	}
@@ -179,6 +186,7 @@ func fitsOneWrite(req *http.Request) bool {
 func isSimple(t *httptrace.ClientTrace) bool {
 	return t == nil || t.PutIdleConn == nil && t.GotFirstResponseByte == nil && t.Got100Continue == nil && t.Got1xxResponse == nil &&
 		t.DNSStart == nil && t.DNSDone == nil && t.ConnectStart == nil && t.ConnectDone == nil &&
+		t.TLSHandshakeStart == nil && t.TLSHandshakeDone == nil &&
 		t.WroteHeaderField == nil && t.WroteHeaders == nil && t.Wait100Continue == nil && t.WroteRequest == nil
 }
 

@@ -45,8 +45,12 @@ func newBackend(t *testing.T, answers ...string) *backend {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return serveAnswers(t, "http", ln, answers)
+}
+
+func serveAnswers(t *testing.T, scheme string, ln net.Listener, answers []string) *backend {
 	t.Cleanup(func() { ln.Close() })
-	b := &backend{url: "http://" + ln.Addr().String(), answers: answers}
+	b := &backend{url: scheme + "://" + ln.Addr().String(), answers: answers}
 	go func() {
 		for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {
 			b.open.Add(1)
@@ -266,9 +270,9 @@ func TestOtherRequestsGoToStandardTransport(t *testing.T) {
 		"repeatable POST": func(r *http.Request, _ *http.Transport) {
 			r.Method, r.Header["Idempotency-Key"] = http.MethodPost, []string{"1"}
 		},
-		"TLS":     func(r *http.Request, _ *http.Transport) { r.URL.Scheme = "https" },
-		"upgrade": func(r *http.Request, _ *http.Transport) { r.Header.Set("Upgrade", "websocket") },
-		"long":    func(r *http.Request, _ *http.Transport) { r.Header.Set("A", strings.Repeat("b", maxRequestBytes)) },
+		"TLS that may be HTTP/2": func(r *http.Request, _ *http.Transport) { r.URL.Scheme = "https" },
+		"upgrade":                func(r *http.Request, _ *http.Transport) { r.Header.Set("Upgrade", "websocket") },
+		"long":                   func(r *http.Request, _ *http.Transport) { r.Header.Set("A", strings.Repeat("b", maxRequestBytes)) },
 		"traced": func(r *http.Request, _ *http.Transport) {
 			*r = *r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{WroteHeaders: func() {}}))
 		},
