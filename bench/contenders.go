@@ -7,9 +7,11 @@ import (
 
 // contender is one configuration of a store under test.
 type contender struct {
-	name   string
-	binary string
-	ours   bool
+	name      string
+	binary    string
+	bin       string // directory of binary, if it is not that of -bin
+	ours      bool
+	getsSpans bool // in the benchmark of enrolled nodes
 	// histograms is the kind of histogram that it receives.
 	histograms histogramForm
 	// instance is the label of service.instance.id, if it is not instance.
@@ -39,11 +41,26 @@ func ofExponential(c contender) contender {
 	return c
 }
 
+// besides returns c as each build that -beside names. Separate runs are too noisy to compare.
+func besides(o options, c contender) (others []contender) {
+	for _, dir := range o.beside {
+		other := c
+		other.name, other.bin = filepath.Base(dir), dir
+		others = append(others, other)
+	}
+	return others
+}
+
+// manager takes metrics from anonymous senders.
 func manager(name, form string) contender {
+	return defaultManager(name, "--metrics-histograms", form, "--metrics-max-series", "8000000",
+		"--otlp-anonymous") // else the manager looks for a proxy behind each local sender, which it does not for nodes
+}
+
+// defaultManager has default settings but for its addresses and these flags.
+func defaultManager(name string, flags ...string) contender {
 	return contender{name: name, binary: "binnacle-manager", ours: true, setup: func(s *server) ([]string, error) {
-		args := []string{"run", "--data-dir", filepath.Join(s.dir, "data"), "--gossip-addr", "off", "--otlp-grpc-addr", "",
-			"--metrics-histograms", form, "--metrics-max-series", "8000000",
-			"--otlp-anonymous"} // else the manager looks for a proxy behind each local sender, which it does not for nodes
+		args := append([]string{"run", "--data-dir", filepath.Join(s.dir, "data"), "--gossip-addr", "off", "--otlp-grpc-addr", ""}, flags...)
 		var addrs [3]string
 		for i, flag := range []string{"--http-addr", "--node-addr", "--otlp-http-addr"} {
 			var err error
@@ -54,7 +71,7 @@ func manager(name, form string) contender {
 		}
 		s.ready = "http://" + addrs[0] + "/readyz"
 		s.api = "http://" + addrs[0] + "/prometheus"
-		s.write = "http://" + addrs[2] + "/v1/metrics"
+		s.nodeAddr, s.write, s.writeSpans = addrs[1], "http://"+addrs[2]+"/v1/metrics", "http://"+addrs[2]+"/v1/traces"
 		return args, nil
 	}}
 }

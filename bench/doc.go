@@ -7,6 +7,9 @@
 //	               the least that any server on net/http and the TSDB takes
 //	bench churn    the same when each series is new
 //	bench pace     share of a core and memory at the true export interval
+//	bench enrolled the same for enrolled nodes that poll and send a real gateway's
+//	               telemetry over mutual TLS, with an open page
+//	bench traces   CPU seconds per million spans, beside Jaeger with Badger
 //	bench group    the same for three managers in a group, beside a single one
 //	bench query    range queries over an hour of what senders sent
 //	bench rollups  the dashboards' queries over an hour of 1,000 nodes

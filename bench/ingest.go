@@ -32,7 +32,7 @@ func churn(ctx context.Context, o options) error {
 // byTurns runs the servers in turns, in changing order, and prints their cost.
 // Points carry the current time, so that live aggregation runs too.
 func byTurns(ctx context.Context, o options, what string, before func(*fleet), cs ...contender) error {
-	servers, stop, err := startAll(ctx, o, cs...)
+	servers, stop, err := startAll(ctx, o, append(cs, besides(o, cs[0])...)...)
 	if err != nil {
 		return err
 	}
@@ -41,10 +41,24 @@ func byTurns(ctx context.Context, o options, what string, before func(*fleet), c
 	for i, s := range servers {
 		all[i] = &turns{s: s, fleet: newFleet(o.nodes, s.histograms, time.Now())}
 	}
-	for rep := range o.reps + 1 { // the first makes the series
+	err = takeTurns(o, all, func(t *turns) (float64, error) {
+		return t.s.costOf(o.rounds*o.nodes*pointsPerNode, o.settle, func() error { return t.sendRounds(ctx, o, before) })
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%s: %d nodes x %d points, %d turns of %d rounds and the %v after them, %d connections; CPU seconds of the process per million data points\n\n",
+		what, o.nodes, pointsPerNode, o.reps, o.rounds, o.settle, o.conns)
+	printTurns(all, "points")
+	return nil
+}
+
+// takeTurns measures each server o.reps times after a first turn, in changing order.
+func takeTurns(o options, all []*turns, turn func(*turns) (float64, error)) error {
+	for rep := range o.reps + 1 {
 		for i := range all {
 			t := all[(i+rep)%len(all)]
-			used, err := t.turn(ctx, o, before)
+			used, err := turn(t)
 			if err != nil {
 				return err
 			}
@@ -55,43 +69,45 @@ func byTurns(ctx context.Context, o options, what string, before func(*fleet), c
 			}
 		}
 	}
-	fmt.Printf("%s: %d nodes x %d points, %d turns of %d rounds and the %v after them, %d connections; CPU seconds of the process per million data points\n\n",
-		what, o.nodes, pointsPerNode, o.reps, o.rounds, o.settle, o.conns)
-	printTurns(all)
 	return nil
 }
 
-// turn sends one turn's rounds and returns CPU seconds per million points. It
-// includes the work done afterwards, because VictoriaMetrics flushes every 5
-// seconds.
-func (t *turns) turn(ctx context.Context, o options, before func(*fleet)) (float64, error) {
-	begin, err := t.s.cpu()
+// costOf returns the CPU seconds per million of the items that send sends. It includes the work
+// done afterwards, because VictoriaMetrics flushes every 5 seconds.
+func (s *server) costOf(items int, settle time.Duration, send func() error) (float64, error) {
+	begin, err := s.cpu()
 	if err != nil {
 		return 0, err
 	}
+	if err := send(); err != nil {
+		return 0, err
+	}
+	time.Sleep(settle)
+	end, err := s.cpu()
+	return (end - begin).Seconds() / float64(items) * 1e6, err
+}
+
+func (t *turns) sendRounds(ctx context.Context, o options, before func(*fleet)) error {
 	for range o.rounds {
 		if err := ctx.Err(); err != nil {
-			return 0, err
+			return err
 		}
 		before(t.fleet)
 		bodies, err := t.fleet.export(time.Now())
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if err := t.s.send(bodies, o.conns); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	time.Sleep(o.settle)
-	end, err := t.s.cpu()
-	points := float64(o.rounds * o.nodes * pointsPerNode)
-	return (end - begin).Seconds() / points * 1e6, err
+	return nil
 }
 
 // printTurns prints each server's cost, and its ratio to each peer's in the same
 // turn.
-func printTurns(all []*turns) {
-	table := newTable("server", "first turn", "CPU s / M points", "RSS MiB", "peak", "disk MiB")
+func printTurns(all []*turns, items string) {
+	table := newTable("server", "first turn", "CPU s / M "+items, "RSS MiB", "peak", "disk MiB")
 	for _, t := range all {
 		now, peak := t.s.memory()
 		table.row(t.s.name, fmt.Sprintf("%.2f", t.first), spread("%.2f", t.each), mib(now), mib(peak), mib(t.s.disk()))
@@ -100,7 +116,7 @@ func printTurns(all []*turns) {
 	ratios := newTable("ours", "peer", "ours / peer")
 	for _, our := range all {
 		for _, peer := range all {
-			if our.s.ours && !peer.s.ours {
+			if our.s.ours && our.s.bin == "" && (!peer.s.ours || peer.s.bin != "") {
 				r := make([]float64, len(our.each))
 				for i := range r {
 					r[i] = our.each[i] / peer.each[i]

@@ -14,7 +14,7 @@ import (
 // options are the flags of all verbs.
 type options struct {
 	bin    string   // directory of the binaries
-	beside []string // pace: directories of other binnacle-managers
+	beside []string // directories of other binnacle-managers
 	dir    string   // data of the servers
 	only   *regexp.Regexp
 	nodes  int
@@ -39,18 +39,21 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "group": group, "query": query, "rollups": rollups, "bytes": nodeBytes, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "enrolled": enrolled, "traces": traces, "group": group, "query": query, "rollups": rollups, "bytes": nodeBytes, "floor-server": floorServer}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of ingest, churn, pace, group, query, rollups or bytes")
+		return fmt.Errorf("want one of ingest, churn, pace, enrolled, traces, group, query, rollups or bytes")
 	}
 	o := options{rounds: 40, settle: 6 * time.Second}
-	if args[0] == "churn" {
+	switch args[0] {
+	case "churn":
 		o.rounds, o.settle = 2, time.Second
+	case "traces":
+		o.rounds = 5
 	}
 	var only string
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	f.StringVar(&o.bin, "bin", "bin", "directory of binnacle-manager, prometheus and victoria-metrics")
-	f.Func("beside", "directory of another binnacle-manager that is sent the same at the same time (pace); may be given again", func(dir string) error {
+	f.Func("beside", "directory of another binnacle-manager to compare with (ingest, churn, pace, enrolled); may be given again", func(dir string) error {
 		o.beside = append(o.beside, dir)
 		return nil
 	})
@@ -62,7 +65,7 @@ func run(ctx context.Context, args []string) (err error) {
 	f.IntVar(&o.reps, "reps", 6, "turns of each server")
 	f.DurationVar(&o.settle, "settle", o.settle, "how long a server may work on after a turn on that turn's account")
 	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of pace and group")
-	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace and group measure")
+	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace, enrolled and group measure")
 	f.BoolVar(&o.exponential, "exponential", false, "send exponential histograms (ingest)")
 	f.StringVar(&o.listen, "listen", "", "address of floor-server, which ingest starts itself")
 	if err := f.Parse(args[1:]); err != nil {
@@ -84,11 +87,14 @@ func run(ctx context.Context, args []string) (err error) {
 func startAll(ctx context.Context, o options, cs ...contender) (all []*server, stop func(), err error) {
 	stop = func() {
 		for _, s := range all {
+			if n := s.refused.Load(); n > 0 {
+				fmt.Printf("\n%s was busy, and refused %d exports that were then sent again\n", s.name, n)
+			}
 			s.stop()
 		}
 	}
 	for _, c := range cs {
-		if !o.only.MatchString(c.name) {
+		if c.bin == "" && !o.only.MatchString(c.name) {
 			continue
 		}
 		s, err := start(ctx, c, o.bin, o.dir)

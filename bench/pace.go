@@ -5,96 +5,107 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"time"
 )
 
-// pace sends exports at the real interval, each node with its own phase and
-// connection. It prints the share of a core that each server used after the first
-// interval. No two servers get a request at the same moment. -beside adds other
-// builds of the manager, because separate runs are too noisy to compare.
+// pace sends the exports of a synthetic fleet at the real interval, each node with its own
+// connection.
 func pace(ctx context.Context, o options) error {
 	away := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	defer away.Close()
-	servers, stop, err := startAll(ctx, o, binnacleNative, forwardingManager(away.URL), binnacleClassic, promNative, promClassic, victoria)
+	ours := []contender{binnacleNative, forwardingManager(away.URL), binnacleClassic}
+	servers, stop, err := startAll(ctx, o, slices.Concat(ours, besides(o, binnacleNative), []contender{victoria, promClassic, promNative})...)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	for _, dir := range o.beside {
-		other := binnacleNative
-		other.name += ", " + dir
-		s, err := start(ctx, other, dir, o.dir)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		servers = append(servers, s)
-	}
 	for _, s := range servers {
 		s.ownConnections(o.nodes)
 	}
+	f, started := newFleet(o.nodes, explicitHistograms, time.Now()), time.Now()
+	fmt.Printf("A node sends %d points every %v.\n", pointsPerNode, o.pace)
+	err = paced(ctx, o, servers, func(node int) (func(*server) error, error) {
+		body, err := f.exportNode(node, time.Now())
+		return func(s *server) error { return s.sendOne(node, body) }, err
+	})
+	for _, s := range servers {
+		printQueue(s, o.nodes, time.Since(started))
+	}
+	return err
+}
+
+// paced has each node export once in each interval, at its own phase. export returns what sends
+// a node's next export to a server. No two servers get a request at the same moment. paced
+// prints what each server has used after the first interval, which creates the series.
+func paced(ctx context.Context, o options, servers []*server, export func(node int) (func(*server) error, error)) (err error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var sending sync.WaitGroup
-	f := newFleet(o.nodes, explicitHistograms, time.Now())
-	intervals := int(o.length/o.pace) + 1
-	begin := make([]time.Duration, len(servers))
+	defer sending.Wait()
+	intervals, gap := int(o.length/o.pace)+1, o.pace/time.Duration(o.nodes)
+	marks := make([][]time.Duration, len(servers)) // CPU time at the end of each interval
 	started := time.Now()
-	var measured time.Time
+	var late time.Duration
 	for i := range intervals {
-		if i == 1 { // the series are there
-			measured = time.Now()
-			for j, s := range servers {
-				if begin[j], err = s.cpu(); err != nil {
-					return err
-				}
-			}
-		}
 		for n := range o.nodes {
-			due := started.Add(time.Duration(i)*o.pace + o.pace*time.Duration(n)/time.Duration(o.nodes))
+			due := started.Add(time.Duration(i)*o.pace + gap*time.Duration(n))
 			select {
 			case <-time.After(time.Until(due)):
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}
-			body, err := f.exportNode(n, time.Now())
+			late = max(late, time.Since(due))
+			send, err := export(n)
 			if err != nil {
 				return err
 			}
 			for j, s := range servers {
 				sending.Go(func() {
-					// Rotate the order, because a later server finds the processor
-					// awake.
-					turn := (j + n) % len(servers)
-					time.Sleep(o.pace / time.Duration(o.nodes) * time.Duration(turn) / time.Duration(len(servers)))
-					if err := s.sendOne(n, body); err != nil {
+					// Rotate the order, because a later server finds the processor awake.
+					time.Sleep(gap * time.Duration((j+n)%len(servers)) / time.Duration(len(servers)))
+					if err := send(s); err != nil {
 						fail(fmt.Errorf("%s: %w", s.name, err))
 					}
 				})
 			}
 		}
+		if i == intervals-1 {
+			sending.Wait()
+		}
+		for j, s := range servers {
+			used, err := s.cpu()
+			if err != nil {
+				return err
+			}
+			marks[j] = append(marks[j], used)
+		}
 	}
-	sending.Wait()
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	wall := time.Since(measured)
-	fmt.Printf("%d nodes x %d points every %v, %v after the first interval\n\n", o.nodes, pointsPerNode, o.pace, wall.Round(time.Second))
-	t := newTable("server", "% of a core", "CPU s / M points", "RSS MiB", "peak", "disk MiB")
-	points := float64((intervals - 1) * o.nodes * pointsPerNode)
+	fmt.Printf("%d nodes for %v after the first interval; exports were at most %v late\n\n", o.nodes, time.Duration(intervals-1)*o.pace, late.Round(time.Millisecond))
+	printPaced(servers, marks, o.pace)
+	return nil
+}
+
+// printPaced compares each server with the last one. The ranges are those of single intervals.
+func printPaced(servers []*server, marks [][]time.Duration, interval time.Duration) {
+	last := len(servers) - 1
+	base, n := marks[last], len(marks[last])-1
+	baseMemory, _ := servers[last].memory()
+	t := newTable("server", "% of a core", "ratio (range)", "RSS MiB", "ratio", "peak", "disk MiB", "ratio")
 	for j, s := range servers {
-		end, err := s.cpu()
-		if err != nil {
-			return err
+		var ratios []float64
+		for i := range n {
+			ratios = append(ratios, float64(marks[j][i+1]-marks[j][i])/float64(base[i+1]-base[i]))
 		}
-		used := (end - begin[j]).Seconds()
+		used := marks[j][n] - marks[j][0]
 		now, peak := s.memory()
-		t.row(s.name, fmt.Sprintf("%.1f", 100*used/wall.Seconds()), fmt.Sprintf("%.2f", used/points*1e6), mib(now), mib(peak), mib(s.disk()))
+		t.row(s.name, fmt.Sprintf("%.1f", 100*float64(used)/float64(interval)/float64(n)),
+			fmt.Sprintf("%.2f (%.2f … %.2f)", float64(used)/float64(base[n]-base[0]), slices.Min(ratios), slices.Max(ratios)),
+			mib(now), fmt.Sprintf("%.2f", float64(now)/float64(baseMemory)), mib(peak), mib(s.disk()), fmt.Sprintf("%.2f", float64(s.disk())/float64(servers[last].disk())))
 	}
 	t.print()
-	for _, s := range servers {
-		printQueue(s, o.nodes, time.Since(started))
-	}
-	return nil
 }

@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -14,10 +17,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
+	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
@@ -33,6 +38,17 @@ type server struct {
 	done   chan struct{} // closed when the process has ended
 	client *http.Client
 	nodes  []*http.Client // of each node, where they have connections of their own
+
+	writeSpans string         // URL of OTLP over HTTP
+	nodeAddr   string         // of a manager
+	agents     []*agent       // of enrolled nodes
+	background sync.WaitGroup // stop waits for it
+	refused    atomic.Int64   // exports that got status 503
+}
+
+// tokenFile returns the name of a manager's file with the join or admin token.
+func (s *server) tokenFile(role string) string {
+	return filepath.Join(s.dir, "data", "tokens", role+".token")
 }
 
 // ownConnections gives each of n nodes a connection of its own, as in a fleet.
@@ -59,7 +75,7 @@ func start(ctx context.Context, c contender, bin, dir string) (*server, error) {
 		return nil, err
 	}
 	defer log.Close()
-	binary := filepath.Join(bin, c.binary)
+	binary := filepath.Join(cmp.Or(c.bin, bin), c.binary)
 	if c.binary == self {
 		if binary, err = os.Executable(); err != nil {
 			return nil, err
@@ -92,6 +108,7 @@ func start(ctx context.Context, c contender, bin, dir string) (*server, error) {
 }
 
 func (s *server) stop() {
+	defer s.background.Wait()
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-s.done:
@@ -179,9 +196,42 @@ func (s *server) send(bodies [][]byte, conns int) error {
 const nodeHeader = "Bench-Node"
 
 func (s *server) sendOne(node int, body []byte) error {
-	req, err := http.NewRequest(http.MethodPost, s.write, bytes.NewReader(body))
+	answer, err := s.post(s.write, node, body)
+	r := pmetricotlp.NewExportResponse()
+	if err == nil && r.UnmarshalProto(answer) == nil && r.PartialSuccess().RejectedDataPoints() > 0 {
+		return fmt.Errorf("%d points rejected: %s", r.PartialSuccess().RejectedDataPoints(), r.PartialSuccess().ErrorMessage())
+	}
+	return err
+}
+
+func (s *server) sendSpans(node int, body []byte) error {
+	answer, err := s.post(s.writeSpans, node, body)
+	r := ptraceotlp.NewExportResponse()
+	if err == nil && r.UnmarshalProto(answer) == nil && r.PartialSuccess().RejectedSpans() > 0 {
+		return fmt.Errorf("%d spans rejected: %s", r.PartialSuccess().RejectedSpans(), r.PartialSuccess().ErrorMessage())
+	}
+	return err
+}
+
+// errBusy stands for status 503.
+var errBusy = errors.New("the server is busy")
+
+// post sends an export. Like an agent, it waits and tries again while the server is busy.
+func (s *server) post(url string, node int, body []byte) ([]byte, error) {
+	for tries := 1; ; tries++ {
+		answer, err := s.postOnce(url, node, body)
+		if !errors.Is(err, errBusy) || tries == 30 {
+			return answer, err
+		}
+		s.refused.Add(1)
+		time.Sleep(time.Second + rand.N(time.Second))
+	}
+}
+
+func (s *server) postOnce(url string, node int, body []byte) ([]byte, error) {
+	req, err := http.NewRequest(http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/x-protobuf")
 	req.Header.Set(nodeHeader, strconv.Itoa(node))
@@ -191,21 +241,17 @@ func (s *server) sendOne(node int, body []byte) error {
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
-	switch {
-	case err != nil:
-		return err
-	case resp.StatusCode/100 != 2:
-		return fmt.Errorf("%s: %.300s", resp.Status, answer)
+	if resp.StatusCode == http.StatusServiceUnavailable {
+		return nil, fmt.Errorf("%w: %.300s", errBusy, answer)
 	}
-	r := pmetricotlp.NewExportResponse()
-	if r.UnmarshalProto(answer) == nil && r.PartialSuccess().RejectedDataPoints() > 0 {
-		return fmt.Errorf("%d points rejected: %s", r.PartialSuccess().RejectedDataPoints(), r.PartialSuccess().ErrorMessage())
+	if err == nil && resp.StatusCode/100 != 2 {
+		return nil, fmt.Errorf("%s: %.300s", resp.Status, answer)
 	}
-	return nil
+	return answer, err
 }
 
 // freeAddr returns a loopback address that nobody listens on now.

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"os"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/membership"
+)
+
+// agent stands for the agent of an enrolled node. It runs no gateway.
+type agent struct {
+	id      binnacle.NodeID
+	manager *api.NodeClient
+	poll    api.PlanPoll
+}
+
+// enroll gives each of n nodes its own certificate and connections, over which s then gets its
+// telemetry. The nodes claim to serve at addr, and poll until ctx ends or fail is called.
+func (s *server) enroll(ctx context.Context, n int, addr string, fail func(error)) error {
+	text, err := os.ReadFile(s.tokenFile("join"))
+	if err != nil {
+		return err
+	}
+	token, err := membership.ParseJoinToken(string(text))
+	if err != nil {
+		return err
+	}
+	// The benchmark has started this server itself.
+	anonymous := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, MaxIdleConnsPerHost: 8}
+	defer anonymous.CloseIdleConnections()
+	s.nodes, s.agents = make([]*http.Client, n), make([]*agent, n)
+	s.write, s.writeSpans = "https://"+s.nodeAddr+"/v1/metrics", "https://"+s.nodeAddr+"/v1/traces"
+	var enrolling errgroup.Group
+	enrolling.SetLimit(8)
+	for i := range n {
+		enrolling.Go(func() error {
+			request := api.EnrollRequest{TokenID: token.ID, Secret: token.Secret, Name: nodeName(i, 0), Version: binnacle.Version, Address: addr}
+			got, transport, err := enrollOne(ctx, api.NewNodeClient(s.nodeAddr, anonymous), request)
+			if err != nil {
+				return err
+			}
+			a := &agent{got.NodeID, api.NewNodeClient(s.nodeAddr, transport), api.PlanPoll{ETag: got.Plan.ETag(), Wait: 30 * time.Second}}
+			a.noteLease(got.Lease)
+			s.nodes[i], s.agents[i] = &http.Client{Transport: transport, Timeout: s.client.Timeout}, a
+			if err := a.manager.PutStatus(ctx, a.id, api.Status{Version: binnacle.Version, Address: addr, Serving: true}); err != nil {
+				return err
+			}
+			go func() { fail(fmt.Errorf("%s: poll: %w", s.name, a.keepPolling(ctx))) }()
+			return nil
+		})
+	}
+	return enrolling.Wait()
+}
+
+func enrollOne(ctx context.Context, c *api.NodeClient, r api.EnrollRequest) (got api.EnrollResponse, _ *http.Transport, err error) {
+	_, key, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return got, nil, err
+	}
+	csr, err := x509.CreateCertificateRequest(rand.Reader, new(x509.CertificateRequest), key)
+	if err != nil {
+		return got, nil, err
+	}
+	r.CSR = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: csr}))
+	if got, err = c.Enroll(ctx, r); err != nil {
+		return got, nil, err
+	}
+	block, _ := pem.Decode([]byte(got.Certificate))
+	if block == nil {
+		return got, nil, errors.New("the response to an enrollment has no certificate")
+	}
+	own := tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: key}
+	return got, &http.Transport{TLSClientConfig: &tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true}}, nil
+}
+
+// keepPolling returns the first error.
+func (a *agent) keepPolling(ctx context.Context) error {
+	for {
+		got, err := a.manager.Plan(ctx, a.id, a.poll)
+		if err != nil {
+			return err
+		}
+		a.poll.ETag = got.ETag
+		a.noteLease(got.Lease)
+	}
+}
+
+// noteLease keeps the expiry of a lease, so that the manager does not sign one for each poll.
+func (a *agent) noteLease(lease string) {
+	var claims jwt.RegisteredClaims
+	if _, _, err := jwt.NewParser().ParseUnverified(lease, &claims); err == nil && claims.ExpiresAt != nil {
+		a.poll.LeaseExpires = claims.ExpiresAt.Time
+	}
+}
+
+// reportClients sends the busiest clients of an interval, as an agent does.
+func (a *agent) reportClients(ctx context.Context) error {
+	ranking := api.ClientRanking{Total: recordedRate * uint64(exportInterval.Seconds()), MaxUnlisted: 1}
+	for i := range byte(10) {
+		ranking.Items = append(ranking.Items, api.ClientCount{Address: netip.AddrFrom4([4]byte{192, 0, 2, i}), Count: uint64(20 - i)})
+	}
+	_, err := a.manager.PostDiagnostics(ctx, a.id, api.Diagnostics{Busiest: ranking})
+	if refusal, ok := errors.AsType[*api.Refusal](err); ok && refusal.Status == http.StatusNotFound {
+		return nil // an older manager
+	}
+	return err
+}

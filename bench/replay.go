@@ -1,0 +1,199 @@
+package main
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/rand/v2"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/pmetric"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+)
+
+// replay makes the exports of many nodes from one recording. In each interval, a counter
+// or bucket grows by its recorded value on average. It is not safe for concurrent use.
+type replay struct {
+	*recording
+	begin pcommon.Timestamp
+	work  map[string]pmetric.Metrics // a copy of the recorded metrics, which each export overwrites
+	sums  map[replayKey][]float64    // the cumulative values of each export, in the order of its points
+}
+
+type replayKey struct {
+	node    int
+	service string
+}
+
+func newReplay(r *recording) *replay {
+	p := &replay{recording: r, begin: pcommon.NewTimestampFromTime(time.Now()), work: map[string]pmetric.Metrics{}, sums: map[replayKey][]float64{}}
+	for service, md := range r.metrics {
+		p.work[service] = pmetric.NewMetrics()
+		md.CopyTo(p.work[service])
+	}
+	return p
+}
+
+// nextMetrics returns the next export of a node's service.
+func (p *replay) nextMetrics(node int, service string) ([]byte, error) {
+	md, key := p.work[service], replayKey{node, service}
+	md.ResourceMetrics().At(0).Resource().Attributes().PutStr("service.instance.id", nodeName(node, 0))
+	s := step{sums: p.sums[key], begin: p.begin, now: pcommon.NewTimestampFromTime(time.Now())}
+	recorded, stop := iter.Pull(metricsOf(p.metrics[service]))
+	defer stop()
+	for m := range metricsOf(md) {
+		was, _ := recorded()
+		s.advance(m, was)
+	}
+	p.sums[key] = s.sums
+	return new(pmetric.ProtoMarshaler).MarshalMetrics(md)
+}
+
+// step advances the points of one export.
+type step struct {
+	sums       []float64
+	next       int // in sums
+	begin, now pcommon.Timestamp
+}
+
+// add returns the next cumulative value, raised by increase.
+func (s *step) add(increase float64) float64 {
+	if s.next == len(s.sums) {
+		s.sums = append(s.sums, 0)
+	}
+	s.sums[s.next] += increase
+	s.next++
+	return s.sums[s.next-1]
+}
+
+// count is add for a random increase with this mean.
+func (s *step) count(mean uint64) uint64 { return uint64(s.add(float64(rand.N(2*mean + 1)))) }
+
+// buckets raises each bucket, and returns their total.
+func (s *step) buckets(counts, was pcommon.UInt64Slice) (total uint64) {
+	for i, n := range was.All() {
+		counts.SetAt(i, s.count(n))
+		total += counts.At(i)
+	}
+	return total
+}
+
+type timedPoint interface {
+	SetTimestamp(pcommon.Timestamp)
+	SetStartTimestamp(pcommon.Timestamp)
+	Exemplars() pmetric.ExemplarSlice
+}
+
+func (s *step) stamp(dp timedPoint) {
+	dp.SetStartTimestamp(s.begin)
+	dp.SetTimestamp(s.now)
+	for i, e := range dp.Exemplars().All() {
+		e.SetTimestamp(s.now - pcommon.Timestamp(time.Duration(i+1)*time.Millisecond))
+		e.SetTraceID(renamed(e.TraceID(), rand.Uint64()))
+	}
+}
+
+func (s *step) advance(m, was pmetric.Metric) {
+	switch m.Type() {
+	case pmetric.MetricTypeGauge:
+		s.numbers(m.Gauge().DataPoints(), was.Gauge().DataPoints(), false)
+	case pmetric.MetricTypeSum:
+		s.numbers(m.Sum().DataPoints(), was.Sum().DataPoints(), m.Sum().IsMonotonic())
+	case pmetric.MetricTypeHistogram:
+		for i, dp := range m.Histogram().DataPoints().All() {
+			old := was.Histogram().DataPoints().At(i)
+			s.stamp(dp)
+			dp.SetCount(s.buckets(dp.BucketCounts(), old.BucketCounts()))
+			dp.SetSum(s.add(2 * rand.Float64() * old.Sum()))
+		}
+	case pmetric.MetricTypeExponentialHistogram:
+		for i, dp := range m.ExponentialHistogram().DataPoints().All() {
+			old := was.ExponentialHistogram().DataPoints().At(i)
+			s.stamp(dp)
+			dp.SetZeroCount(s.count(old.ZeroCount()))
+			dp.SetCount(dp.ZeroCount() + s.buckets(dp.Positive().BucketCounts(), old.Positive().BucketCounts()))
+			dp.SetSum(s.add(2 * rand.Float64() * old.Sum()))
+		}
+	}
+}
+
+// numbers raises counters, and moves gauges of bytes and the like by up to 1 %.
+func (s *step) numbers(points, was pmetric.NumberDataPointSlice, counter bool) {
+	for i, dp := range points.All() {
+		s.stamp(dp)
+		switch old := was.At(i); {
+		case counter && old.ValueType() == pmetric.NumberDataPointValueTypeInt:
+			dp.SetIntValue(int64(s.count(uint64(old.IntValue()))))
+		case counter:
+			dp.SetDoubleValue(s.add(2 * rand.Float64() * old.DoubleValue()))
+		case old.IntValue() >= 100:
+			dp.SetIntValue(old.IntValue() + rand.N(old.IntValue()/100))
+		}
+	}
+}
+
+// nextSpans returns a node's spans of the interval that has just ended, as new traces.
+func (p *replay) nextSpans(node int) ([]byte, error) {
+	var newest pcommon.Timestamp
+	for span := range spansOf(p.spans) {
+		newest = max(newest, span.EndTimestamp())
+	}
+	shift, salt := pcommon.NewTimestampFromTime(time.Now())-newest, rand.Uint64()
+	for span := range spansOf(p.spans) {
+		span.SetStartTimestamp(span.StartTimestamp() + shift)
+		span.SetEndTimestamp(span.EndTimestamp() + shift)
+		span.SetTraceID(renamed(span.TraceID(), salt))
+		span.SetSpanID(renamedSpan(span.SpanID(), salt))
+		span.SetParentSpanID(renamedSpan(span.ParentSpanID(), salt))
+	}
+	for _, rs := range p.spans.ResourceSpans().All() {
+		rs.Resource().Attributes().PutStr("service.instance.id", nodeName(node, 0))
+	}
+	return new(ptrace.ProtoMarshaler).MarshalTraces(p.spans)
+}
+
+func renamed(id pcommon.TraceID, salt uint64) pcommon.TraceID {
+	high, low := renamedSpan(pcommon.SpanID(id[:8]), salt), renamedSpan(pcommon.SpanID(id[8:]), salt)
+	return pcommon.TraceID(append(high[:], low[:]...))
+}
+
+// renamedSpan maps equal IDs to equal ones, and leaves an empty one empty.
+func renamedSpan(id pcommon.SpanID, salt uint64) pcommon.SpanID {
+	if !id.IsEmpty() {
+		binary.BigEndian.PutUint64(id[:], rand.NewPCG(binary.BigEndian.Uint64(id[:]), salt).Uint64())
+	}
+	return id
+}
+
+func metricsOf(md pmetric.Metrics) iter.Seq[pmetric.Metric] {
+	return func(yield func(pmetric.Metric) bool) {
+		for _, sm := range md.ResourceMetrics().At(0).ScopeMetrics().All() {
+			for _, m := range sm.Metrics().All() {
+				if !yield(m) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func spansOf(td ptrace.Traces) iter.Seq[ptrace.Span] {
+	return func(yield func(ptrace.Span) bool) {
+		for _, rs := range td.ResourceSpans().All() {
+			for _, ss := range rs.ScopeSpans().All() {
+				for _, span := range ss.Spans().All() {
+					if !yield(span) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+func serviceOf(r pcommon.Resource) string {
+	if name, ok := r.Attributes().Get("service.name"); ok {
+		return name.Str()
+	}
+	return ""
+}
