@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
+	"github.com/binnacle-project/binnacle/manager/internal/traffic"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -115,6 +116,7 @@ type API struct {
 	people   *people
 	logins   commandLogins
 	reads    chan struct{} // holds a token for each running search of traffic or requests
+	recent   traffic.Recent
 }
 
 // New returns the operator API over the parts of a manager.

@@ -44,8 +44,11 @@ func (a *API) handleTraffic(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q := r.URL.Query()
+	if q.Get("until") == "" {
+		until = time.Time{} // reads that end now share their queries
+	}
 	list, err := read(a, r, func(ctx context.Context) (api.TrafficList, error) {
-		return traffic.Reader{Metrics: a.Telemetry}.Read(ctx, api.TrafficQuery{
+		return traffic.Reader{Metrics: a.Telemetry, Recent: &a.recent}.Read(ctx, api.TrafficQuery{
 			By: api.ActivityBy(q.Get("by")), Since: since, Until: until,
 			Group: binnacle.Group(q.Get("group")), Node: binnacle.NodeID(q.Get("node")), Backend: binnacle.BackendID(q.Get("backend")),
 			Method: strings.ToUpper(q.Get("method")), Route: q.Get("route"),

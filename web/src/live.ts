@@ -22,6 +22,9 @@ const HIDDEN_MS = 30_000;
 const EVENTS_MS = 60_000;
 /** Exemplars are read at most so often. */
 const EXEMPLARS_MS = 15_000;
+/** Readings of stored metrics take at most a twentieth of the time, unless they would pause longer than MAX_PAUSE_MS. */
+const PAUSE_FACTOR = 20;
+const MAX_PAUSE_MS = 60_000;
 /** How many events are read at first. */
 const FIRST_EVENTS = 200;
 
@@ -29,6 +32,11 @@ const FIRST_EVENTS = 200;
 export function retryDelay(n: number, random: number): number {
   const full = Math.min(MAX_RETRY_MS, MIN_RETRY_MS * 2 ** n);
   return full / 2 + (full / 2) * random;
+}
+
+/** The wait after a reading that took so long. A large fleet's figures are read less often, so that an open page takes little of the manager. */
+export function pauseAfter(took: number, every: number): number {
+  return Math.max(every, Math.min(MAX_PAUSE_MS, took * PAUSE_FACTOR));
 }
 
 export class Live {
@@ -222,6 +230,7 @@ export class Live {
     const now = managerNow(this.#store.state, Date.now()) / 1000;
     const r = rangeOf(w, now);
     const q = queries(r.step, scope);
+    const began = performance.now();
     try {
       let problem = "";
       // The failures are read from the nodes' own series, which are many. The roll-ups are drawn without them.
@@ -244,7 +253,7 @@ export class Live {
       const data = away && charts.data ? charts.data : w.kind === "live" && scope.live ? chartFromRecent(recent, w.seconds, now) : undefined;
       this.#store.set({ charts: { state: "failed", data, problem: away && data ? "" : problem, exemplars: [] } });
     }
-    this.#chartsTimer = window.setTimeout(() => void this.#readCharts(false), refreshEvery(w));
+    this.#chartsTimer = window.setTimeout(() => void this.#readCharts(false), pauseAfter(performance.now() - began, refreshEvery(w)));
   }
 
   /** Reads exemplars now and then, those of a fixed window once. A chart without them is whole. */
@@ -315,7 +324,8 @@ class Reader {
     this.stop();
     const abort = new AbortController();
     this.#abort = abort;
-    const { path, every, text } = this.#need;
+    const { path, every, text, costly } = this.#need;
+    const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
     try {
       const body = await send<unknown>({ method: "GET", path, ...(text ? { text } : {}) }, abort.signal);
@@ -327,7 +337,8 @@ class Reader {
       if (status === 401) toLogin();
       this.#store.takeData(path, { state: "failed", body: have.body, problem: err instanceof Error ? err.message : String(err), status });
     }
-    if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), every);
+    const pause = costly ? pauseAfter(performance.now() - began, every) : every;
+    if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
   }
 
   stop(): void {

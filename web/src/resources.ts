@@ -278,6 +278,8 @@ export interface Need {
   every: number;
   /** Answers that are not JSON. */
   text?: true;
+  /** Its cost grows with the fleet, so a slow reading is repeated later than every says. */
+  costly?: true;
 }
 
 /** The parts of the state that needs depend on. */
@@ -304,7 +306,7 @@ export function needs(s: NeedsOf): Need[] {
   const once = (path: string): Need => ({ path, every: 0 });
   const each = (path: string, every = SLOW): Need => ({ path, every });
   const w = parseWindow(query);
-  const traffic = (params: { by: string } & Search): Need => each(trafficPath(w, params), refreshEvery(w));
+  const traffic = (params: { by: string } & Search): Need => ({ ...each(trafficPath(w, params), refreshEvery(w)), costly: true });
   /** In NOW the event stream brings the same. */
   const past = (...list: Need[]): Need[] => (isNow(w) ? [] : list);
   const events = past(once(eventsPath(w)));

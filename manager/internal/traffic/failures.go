@@ -154,6 +154,12 @@ type nodeRoute struct {
 	route string
 }
 
+type failedCall struct {
+	node    binnacle.NodeID
+	backend binnacle.BackendID
+	reason  reason.Reason
+}
+
 func (r *reading) readSuspects(ctx context.Context) (suspects, error) {
 	responses, err := r.responses(ctx, client, true)
 	if err != nil {
@@ -172,11 +178,25 @@ func (r *reading) readSuspects(ctx context.Context) (suspects, error) {
 			calls = append(calls, failure{c, true})
 		}
 	}
-	routes, err := r.routesOfBackends(ctx, calls)
+	// A call that failed by its status or without a response has its route in responses.
+	seen := map[failedCall][]string{}
+	for _, c := range responses {
+		k := failedCall{c.node, c.backend, reason.OfCall(c.status, c.errorType)}
+		if c.n > 0 && c.route != "" && !slices.Contains(seen[k], c.route) {
+			seen[k] = append(seen[k], c.route)
+		}
+	}
+	routesOf := func(call failure) []string {
+		if call.route != "" {
+			return []string{call.route}
+		}
+		return seen[failedCall{call.node, call.backend, call.reason}]
+	}
+	routes, err := r.routesOfBackends(ctx, slices.DeleteFunc(slices.Clone(calls), func(call failure) bool { return routesOf(call) != nil }))
 	s := suspects{}
 	for _, call := range calls {
-		callers := []string{call.route}
-		if call.route == "" {
+		callers := routesOf(call)
+		if callers == nil {
 			callers = routes[call.backend]
 		}
 		for _, route := range callers {
@@ -187,13 +207,11 @@ func (r *reading) readSuspects(ctx context.Context) (suspects, error) {
 	return s, err
 }
 
-// routesOfBackends returns the routes that use the backends of the calls without a route.
+// routesOfBackends returns the routes that use the backends of some calls.
 func (r *reading) routesOfBackends(ctx context.Context, calls []failure) (map[binnacle.BackendID][]string, error) {
 	var addresses []string
 	for _, call := range calls {
-		if call.route == "" {
-			addresses = append(addresses, addressOf(call.backend))
-		}
+		addresses = append(addresses, addressOf(call.backend))
 	}
 	if len(addresses) == 0 {
 		return nil, nil

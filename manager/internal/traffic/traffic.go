@@ -16,8 +16,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/prometheus/prometheus/promql"
-
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout/measure"
@@ -33,10 +31,12 @@ const (
 // ErrQuery is wrapped by the errors of queries that make no sense.
 var ErrQuery = errors.New("invalid query")
 
-// Reader reads traffic. It keeps no state and is safe for concurrent use.
+// Reader reads traffic. It is safe for concurrent use.
 type Reader struct {
 	// Metrics may also implement measure.Sources.
 	Metrics measure.Telemetry
+	// Recent serves the calls of Read with a zero Until. It may be nil.
+	Recent *Recent
 }
 
 // Read returns the traffic that q selects. Since must be set, and a zero Until means now.
@@ -44,6 +44,9 @@ type Reader struct {
 // The range is widened to whole steps of ten seconds, and ends no later than the newest
 // roll-ups. So a request counts 1 to 21 seconds after it ended, and adjacent ranges add up.
 func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	if !q.Until.IsZero() {
+		r.Recent = nil
+	}
 	q.Since, q.Until = align(q.Since, q.Until, time.Now())
 	return r.read(ctx, q, false, nil)
 }
@@ -87,7 +90,7 @@ type reading struct {
 	api.TrafficQuery
 	metrics measure.Telemetry
 	// instant evaluates in one store, because stores agree on increases but not on counts.
-	instant func(ctx context.Context, expr string, at time.Time) (promql.Vector, error)
+	instant instantQuery
 	fresh   bool
 	nodes   []binnacle.NodeID // nil selects all
 	rows    map[key]*row
@@ -101,6 +104,9 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery, fresh bool, nodes 
 	rd := &reading{TrafficQuery: q, metrics: r.Metrics, instant: r.Metrics.Query, fresh: fresh, nodes: nodes, rows: map[key]*row{}}
 	if several, ok := r.Metrics.(measure.Sources); ok {
 		rd.instant = several.Source(q.Since)
+	}
+	if r.Recent != nil && !fresh {
+		rd.instant = r.Recent.sharing(rd.instant, q.Since, q.Until)
 	}
 	if err := rd.fill(ctx); err != nil {
 		return api.TrafficList{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)

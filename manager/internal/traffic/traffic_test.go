@@ -48,7 +48,7 @@ func TestRead(t *testing.T) {
 			store := openStore(t, dir)
 			defer store.Close()
 			if !classic {
-				t.Run("embedded", func(t *testing.T) { checkFleet(t, Reader{store}, begin) })
+				t.Run("embedded", func(t *testing.T) { checkFleet(t, Reader{Metrics: store}, begin) })
 			}
 
 			engine := remotetest.Start(t)
@@ -66,7 +66,7 @@ func TestRead(t *testing.T) {
 			})
 			store.SetView(there.View())
 			t.Run("remote", func(t *testing.T) {
-				checkFleet(t, Reader{struct {
+				checkFleet(t, Reader{Metrics: struct {
 					measure.Telemetry
 					measure.Sources
 				}{store, there}}, begin)
