@@ -143,7 +143,7 @@ bench-node: ## CPU per request of a whole gateway process by telemetry, beside a
 	@BINNACLE_KRAKENDOTEL=$(CURDIR)/$(BIN)/krakendotel scripts/load ./gateway/worker TestNodeCPU
 
 .PHONY: bench-gateway
-bench-gateway: ## CPU, memory and p99 of the gateway beside plain Lura; BENCH_ARGS=-quick takes under two minutes.
+bench-gateway: binaries ## CPU, memory and p99 of the gateway beside Lura and nginx; BENCH_ARGS=-quick takes under two minutes.
 	$(GO) run ./bench/gateway $(BENCH_ARGS)
 
 .PHONY: bench-json
@@ -151,7 +151,8 @@ bench-json: ## JSON libraries beside the gateway's fast path: time, and whether 
 	cd bench/json && $(GO) run .
 
 .PHONY: bench-traces
-bench-traces: ## Ten million spans into a real manager: CPU, bytes on disk, query times.
+bench-traces: binaries bench-jaeger ## CPU and disk for spans beside Jaeger with Badger, then query times over ten million spans.
+	$(GO) run ./bench traces $(BENCH_ARGS)
 	@scripts/load ./e2e TestLoadTraces
 
 .PHONY: test-power
@@ -175,9 +176,13 @@ bench-peers:
 	cd bench/peers && $(GO) build -tags remove_all_sd -o ../../$(BIN)/prometheus github.com/prometheus/prometheus/cmd/prometheus
 	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../$(BIN)/victoria-metrics github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics
 
-.PHONY: remote-engines
-remote-engines: bench-peers
+.PHONY: bench-jaeger
+bench-jaeger:
+	@mkdir -p $(BIN)
 	cd bench/peers/jaeger && $(GO) build -o ../../../$(BIN)/jaeger github.com/jaegertracing/jaeger/cmd/jaeger
+
+.PHONY: remote-engines
+remote-engines: bench-peers bench-jaeger
 	cd bench/peers/cortex && $(GO) build -tags slicelabels -o ../../../$(BIN)/cortex github.com/cortexproject/cortex/cmd/cortex
 
 .PHONY: test-remote
@@ -199,6 +204,19 @@ bench-ingest: binaries bench-peers ## CPU per OTLP data point beside Prometheus 
 .PHONY: bench-pace
 bench-pace: binaries bench-peers ## Share of a core and memory of 1,000 nodes at 15 s.
 	$(GO) run ./bench pace -nodes 1000 -only '^binnacle$$' $(BENCH_ARGS)
+
+.PHONY: bench-enrolled
+bench-enrolled: binaries bench-peers ## The same for 1,000 enrolled nodes with a real gateway's telemetry and an open page; needs Chromium.
+	$(GO) run ./bench enrolled -nodes 1000 $(BENCH_ARGS)
+
+RELEASE ?= a075f30
+
+.PHONY: bench-regress
+bench-regress: binaries ## CPU and memory of gateway and manager beside the last release, in under ten minutes; needs Chromium.
+	@scripts/build-released $(RELEASE)
+	$(GO) run ./bench/gateway -parts everyday -beside $(BIN)/$(RELEASE)
+	$(GO) run ./bench ingest -only '^binnacle$$' -reps 4 -beside $(BIN)/$(RELEASE)
+	$(GO) run ./bench enrolled -only '^binnacle$$' -nodes 300 -for 90s -beside $(BIN)/$(RELEASE)
 
 .PHONY: bench-group
 bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.

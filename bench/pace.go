@@ -94,18 +94,26 @@ func paced(ctx context.Context, o options, servers []*server, export func(node i
 func printPaced(servers []*server, marks [][]time.Duration, interval time.Duration) {
 	last := len(servers) - 1
 	base, n := marks[last], len(marks[last])-1
-	baseMemory, _ := servers[last].memory()
-	t := newTable("server", "% of a core", "ratio (range)", "RSS MiB", "ratio", "peak", "disk MiB", "ratio")
+	resident, peaks := make([]int64, len(servers)), make([]int64, len(servers))
+	for j, s := range servers {
+		resident[j], peaks[j] = s.memory()
+	}
+	stores, blocks := make([]int64, len(servers)), make([]int64, len(servers))
+	for j, s := range servers {
+		stores[j], blocks[j] = s.metricsBytes()
+	}
+	ratio := func(a, b int64) string { return fmt.Sprintf("%.2f", float64(a)/float64(b)) }
+	t := newTable("server", "% of a core", "ratio (range)", "RSS MiB", "ratio", "peak", "disk MiB", "metrics", "ratio", "in a block", "ratio")
 	for j, s := range servers {
 		var ratios []float64
 		for i := range n {
 			ratios = append(ratios, float64(marks[j][i+1]-marks[j][i])/float64(base[i+1]-base[i]))
 		}
 		used := marks[j][n] - marks[j][0]
-		now, peak := s.memory()
 		t.row(s.name, fmt.Sprintf("%.1f", 100*float64(used)/float64(interval)/float64(n)),
 			fmt.Sprintf("%.2f (%.2f … %.2f)", float64(used)/float64(base[n]-base[0]), slices.Min(ratios), slices.Max(ratios)),
-			mib(now), fmt.Sprintf("%.2f", float64(now)/float64(baseMemory)), mib(peak), mib(s.disk()), fmt.Sprintf("%.2f", float64(s.disk())/float64(servers[last].disk())))
+			mib(resident[j]), ratio(resident[j], resident[last]), mib(peaks[j]),
+			mib(s.disk()), mib(stores[j]), ratio(stores[j], stores[last]), mib(blocks[j]), ratio(blocks[j], blocks[last]))
 	}
 	t.print()
 }

@@ -72,7 +72,7 @@ func TestFastPathSendsBodiesAsPlainPath(t *testing.T) {
 		defer b.mu.Unlock()
 		calls := slices.Sorted(slices.Values(b.requests))
 		b.requests = nil
-		return fmt.Sprintf("%q %v after %q", dump, err, calls)
+		return strings.ReplaceAll(fmt.Sprintf("%q %v after %q", dump, err, calls), dead, backend.URL) // the balancer picks the Referer
 	}
 	for _, endpoint := range []string{"json", "noop", "all", "delete", "merged", "checked", "small", "again", "failover", "dead"} {
 		for _, name := range []string{"echo", "gzip", "redirect", "loop", "created", "refusal", "cut", "hangup", "none"} {
@@ -89,9 +89,7 @@ func TestFastPathSendsBodiesAsPlainPath(t *testing.T) {
 // A short body that is still on its way must not hold up the call.
 func TestBackendRespondsBeforeAShortBody(t *testing.T) {
 	backend := serverFor(t, func(w http.ResponseWriter, _ *http.Request) {
-		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {
-			t.Error(err)
-		}
+		w.Header().Set("Connection", "close") // so that the server does not wait for the body
 		w.WriteHeader(http.StatusTeapot)
 	})
 	_, url := serve(t, newEngine(t, bodiesConfig(backend, backend, true)), ServerSettings{})

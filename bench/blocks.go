@@ -1,0 +1,50 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/prometheus/prometheus/tsdb"
+)
+
+// metricsBytes returns the size of a server's TSDB, and that of the block which its log would
+// become. A manager's other stores preallocate files whatever the load. Both sizes are 0 for a
+// server without a TSDB.
+func (s *server) metricsBytes() (store, block int64) {
+	dir := filepath.Join(s.dir, "data")
+	if s.ours {
+		dir = filepath.Join(dir, "metrics")
+	}
+	if _, err := os.Stat(filepath.Join(dir, "wal")); err != nil {
+		return 0, 0
+	}
+	block, err := blockBytes(dir)
+	if err != nil {
+		fmt.Printf("%s: the size of its block is unknown: %v\n", s.name, err)
+	}
+	return int64(dirBytes(dir)), block
+}
+
+func blockBytes(dir string) (int64, error) {
+	out, err := os.MkdirTemp("", "binnacle-bench-block-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(out)
+	// FlushWAL writes beside the log, and the server still runs.
+	if err := os.CopyFS(filepath.Join(out, "wal"), os.DirFS(filepath.Join(dir, "wal"))); err != nil {
+		return 0, err
+	}
+	db, err := tsdb.OpenDBReadOnly(out, out, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+	block := filepath.Join(out, "block")
+	if err := db.FlushWAL(block); err != nil {
+		return 0, err
+	}
+	return int64(dirBytes(block)), nil
+}
