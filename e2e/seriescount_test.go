@@ -26,7 +26,7 @@ func TestSeriesOfANode(t *testing.T) {
 	}
 	c := startManager(t)
 	n := c.addNode("counted", object{"version": 3, "timeout": "1m", "endpoints": list})
-	id := c.waitStates(testkit.Timeout, map[string]api.NodeState{"counted": api.NodeAlive})[0].ID
+	id := c.waitStates(testkit.Timeout, map[string]api.NodeState{"counted": api.Alive})[0].ID
 	for e := range endpoints {
 		if err := once(http.DefaultClient, fmt.Sprintf("http://%s/e%d", n.addr, e)); err != nil {
 			t.Fatal(err)
