@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 // MaxNodeBody bounds what a node reads of any answer, after decompression: the
@@ -273,9 +274,7 @@ func refusal(resp *http.Response) error {
 		p.Title = http.StatusText(resp.StatusCode)
 	}
 	r := &Refusal{Problem: p}
-	if n, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && n > 0 && n < 86400 {
-		r.RetryAfter = time.Duration(n) * time.Second
-	}
+	r.RetryAfter = retry.After(resp.Header, 24*time.Hour)
 	return fmt.Errorf("%s %s: %w", resp.Request.Method, resp.Request.URL, r)
 }
 

@@ -14,5 +14,3 @@ import (
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{} }
 
 func killGroup(child *os.Process) { _ = child.Kill() }
-
-func tryLock(*os.File) error { return nil }

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"syscall"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/filelock"
 )
 
 // Ports of the demo before the offset. The manager's are its defaults.
@@ -90,13 +90,11 @@ func (l layout) checkPorts() error {
 // lockDir makes sure that one demo at a time uses dir. The kernel drops the
 // lock with the process, however that ends.
 func lockDir(dir string) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
+	lock, err := filelock.Try(filepath.Join(dir, "lock"))
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, fmt.Errorf("another demo uses %s: stop it, or name another folder with --dir (and --port-offset)", dir)
+	} else if err != nil {
 		return nil, err
 	}
-	if err := tryLock(f); err != nil {
-		f.Close()
-		return nil, fmt.Errorf("another demo uses %s: stop it, or name another folder with --dir (and --port-offset)", dir)
-	}
-	return func() { f.Close() }, nil
+	return func() { lock.Close() }, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 const (
@@ -52,7 +53,9 @@ func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
 }
 
 // retryPause is the time from try n, counted from 1, to the next.
-func retryPause(n int) time.Duration { return min(retryFirst<<min(n-1, 10), retryMax) }
+func retryPause(n int) time.Duration {
+	return retry.Backoff{First: retryFirst, Max: retryMax}.Delay(n - 1)
+}
 
 // retryDrifted finds drifted nodes, reports them, and asks them to retry with backoff.
 // It skips nodes that are not alive, and the targets of an active rollout, which handles

@@ -11,15 +11,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/cenkalti/backoff/v5"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 const (
@@ -125,13 +124,14 @@ func errorText(err error) string {
 // mended at the other end, or by a new URL in the file.
 func (r *receiver) run(ctx context.Context) {
 	defer r.save()
-	pauses := &backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: maxPause, Multiplier: 2, RandomizationFactor: 0.2}
+	backoff, failures := retry.Backoff{First: firstPause, Max: maxPause, Jitter: 0.2}, 0
 	for ctx.Err() == nil {
 		pause, wake := checkEvery, r.wake
 		if err := r.flush(ctx); err == nil {
-			pauses.Reset()
+			failures = 0
 		} else {
-			pause, wake = pauses.NextBackOff(), nil
+			pause, wake = backoff.Delay(failures), nil
+			failures++
 			if refused, ok := errors.AsType[*refusal](err); ok {
 				pause = max(pause, refused.retryAfter)
 			}
@@ -195,8 +195,7 @@ func (r *receiver) post(ctx context.Context, batch []entry) error {
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // 0 if there is none
-	return &refusal{resp.StatusCode, min(time.Duration(seconds)*time.Second, maxRetryAfter)}
+	return &refusal{resp.StatusCode, retry.After(resp.Header, maxRetryAfter)}
 }
 
 func (r *receiver) request(ctx context.Context, batch []entry) (*http.Request, error) {

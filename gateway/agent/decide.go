@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 // planOrder is the result of comparing a received plan with the current one.
@@ -62,7 +63,7 @@ func restartDelay(crashes []time.Time, now time.Time) time.Duration {
 	if recent <= 1 {
 		return 0
 	}
-	return min(500*time.Millisecond<<min(recent-2, 10), 10*time.Second)
+	return retry.Backoff{First: 500 * time.Millisecond, Max: 10 * time.Second}.Delay(recent - 2)
 }
 
 // Backoff for requests to a manager.
@@ -78,8 +79,7 @@ const (
 // retryCap. rnd, in [0, 1), then subtracts up to half as jitter. The first retry also
 // waits for the node's phase, because all nodes notice an outage at the same moment.
 func retryDelay(n int, phase time.Duration, rnd float64) time.Duration {
-	d := min(retryBase<<min(n, 20), retryCap)
-	d -= time.Duration(rnd * float64(d) / 2)
+	d := retry.Backoff{First: retryBase, Max: retryCap, Jitter: 0.5}.DelayAt(n, rnd)
 	if n == 0 && phase > 0 {
 		d += phase % retryCap
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/retry"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -63,8 +64,7 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 		delay := retryDelay(n, 0, rand.Float64())
 		var r *api.Refusal
 		if errors.As(err, &r) && r.Status < 500 {
-			delay = min(refusedBase<<min(n, 8), refusedCap)
-			delay -= time.Duration(rand.Float64() * float64(delay) / 4)
+			delay = retry.Backoff{First: refusedBase, Max: refusedCap, Jitter: 0.25}.Delay(n)
 			delay = max(delay, min(r.RetryAfter, refusedCap))
 		}
 		if err := sleep(ctx, delay); err != nil {

@@ -12,9 +12,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/filelock"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
@@ -31,7 +31,7 @@ import (
 type stateDir struct {
 	dir  string
 	log  *slog.Logger
-	lock *os.File
+	lock *filelock.Lock
 }
 
 // Names of the files.
@@ -65,16 +65,11 @@ func openState(dir string, log *slog.Logger) (*stateDir, error) {
 	if err := os.Chmod(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state folder %s: %w", dir, err)
 	}
-	lock, err := os.OpenFile(filepath.Join(dir, fileLock), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
+	lock, err := filelock.Try(filepath.Join(dir, fileLock))
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, fmt.Errorf("state folder %s: %w; give each node of this machine its own state_dir (or name)", dir, ErrInUse)
+	} else if err != nil {
 		return nil, fmt.Errorf("state folder %s: %w; set state_dir in the @cluster block to a folder that this user may write", dir, err)
-	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		lock.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("state folder %s: %w; give each node of this machine its own state_dir (or name)", dir, ErrInUse)
-		}
-		return nil, fmt.Errorf("state folder %s: lock: %w", dir, err)
 	}
 	return &stateDir{dir: dir, log: log, lock: lock}, nil
 }

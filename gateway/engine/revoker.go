@@ -18,6 +18,7 @@ import (
 	bloomrpc "github.com/krakend/bloomfilter/v2/rpc"
 
 	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/retry"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -137,14 +138,14 @@ func openRevoker(c bloomrpc.Config, listenIP string, kept *Credentials, log *slo
 func (r *revoker) serve(ctx context.Context, ip string, port int) {
 	var conf net.ListenConfig
 	var ln net.Listener
-	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for failures := 0; ; failures++ {
 		var err error
 		if ln, err = conf.Listen(ctx, "tcp", net.JoinHostPort(ip, strconv.Itoa(port))); err == nil {
 			break
 		}
 		r.log.Warn("the port of auth/revoker cannot be opened yet", "port", port, "err", err)
 		select {
-		case <-time.After(wait):
+		case <-time.After(retry.Backoff{First: 50 * time.Millisecond, Max: time.Second}.Delay(failures)):
 		case <-ctx.Done():
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
-	mathrand "math/rand/v2"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -14,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/retry"
 	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
@@ -70,8 +70,9 @@ func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, e
 // would block the queue forever. After errorBudget such responses, a probe decides which.
 // If the request is at fault, the verdict is serverError.
 func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.Position, errorBudget int) answer {
-	strains, backoff := 0, max(firstBackoff, l.carried)
-	for l.carried = 0; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
+	backoff := retry.Backoff{First: firstBackoff, Max: maxBackoff, Jitter: 0.5}
+	strains, failures := 0, l.carried
+	for l.carried = 0; ctx.Err() == nil; failures++ {
 		a := l.remote.post(ctx, l.signal, body)
 		if a.verdict == serverError {
 			if errorBudget--; errorBudget <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == accepted {
@@ -89,11 +90,11 @@ func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.
 		}
 		l.status.answered(a)
 		l.meters.retries.Inc()
-		if backoff == firstBackoff {
+		if failures == 0 {
 			l.log.Warn("forwarding fails, will try again", "err", a.err)
 		}
 		select {
-		case <-time.After(max(a.wait, backoff/2+mathrand.N(backoff/2))):
+		case <-time.After(max(a.wait, backoff.Delay(failures))):
 		case <-ctx.Done():
 		}
 		if l.dropped(next) {
@@ -101,7 +102,7 @@ func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.
 		}
 		if a.verdict == retrySmaller {
 			if strains++; strains == maxStrained && halve(l.signal, record{body: body}) != nil {
-				l.carried = min(2*backoff, maxBackoff)
+				l.carried = failures + 1
 				return a
 			}
 		}

@@ -40,9 +40,9 @@ type lane struct {
 	meters  laneMeters
 	status  status
 
-	// carried is the back-off that the first half of a split request inherits. Only the
+	// carried is the count of failures that the first half of a split request inherits. Only the
 	// sending goroutine uses it.
-	carried time.Duration
+	carried int
 }
 
 // laneMeters count items of binnacle_forward_items_total by their result.

@@ -11,13 +11,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/plog/plogotlp"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
+
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 const (
@@ -116,7 +117,7 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 		a.rejected, a.message = partial(s, got)
 		return a
 	}
-	a.wait = retryAfter(resp.Header)
+	a.wait = retry.After(resp.Header, time.Hour)
 	a.err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, bytes.TrimSpace(got)), readErr)
 	return a
 }
@@ -144,18 +145,6 @@ func judge(status int) verdict {
 		return retryLater
 	}
 	return permanentError
-}
-
-// retryAfter parses either form of Retry-After, or returns 0.
-func retryAfter(h http.Header) time.Duration {
-	text := h.Get("Retry-After")
-	var wait time.Duration
-	if n, err := strconv.Atoi(text); err == nil {
-		wait = time.Duration(min(n, 3600)) * time.Second
-	} else if at, err := http.ParseTime(text); err == nil {
-		wait = time.Until(at)
-	}
-	return min(max(wait, 0), time.Hour)
 }
 
 // partial reads how many items the remote rejected of a request it took, and

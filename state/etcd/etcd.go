@@ -25,6 +25,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
+	"github.com/binnacle-project/binnacle/internal/filelock"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -152,7 +153,7 @@ type engine struct {
 	log     *slog.Logger
 	retries *metrics.Counter
 	feed    state.Feed
-	lock    *os.File
+	lock    *filelock.Lock
 	server  *embed.Etcd // nil with an external etcd
 	client  *clientv3.Client
 	slots   chan *slot

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/filelock"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/diskspace"
 )
@@ -91,17 +92,14 @@ const lockFile = "lock"
 
 // lockDir locks the directory for this process. Two etcd servers on one directory
 // would block silently.
-func lockDir(dir string) (*os.File, error) {
-	path := filepath.Join(dir, lockFile)
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
+func lockDir(dir string) (*filelock.Lock, error) {
+	lock, err := filelock.Try(filepath.Join(dir, lockFile))
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, fmt.Errorf("control state in %s is in use by another process: stop it, or use another data directory: %w", dir, err)
+	} else if err != nil {
 		return nil, fmt.Errorf("lock control state: %w", err)
 	}
-	if err := tryLock(f); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("control state in %s is in use by another process: stop it, or use another data directory: %w", dir, err)
-	}
-	return f, nil
+	return lock, nil
 }
 
 // Claim makes dir and returns an error if another process has the state in it open.
@@ -110,10 +108,9 @@ func Claim(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("make the directory of control state: %w", err)
 	}
-	f, err := lockDir(dir)
+	lock, err := lockDir(dir)
 	if err != nil {
 		return err
 	}
-	// Unlocked by hand: a child that is being started may share the descriptor.
-	return errors.Join(unlock(f), f.Close())
+	return lock.Close()
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/binnacle-project/binnacle/internal/retry"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -25,7 +26,8 @@ func (e *engine) retry(ctx context.Context, try func(context.Context) error) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
 	defer cancel()
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 250*time.Millisecond) {
+	backoff := retry.Backoff{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}
+	for failures := 0; ; failures++ {
 		one, cancelOne := context.WithTimeout(ctx, tryFor)
 		err := try(one)
 		cancelOne()
@@ -47,7 +49,7 @@ func (e *engine) retry(ctx context.Context, try func(context.Context) error) err
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", state.ErrUnavailable, err)
-		case <-time.After(wait):
+		case <-time.After(backoff.Delay(failures)):
 		}
 	}
 }

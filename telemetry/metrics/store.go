@@ -28,9 +28,9 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
-	"github.com/prometheus/prometheus/tsdb/fileutil"
 	"github.com/prometheus/prometheus/util/compression"
 
+	"github.com/binnacle-project/binnacle/internal/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
@@ -40,7 +40,7 @@ import (
 type Store struct {
 	opts     Options
 	log      *slog.Logger
-	lock     fileutil.Releaser
+	lock     *filelock.Lock
 	db       *tsdb.DB
 	reg      *prometheus.Registry // the TSDB's and the engine's own metrics
 	parser   parser.Parser
@@ -123,13 +123,13 @@ func (s *Store) openDB() (err error) {
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err
 	}
-	lock, _, err := fileutil.Flock(filepath.Join(s.opts.Dir, "lock"))
+	lock, err := filelock.Try(filepath.Join(s.opts.Dir, "lock"))
 	if err != nil {
 		return fmt.Errorf("another process uses it: %w", err)
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, lock.Release())
+			err = errors.Join(err, lock.Close())
 		}
 	}()
 	s.lock = lock
@@ -222,7 +222,7 @@ func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		s.repairer.close()
 		s.saveMeta()
-		s.closeErr = errors.Join(s.engine.Close(), s.db.Close(), s.lock.Release())
+		s.closeErr = errors.Join(s.engine.Close(), s.db.Close(), s.lock.Close())
 		if s.closeErr != nil {
 			s.closeErr = fmt.Errorf("close metrics store in %s: %w", s.opts.Dir, s.closeErr)
 		}

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 var errNotMember = errors.New("the node is no member of a cluster yet")
@@ -61,10 +61,7 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
 		return 0, nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusUnauthorized:
-		if n, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && n > 0 {
-			wait = min(time.Duration(n)*time.Second, time.Minute)
-		}
-		return wait, fmt.Errorf("send telemetry to %s: answered %d", base, resp.StatusCode)
+		return retry.After(resp.Header, time.Minute), fmt.Errorf("send telemetry to %s: answered %d", base, resp.StatusCode)
 	}
 	return 0, fmt.Errorf("send telemetry to %s: %w", base, &permanentError{resp.StatusCode})
 }

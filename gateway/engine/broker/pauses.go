@@ -6,6 +6,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
 const (
@@ -16,11 +18,11 @@ const (
 	maxPauses = 1 << 16
 )
 
-// pauses remembers the last pause of failed messages. It knows them by their bodies,
+// pauses counts the failures of messages. It knows them by their bodies,
 // because classic queues do not count deliveries. It is safe for concurrent use.
 type pauses struct {
-	mu   sync.Mutex
-	last map[uint64]time.Duration
+	mu       sync.Mutex
+	failures map[uint64]int
 }
 
 // next returns how long to hold a message that has just failed.
@@ -31,9 +33,9 @@ func (p *pauses) next(m amqp.Delivery) time.Duration {
 	key := xxhash.Sum64(m.Body)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last == nil || len(p.last) >= maxPauses {
-		p.last = map[uint64]time.Duration{}
+	if p.failures == nil || len(p.failures) >= maxPauses {
+		p.failures = map[uint64]int{}
 	}
-	p.last[key] = min(2*max(p.last[key], minPause), maxPause)
-	return p.last[key]
+	p.failures[key]++
+	return retry.Backoff{First: minPause, Max: maxPause}.Delay(p.failures[key])
 }
