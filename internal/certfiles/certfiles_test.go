@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,14 @@ func issue(t testing.TB, serial int64, notBefore time.Time) (cert, key []byte) {
 	}
 	keyDER, _ := x509.MarshalPKCS8PrivateKey(private)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
+}
+
+// A lineCounter counts the lines of a log. It is safe for concurrent use.
+type lineCounter struct{ atomic.Int64 }
+
+func (c *lineCounter) Write(line []byte) (int, error) {
+	c.Add(1)
+	return len(line), nil
 }
 
 func TestWatch(t *testing.T) {
@@ -44,8 +53,8 @@ func TestWatch(t *testing.T) {
 		second, secondKey := issue(t, 2, time.Now())
 		early, earlyKey := issue(t, 3, time.Now().Add(time.Hour))
 		write(first, firstKey)
-		var log strings.Builder
-		p, err := Load("cert", "key", read, slog.New(slog.NewTextHandler(&log, nil)))
+		var warnings lineCounter
+		p, err := Load("cert", "key", read, slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn})))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,14 +78,14 @@ func TestWatch(t *testing.T) {
 			{slices.Concat([]byte("\uFEFF"), second, first), []byte(strings.ReplaceAll(string(secondKey), "\n", "\r\n")), 2, ""},
 			{early, earlyKey, 2, "valid only from"},
 		} {
-			log.Reset()
+			warnings.Store(0)
 			write(step.cert, step.key)
 			wait(5 * WatchInterval)
 			problem := p.Problem()
 			if serial() != step.serial || (problem == nil) != (step.problem == "") || problem != nil && !strings.Contains(problem.Error(), step.problem) {
 				t.Errorf("got certificate %d and %v; want %d and %q", serial(), problem, step.serial, step.problem)
 			}
-			if n := strings.Count(log.String(), "WARN"); problem != nil && n != 1 {
+			if n := warnings.Load(); problem != nil && n != 1 {
 				t.Errorf("%v was logged %d times", problem, n)
 			}
 		}

@@ -63,6 +63,9 @@ func newRig(t *testing.T, o Options) *rig {
 		t.Fatal(err)
 	}
 	r.backend = <-backends
+	// Hijack sets a past deadline and clears it. If data arrives in between, bufconn can apply
+	// that deadline late.
+	synctest.Wait()
 	t.Cleanup(func() {
 		r.client.Close()
 		r.backend.Close()
