@@ -123,15 +123,15 @@ func BenchmarkExponentialPoint(b *testing.B) {
 					dp := &met.Points[j]
 					st := a.in.known(dp)
 					switch {
-					case way == 0 && a.advanceExponential(how, st, dp):
-					case way == 1 && a.readExponential(how, dp):
-						a.point(how, met, dp, st)
+					case way == 0 && a.in.advanceExponential(how, st, dp):
+					case way == 1 && a.in.readExponential(how, dp):
+						a.in.point(how, met, dp, st)
 					default:
 						b.Fatal("the point was refused")
 					}
 				}
 			}
-			a.flush()
+			a.in.flush()
 			spent[way] += time.Since(began)
 		}
 	}

@@ -20,38 +20,10 @@ import (
 // use. What the read methods return is shared by all readers: treat it as
 // read-only.
 type Aggregator struct {
-	o    Options
-	log  *slog.Logger
-	self counters
-
-	mu        sync.Mutex // guards all below
-	senders   map[binnacle.NodeID]*sender
-	forgotten map[binnacle.NodeID]bool // nodes whose roll-ups go once they have ended
-	keys      index
-	rollups   map[rollupID]*rollup
-	flows     []*rollup   // those that are written evenly
-	written   int64       // up to when they are, Unix ns; 0 is nothing in this life
-	holding   watermarker // set while charts are held, see holdCharts
-	evenPairs int         // pairs that count against maxEvenPairs
-	layouts   layouts
-	places    map[place]*place
-	streams   int
-	bakes     map[binnacle.Group]bool
-	chart     chart
-	endpoints callers
-	demands   demands
-	in        ingest // the work space of WriteMetrics
-	reading   work
-	started   time.Time
-	restored  int64 // Unix ns of the checkpoint that was restored; 0 is none
-	settling  bool  // the store has not been read yet
-
-	small   [numWindows]atomic.Pointer[snapshot]
-	matrix  [numWindows]atomic.Pointer[matrix]
-	asked   [numWindows]atomic.Int64 // when the matrix was last read, Unix s
-	making  sync.Mutex               // one matrix at a time; before mu
-	warming atomic.Bool              // Run keeps the matrices fresh
-	warmed  [numWindows]int64        // the end that Run has kept the pairs' sums of
+	tables
+	in      ingest    // adds batches to the tables and the roll-ups
+	rollups rollupSet // what goes to the metrics store
+	views   views     // what readers get
 
 	refilled     sync.Once
 	checkpointed atomic.Int64 // the time of the newest checkpoint written, Unix ns
@@ -77,18 +49,16 @@ func Open(o Options) (*Aggregator, error) {
 	if o.Metrics == nil {
 		o.Metrics = vm.NewSet()
 	}
-	a := &Aggregator{
+	a := &Aggregator{tables: tables{
 		o:         o,
 		log:       o.Log.With("component", "activity"),
 		senders:   map[binnacle.NodeID]*sender{},
-		forgotten: map[binnacle.NodeID]bool{},
-		rollups:   map[rollupID]*rollup{},
-		bakes:     map[binnacle.Group]bool{},
 		endpoints: callers{},
 		started:   time.Now(),
-		settling:  o.Rollups != nil,
-	}
-	a.in.now = time.Now
+	}}
+	a.rollups = newRollupSet(&a.tables)
+	a.in = ingest{tables: &a.tables, rollups: &a.rollups, now: time.Now}
+	a.views.tables = &a.tables
 	a.self = newCounters(o.Metrics, a)
 	if o.Dir != "" {
 		if err := os.MkdirAll(o.Dir, 0o700); err != nil {
@@ -107,9 +77,9 @@ func (a *Aggregator) SetBake(g binnacle.Group, on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if on {
-		a.bakes[g] = true
+		a.rollups.bakes[g] = true
 	} else {
-		delete(a.bakes, g)
+		delete(a.rollups.bakes, g)
 	}
 }
 
@@ -121,7 +91,7 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 	if s := a.senders[id]; s != nil {
 		a.streams -= len(s.streams)
 		delete(a.senders, id)
-		a.forgotten[id] = true
+		a.rollups.forgotten[id] = true
 		for _, st := range s.streams {
 			*st = stream{} // a cell of the metrics store may still point to it
 		}
@@ -131,10 +101,7 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 			a.keys.drop(kid)
 		}
 	}
-	for i := range a.small {
-		a.small[i].Store(nil)
-		a.matrix[i].Store(nil)
-	}
+	a.views.invalidate()
 }
 
 // Unmanaged lists the unmanaged senders, ordered by id. Those that were silent

@@ -127,7 +127,7 @@ func dump(a *Aggregator) (out []string) {
 	for id, k := range a.keys.byID {
 		out = append(out, fmt.Sprint("key ", id, k.total, k.lastFed, k.open, k.rings))
 	}
-	for id, r := range a.rollups {
+	for id, r := range a.rollups.byID {
 		out = append(out, fmt.Sprint("roll-up ", id, r.cum))
 	}
 	slices.Sort(out)

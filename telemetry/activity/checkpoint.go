@@ -78,8 +78,8 @@ func (a *Aggregator) restore() error {
 	}
 	a.adopt(c)
 	a.restorePairs()
-	a.countPairsLocked(time.Unix(0, c.at))
-	a.holdCharts()
+	a.rollups.countPairsLocked(time.Unix(0, c.at))
+	a.rollups.holdCharts()
 	a.log.Info("activity restored", "time", time.Unix(0, c.at).UTC(), "senders", len(a.senders), "streams", a.streams)
 	return nil
 }
@@ -112,9 +112,9 @@ func (a *Aggregator) adopt(c *checkpoint) {
 		k2.total, k2.lastFed = k.total, k.lastFed
 	}
 	for _, r := range c.rollups {
-		a.rollups[r.id] = r
+		a.rollups.byID[r.id] = r
 		if r.flow != nil {
-			a.flows = append(a.flows, r)
+			a.rollups.flows = append(a.rollups.flows, r)
 		}
 	}
 }

@@ -47,8 +47,8 @@ func TestCheckpointRoundTrip(t *testing.T) {
 	if len(again) != len(b) { // maps have no order: the same size and content
 		t.Errorf("encoded again: got %d bytes; want %d", len(again), len(b))
 	}
-	if len(a.senders) != 4 || a.streams != 12 || len(a.rollups) == 0 {
-		t.Errorf("got %d senders, %d streams, %d roll-ups", len(a.senders), a.streams, len(a.rollups))
+	if len(a.senders) != 4 || a.streams != 12 || len(a.rollups.byID) == 0 {
+		t.Errorf("got %d senders, %d streams, %d roll-ups", len(a.senders), a.streams, len(a.rollups.byID))
 	}
 }
 
@@ -130,7 +130,7 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	if c.at != at.UnixNano() || len(a.senders) != len(forms) || a.streams != 12 {
 		t.Fatalf("got %d senders, %d streams of %d", len(a.senders), a.streams, c.at)
 	}
-	for id, r := range a.rollups {
+	for id, r := range a.rollups.byID {
 		if want := uint64(5); version == "version-1" && r.cum.coarser != 0 || r.cum.count%want != 0 || r.cum.count == 0 || r.cum.count > 5*uint64(len(forms)) {
 			t.Errorf("%v: got %+v", id, r.cum)
 		}
@@ -161,8 +161,8 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	}
 	// It is written in today's form.
 	c, err = decodeCheckpoint(a.encodeLocked(at.UnixNano(), nil))
-	pairs, pairsErr := decodeCheckpoint(a.encodePairsLocked(at.UnixNano()))
-	if err != nil || pairsErr != nil || len(c.senders) != len(forms) || len(c.rollups)+len(pairs.rollups) != len(a.rollups) || len(c.keys) != len(a.keys.byID) {
+	pairs, pairsErr := decodeCheckpoint(a.rollups.encodePairsLocked(at.UnixNano()))
+	if err != nil || pairsErr != nil || len(c.senders) != len(forms) || len(c.rollups)+len(pairs.rollups) != len(a.rollups.byID) || len(c.keys) != len(a.keys.byID) {
 		t.Fatalf("written again: got %+v, %v", c, err)
 	}
 }

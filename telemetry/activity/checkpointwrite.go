@@ -86,7 +86,7 @@ func (a *Aggregator) encodeLocked(at int64, b []byte) []byte {
 		w.uint(k.total)
 		w.int(k.lastFed)
 	}
-	w.rollups(slices.DeleteFunc(slices.Collect(maps.Values(a.rollups)), isEvenPair))
+	w.rollups(slices.DeleteFunc(slices.Collect(maps.Values(a.rollups.byID)), isEvenPair))
 	return binary.LittleEndian.AppendUint32(w.b, crc32.Checksum(w.b, castagnoli))
 }
 

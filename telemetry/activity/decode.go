@@ -8,8 +8,7 @@ import (
 
 // readExplicit reads a point into in.cur. It returns false if the point is
 // malformed.
-func (a *Aggregator) readExplicit(how metric, dp *wire.Point) bool {
-	in := &a.in
+func (in *ingest) readExplicit(how metric, dp *wire.Point) bool {
 	upper, n := dp.Bounds, dp.Counts.Len()
 	in.counts = in.counts[:0]
 	switch {
@@ -30,7 +29,7 @@ func (a *Aggregator) readExplicit(how metric, dp *wire.Point) bool {
 			in.counts = append(in.counts, c)
 		}
 	}
-	b, ok := a.layouts.get(upper, how.factor)
+	b, ok := in.layouts.get(upper, how.factor)
 	if !ok {
 		return false
 	}
@@ -51,8 +50,7 @@ const minScale = -10
 
 // readExponential reads a point into in.cur. It returns false if the point is
 // malformed. Negative durations count as zero.
-func (a *Aggregator) readExponential(how metric, dp *wire.Point) bool {
-	in := &a.in
+func (in *ingest) readExponential(how metric, dp *wire.Point) bool {
 	exp, offset := int(dp.Scale), int(dp.Positive.Offset)
 	if exp < minScale || exp > 20 || len(dp.Positive.Counts) > maxBucketBytes || len(dp.Negative.Counts) > maxBucketBytes ||
 		dp.Positive.Counts.Len() > maxBuckets || dp.Negative.Counts.Len() > maxBuckets {

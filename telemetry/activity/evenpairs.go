@@ -22,39 +22,39 @@ func isEvenPair(r *rollup) bool { return r.id.kind == rollupNodeBackendEven }
 // admitPair reports whether the pair of id gets even roll-ups. A pair has them for all
 // outcomes or for none, since a chart would take a part for the whole. For that reason
 // a sender that was refused once gets no new pair later.
-func (a *Aggregator) admitPair(s *sender, id rollupID) bool {
+func (rs *rollupSet) admitPair(s *sender, id rollupID) bool {
 	for id.outcome = range binnacle.NumOutcomes {
-		if a.rollups[id] != nil {
+		if rs.byID[id] != nil {
 			return true
 		}
 	}
-	if s.pairsRefused = s.pairsRefused || a.evenPairs >= maxEvenPairs; !s.pairsRefused {
-		a.evenPairs++
+	if s.pairsRefused = s.pairsRefused || rs.evenPairs >= maxEvenPairs; !s.pairsRefused {
+		rs.evenPairs++
 	}
 	return !s.pairsRefused
 }
 
 // countPairsLocked frees the places of pairs that have been silent for a while.
-func (a *Aggregator) countPairsLocked(now time.Time) {
+func (rs *rollupSet) countPairsLocked(now time.Time) {
 	live := map[rollupID]bool{}
-	for _, r := range a.flows {
+	for _, r := range rs.flows {
 		if id := r.id; isEvenPair(r) && now.UnixNano()-r.fed < int64(sweepEvery) {
 			id.outcome = 0
 			live[id] = true
 		}
 	}
-	a.evenPairs = len(live)
+	rs.evenPairs = len(live)
 }
 
 // pairsFile is a checkpoint that holds only the even roll-ups of pairs. They stand
 // apart because an older release would take their kind for damage.
 const pairsFile = "pairs.checkpoint"
 
-func (a *Aggregator) encodePairsLocked(at int64) []byte {
+func (rs *rollupSet) encodePairsLocked(at int64) []byte {
 	w := &writer{b: []byte(checkpointMagic)}
 	w.int(at)
 	w.b = append(w.b, 0, 0, 0) // no layouts, senders or keys
-	w.rollups(slices.DeleteFunc(slices.Clone(a.flows), func(r *rollup) bool { return !isEvenPair(r) }))
+	w.rollups(slices.DeleteFunc(slices.Clone(rs.flows), func(r *rollup) bool { return !isEvenPair(r) }))
 	return binary.LittleEndian.AppendUint32(w.b, crc32.Checksum(w.b, castagnoli))
 }
 

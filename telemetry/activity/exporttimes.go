@@ -76,8 +76,7 @@ func (w exportWeights) split(g binnacle.Group, inc *increase, sample int64, reco
 
 // recordInWindows adds an increase to t's windows. A crash loses the exports since the
 // checkpoint, and the next export repeats them. Its increase is divided among them.
-func (a *Aggregator) recordInWindows(t *target, inc *increase, as timing) {
-	in := &a.in
+func (in *ingest) recordInWindows(t *target, inc *increase, as timing) {
 	record := func(inc *increase, at int64) {
 		for _, k := range t.keys {
 			k.record(t.outcome, inc, at, in.wall/int64(time.Second), &in.space)

@@ -34,7 +34,7 @@ func TestLiveRatesAfterARestart(t *testing.T) {
 						want *= float64(len(f.nodes))
 					}
 					for _, w := range []int64{30, 60, 300} {
-						if got, _ := k.activity(w, aligned(f.now), &f.a.reading); math.Abs(got.RequestsPerSecond/want-1) > 0.05 {
+						if got, _ := k.activity(w, aligned(f.now), &f.a.views.reading); math.Abs(got.RequestsPerSecond/want-1) > 0.05 {
 							t.Fatalf("%+v over %d s, after %v: got %.1f a second; want %v", id, w, f.now.Sub(back), got.RequestsPerSecond, want)
 						}
 					}

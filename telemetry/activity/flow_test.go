@@ -98,7 +98,7 @@ func (f *steadyFleet) start() {
 	}
 	a.started = f.now
 	if f.crowded {
-		a.evenPairs = maxEvenPairs
+		a.rollups.evenPairs = maxEvenPairs
 	}
 	a.in.now = func() time.Time { return f.now }
 	if err := a.refill(f.t.Context()); err != nil {
@@ -235,9 +235,9 @@ func TestChartsGoOnOverAnUpgrade(t *testing.T) {
 	f.nodes = []*steadyNode{{id: "n0", managed: true, revision: 1, rate: 40, every: 10 * time.Second, start: begin, next: begin.Add(3 * time.Second)}}
 	f.pass(5 * time.Second) // told, and not written yet
 	even := func(r *rollup) bool { return r.id.kind >= rollupNodeEven }
-	f.a.flows = slices.DeleteFunc(f.a.flows, even)
+	f.a.rollups.flows = slices.DeleteFunc(f.a.rollups.flows, even)
 	f.pass(4 * time.Minute)
-	maps.DeleteFunc(f.a.rollups, func(_ rollupID, r *rollup) bool { return even(r) })
+	maps.DeleteFunc(f.a.rollups.byID, func(_ rollupID, r *rollup) bool { return even(r) })
 	f.stop(2 * time.Second)
 	f.pass(4 * time.Minute)
 	for _, q := range append(drawnByPage(t), drawnByDashboards(t)...) {
@@ -282,7 +282,7 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 			f.nodes = append(f.nodes, n)
 		}
 		if seed%2 == 0 && len(f.nodes) < 4 { // a report per minute needs smoothing
-			f.crowded, f.a.evenPairs = true, maxEvenPairs
+			f.crowded, f.a.rollups.evenPairs = true, maxEvenPairs
 		}
 		f.pass(3 * time.Minute)
 		what := ""
@@ -405,7 +405,7 @@ func TestPairIsEvenForAllOutcomesOrNone(t *testing.T) {
 	s := &sender{}
 	admit := func(s *sender, port int, o binnacle.Outcome) bool {
 		id := rollupID{kind: rollupNodeBackendEven, port: port, outcome: o}
-		return a.admitPair(s, id) && a.rollupOf(id) != nil
+		return a.rollups.admitPair(s, id) && a.rollups.rollupOf(id) != nil
 	}
 	for port := range maxEvenPairs {
 		admit(s, port, 0)
@@ -413,7 +413,7 @@ func TestPairIsEvenForAllOutcomesOrNone(t *testing.T) {
 	if admit(s, maxEvenPairs, 0) || !admit(s, 0, 1) {
 		t.Error("at the bound, want no new pair but every outcome of a known one")
 	}
-	a.countPairsLocked(time.Now()) // none was fed
+	a.rollups.countPairsLocked(time.Now()) // none was fed
 	if admit(s, maxEvenPairs, 1) || !admit(&sender{}, maxEvenPairs+1, 0) {
 		t.Error("with room again, want the refused pair to stay out and a new sender to get in")
 	}

@@ -2,7 +2,6 @@ package activity
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -16,34 +15,34 @@ type Readmissions interface {
 
 // countedBefore reports whether the first point of a process repeats what its node has
 // reported under an earlier ID.
-func (a *Aggregator) countedBefore(p *point) bool {
-	if a.o.Readmissions == nil || !a.in.sender.managed {
+func (in *ingest) countedBefore(p *point) bool {
+	if in.o.Readmissions == nil || !in.sender.managed {
 		return false
 	}
-	at := a.o.Readmissions.ReadmittedAt(a.in.sender.id)
+	at := in.o.Readmissions.ReadmittedAt(in.sender.id)
 	return !at.IsZero() && p.start < at.UnixNano()
 }
 
 // dropForgottenLocked frees the roll-ups of forgotten nodes. Each stays until the store
 // has its last increase and its stale marker.
-func (a *Aggregator) dropForgottenLocked(at time.Time) {
+func (rs *rollupSet) dropForgottenLocked(at time.Time) {
 	// A node that sends again has targets that point to its roll-ups.
-	maps.DeleteFunc(a.forgotten, func(id binnacle.NodeID, _ bool) bool { return a.senders[id] != nil })
-	if len(a.forgotten) == 0 {
+	maps.DeleteFunc(rs.forgotten, func(id binnacle.NodeID, _ bool) bool { return rs.senders[id] != nil })
+	if len(rs.forgotten) == 0 {
 		return
 	}
 	waiting := map[binnacle.NodeID]bool{}
-	for id, r := range a.rollups {
+	for id, r := range rs.byID {
 		switch {
-		case !a.forgotten[id.node]:
-		case a.o.Rollups == nil || r.finished(at):
-			delete(a.rollups, id)
+		case !rs.forgotten[id.node]:
+		case rs.o.Rollups == nil || r.finished(at):
+			delete(rs.byID, id)
 		default:
 			waiting[id.node] = true
 		}
 	}
-	a.forgotten = waiting
-	a.flows = slices.DeleteFunc(a.flows, func(r *rollup) bool { return a.rollups[r.id] != r })
+	rs.forgotten = waiting
+	rs.pruneFlows()
 }
 
 // finished reports whether nothing remains to be written of a series.

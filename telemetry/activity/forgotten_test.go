@@ -28,13 +28,13 @@ func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		for id := range a.rollups {
+		for id := range a.rollups.byID {
 			if id.node != "" {
 				t.Errorf("%s is still in memory", id.labels())
 			}
 		}
-		if len(a.forgotten) != 0 {
-			t.Errorf("still waiting for %v", a.forgotten)
+		if len(a.rollups.forgotten) != 0 {
+			t.Errorf("still waiting for %v", a.rollups.forgotten)
 		}
 	})
 }

@@ -17,13 +17,12 @@ func (in *ingest) known(dp *wire.Point) *stream {
 // advance is the fast path for an explicit cumulative point. It handles one that is
 // newer than the last, with the same start and layout and no lower count. For any
 // other it records nothing and returns false.
-func (a *Aggregator) advance(how metric, st *stream, dp *wire.Point) bool {
-	in := &a.in
+func (in *ingest) advance(how metric, st *stream, dp *wire.Point) bool {
 	n := dp.Counts.Len()
 	if st.bounds == nil || len(st.n) != n || n < 2 || n != dp.Bounds.Len()+1 || st.target == nil || st.revision != in.origin.Revision {
 		return false
 	}
-	if b, ok := a.layouts.get(dp.Bounds, how.factor); !ok || b != st.bounds {
+	if b, ok := in.layouts.get(dp.Bounds, how.factor); !ok || b != st.bounds {
 		return false
 	}
 	in.times(dp.Start, dp.Time)
@@ -44,14 +43,13 @@ func (a *Aggregator) advance(how metric, st *stream, dp *wire.Point) bool {
 		}
 	}
 	in.scratch.buckets = inc.buckets[:0]
-	a.advanced(st, sum, 0, &inc)
+	in.advanced(st, sum, 0, &inc)
 	return true
 }
 
 // advanceExponential is the fast path for an exponential point with unchanged scale
 // and offset, as our own gateways nearly always send.
-func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) bool {
-	in := &a.in
+func (in *ingest) advanceExponential(how metric, st *stream, dp *wire.Point) bool {
 	if st.bounds != nil || len(st.n) == 0 || st.target == nil || st.revision != in.origin.Revision || len(dp.Negative.Counts) > 0 {
 		return false
 	}
@@ -92,27 +90,25 @@ func (a *Aggregator) advanceExponential(how metric, st *stream, dp *wire.Point) 
 		st.n[j] = c
 	}
 	in.scratch.buckets = inc.buckets[:0]
-	a.advanced(st, sum, dp.Zero, &inc)
+	in.advanced(st, sum, dp.Zero, &inc)
 	return true
 }
 
 // advanced finishes a fast path: it updates the stream's time and sum, and records
 // the increase.
-func (a *Aggregator) advanced(st *stream, sum float64, zero uint64, inc *increase) {
-	in := &a.in
+func (in *ingest) advanced(st *stream, sum float64, zero uint64, inc *increase) {
 	from := st.t
 	st.t, st.sum, st.zero = in.cur.t, sum, zero
 	in.newest = max(in.newest, in.cur.t)
-	a.markFed(st.target)
+	in.markFed(st.target)
 	if inc.count > 0 {
-		a.increase(st, inc, from)
+		in.increase(st, inc, from)
 	}
 }
 
 // point is the general path for dp, which has been read into in.cur. st is its
 // stream, or nil if it must be looked up.
-func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) {
-	in := &a.in
+func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) {
 	delta, known := m.Temporality == wire.Delta, true
 	if st == nil {
 		// A stream that changes its kind or temporality is another stream.
@@ -129,13 +125,13 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 			hash = in.withVersion(hash, m.ScopeVersion, delta)
 		}
 		if st = in.sender.streams[hash]; st == nil {
-			if len(in.sender.streams) >= a.o.MaxStreamsPerSender || a.streams >= a.o.MaxStreams {
-				a.self.overStreams.Inc()
+			if len(in.sender.streams) >= in.o.MaxStreamsPerSender || in.streams >= in.o.MaxStreams {
+				in.self.overStreams.Inc()
 				return
 			}
 			st, known = &stream{}, false
 			in.sender.streams[hash] = st
-			a.streams++
+			in.streams++
 		}
 		st.sender = in.sender
 		if dp.Cell != nil {
@@ -143,17 +139,17 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 		}
 	}
 	if st.place == nil {
-		st.place = a.internPlace(placeOf(how, dp.Key))
+		st.place = in.internPlace(placeOf(how, dp.Key))
 	}
 	if st.target == nil || st.revision != in.origin.Revision {
-		st.target, st.revision = a.target(st.place), in.origin.Revision
+		st.target, st.revision = in.target(st.place), in.origin.Revision
 	}
-	a.markFed(st.target)
+	in.markFed(st.target)
 	var inc increase
 	var from int64
 	if delta {
 		if !st.newDelta(in.cur.t) {
-			a.self.verdicts[duplicate].Inc()
+			in.self.verdicts[duplicate].Inc()
 			return
 		}
 		inc, _ = subtract(nil, &in.cur, &in.scratch)
@@ -163,18 +159,18 @@ func (a *Aggregator) point(how metric, m *wire.Metric, dp *wire.Point, st *strea
 		st.t = max(st.t, in.cur.t)
 	} else {
 		var v verdict
-		inc, from, v = a.cumulative(st, known)
+		inc, from, v = in.cumulative(st, known)
 		if v > reset {
-			a.self.verdicts[v].Inc()
+			in.self.verdicts[v].Inc()
 			return
 		}
 		if v == reset {
-			a.self.verdicts[reset].Inc()
+			in.self.verdicts[reset].Inc()
 		}
 	}
 	in.newest = max(in.newest, in.cur.t)
 	if inc.count > 0 {
-		a.increase(st, &inc, from)
+		in.increase(st, &inc, from)
 	}
 }
 
@@ -198,8 +194,7 @@ func (st *stream) newDelta(t int64) bool {
 
 // cumulative makes in.cur the latest point of a cumulative stream. It returns the
 // increase, and the time from which it counts.
-func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int64, v verdict) {
-	in := &a.in
+func (in *ingest) cumulative(st *stream, known bool) (inc increase, from int64, v verdict) {
 	cur := &in.cur
 	if !known {
 		// A new stream began after the process's last export, or it would have been
@@ -207,8 +202,8 @@ func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int6
 		inc, _ = subtract(nil, cur, &in.scratch)
 		from = max(cur.start, in.began)
 		if in.began == 0 {
-			from = a.firstFrom(cur)
-			if a.countedBefore(cur) { // it is only the base of the next point
+			from = in.firstFrom(cur)
+			if in.countedBefore(cur) { // it is only the base of the next point
 				inc, _ = subtract(cur, cur, &in.scratch)
 			}
 		}
@@ -237,18 +232,18 @@ func (a *Aggregator) cumulative(st *stream, known bool) (inc increase, from int6
 // early and look like a gap. A managed node's exports arrive complete and in order,
 // so its first point covers one interval. The exception is a process that this
 // manager may have seen before a restart.
-func (a *Aggregator) firstFrom(p *point) int64 {
+func (in *ingest) firstFrom(p *point) int64 {
 	live := max(p.start, p.t-int64(rollupStep))
-	started := a.started.UnixNano()
+	started := in.started.UnixNano()
 	switch {
-	case !a.in.sender.managed:
+	case !in.sender.managed:
 		return p.start
 	case p.start >= started:
 		return live
-	case a.restored == 0: // there is no checkpoint
+	case in.restored == 0: // there is no checkpoint
 		return p.start
 	case p.t-started < minLimit: // it may have begun at any time since the checkpoint
-		return max(p.start, min(a.restored, live))
+		return max(p.start, min(in.restored, live))
 	}
 	return live
 }

@@ -8,9 +8,12 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// ingest is the state of the batch being processed. The aggregator's mutex guards
-// it.
+// ingest turns the points of a batch into increases, and adds them to the aggregates and
+// roll-ups. The mutex of the tables guards it.
 type ingest struct {
+	*tables
+	rollups *rollupSet
+
 	scratch scratch
 	space   space
 	buf     []byte
@@ -42,21 +45,20 @@ func (a *Aggregator) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.
 	a.in.origin = o
 	a.in.wall = a.in.now().UnixNano()
 	for i := range m.Resources {
-		a.resource(&m.Resources[i])
+		a.in.resource(&m.Resources[i])
 	}
 }
 
-func (a *Aggregator) resource(rm *wire.Resource) {
+func (in *ingest) resource(rm *wire.Resource) {
 	attrs := rm.Attrs
 	service := strAttr(attrs, "service.name")
 	if service != binnacle.ServiceAgent {
-		a.demands.noteExport(a.in.origin, a.in.wall)
+		in.demands.noteExport(in.origin, in.wall)
 	}
 	if service == binnacle.ServiceAgent || service == binnacle.ServiceManager || !hasDuration(rm) {
 		return
 	}
-	in := &a.in
-	in.sender = a.senderOf(attrs, service)
+	in.sender = in.senderOf(attrs, service)
 	in.procID = service + "\x00" + strAttr(attrs, binnacle.AttrProcess)
 	in.process = in.sender.processes[in.procID]
 	if in.process == nil {
@@ -65,7 +67,7 @@ func (a *Aggregator) resource(rm *wire.Resource) {
 	}
 	in.newest, in.began = 0, in.process.last
 	if in.began != 0 && in.wall-in.began < in.process.limit(in.sender.managed) {
-		in.sender.follow(in.process, in.wall, a.written)
+		in.sender.follow(in.process, in.wall, in.rollups.written)
 	}
 	for i := range rm.Metrics {
 		m := &rm.Metrics[i]
@@ -74,10 +76,10 @@ func (a *Aggregator) resource(rm *wire.Resource) {
 				s.info.Gateway = true
 				s.forgetTargets()
 			}
-			a.metric(how.by(m.Scope), m)
+			in.metric(how.by(m.Scope), m)
 		}
 	}
-	a.flush()
+	in.flush()
 	if in.newest != 0 {
 		in.process.exported(in.newest)
 	}
@@ -94,8 +96,8 @@ func hasDuration(rm *wire.Resource) bool {
 }
 
 // senderOf finds or makes the sender of a resource.
-func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
-	o := &a.in.origin
+func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
+	o := &in.origin
 	id := o.Node
 	if !o.Managed {
 		id = binnacle.NodeID(strAttr(attrs, "service.instance.id"))
@@ -103,20 +105,20 @@ func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
 			id = binnacle.NodeID(service + "@" + o.Peer.String())
 		}
 	}
-	s := a.senders[id]
+	s := in.senders[id]
 	if s == nil || s.managed != o.Managed {
 		if s != nil { // it has enrolled; drop what it sent while unmanaged
-			a.streams -= len(s.streams)
+			in.streams -= len(s.streams)
 		}
 		s = &sender{id: id, managed: o.Managed, processes: map[string]*process{}, streams: map[uint64]*stream{}}
-		a.senders[id] = s
+		in.senders[id] = s
 	}
 	if s.group != o.Group || s.targets == nil {
 		s.group = o.Group
 		s.forgetTargets()
 	}
 	s.revision = o.Revision
-	s.info.LastSeen = time.Unix(0, a.in.wall).UTC()
+	s.info.LastSeen = time.Unix(0, in.wall).UTC()
 	if !s.managed {
 		s.info.ID, s.info.Service, s.info.Version = id, service, strAttr(attrs, "service.version")
 		if o.Peer.IsValid() {
@@ -127,29 +129,29 @@ func (a *Aggregator) senderOf(attrs wire.Attrs, service string) *sender {
 }
 
 // metric processes the points of one histogram.
-func (a *Aggregator) metric(how metric, m *wire.Metric) {
-	read, advance := a.readExplicit, a.advance
+func (in *ingest) metric(how metric, m *wire.Metric) {
+	read, advance := in.readExplicit, in.advance
 	switch m.Type {
 	case wire.Histogram:
 	case wire.Exponential:
-		read, advance = a.readExponential, a.advanceExponential
+		read, advance = in.readExponential, in.advanceExponential
 	default:
-		a.self.malformed.Inc()
+		in.self.malformed.Inc()
 		return
 	}
-	a.self.points.Add(len(m.Points))
+	in.self.points.Add(len(m.Points))
 	for i := range m.Points {
 		dp := &m.Points[i]
-		st := a.in.known(dp)
+		st := in.known(dp)
 		switch {
 		case dp.NoValue:
-			a.self.points.Dec()
+			in.self.points.Dec()
 		case st != nil && m.Temporality != wire.Delta && advance(how, st, dp):
 		case read(how, dp):
-			a.point(how, m, dp, st)
+			in.point(how, m, dp, st)
 		default:
-			a.self.points.Dec()
-			a.self.malformed.Inc()
+			in.self.points.Dec()
+			in.self.malformed.Inc()
 		}
 	}
 }

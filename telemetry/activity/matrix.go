@@ -22,24 +22,24 @@ var matrixSteps = [numWindows]int64{fineStep, fineStep, 10, 60}
 func matrixEnd(i int, now int64) int64 { return now - now%matrixSteps[i] }
 
 // matrixOf returns the matrix of Windows[i] as of now.
-func (a *Aggregator) matrixOf(i int) *matrix {
+func (v *views) matrixOf(i int) *matrix {
 	now := aligned(time.Now())
-	a.asked[i].Store(now)
-	return a.matrixAt(i, now)
+	v.asked[i].Store(now)
+	return v.matrixAt(i, now)
 }
 
 // matrixAt returns the matrix of Windows[i] at now. While Run is building the next
 // one, it returns the previous.
-func (a *Aggregator) matrixAt(i int, now int64) *matrix {
+func (v *views) matrixAt(i int, now int64) *matrix {
 	end := matrixEnd(i, now)
 	oldest := end
-	if a.warming.Load() && now == end {
+	if v.warming.Load() && now == end {
 		oldest -= matrixSteps[i]
 	}
-	if m := a.matrix[i].Load(); m.endsWithin(oldest, end) {
+	if m := v.matrix[i].Load(); m.endsWithin(oldest, end) {
 		return m
 	}
-	return a.makeMatrix(i, end)
+	return v.makeMatrix(i, end)
 }
 
 // endsWithin reports whether m exists and ends in [oldest, now].
@@ -51,26 +51,26 @@ func (m *matrix) endsWithin(oldest, now int64) bool {
 // a millisecond.
 const matrixPart = 1000
 
-func (a *Aggregator) makeMatrix(i int, end int64) *matrix {
-	a.making.Lock() // others who need it wait for this one
-	defer a.making.Unlock()
-	if m := a.matrix[i].Load(); m.endsWithin(end, end) {
+func (v *views) makeMatrix(i int, end int64) *matrix {
+	v.making.Lock() // others who need it wait for this one
+	defer v.making.Unlock()
+	if m := v.matrix[i].Load(); m.endsWithin(end, end) {
 		return m
 	}
-	a.mu.Lock()
-	all, drops := a.keys.of(kindNodeBackend), a.keys.drops
-	a.mu.Unlock()
+	v.mu.Lock()
+	all, drops := v.keys.of(kindNodeBackend), v.keys.drops
+	v.mu.Unlock()
 	m := &matrix{at: end, rows: make([]api.ActivityRow, 0, len(all.keys))}
 	for from := 0; from < len(all.keys); from += matrixPart {
 		to := min(from+matrixPart, len(all.keys))
-		a.mu.Lock()
-		m.rows = a.rowsLocked(ordered{all.keys[from:to], all.names[from:to]}, i, end, matrixSteps[i] > fineStep, m.rows)
-		a.mu.Unlock()
+		v.mu.Lock()
+		m.rows = v.rowsLocked(ordered{all.keys[from:to], all.names[from:to]}, i, end, matrixSteps[i] > fineStep, m.rows)
+		v.mu.Unlock()
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.keys.drops == drops { // or it may hold a node that was forgotten meanwhile
-		a.matrix[i].Store(m)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.keys.drops == drops { // or it may hold a node that was forgotten meanwhile
+		v.matrix[i].Store(m)
 	}
 	return m
 }

@@ -117,7 +117,7 @@ func benchPace(b *testing.B, exponential bool) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	a.settled()
+	a.rollups.settled()
 	start := time.Now().Add(-3 * time.Hour).Truncate(time.Minute)
 	a.started = start.Add(-time.Minute)
 	now := start
@@ -184,7 +184,7 @@ func benchPace(b *testing.B, exponential bool) {
 				nextCheckpoint = now.Add(max(rollupStep, time.Duration(len(buf))*time.Second/checkpointRate))
 			}
 		})
-		timed(2, func() { a.warmAt(now.Unix()) })
+		timed(2, func() { a.views.warmAt(now.Unix()) })
 	}
 	for range 60 {
 		step()

@@ -70,7 +70,7 @@ func BenchmarkStep(b *testing.B) {
 	runtime.GC()
 	runtime.ReadMemStats(&before)
 	a, step := hourOfFleet(b)
-	a.warmAt(step())
+	a.views.warmAt(step())
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	b.Run("unread", func(b *testing.B) {
@@ -79,20 +79,20 @@ func BenchmarkStep(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
 			now := step()
-			for i := range a.asked {
-				a.asked[i].Store(0)
-				a.matrix[i].Store(nil)
+			for i := range a.views.asked {
+				a.views.asked[i].Store(0)
+				a.views.matrix[i].Store(nil)
 			}
 			began := cpuTime()
 			b.StartTimer()
-			a.warmAt(now)
+			a.views.warmAt(now)
 			b.StopTimer()
 			took := cpuTime() - began
 			spent, worst = spent+took, max(worst, took)
 			for i := range Windows {
 				began := cpuTime()
-				a.snapshotAt(i, now)
-				if m := a.matrixAt(i, now); len(m.rows) != 20_000 {
+				a.views.snapshotAt(i, now)
+				if m := a.views.matrixAt(i, now); len(m.rows) != 20_000 {
 					b.Fatalf("window %v: %d rows", Windows[i], len(m.rows))
 				}
 				first[i] += cpuTime() - began
@@ -111,12 +111,12 @@ func BenchmarkStep(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
 			now := step()
-			for i := range a.asked {
-				a.asked[i].Store(now)
+			for i := range a.views.asked {
+				a.views.asked[i].Store(now)
 			}
 			began := cpuTime()
 			b.StartTimer()
-			a.warmAt(now)
+			a.views.warmAt(now)
 			b.StopTimer()
 			took := cpuTime() - began
 			spent, worst = spent+took, max(worst, took)

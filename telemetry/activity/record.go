@@ -7,8 +7,8 @@ import (
 )
 
 // markFed records that a target received a point, even one without an increase.
-func (a *Aggregator) markFed(t *target) {
-	at := a.in.cur.t
+func (in *ingest) markFed(t *target) {
+	at := in.cur.t
 	life := int64(0)
 	for ; t != nil && t.fed != at; t = t.shared {
 		t.fed = at
@@ -16,7 +16,7 @@ func (a *Aggregator) markFed(t *target) {
 			k.touch(at)
 		}
 		if life == 0 {
-			life = a.in.process.limit(a.in.sender.managed)
+			life = in.process.limit(in.sender.managed)
 		}
 		for _, r := range t.rollups {
 			r.fed = max(r.fed, at)
@@ -27,34 +27,34 @@ func (a *Aggregator) markFed(t *target) {
 
 // increase records the requests between from and in.cur.t. After a gap, they count
 // only toward totals.
-func (a *Aggregator) increase(st *stream, inc *increase, from int64) {
-	in, t := &a.in, st.target
+func (in *ingest) increase(st *stream, inc *increase, from int64) {
+	t := st.target
 	limit := in.process.limit(in.sender.managed)
 	if in.cur.t-from > limit || from == 0 {
-		a.self.gapRequests.Add(int(inc.count))
+		in.self.gapRequests.Add(int(inc.count))
 		for ; t != nil; t = t.shared {
 			t.count(inc.count)
 		}
 		return
 	}
-	a.demands.add(in.sender, st.place, inc.count, from, in.cur.t)
+	in.demands.add(in.sender, st.place, inc.count, from, in.cur.t)
 	as := timing{
 		from: from,
 		at:   in.cur.t,
 		// Windows can file a late increase under its own time, but a roll-up counter
 		// cannot.
 		late:  in.wall-in.cur.t > limit,
-		fresh: from >= a.started.UnixNano(),
+		fresh: from >= in.started.UnixNano(),
 	}
 	if as.late {
-		a.self.late.Add(int(inc.count))
+		in.self.late.Add(int(inc.count))
 	}
-	a.record(t, inc, as)
+	in.record(t, inc, as)
 	if t.shared == nil {
 		return
 	}
 	if in.timing.from != 0 && !in.timing.same(as) {
-		a.flush()
+		in.flush()
 	}
 	if in.timing.from == 0 {
 		in.timing = as
@@ -82,16 +82,15 @@ func (m timing) same(o timing) bool {
 
 // record adds an increase to t's own aggregates and roll-ups, but not to its shared
 // target.
-func (a *Aggregator) record(t *target, inc *increase, as timing) {
-	in := &a.in
+func (in *ingest) record(t *target, inc *increase, as timing) {
 	t.count(inc.count)
-	a.recordInWindows(t, inc, as)
+	in.recordInWindows(t, inc, as)
 	if as.late {
 		return
 	}
-	from, to := shownAt(as.from, as.at, max(in.sender.lag, usualLag), a.written)
+	from, to := shownAt(as.from, as.at, max(in.sender.lag, usualLag), in.rollups.written)
 	for _, r := range t.rollups {
-		r.add(inc, as.fresh, a.settling)
+		r.add(inc, as.fresh, in.rollups.settling)
 		if r.flow != nil {
 			r.flow.add(inc, from, to, r.id.kind.every(), &in.space.dealer)
 		}
@@ -100,15 +99,14 @@ func (a *Aggregator) record(t *target, inc *increase, as timing) {
 
 // flush records the pending sums of shared targets. So cluster, group and node get
 // one increase per outcome, instead of sixty per export.
-func (a *Aggregator) flush() {
-	in := &a.in
+func (in *ingest) flush() {
 	now := in.wall / int64(time.Second)
 	in.cluster.reset()
 	cluster := false
 	for _, t := range in.pending {
 		inc := t.pending.drain(in.buckets)
 		in.buckets = inc.buckets[:0]
-		a.record(t, &inc, in.timing)
+		in.record(t, &inc, in.timing)
 		if t.cluster {
 			cluster = true
 			in.cluster.add(t.outcome, &inc)
@@ -116,7 +114,7 @@ func (a *Aggregator) flush() {
 		in.spare, t.pending = append(in.spare, t.pending), nil
 	}
 	if cluster {
-		a.chart.record(&in.cluster, in.timing.from, in.timing.at, now)
+		in.chart.record(&in.cluster, in.timing.from, in.timing.at, now)
 	}
 	in.pending, in.timing = in.pending[:0], timing{}
 }

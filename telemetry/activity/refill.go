@@ -113,7 +113,7 @@ func (f *refiller) finish() {
 	defer a.mu.Unlock()
 	a.in.wall = max(a.in.wall, a.started.UnixNano())
 	f.fillWindowsLocked()
-	r := a.rollupOf(f.id)
+	r := a.rollups.rollupOf(f.id)
 	if r == nil {
 		f.last, f.booked = nil, nil
 		return

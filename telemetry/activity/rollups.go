@@ -29,8 +29,8 @@ type watermarker interface {
 
 // holdCharts ends charts at the checkpoint. After a restart the even roll-ups wait until
 // every node has reported again, and a rate over the missing samples would be too low.
-func (a *Aggregator) holdCharts() {
-	store, ok := a.o.Rollups.(watermarker)
+func (rs *rollupSet) holdCharts() {
+	store, ok := rs.o.Rollups.(watermarker)
 	if !ok {
 		return
 	}
@@ -40,21 +40,21 @@ func (a *Aggregator) holdCharts() {
 			even = append(even, rollupNames[kd])
 		}
 	}
-	store.SetWatermark(time.Unix(0, a.restored), even...)
-	a.holding = store
+	store.SetWatermark(time.Unix(0, rs.restored), even...)
+	rs.holding = store
 }
 
 // releaseChartsLocked ends holdCharts once the even roll-ups have caught up with at.
-func (a *Aggregator) releaseChartsLocked(at time.Time) {
-	if a.holding == nil || a.written == 0 {
+func (rs *rollupSet) releaseChartsLocked(at time.Time) {
+	if rs.holding == nil || rs.written == 0 {
 		return
 	}
 	behind := func(r *rollup) bool {
 		return r.floor != nil || r.wrote != 0 && !r.ended && at.Sub(time.UnixMilli(r.wrote)) > rollupStep
 	}
-	if at.Sub(a.started) > maxHold || !slices.ContainsFunc(a.flows, behind) {
-		a.holding.SetWatermark(time.Time{})
-		a.holding = nil
+	if at.Sub(rs.started) > maxHold || !slices.ContainsFunc(rs.flows, behind) {
+		rs.holding.SetWatermark(time.Time{})
+		rs.holding = nil
 	}
 }
 

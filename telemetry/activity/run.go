@@ -3,7 +3,6 @@ package activity
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 )
 
@@ -29,7 +28,7 @@ func (a *Aggregator) loop(ctx context.Context) error {
 	var buf []byte
 	nextCheckpoint, nextSweep := time.Now(), time.Now().Add(sweepEvery)
 	for {
-		at, ok := a.sleepToStep(ctx)
+		at, ok := sleepToStep(ctx)
 		if !ok {
 			break
 		}
@@ -46,15 +45,15 @@ func (a *Aggregator) loop(ctx context.Context) error {
 			a.sweep(at)
 			nextSweep = at.Add(sweepEvery)
 		}
-		a.warm()
+		a.views.warm()
 	}
-	a.warming.Store(false)
+	a.views.warming.Store(false)
 	a.tick(time.Now(), writes{all: true, news: true, checkpoint: a.o.Dir != ""}, buf)
 	return nil
 }
 
 // sleepToStep waits for the next whole fine step.
-func (a *Aggregator) sleepToStep(ctx context.Context) (at time.Time, ok bool) {
+func sleepToStep(ctx context.Context) (at time.Time, ok bool) {
 	at = time.Now().Truncate(fineStep * time.Second).Add(fineStep * time.Second)
 	t := time.NewTimer(time.Until(at.Add(tickDelay)))
 	defer t.Stop()
@@ -80,13 +79,13 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	if what.all {
 		a.setDelayLocked(at)
 	}
-	for _, r := range a.flows {
+	for _, r := range a.rollups.flows {
 		r.flow.flush(r.id.kind.every(), &a.in.space.dealer)
 	}
-	samples, of := a.collectLocked(at, what)
+	samples, of := a.rollups.collectLocked(at, what)
 	var pairs []byte
 	if what.checkpoint {
-		buf, pairs = a.encodeLocked(at.UnixNano(), buf), a.encodePairsLocked(at.UnixNano())
+		buf, pairs = a.encodeLocked(at.UnixNano(), buf), a.rollups.encodePairsLocked(at.UnixNano())
 	}
 	a.mu.Unlock()
 
@@ -102,9 +101,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 			r.stored(samples[i].T, samples[i].Histogram == nil)
 		}
 	}
-	a.releaseChartsLocked(at)
+	a.rollups.releaseChartsLocked(at)
 	if what.all {
-		a.dropForgottenLocked(at)
+		a.rollups.dropForgottenLocked(at)
 	}
 	a.mu.Unlock()
 	if err != nil {
@@ -123,86 +122,6 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 		}
 	}
 	return buf
-}
-
-// collectLocked returns the samples that are due at time at, each with its roll-up.
-func (a *Aggregator) collectLocked(at time.Time, what writes) (samples []RollupSample, of []*rollup) {
-	if a.o.Rollups == nil {
-		return nil, nil
-	}
-	ms := at.UnixMilli()
-	// An increase that begins at the checkpoint spans too much by now to count.
-	over := at.UnixNano()-a.restored > minLimit
-	samples, of = a.collectFlowsLocked(at, over)
-	if !what.all && len(a.bakes) == 0 {
-		return samples, of
-	}
-	for _, r := range a.rollups {
-		bake := a.bakes[r.id.group]
-		if r.flow != nil || !what.all && !bake {
-			continue
-		}
-		step := rollupStep.Milliseconds()
-		if bake {
-			step = fineStep * 1000
-		}
-		r.settle(over)
-		if r.id.kind == rollupNodeBackend && !r.dirty && !r.ended {
-			s := a.senders[r.id.node]
-			r.withNode = ms%step != 0 || s != nil && s.revision != r.id.revision
-		}
-		n := len(samples)
-		samples = r.next(ms-step, ms, what.news, samples)
-		if len(samples) == n {
-			continue
-		}
-		for range len(samples) - n {
-			of = append(of, r)
-		}
-		r.sent()
-	}
-	return samples, of
-}
-
-// heardAfter is the time after a restart by which every node has exported again.
-const heardAfter = 12 * time.Second
-
-// collectFlowsLocked is collectLocked for the smoothed roll-ups.
-func (a *Aggregator) collectFlowsLocked(at time.Time, over bool) (samples []RollupSample, of []*rollup) {
-	if a.settling || a.restored != 0 && at.Sub(a.started) < heardAfter {
-		return nil, nil // the backlog from the outage is still arriving
-	}
-	upTo := int32(at.Unix() / fineStep)
-	for _, r := range a.flows {
-		r.settle(over)
-		n := len(samples)
-		samples = r.nextFlow(upTo, at.UnixNano()-r.fed <= r.life, samples)
-		for range len(samples) - n {
-			of = append(of, r)
-		}
-		r.sent()
-	}
-	a.written = int64(upTo) * fineStep * int64(time.Second)
-	return samples, of
-}
-
-// setDelayLocked sets the chart's delay to the slowest of the gateways that
-// are live.
-func (a *Aggregator) setDelayLocked(at time.Time) {
-	var slowest int64
-	for _, s := range a.senders {
-		if !s.managed && !s.info.Gateway {
-			continue
-		}
-		for _, p := range s.processes {
-			if at.UnixNano()-p.last <= p.limit(s.managed) {
-				slowest = max(slowest, p.interval())
-			}
-		}
-	}
-	if slowest > 0 {
-		a.chart.setDelay(time.Duration(slowest))
-	}
 }
 
 // sweep forgets what was silent for long. Managed nodes stay until Forget.
@@ -238,16 +157,10 @@ func (a *Aggregator) sweep(now time.Time) {
 			gone = true
 		}
 	}
-	for id, r := range a.rollups {
-		if r.fed < old && !r.dirty && r.floor == nil {
-			delete(a.rollups, id)
-			gone = true
-		}
-	}
-	a.flows = slices.DeleteFunc(a.flows, func(r *rollup) bool { return a.rollups[r.id] != r })
+	gone = a.rollups.sweepLocked(old) || gone
 	a.forgetPlaces()
 	a.demands.forgetOld(now)
-	a.countPairsLocked(now)
+	a.rollups.countPairsLocked(now)
 	if gone { // targets hold pointers to what was dropped
 		for _, s := range a.senders {
 			s.forgetTargets()
@@ -263,7 +176,7 @@ func (a *Aggregator) sweep(now time.Time) {
 // refill loads the last hour of roll-ups into the windows, up to the checkpoint. The
 // streams supply the rest.
 func (a *Aggregator) refill(ctx context.Context) error {
-	defer a.settled()
+	defer a.rollups.settled()
 	if a.o.Rollups == nil {
 		return nil
 	}
@@ -284,16 +197,4 @@ func (a *Aggregator) refill(ctx context.Context) error {
 		f.finish()
 	}
 	return errors.Join(errs...)
-}
-
-// settled records that the stored values have been read.
-func (a *Aggregator) settled() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.settling = false
-	for _, r := range a.rollups {
-		if r.floor == nil {
-			r.after = nil
-		}
-	}
 }

@@ -24,27 +24,27 @@ type snapshot struct {
 func aligned(now time.Time) int64 { return now.Unix() / fineStep * fineStep }
 
 // snapshot returns the current snapshot of Windows[i].
-func (a *Aggregator) snapshot(i int) *snapshot { return a.snapshotAt(i, aligned(time.Now())) }
+func (v *views) snapshot(i int) *snapshot { return v.snapshotAt(i, aligned(time.Now())) }
 
-func (a *Aggregator) snapshotAt(i int, now int64) *snapshot {
-	if s := a.small[i].Load(); s != nil && s.at == now {
+func (v *views) snapshotAt(i int, now int64) *snapshot {
+	if s := v.small[i].Load(); s != nil && s.at == now {
 		return s
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if s := a.small[i].Load(); s != nil && s.at == now {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if s := v.small[i].Load(); s != nil && s.at == now {
 		return s
 	}
-	s := a.snapshotLocked(i, now)
-	a.small[i].Store(s)
+	s := v.snapshotLocked(i, now)
+	v.small[i].Store(s)
 	return s
 }
 
-func (a *Aggregator) snapshotLocked(i int, now int64) *snapshot {
+func (v *views) snapshotLocked(i int, now int64) *snapshot {
 	s := &snapshot{
 		at:        now,
 		groups:    map[binnacle.Group]*api.Activity{},
-		nodes:     make(map[binnacle.NodeID]*api.Activity, len(a.senders)),
+		nodes:     make(map[binnacle.NodeID]*api.Activity, len(v.senders)),
 		backends:  map[binnacle.BackendID]*api.Activity{},
 		endpoints: map[Endpoint]*api.Activity{},
 		revisions: map[GroupRevision]*api.Activity{},
@@ -53,8 +53,8 @@ func (a *Aggregator) snapshotLocked(i int, now int64) *snapshot {
 		if kd == kindNodeBackend {
 			continue
 		}
-		all := a.keys.of(kd)
-		s.rows[kd] = a.rowsLocked(all, i, now, false, make([]api.ActivityRow, 0, len(all.keys)))
+		all := v.keys.of(kd)
+		s.rows[kd] = v.rowsLocked(all, i, now, false, make([]api.ActivityRow, 0, len(all.keys)))
 		for _, r := range s.rows[kd] {
 			switch kd {
 			case kindCluster:
@@ -76,12 +76,12 @@ func (a *Aggregator) snapshotLocked(i int, now int64) *snapshot {
 }
 
 // rowsLocked appends the rows of some aggregates that have data, in order.
-func (a *Aggregator) rowsLocked(some ordered, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
+func (v *views) rowsLocked(some ordered, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
 	w := int64(Windows[i] / time.Second)
 	_, seconds := windowSlots(now, w)
 	mem := newSlab(len(some.keys))
 	for j, k := range some.keys {
-		if s := k.refresh(i, w, now, final, &a.reading); s.some {
+		if s := k.refresh(i, w, now, final, &v.reading); s.some {
 			row := some.names[j]
 			row.Activity = mem.next().fill(s, w, seconds, k.total, k.lastFed)
 			rows = append(rows, row)

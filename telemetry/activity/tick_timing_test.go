@@ -36,14 +36,14 @@ func benchTick(b *testing.B, coarser uint8, checkpoint bool) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	a.settling = false
+	a.rollups.settling = false
 	layout, _ := newBounds(adviceBounds)
 	var all []*rollup
 	var spread [][]float64 // of each pair, the share of its calls by bucket
 	r := rand.New(rand.NewPCG(1, 2))
 	for n := range 200 {
 		for k := range 20 {
-			all = append(all, a.rollupOf(rollupID{kind: rollupNodeBackend, managed: true, group: "default", revision: 1,
+			all = append(all, a.rollups.rollupOf(rollupID{kind: rollupNodeBackend, managed: true, group: "default", revision: 1,
 				node: binnacle.NodeID(fmt.Sprint("node-", n)), address: fmt.Sprintf("backend-%d.internal", (n*7+k)%200), port: 8080}))
 			center, share := 0.02*math.Exp(r.NormFloat64()), make([]float64, len(adviceBounds)+1)
 			for range 1000 {

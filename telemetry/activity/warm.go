@@ -10,45 +10,45 @@ import (
 const warmAlways = 50_000
 
 // warm precomputes results, so that readers do not wait. Run calls it at each step.
-func (a *Aggregator) warm() { a.warmAt(aligned(time.Now())) }
+func (v *views) warm() { v.warmAt(aligned(time.Now())) }
 
 // warmAt builds the snapshots of the windows that were read in the last minute. For
 // the others it only updates the sums.
-func (a *Aggregator) warmAt(now int64) {
-	a.mu.Lock()
-	always := len(a.keys.byID) <= warmAlways
-	a.mu.Unlock()
+func (v *views) warmAt(now int64) {
+	v.mu.Lock()
+	always := len(v.keys.byID) <= warmAlways
+	v.mu.Unlock()
 	var unread []int
 	for i, w := range Windows {
-		switch asked := now-a.asked[i].Load() <= 60; {
+		switch asked := now-v.asked[i].Load() <= 60; {
 		case asked:
-			a.snapshotAt(i, now)
-			if end := matrixEnd(i, now); !a.matrix[i].Load().endsWithin(end, end) {
-				a.makeMatrix(i, end)
+			v.snapshotAt(i, now)
+			if end := matrixEnd(i, now); !v.matrix[i].Load().endsWithin(end, end) {
+				v.makeMatrix(i, end)
 			}
-			a.warmed[i] = matrixEnd(i, now)
+			v.warmed[i] = matrixEnd(i, now)
 		case always || w == time.Minute:
 			unread = append(unread, i)
 		}
 	}
-	a.refresh(unread, now)
+	v.refresh(unread, now)
 	for _, i := range unread {
 		if Windows[i] == time.Minute {
-			a.snapshotAt(i, now)
+			v.snapshotAt(i, now)
 		}
 	}
-	a.warming.Store(true)
+	v.warming.Store(true)
 }
 
 // refresh updates the cached sums of the given windows.
-func (a *Aggregator) refresh(windows []int, now int64) {
+func (v *views) refresh(windows []int, now int64) {
 	if len(windows) == 0 {
 		return
 	}
 	var due []int // for pairs
 	for _, i := range windows {
-		if end := matrixEnd(i, now); a.warmed[i] != end {
-			a.warmed[i] = end
+		if end := matrixEnd(i, now); v.warmed[i] != end {
+			v.warmed[i] = end
 			due = append(due, i)
 		}
 	}
@@ -57,15 +57,15 @@ func (a *Aggregator) refresh(windows []int, now int64) {
 		if pairs {
 			these = due
 		}
-		a.mu.Lock()
-		keys := a.keys.of(kd).keys
-		a.mu.Unlock()
+		v.mu.Lock()
+		keys := v.keys.of(kd).keys
+		v.mu.Unlock()
 		for part := range slices.Chunk(keys, matrixPart) {
-			a.mu.Lock()
+			v.mu.Lock()
 			for _, k := range part {
 				rest := these
 				if len(these) > 1 && these[0] == 0 && these[1] == 1 {
-					k.refreshShort(now, &a.reading)
+					k.refreshShort(now, &v.reading)
 					rest = these[2:]
 				}
 				for _, i := range rest {
@@ -73,10 +73,10 @@ func (a *Aggregator) refresh(windows []int, now int64) {
 					if pairs {
 						at = matrixEnd(i, now)
 					}
-					k.refresh(i, w, at, pairs && matrixSteps[i] > fineStep, &a.reading)
+					k.refresh(i, w, at, pairs && matrixSteps[i] > fineStep, &v.reading)
 				}
 			}
-			a.mu.Unlock()
+			v.mu.Unlock()
 		}
 	}
 }

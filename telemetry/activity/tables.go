@@ -1,0 +1,86 @@
+package activity
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// tables is the state that the parts of an Aggregator share: the senders with their
+// streams, and the aggregates.
+type tables struct {
+	o    Options
+	log  *slog.Logger
+	self counters
+
+	mu        sync.Mutex // guards all below, and ingest and rollupSet
+	senders   map[binnacle.NodeID]*sender
+	streams   int
+	layouts   layouts
+	places    map[place]*place
+	keys      index
+	chart     chart
+	endpoints callers
+	demands   demands
+	started   time.Time
+	restored  int64 // Unix ns of the checkpoint that was restored; 0 is none
+}
+
+// keyOf finds or makes a key; nil when there are too many.
+func (t *tables) keyOf(id keyID) *key {
+	k := t.keys.get(id)
+	if k == nil {
+		if len(t.keys.byID) >= t.o.MaxKeys {
+			t.self.overKeys.Inc()
+			return nil
+		}
+		k = t.keys.make(id)
+	}
+	return k
+}
+
+// internPlace interns p, because a fleet's streams have few distinct places.
+func (t *tables) internPlace(p place) *place {
+	if known := t.places[p]; known != nil {
+		return known
+	}
+	if t.places == nil {
+		t.places = map[place]*place{}
+	}
+	t.places[p] = &p
+	return &p
+}
+
+// forgetPlaces drops the places that no stream has any more.
+func (t *tables) forgetPlaces() {
+	used := map[place]*place{}
+	for _, s := range t.senders {
+		for _, st := range s.streams {
+			if st.place != nil {
+				used[*st.place] = st.place
+			}
+		}
+	}
+	t.places = used
+}
+
+// setDelayLocked sets the chart's delay to the slowest of the gateways that
+// are live.
+func (t *tables) setDelayLocked(at time.Time) {
+	var slowest int64
+	for _, s := range t.senders {
+		if !s.managed && !s.info.Gateway {
+			continue
+		}
+		for _, p := range s.processes {
+			if at.UnixNano()-p.last <= p.limit(s.managed) {
+				slowest = max(slowest, p.interval())
+			}
+		}
+	}
+	if slowest > 0 {
+		t.chart.setDelay(time.Duration(slowest))
+	}
+}
