@@ -46,6 +46,34 @@ func newFleet(nodes int, form histogramForm, begin time.Time) *fleet {
 	return f
 }
 
+// fleet returns the fleet that the options ask for. A healthy one has as many series.
+func (o options) fleet(form histogramForm) *fleet {
+	f := newFleet(o.nodes, form, time.Now())
+	if !o.healthy {
+		return f
+	}
+	succeed := func(attrs pcommon.Map) {
+		if status, ok := attrs.Get("http.response.status_code"); ok && status.Str() != "200" {
+			status.SetStr(map[string]string{"404": "201", "500": "202", "503": "202"}[status.Str()])
+		}
+	}
+	for _, node := range f.nodes {
+		for m := range metricsOf(node) {
+			switch m.Type() {
+			case pmetric.MetricTypeHistogram:
+				for _, dp := range m.Histogram().DataPoints().All() {
+					succeed(dp.Attributes())
+				}
+			case pmetric.MetricTypeExponentialHistogram:
+				for _, dp := range m.ExponentialHistogram().DataPoints().All() {
+					succeed(dp.Attributes())
+				}
+			}
+		}
+	}
+	return f
+}
+
 func newNode(n int, form histogramForm) pmetric.Metrics {
 	md := pmetric.NewMetrics()
 	rm := md.ResourceMetrics().AppendEmpty()

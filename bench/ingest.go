@@ -39,7 +39,7 @@ func byTurns(ctx context.Context, o options, what string, before func(*fleet), c
 	defer stop()
 	all := make([]*turns, len(servers))
 	for i, s := range servers {
-		all[i] = &turns{s: s, fleet: newFleet(o.nodes, s.histograms, time.Now())}
+		all[i] = &turns{s: s, fleet: o.fleet(s.histograms)}
 	}
 	err = takeTurns(o, all, func(t *turns) (float64, error) {
 		return t.s.costOf(o.rounds*o.nodes*pointsPerNode, o.settle, func() error { return t.sendRounds(ctx, o, before) })

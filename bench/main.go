@@ -25,6 +25,7 @@ type options struct {
 	pace   time.Duration
 	length time.Duration
 
+	healthy     bool   // ingest, churn, pace: no request fails
 	exponential bool   // ingest: send exponential histograms
 	listen      string // floor-server: its address
 }
@@ -66,6 +67,7 @@ func run(ctx context.Context, args []string) (err error) {
 	f.DurationVar(&o.settle, "settle", o.settle, "how long a server may work on after a turn on that turn's account")
 	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of pace and group")
 	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace, enrolled and group measure")
+	f.BoolVar(&o.healthy, "healthy", false, "let all requests succeed; otherwise a third of them fail (ingest, churn, pace)")
 	f.BoolVar(&o.exponential, "exponential", false, "send exponential histograms (ingest)")
 	f.StringVar(&o.listen, "listen", "", "address of floor-server, which ingest starts itself")
 	if err := f.Parse(args[1:]); err != nil {

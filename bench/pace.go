@@ -24,7 +24,7 @@ func pace(ctx context.Context, o options) error {
 	for _, s := range servers {
 		s.ownConnections(o.nodes)
 	}
-	f, started := newFleet(o.nodes, explicitHistograms, time.Now()), time.Now()
+	f, started := o.fleet(explicitHistograms), time.Now()
 	fmt.Printf("A node sends %d points every %v.\n", pointsPerNode, o.pace)
 	err = paced(ctx, o, servers, func(node int) (func(*server) error, error) {
 		body, err := f.exportNode(node, time.Now())

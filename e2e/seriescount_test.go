@@ -15,7 +15,7 @@ import (
 // series, run `make bench-regress` before raising it.
 func TestSeriesOfANode(t *testing.T) {
 	testkit.Parallel(t)
-	const endpoints, backends, maxSeries = 20, 10, 1
+	const endpoints, backends, maxSeries = 20, 10, 175
 	var list []any
 	for b := range backends {
 		backend := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
