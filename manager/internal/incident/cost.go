@@ -17,7 +17,7 @@ const (
 	// maxFresh is the number of nodes times endpoints up to which a group is read from the nodes'
 	// own series. Larger groups are read from the roll-ups, which are up to ten seconds older.
 	maxFresh = 2000
-	// sampleNodes is how many nodes stand for a large group in which many nodes fail.
+	// sampleNodes is how many nodes stand for a group in which many nodes fail.
 	sampleNodes = 32
 	// pauseFactor limits the reads that can wait to 2 % of the time.
 	pauseFactor = 50
@@ -49,10 +49,10 @@ func (d *detector) census(g binnacle.Group) (c census) {
 
 func (c census) large() bool { return len(c.nodes)*c.endpoints > maxFresh }
 
-// sample returns evenly spaced nodes of a large group in which at least a quarter of the nodes
+// sample returns evenly spaced nodes of a group of many nodes, at least a quarter of which
 // have unusual failures. Otherwise it returns nil, because a sample could miss the failures.
 func (c census) sample() (sample []binnacle.NodeID) {
-	if !c.large() || len(c.nodes) < 2*sampleNodes || 4*c.calm > 3*len(c.nodes) {
+	if len(c.nodes) < 2*sampleNodes || 4*c.calm > 3*len(c.nodes) {
 		return nil
 	}
 	for i := range sampleNodes {
