@@ -1,4 +1,4 @@
-# Binnacle's few verbs. `make help` lists them.
+# `make help` lists the common verbs, and `make help-all` all of them.
 
 GO          ?= go
 NPM         ?= npm
@@ -14,9 +14,12 @@ DEMO_ARGS    ?=
 
 .DEFAULT_GOAL := help
 
+COMMON_VERBS := build|run|web|test|test-e2e|race|lint|check|reference|dist|clean|help-all
+list-verbs = @awk -F ':.*\#\# ' '/^($(1)):.*\#\# /{printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
 .PHONY: help
-help: ## List the verbs.
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	$(call list-verbs,$(COMMON_VERBS))
 
 .PHONY: build
 build: binaries ## Build the page and the three binaries into bin/.
@@ -284,3 +287,7 @@ check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test
 .PHONY: clean
 clean: ## Remove what was built.
 	rm -rf $(BIN) dist web/node_modules e2e/testdata/*/node_modules
+
+.PHONY: help-all
+help-all: ## List all verbs, with benchmarks, load tests and drills.
+	$(call list-verbs,[a-z0-9-]+)
