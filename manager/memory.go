@@ -52,3 +52,19 @@ func (o Options) maxSamples(memory int64) int {
 	fit := memory / 3 / sampleBytes / int64(max(o.QueryConcurrency, 1))
 	return int(min(int64(o.QueryMaxSamples), max(fit, fewestSamples)))
 }
+
+const (
+	defaultMaxSeries = 2_000_000
+	// seriesBytes is the part of the memory limit that a series of a gateway needs. It covers the
+	// live activity and roll-ups that come with it, and the garbage between two collections.
+	seriesBytes = 6 << 10
+)
+
+// maxSeries is --metrics-max-series. Its default is lowered to what fits the memory limit, so that
+// new series are refused before a lack of memory refuses all telemetry.
+func (o Options) maxSeries(memory int64) int {
+	if o.MetricsMaxSeries != defaultMaxSeries || memory <= 0 {
+		return o.MetricsMaxSeries
+	}
+	return int(min(defaultMaxSeries, max(memory/seriesBytes, int64(o.MetricsMaxSeriesPerNode))))
+}

@@ -21,3 +21,23 @@ func TestMaxSamples(t *testing.T) {
 		}
 	}
 }
+
+func TestMaxSeries(t *testing.T) {
+	for _, tt := range []struct {
+		flag   int
+		memory int64
+		want   int
+	}{
+		{defaultMaxSeries, math.MaxInt64, defaultMaxSeries},
+		{defaultMaxSeries, 32 << 30, defaultMaxSeries},
+		{defaultMaxSeries, 3 << 30, 524_288},
+		{defaultMaxSeries, 64 << 20, 50_000},
+		{1_500_000, 3 << 30, 1_500_000},
+		{100, 3 << 30, 100},
+	} {
+		o := Options{MetricsMaxSeries: tt.flag, MetricsMaxSeriesPerNode: 50_000}
+		if got := o.maxSeries(tt.memory); got != tt.want {
+			t.Errorf("maxSeries with the flag at %d and %d bytes: got %d; want %d", tt.flag, tt.memory, got, tt.want)
+		}
+	}
+}

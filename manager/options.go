@@ -121,8 +121,9 @@ type Options struct {
 	TracesSampleWindow time.Duration
 	TracesSampleBytes  int64
 	// MetricsMaxSeries and MetricsMaxSeriesPerNode bound the series of the last
-	// two to three hours, which are in memory at about 1 KiB each. Points that
-	// would make one more are refused with a partial success and an event.
+	// two to three hours, which are in memory. Points that would make one more are
+	// refused with a partial success and an event. The default is lowered to what
+	// fits the memory limit.
 	MetricsMaxSeries        int
 	MetricsMaxSeriesPerNode int
 	// QueryMaxSamples, QueryTimeout and QueryConcurrency bound PromQL queries,
@@ -207,7 +208,7 @@ func DefaultOptions() Options {
 		OTLPGRPCAddr:     port(binnacle.PortOTLPGRPC),
 		OTLPHTTPAddr:     port(binnacle.PortOTLPHTTP),
 		MetricsRetention: 15 * 24 * time.Hour,
-		MetricsMaxSeries: 2_000_000, MetricsMaxSeriesPerNode: 50_000,
+		MetricsMaxSeries: defaultMaxSeries, MetricsMaxSeriesPerNode: 50_000,
 		QueryMaxSamples: 20_000_000, QueryTimeout: 30 * time.Second, QueryConcurrency: 8,
 		TracesRetention:    48 * time.Hour,
 		TracesSampleWindow: traces.DefaultSampling().Window, TracesSampleBytes: traces.DefaultSampling().MaxBytes,

@@ -129,7 +129,7 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 	f.StringArrayVar(&o.TracesSample, "traces-sample", o.TracesSample, `rules by which traces are kept, first match decides, none keeps all; repeat it or part `+"`RULES`"+` by ";", e.g. "errors: status=error keep=100%; slow: duration>=1s keep=100%; rest: keep=5%"`)
 	f.DurationVar(&o.TracesSampleWindow, "traces-sample-window", o.TracesSampleWindow, "`DURATION` from a trace's first span to the decision by --traces-sample")
 	f.Int64Var(&o.TracesSampleBytes, "traces-sample-bytes", o.TracesSampleBytes, "memory for spans that wait for the decision; beyond it the oldest are decided early (`BYTES`)")
-	f.IntVar(&o.MetricsMaxSeries, "metrics-max-series", o.MetricsMaxSeries, "series in memory, about 1 KiB each (`N`)")
+	f.IntVar(&o.MetricsMaxSeries, "metrics-max-series", o.MetricsMaxSeries, "maximum number of series in memory; the default is lowered to fit the available memory (`N`)")
 	f.IntVar(&o.MetricsMaxSeriesPerNode, "metrics-max-series-per-node", o.MetricsMaxSeriesPerNode, "series in memory of one sender (`N`)")
 	f.IntVar(&o.QueryMaxSamples, "query-max-samples", o.QueryMaxSamples, "samples that one PromQL query may hold at once, less where memory is small (`N`)")
 	f.DurationVar(&o.QueryTimeout, "query-timeout", o.QueryTimeout, "`DURATION` after which a PromQL query is ended")

@@ -58,7 +58,7 @@ type Options struct {
 	Histograms string
 
 	// MaxSeries limits the series in memory, which cover the last two to three hours
-	// (default 2,000,000; about 1 KiB each). A point that would create one more is
+	// (default 2,000,000). A point that would create one more is
 	// rejected and counted. Existing series are unaffected.
 	MaxSeries int
 	// MaxSeriesPerInstance is the same for one instance (default 50,000).
