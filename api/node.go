@@ -159,6 +159,9 @@ type Status struct {
 	Previews string `json:"previews,omitempty"`
 	// Credentials is nil from versions that do not know credential lists.
 	Credentials *CredentialStatus `json:"credentials,omitempty"`
+	// ClusterKey is the fingerprint of the cluster key that the node trusts. It is empty from
+	// versions that cannot change keys.
+	ClusterKey string `json:"cluster_key,omitempty"`
 }
 
 // RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by

@@ -28,6 +28,8 @@ type EnrollRequest struct {
 	Address       string `json:"address"`
 	GossipAddress string `json:"gossip_address,omitempty"`
 	Version       string `json:"version"`
+	// CanRotate says that the node can use a cluster key other than the first.
+	CanRotate bool `json:"can_rotate,omitempty"`
 }
 
 // EnrollResponse answers it. Everything a node needs comes back.
@@ -44,12 +46,16 @@ type EnrollResponse struct {
 	GossipLabel    string `json:"gossip_label"`
 	Plan           Plan   `json:"plan"`
 	Lease          string `json:"lease"`
+	// OldKey is set during a rotation of the cluster key, if the node can rotate.
+	OldKey OldKey `json:"old_key,omitzero"`
 }
 
 // RenewRequest is the body of POST /v1/renew; the connection's certificate,
 // which may have expired, says who asks.
 type RenewRequest struct {
 	CSR string `json:"csr"`
+	// CanRotate is as in EnrollRequest.
+	CanRotate bool `json:"can_rotate,omitempty"`
 }
 
 // RenewResponse answers it.
@@ -57,6 +63,8 @@ type RenewResponse struct {
 	Certificate    string `json:"certificate"`
 	CA             string `json:"ca"`
 	MembershipCert string `json:"membership_cert"`
+	// OldKey is as in EnrollResponse.
+	OldKey OldKey `json:"old_key,omitzero"`
 }
 
 // Plan is what the manager wants of one node now. Nodes refuse an older
@@ -79,6 +87,8 @@ type Plan struct {
 	// Credentials is the newest position of the group's credential list. It changes the
 	// ETag but not Serial, so a revocation is not a new order.
 	Credentials CredentialPosition `json:"credentials,omitzero"`
+	// ClusterKey tells the node of a rotation.
+	ClusterKey KeyPlan `json:"cluster_key,omitzero"`
 }
 
 // Headers of the node API that matter in a manager group.

@@ -63,6 +63,10 @@ const (
 
 	// GossipKeyRotated: the gossip key changed, as after a node was revoked.
 	GossipKeyRotated = "gossip.key_rotated"
+	// ClusterKeyAdded: a rotation of the cluster key started; the old key and the new one are valid.
+	ClusterKeyAdded = "cluster.key_added"
+	// ClusterKeyEnded: the old cluster key was ended, which completes a rotation.
+	ClusterKeyEnded = "cluster.key_ended"
 
 	// RevisionCreated: a configuration was validated and became a revision.
 	RevisionCreated = "revision.created"

@@ -36,10 +36,12 @@ type KeeperOptions struct {
 	// licenses of these issuers count.
 	KeysFile string
 
-	// ClusterFingerprint is the SHA-256 of the cluster key's SPKI, in hex.
+	// ClusterFingerprint is the SHA-256 of the first cluster key's SPKI, in hex.
 	ClusterFingerprint string
 	// ClusterKey signs leases.
 	ClusterKey ed25519.PrivateKey
+	// SigningKey replaces ClusterKey where that is rotated. It may be nil.
+	SigningKey func() ed25519.PrivateKey
 	Cluster    binnacle.ClusterID
 	// Epoch returns the epoch of control state, which leases carry; nil means
 	// Store.Epoch.

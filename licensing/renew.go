@@ -36,7 +36,11 @@ func (k *Keeper) Lease(id binnacle.NodeID, keyFP string, held, now time.Time) (t
 		end = held // honored to its end
 	}
 	issued := now.Truncate(time.Second)
-	token, err = issueLease(k.o.ClusterKey, Lease{
+	key := k.o.ClusterKey
+	if k.o.SigningKey != nil {
+		key = k.o.SigningKey()
+	}
+	token, err = issueLease(key, Lease{
 		Cluster: k.o.Cluster, Node: id, KeyFP: keyFP, Epoch: k.o.Epoch(), Plan: l.Plan,
 		Issued: issued, Expires: end, FallbackRate: l.FallbackRate, Features: l.Features,
 	})

@@ -76,7 +76,7 @@ func (o Options) keyEncrypter() func() ([]byte, error) {
 }
 
 // mendKeys puts damaged keys aside and takes those of the newest backup that has them
-// whole. They never change, so an old backup is as good as a new one. Without one the
+// whole. OpenState notices if the cluster key has been rotated since. Without a backup the
 // cluster key stays as it is, and the start ends with what is wrong with it.
 func (m *Manager) mendKeys(report damage.Reporter) error {
 	for _, k := range keyFolders {

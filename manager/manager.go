@@ -3,6 +3,7 @@ package manager
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -65,6 +66,7 @@ type Manager struct {
 	store       *state.Store
 	events      *events.Log
 	authority   *pki.Authority
+	rotator     *keyRotator
 	tokens      *membership.Tokens
 	registry    *membership.Registry
 	keys        *membership.GossipKeys
@@ -153,6 +155,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 			err = errors.Join(err, m.Stop(context.Background()))
 		}
 	}()
+	m.rotator = &keyRotator{m: m}
 	buildinfo.Register(m.set)
 	if err := m.openDeclared(); err != nil {
 		return nil, err
@@ -182,7 +185,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	// Rights: join tokens, and who may call the API.
 	m.revocations = revocations.Open(revocations.Options{Store: m.store, DataDir: o.DataDir, Cluster: m.authority.Cluster(), Log: o.Log})
 	if m.credentials, err = credentiallists.Open(ctx, credentiallists.Options{
-		Store: m.store, Cluster: m.authority.Cluster(), Key: m.authority.Key(), Dir: filepath.Join(o.DataDir, revocations.Folder, "groups"),
+		Store: m.store, Cluster: m.authority.Cluster(), Key: func() ed25519.PrivateKey { return m.authority.Newest().Key() }, Dir: filepath.Join(o.DataDir, revocations.Folder, "groups"),
 		Changed: func(g binnacle.Group) { m.rollout.CredentialsChanged(g) }, Log: m.log,
 	}); err != nil {
 		return nil, err
@@ -190,7 +193,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.shutOut(ctx); err != nil {
 		return nil, err
 	}
-	if m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.store, Fingerprint: m.authority.Fingerprint(), Log: o.Log}); err != nil {
+	if m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.store, Fingerprint: m.authority.Newest().Fingerprint(), Log: o.Log}); err != nil {
 		return nil, fmt.Errorf("open the join tokens: %w", err)
 	}
 	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Log: o.Log}
@@ -218,7 +221,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	// The license, and the registry that asks it for seats.
 	if m.keeper, err = licensing.OpenKeeper(ctx, licensing.KeeperOptions{
 		Store: m.store, Dir: o.DataDir, LicenseFile: o.License, KeysFile: o.LicenseKeys,
-		ClusterFingerprint: m.authority.Fingerprint(), ClusterKey: m.authority.Key(), Cluster: m.authority.Cluster(),
+		ClusterFingerprint: m.authority.FirstFingerprint(), ClusterKey: m.authority.Key(), SigningKey: m.authority.Key, Cluster: m.authority.Cluster(),
 		Epoch: m.store.Epoch, Seats: m.seatsHeld, LeaseLife: o.LeaseLife, Events: m.events, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the license: %w", err)
@@ -277,7 +280,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 
 	// Configurations, and the gossip whose keys the plans carry.
 	if m.rollout, err = rollout.Open(ctx, rollout.Options{
-		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(),
+		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(), ClusterKeys: m.rotator,
 		GatewayBinary: o.gatewayBinary(), Nodes: members{m.registry, m.tokens}, Labels: nodeLabels{m.registry},
 		Telemetry: m.evidence(), Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Credentials: m.credentials.Position, Log: o.Log, Metrics: m.set,
 	}); err != nil {
@@ -317,8 +320,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 			return nil, err
 		}
 	}
+	m.rotator.sso = provider
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares, Credentials: m.credentials,
+		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares, Credentials: m.credentials,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status,

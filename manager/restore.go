@@ -159,6 +159,9 @@ func (o RestoreOptions) check(ctx context.Context, origin peering.Origin, backup
 		return fmt.Errorf("the backup is of cluster %s, but %s holds the key of cluster %s: restore into an empty --data-dir, with the backup's key. %s",
 			origin.Cluster, dir, authority.Cluster(), orNew)
 	}
+	if origin.Key != "" && origin.Cluster == authority.Cluster() && !authority.Knows(origin.Key) {
+		return fmt.Errorf("the cluster key was rotated before the backup was taken, and %s holds an earlier key: move that folder away, and restore with the backup's key", dir)
+	}
 	if o.Force {
 		return nil
 	}

@@ -95,15 +95,17 @@ func (l nodeLabels) Labels(id binnacle.NodeID) map[string]string {
 
 // startGossip joins the gossip as the cluster's seed.
 func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
-	id, err := m.authority.ManagerIdentity(m.name)
+	signing, _ := m.authority.Keys()
+	id, err := signing.ManagerIdentity(m.name)
 	if err != nil {
 		return fmt.Errorf("make the manager's gossip identity: %w", err)
 	}
+	m.rotator.gossipID = id
 	plan := m.keys.GossipPlan()
 	host, _, _ := net.SplitHostPort(m.group.Self().Addr) // it always has a port
 	m.gossip, err = gossip.Start(ctx, gossip.Options{
 		Bind: m.opts.GossipAddr, Advertise: m.opts.Advertise, Fallback: host, Keys: plan.Keys,
-		Identity: id, CAPub: m.authority.PublicKey(), Cluster: m.authority.Cluster(),
+		Identity: id, CAPub: signing.PublicKey(), Cluster: m.authority.Cluster(),
 		PeersFile: filepath.Join(m.opts.DataDir, "peers.json"),
 		Seeds:     func() []string { _, seeds := m.group.Addresses(); return seeds },
 		OnEvent:   m.registry.SetGossip,

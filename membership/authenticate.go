@@ -16,7 +16,8 @@ import (
 // expired certificate, for POST /v1/renew.
 //
 // Errors are *api.Problem: 401 without a certificate, with an expired one and
-// for a node that is not registered, 403 for one that was revoked.
+// for a node that is not registered, 403 for one that was revoked, 410 for a
+// certificate by a cluster key that has been ended since the handshake.
 func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Record, error) {
 	if cs == nil || len(cs.PeerCertificates) == 0 {
 		r.count.refused("no_certificate").Inc()
@@ -40,6 +41,10 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 	case !rec.Revoked.IsZero():
 		r.count.refused("revoked").Inc()
 		return Record{}, errRevoked(rec)
+	case r.o.Authority.Rotated() && r.o.Authority.IssuerOf(cert) == nil:
+		r.count.refused("expired").Inc()
+		return Record{}, problem(http.StatusGone, "The node was left behind by a rotation of the cluster key",
+			"the certificate of %s is signed by a key that has been ended: upgrade the node if it is older than the manager, and give it a new join token", rec.ID)
 	case !allowExpired && time.Now().After(cert.NotAfter):
 		r.count.refused("expired").Inc()
 		return Record{}, problem(http.StatusUnauthorized, "The node's certificate has expired",

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
+	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -15,6 +16,12 @@ import (
 // no manager answers. It names the tokens of exactly that group that have no limit of
 // uses, because peers cannot count uses.
 func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
+	return r.BootstrapBundleBy(ctx, r.o.Authority, peer, revision)
+}
+
+// BootstrapBundleBy is BootstrapBundle with a choice of the signer. During a rotation that must be
+// the key that issued the peer's certificate.
+func (r *Registry) BootstrapBundleBy(ctx context.Context, signer *pki.Authority, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
 	tokens, err := state.ListJSON[storedToken](ctx, r.o.Store, PrefixTokens)
 	if err != nil {
 		return bootstrap.Signed{}, fmt.Errorf("list join tokens: %w", err)
@@ -25,10 +32,10 @@ func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision ap
 		if t.BootstrapKey != nil && t.Group == peer.Group && t.UsesMax == 0 && (use{token: t}).expired(now) == nil {
 			known := bootstrap.Token{ID: t.ID, Key: t.BootstrapKey, Expires: t.Expires}
 			if t.Declared {
-				known.Voucher = declared.Claim{Fingerprint: r.o.Authority.Fingerprint(), Expires: b.Expires}.Voucher(t.proof)
+				known.Voucher = declared.Claim{Fingerprint: signer.Fingerprint(), Expires: b.Expires}.Voucher(t.proof)
 			}
 			b.Tokens = append(b.Tokens, known)
 		}
 	}
-	return b.Sign(r.o.Authority.Key())
+	return b.Sign(signer.Key())
 }

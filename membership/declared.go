@@ -58,6 +58,6 @@ func (r *Registry) Vouch(id, nonce string) (api.Voucher, error) {
 		return api.Voucher{}, problem(http.StatusUnauthorized, "The join secret is not valid",
 			"the manager does not know this join secret: put it into a file join.GROUP in the --credentials-dir of every manager")
 	}
-	fingerprint := r.o.Authority.Fingerprint()
+	fingerprint := r.o.Authority.Newest().Fingerprint()
 	return api.Voucher{Fingerprint: fingerprint, MAC: declared.Claim{Fingerprint: fingerprint, Nonce: nonce}.Voucher(tok.proof)}, nil
 }

@@ -163,13 +163,17 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, back *
 			return Record{}, err
 		}
 	}
+	clusterKey, err := keyForEnrollment(e.authority, q.CanRotate)
+	if err != nil {
+		return Record{}, err
+	}
 	if err := e.admitSeat(keyFP, now); err != nil {
 		return Record{}, err
 	}
 	rec := Record{
 		ID: old.ID, Group: group, Labels: q.Labels, KeyFP: keyFP, PublicKey: pub,
 		Address: reachable(q.Address, peer), GossipAddress: reachable(q.GossipAddress, peer), Version: q.Version,
-		Enrolled: old.Enrolled, Token: u.token.ID, ShortLived: u.token.ShortLived, Readmitted: old.Readmitted,
+		Enrolled: old.Enrolled, Token: u.token.ID, ShortLived: u.token.ShortLived, Readmitted: old.Readmitted, ClusterKey: clusterKey,
 	}
 	if !known {
 		rec.ID, rec.Enrolled, rec.Readmitted = newNodeID(), now.UTC(), back != nil

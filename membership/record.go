@@ -47,6 +47,9 @@ type Record struct {
 	// Readmitted is set for a short-lived node that had another ID until it was cut off
 	// and forgotten.
 	Readmitted bool `json:"readmitted,omitempty"`
+	// ClusterKey is the fingerprint of the cluster key that the node has moved to. It is empty
+	// for the cluster's first key.
+	ClusterKey string `json:"cluster_key,omitempty"`
 	// Revoked is when the node was barred for good, zero for members.
 	Revoked   time.Time `json:"revoked,omitzero"`
 	RevokedBy string    `json:"revoked_by,omitempty"`

@@ -38,7 +38,7 @@ const KindJoin = "join"
 // once. It is safe for concurrent use.
 type Tokens struct {
 	store       *state.Store
-	fingerprint string
+	fingerprint atomic.Pointer[string]
 	log         *slog.Logger
 	declared    atomic.Pointer[[]storedToken]
 }
@@ -70,8 +70,13 @@ func OpenTokens(o TokensOptions) (*Tokens, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Tokens{store: o.Store, fingerprint: o.Fingerprint, log: o.Log.With("component", "tokens")}, nil
+	t := &Tokens{store: o.Store, log: o.Log.With("component", "tokens")}
+	t.SetFingerprint(o.Fingerprint)
+	return t, nil
 }
+
+// SetFingerprint names the cluster key in the tokens that are created from now on.
+func (t *Tokens) SetFingerprint(fingerprint string) { t.fingerprint.Store(&fingerprint) }
 
 // Create creates a join token. The result's Secret is the whole token (see JoinToken),
 // and is not stored. An invalid request yields an *api.Problem.
@@ -86,7 +91,7 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 	jt := JoinToken{
 		ID:          "j-" + hex.EncodeToString(id),
 		Secret:      base64.RawURLEncoding.EncodeToString(secret),
-		Fingerprint: t.fingerprint,
+		Fingerprint: *t.fingerprint.Load(),
 	}
 	now := time.Now().UTC()
 	tok := storedToken{

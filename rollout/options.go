@@ -50,6 +50,14 @@ type GossipPlans interface {
 	GossipPlan() api.GossipPlan
 }
 
+// ClusterKeys tells plans of rotations of the cluster key.
+type ClusterKeys interface {
+	// KeyPlan is zero before the first rotation.
+	KeyPlan() api.KeyPlan
+	// SigningKey returns the key with this fingerprint, or another valid one if the manager lacks it.
+	SigningKey(fingerprint string) ed25519.PrivateKey
+}
+
 // Telemetry evaluates PromQL. Gates, diffs and reports read the roll-ups through it.
 type Telemetry = measure.Telemetry
 
@@ -63,6 +71,8 @@ type Options struct {
 	Cluster binnacle.ClusterID
 	// Key signs revisions: the cluster key.
 	Key ed25519.PrivateKey
+	// ClusterKeys may be nil if that key is never rotated. GossipChanged announces a change.
+	ClusterKeys ClusterKeys
 	// GatewayBinary is run as "check" for the dry build. Empty means that
 	// revisions are made without one, with a warning that says so.
 	GatewayBinary string

@@ -37,6 +37,7 @@ type planner struct {
 	gossip        GossipPlans                                 // may be nil
 	managers      func() []string                             // may be nil
 	credentials   func(binnacle.Group) api.CredentialPosition // may be nil
+	signer        planSigner
 	gossipChanged chan struct{}
 	log           *slog.Logger
 
@@ -50,6 +51,7 @@ func newPlanner(db *store, o Options, log *slog.Logger) *planner {
 		gossip:        o.Gossip,
 		managers:      o.Managers,
 		credentials:   o.Credentials,
+		signer:        planSigner{keys: o.ClusterKeys, cluster: o.Cluster},
 		gossipChanged: make(chan struct{}, 1),
 		log:           log,
 		planBuilds:    o.Metrics.NewCounter(`binnacle_plan_builds_total`),
@@ -97,6 +99,8 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 	if n.order.Restart != "" {
 		p.Restart = &api.RestartOrder{ID: n.order.Restart}
 	}
+	p.ClusterKey = pl.db.common.record.ClusterKey
+	pl.signer.signLocked(&p, g)
 	pl.planBuilds.Inc()
 	n.plan = builtPlan{from: from, plan: p, etag: p.ETag()}
 	return &n.plan
@@ -153,11 +157,15 @@ func (pl *planner) renewCommon(ctx context.Context) error {
 			record.Gossip, record.Hurry = &gossip, pl.phaseDivisor()
 		}
 	}
+	if pl.signer.keys != nil {
+		record.ClusterKey = pl.signer.keys.KeyPlan()
+	}
 	sum := sha256.Sum256(encode(struct {
 		Gossip          api.GossipPlan
 		Interval, Phase float64
-		Managers        []string `json:",omitempty"`
-	}{gossip, exportInterval, phaseSpan / max(record.Hurry, 1), record.Managers}))
+		Managers        []string    `json:",omitempty"`
+		ClusterKey      api.KeyPlan `json:",omitzero"`
+	}{gossip, exportInterval, phaseSpan / max(record.Hurry, 1), record.Managers, record.ClusterKey}))
 	record.Hash = hex.EncodeToString(sum[:])
 
 	pl.db.writeMu.Lock()

@@ -69,6 +69,8 @@ type commonRecord struct {
 	Gossip   *api.GossipPlan `json:"gossip,omitempty"`
 	// Hurry divides the phases: a small fleet may move to another manager at once.
 	Hurry float64 `json:"hurry,omitempty"`
+	// ClusterKey is set from the first rotation of the cluster key on.
+	ClusterKey api.KeyPlan `json:"cluster_key,omitzero"`
 }
 
 // Formats of a group's configurations.

@@ -144,7 +144,7 @@ evidence.`,
 		newDrain(&conn, "undrain", "Let a drained node take traffic again"))
 	group("clients", "Admit and refuse its clients:", newRevocation(&conn), newAPIKey(&conn))
 	group("admin", "Look after it:",
-		newManagers(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
+		newManagers(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "This command and machine:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn), newDemo(&conn))

@@ -23,7 +23,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/internal/profiles"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
-	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
 // Agent is the parent process of one node.
@@ -47,12 +46,13 @@ type Agent struct {
 	supervisor  *supervisor
 	peer        *peer
 
-	identity    atomic.Pointer[identity]         // nil: not a member
-	plan        atomic.Pointer[api.Plan]         // nil: never had one
-	fromPeer    atomic.Pointer[bootstrap.Result] // nil: no peer gave a configuration
-	lastPoll    atomic.Int64                     // Unix nanoseconds of the last good answer
-	trafficPort atomic.Int32
-	started     time.Time
+	identity     atomic.Pointer[identity]         // nil: not a member
+	lastIdentity atomic.Pointer[identity]         // stays while the node enrolls again
+	plan         atomic.Pointer[api.Plan]         // nil: never had one
+	fromPeer     atomic.Pointer[bootstrap.Result] // nil: no peer gave a configuration
+	lastPoll     atomic.Int64                     // Unix nanoseconds of the last good answer
+	trafficPort  atomic.Int32
+	started      time.Time
 
 	listenIP  string
 	ownIPOnce sync.Once
@@ -165,15 +165,7 @@ func (a *Agent) loadState() error {
 	if err != nil {
 		return err
 	}
-	// A token for another cluster moves the node there. An enrolled node ignores a token
-	// that cannot be read.
-	var want binnacle.ClusterID
-	if tok, err := a.token(); err == nil {
-		if c, err := pki.ClusterOf(tok.Fingerprint); err == nil {
-			want = c
-		}
-	}
-	id, err := a.state.loadIdentity(key, want)
+	id, err := a.state.loadIdentity(key)
 	if err != nil {
 		a.log.Warn("could not read the node's identity; enrolling again, with the same id if the manager knows its key", "err", err)
 	}
@@ -190,6 +182,13 @@ func (a *Agent) loadState() error {
 	}
 	a.setIdentity(id)
 	a.lease.load(id)
+	// A token with an unknown key is for another cluster, or from after a rotation that the node
+	// has missed. An enrolled node ignores a token that cannot be read.
+	if tok, err := a.token(); err == nil && tok.Fingerprint != "" && !id.knowsKey(tok.Fingerprint) {
+		a.log.Warn("the join token is for another cluster or a new cluster key; enrolling with it", "was", id.Cluster, "key", tok.Fingerprint)
+		a.identity.Store(nil)
+		return nil
+	}
 	var p api.Plan
 	switch err := a.state.loadJSON(filePlan, &p); {
 	case err == nil:
@@ -205,6 +204,7 @@ func (a *Agent) loadState() error {
 func (a *Agent) setIdentity(id *identity) {
 	a.managers.use(transport(id.tls)) // first, because an identity implies a link
 	a.identity.Store(id)
+	a.lastIdentity.Store(id)
 	a.shares.setGroup(id.Cluster, id.Group)
 }
 
@@ -325,13 +325,12 @@ func (a *Agent) reportAtStop(ctx context.Context, s api.Status) error {
 // runMembership enrolls, polls, and enrolls again should the manager forget the node,
 // until ctx ends.
 func (a *Agent) runMembership(ctx context.Context) {
-	var former *identity
 	for ctx.Err() == nil {
 		id := a.identity.Load()
 		if id == nil {
 			var resp *api.EnrollResponse
 			var err error
-			if id, resp, err = a.enroll(ctx, former); err != nil {
+			if id, resp, err = a.enroll(ctx, a.lastIdentity.Load()); err != nil {
 				if ctx.Err() != nil {
 					return
 				}
@@ -343,20 +342,7 @@ func (a *Agent) runMembership(ctx context.Context) {
 				}
 				continue
 			}
-			if resp != nil {
-				// Drop the plan and lease of an earlier enrollment, whose serials are unrelated.
-				a.plan.Store(nil)
-				a.lease.drop()
-			}
-			a.setIdentity(id)
-			a.setJoin(joinMember, "")
-			if resp != nil {
-				a.lease.offer(resp.Lease, id, 0, time.Time{})
-				a.acceptPlan(resp.Plan)
-			}
-			a.reporter.resend()
-			a.supervisor.wakeUp()
-			a.gossip.wakeUp()
+			a.becomeMember(id, resp)
 		}
 		err := a.poll(ctx, id)
 		if !errors.Is(err, errForgotten) {
@@ -365,9 +351,27 @@ func (a *Agent) runMembership(ctx context.Context) {
 		a.log.Warn("enrolling again", "err", err)
 		a.setJoin(joinWaiting, err.Error())
 		// The identity stays on disk until an enrollment replaces it.
-		former = a.identity.Swap(nil)
+		a.identity.Store(nil)
 		a.gossip.end(false, false)
 	}
+}
+
+// becomeMember puts id in use. resp is that of its enrollment, or nil for a former identity.
+func (a *Agent) becomeMember(id *identity, resp *api.EnrollResponse) {
+	if last := a.lastIdentity.Load(); resp != nil && (last == nil || last.NodeID != id.NodeID || last.Cluster != id.Cluster) {
+		// Drop the plan and lease of an earlier enrollment, whose serials are unrelated.
+		a.plan.Store(nil)
+		a.lease.drop()
+	}
+	a.setIdentity(id)
+	a.setJoin(joinMember, "")
+	if resp != nil {
+		a.lease.offer(resp.Lease, id, 0, time.Time{})
+		a.acceptPlan(resp.Plan)
+	}
+	a.reporter.resend()
+	a.supervisor.wakeUp()
+	a.gossip.wakeUp()
 }
 
 // Reload reads the node's own file again, as SIGHUP asks for.

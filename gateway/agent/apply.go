@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -41,7 +42,9 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 	}
 	c := s.own
 	if want.Number != 0 {
-		if err := api.VerifyRevision(id.clusterKey, id.Cluster, id.Group, *p.Revision); err != nil {
+		if err := verifyWithAny(id.signers(&p), func(key ed25519.PublicKey) error {
+			return api.VerifyRevision(key, id.Cluster, id.Group, *p.Revision)
+		}); err != nil {
 			s.refuse(want, p, err)
 			return
 		}

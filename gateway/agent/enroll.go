@@ -95,14 +95,14 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identi
 	if err != nil {
 		return nil, api.EnrollResponse{}, err
 	}
-	rt := transport(pki.EnrollTLS(tok.Fingerprint))
+	rt := transport(pki.EnrollTLS(a.keyToTrust(tok.Fingerprint)))
 	defer rt.CloseIdleConnections()
 	var failed error
 	for _, addr := range distinct(a.opts.Managers, a.managers.ranking()) {
 		id, resp, err := a.enrollAt(ctx, api.NewNodeClient(addr, rt), api.EnrollRequest{
 			TokenID: tok.ID, Secret: tok.Secret, CSR: string(csr),
 			Name: a.opts.Name, Group: a.opts.Group, Labels: a.opts.Labels,
-			Address: a.advertised(), GossipAddress: a.gossipAdvertised(), Version: binnacle.Version,
+			Address: a.advertised(), GossipAddress: a.gossipAdvertised(), Version: binnacle.Version, CanRotate: true,
 		}, key)
 		if err == nil {
 			return id, resp, nil
@@ -121,11 +121,15 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 	if err != nil {
 		return nil, resp, err
 	}
-	id, err := newIdentity(savedIdentity{
+	var id *identity
+	saved, err := withOldKeys(savedIdentity{
 		NodeID: resp.NodeID, Cluster: resp.Cluster, Name: resp.Name, Group: resp.Group,
 		Certificate: resp.Certificate, CA: resp.CA, MembershipCert: resp.MembershipCert,
 		GossipLabel: resp.GossipLabel, Enrolled: time.Now().UTC(),
-	}, key)
+	}, resp.OldKey, a.lastIdentity.Load())
+	if err == nil {
+		id, err = newIdentity(saved, key)
+	}
 	if err != nil {
 		return nil, resp, fmt.Errorf("enroll at %s: the answer cannot be used: %w", c.Addr(), err)
 	}
@@ -146,8 +150,8 @@ func (a *Agent) token() (membership.JoinToken, error) {
 	return tok, nil
 }
 
-// renew asks for a new certificate once a third of its lifetime has passed. A failure is
-// harmless, because even an expired certificate of a registered key can be renewed.
+// renew asks for a new certificate once a third of its lifetime has passed, or for a new cluster
+// key. A failure is harmless, because even an expired certificate of a registered key can be renewed.
 func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*identity, error) {
 	csr, err := pki.NewCSR(id.key)
 	if err != nil {
@@ -155,7 +159,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	resp, err := c.Renew(ctx, api.RenewRequest{CSR: string(csr)})
+	resp, err := c.Renew(ctx, api.RenewRequest{CSR: string(csr), CanRotate: true})
 	if err != nil {
 		return nil, err
 	}
@@ -163,10 +167,17 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 	if err != nil {
 		return nil, fmt.Errorf("renew the certificate: the answer cannot be used: %w", err)
 	}
-	if err := a.state.saveIdentity(next); err != nil {
+	moved := next.fingerprint != id.fingerprint
+	if err := a.state.saveIdentity(next); err != nil && moved {
+		return nil, fmt.Errorf("save the new cluster key: %w", err) // a restart would undo the move
+	} else if err != nil {
 		a.log.Error("could not save the renewed certificate", "err", err)
 	}
 	a.setIdentity(next)
+	if moved {
+		a.log.Info("moved to the new cluster key", "key", next.fingerprint)
+		a.gossip.wakeUp()
+	}
 	a.log.Info("the node's certificate was renewed", "until", next.cert.Leaf.NotAfter)
 	return next, nil
 }

@@ -108,10 +108,11 @@ func (g *gossiper) reconcile(ctx context.Context) error {
 		}
 		return nil // a new lease starts a new session
 	}
+	keys, cert := id.signers(plan), id.gossipCert(plan)
 	if session == nil {
 		session, err := gossip.Start(ctx, gossip.Options{
-			Identity: pki.Identity{ID: id.NodeID, Key: id.key, Cert: id.membership},
-			Cluster:  id.Cluster, CAPub: id.clusterKey,
+			Identity: pki.Identity{ID: id.NodeID, Key: id.key, Cert: cert},
+			Cluster:  id.Cluster, CAPub: keys[len(keys)-1],
 			Bind: g.a.opts.Gossip, Advertise: g.a.gossipHost(), Label: id.GossipLabel,
 			Keys: plan.Gossip.Keys, Meta: meta, PeersFile: g.a.state.path(filePeers),
 			Seeds: g.seeds, Log: g.log, Metrics: g.a.opts.Metrics,
@@ -130,7 +131,10 @@ func (g *gossiper) reconcile(ctx context.Context) error {
 			return session.Close()
 		}
 		g.a.supervisor.wakeUp() // the status names the key and the address
-		return nil
+		return session.SetClusterKeys(cert, keys[0], keys[1:]...)
+	}
+	if err := session.SetClusterKeys(cert, keys[0], keys[1:]...); err != nil {
+		return err
 	}
 	if err := session.SetKeys(plan.Gossip.Keys); err != nil {
 		return err

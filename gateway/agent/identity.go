@@ -26,17 +26,23 @@ type savedIdentity struct {
 	MembershipCert string             `json:"membership_cert"`
 	GossipLabel    string             `json:"gossip_label"`
 	Enrolled       time.Time          `json:"enrolled"`
+	// FormerKeys are the cluster keys before that of CA, newest first. OldMembershipCert is
+	// signed by the first of them.
+	FormerKeys        []ed25519.PublicKey `json:"former_keys,omitempty"`
+	OldMembershipCert string              `json:"old_membership_cert,omitempty"`
 }
 
 // identity is a member's id, key and certificates. It is immutable: a renewal replaces
 // it.
 type identity struct {
 	savedIdentity
-	key        ed25519.PrivateKey
-	cert       tls.Certificate
-	clusterKey ed25519.PublicKey
-	membership []byte
-	tls        *tls.Config
+	key           ed25519.PrivateKey
+	cert          tls.Certificate
+	clusterKey    ed25519.PublicKey
+	fingerprint   string // of clusterKey
+	membership    []byte
+	oldMembership []byte
+	tls           *tls.Config
 }
 
 // newIdentity parses s and checks that its parts match each other and the key.
@@ -51,6 +57,10 @@ func newIdentity(s savedIdentity, key ed25519.PrivateKey) (*identity, error) {
 	}
 	var cluster binnacle.ClusterID
 	if id.clusterKey, cluster, err = pki.CAPublicKey([]byte(s.CA)); err != nil {
+		return nil, err
+	}
+	id.fingerprint = pki.KeyFingerprint(id.clusterKey)
+	if err := id.parseOldKeys(); err != nil {
 		return nil, err
 	}
 	if cluster != s.Cluster {
@@ -84,6 +94,10 @@ func (id *identity) renewed(r api.RenewResponse) (*identity, error) {
 	if r.MembershipCert != "" {
 		s.MembershipCert = r.MembershipCert
 	}
+	s, err := withOldKeys(s, r.OldKey, id)
+	if err != nil {
+		return nil, err
+	}
 	return newIdentity(s, id.key)
 }
 
@@ -112,19 +126,14 @@ func (s *stateDir) loadKey() (ed25519.PrivateKey, error) {
 	return key, s.saveTwice(fileKey, pem)
 }
 
-// loadIdentity returns the stored identity, or nil if it is missing, unusable or of
-// another cluster than want. An empty want matches any cluster.
-func (s *stateDir) loadIdentity(key ed25519.PrivateKey, want binnacle.ClusterID) (*identity, error) {
+// loadIdentity returns the stored identity, or nil if it is missing or unusable.
+func (s *stateDir) loadIdentity(key ed25519.PrivateKey) (*identity, error) {
 	var saved savedIdentity
 	if err := s.loadJSON(fileIdentity, &saved); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		}
 		return nil, err
-	}
-	if want != "" && saved.Cluster != want {
-		s.log.Warn("the join token is for another cluster; enrolling in that cluster", "was", saved.Cluster, "token", want)
-		return nil, nil
 	}
 	id, err := newIdentity(saved, key)
 	if err != nil {

@@ -114,8 +114,14 @@ func (l *leaseHolder) load(id *identity) {
 	l.notifyChange()
 }
 
-func (l *leaseHolder) check(token string, id *identity) (licensing.Lease, error) {
-	return l.verify(token, id.clusterKey, id.Cluster, id.NodeID, id.keyFingerprint())
+// check also accepts former cluster keys, because a lease outlasts a rotation. Leases come only
+// from managers that have proved the present key.
+func (l *leaseHolder) check(token string, id *identity) (lease licensing.Lease, err error) {
+	err = verifyWithAny(id.allKeys(), func(key ed25519.PublicKey) (err error) {
+		lease, err = l.verify(token, key, id.Cluster, id.NodeID, id.keyFingerprint())
+		return err
+	})
+	return lease, err
 }
 
 // offer considers the lease of a manager's answer, which may be empty. epoch is the

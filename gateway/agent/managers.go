@@ -167,14 +167,14 @@ type reply struct {
 }
 
 // outcomeRank ranks the outcomes of a request by how informative they are: success, a refusal,
-// a server error, and no answer.
+// a server error or another cluster key, and no answer.
 func outcomeRank(err error) int {
 	switch status := api.RefusedWith(err); {
 	case err == nil:
 		return 3
 	case status/100 == 4:
 		return 2
-	case status != 0:
+	case status != 0, missedRotation(err):
 		return 1
 	}
 	return 0

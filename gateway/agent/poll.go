@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -72,6 +73,9 @@ type poller struct {
 	paths    map[string]*longPolls // by address
 	last     string                // the address that answered last
 	failures int                   // in a row
+
+	triedRenewal time.Time
+	leftBehind   bool // the last poll found another cluster key
 }
 
 // request returns a poll with the node's epoch and lease expiry.
@@ -120,12 +124,14 @@ func (p *poller) follow(ctx context.Context, l *link, first reply) (next string,
 			p.handleAnswer(r.PlanAnswer)
 			return r.addr, nil
 		}
-		if !began.IsZero() && p.renewalDue() {
+		if !began.IsZero() && p.renewalDue() || p.moveDue() {
 			return l.addr, nil
 		}
 		req, behind := p.request(ans.ETag), ans.Behind || older
 		if behind {
 			req.Wait = behindWait
+		} else if p.mustMove() {
+			req.Wait = moveRetry
 		}
 		scout.searchIfDue(ctx, a.managers.ranking(), behind, a.phase())
 		began = time.Now()
@@ -145,7 +151,7 @@ func (p *poller) connected(addr string) {
 	case p.failures > 0:
 		a.log.Info("the manager answers polls again", "manager", addr, "failures", p.failures)
 	}
-	p.last, p.failures = addr, 0
+	p.last, p.failures, p.leftBehind = addr, 0, false
 	if p.paths[addr] == nil {
 		p.paths[addr] = &longPolls{log: a.log}
 	}
@@ -175,9 +181,10 @@ func (p *poller) handleAnswer(ans api.PlanAnswer) planOrder {
 func (p *poller) renewalDue() bool { return time.Now().After(pki.RenewAt(p.id.cert)) }
 
 func (p *poller) renewIfDue(ctx context.Context) {
-	if !p.renewalDue() {
+	if !p.renewalDue() && !p.moveDue() {
 		return
 	}
+	p.triedRenewal = time.Now()
 	if err := p.renew(ctx, p.a.managers.current().addr); err != nil && ctx.Err() == nil {
 		p.a.log.Warn("the node's certificate was not renewed; trying again with the next poll", "until", p.id.cert.Leaf.NotAfter, "err", err)
 	}
@@ -200,7 +207,16 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 	if forgotten(cause) && forgotten(p.renew(ctx, l.addr)) {
 		return errors.Join(errForgotten, cause)
 	}
-	if p.failures == 0 {
+	if missedRotation(cause) {
+		err := p.enrollAgain(ctx)
+		if err == nil {
+			return nil
+		}
+		if !p.leftBehind {
+			a.log.Error(leftBehindAdvice, "token_file", a.opts.TokenFile, "err", err)
+		}
+		p.leftBehind, cause = true, fmt.Errorf("%s: %w", leftBehindAdvice, cause)
+	} else if p.failures == 0 {
 		a.log.Warn("the manager does not answer polls; keeping the current plan", "manager", l.addr, "err", cause)
 	}
 	a.credentials.settle()

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ func (s *supervisor) reconcilePreview(ctx context.Context, order *api.PreviewOrd
 	ctx, s.previews.cancel = context.WithCancel(ctx)
 	candidate := api.RevisionRef{Number: s.run.ref.Number + 1, SHA256: order.SHA256} // any number but that of the own file
 	r := &previewRun{
-		a: s.a, identity: id, launcher: runner.launcher, worker: worker.client, own: s.own.raw, changed: make(chan struct{}, 1),
+		a: s.a, identity: id, signers: id.signers(s.a.plan.Load()), launcher: runner.launcher, worker: worker.client, own: s.own.raw, changed: make(chan struct{}, 1),
 		job: control.Preview{
 			Order:     *order,
 			Running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Leave: s.a.permissionsOf(s.run.ref)},
@@ -84,6 +85,7 @@ func (s *supervisor) reconcilePreview(ctx context.Context, order *api.PreviewOrd
 type previewRun struct {
 	a        *Agent
 	identity *identity
+	signers  []ed25519.PublicKey // of the order
 	launcher *launcher
 	worker   *control.Client
 	own      []byte
@@ -152,7 +154,7 @@ func (r *previewRun) sendReports(ctx context.Context) {
 // compare prepares the candidate like a revision, and runs it. state is the node's after an error.
 func (r *previewRun) compare(ctx context.Context) (state string, err error) {
 	id, order := r.identity, r.job.Order
-	if err := order.Verify(id.clusterKey, id.Cluster, id.Group); err != nil {
+	if err := verifyWithAny(r.signers, func(key ed25519.PublicKey) error { return order.Verify(key, id.Cluster, id.Group) }); err != nil {
 		return api.PreviewNodeUnable, err
 	}
 	raw, err := r.a.download(ctx, order.SHA256)

@@ -132,7 +132,7 @@ func (r *reporter) send(ctx context.Context) error {
 	}
 	s := r.get()
 	s.LeaseEnded = !r.a.lease.member() // as of now: the status may be older
-	s.Credentials = r.a.credentials.status()
+	s.Credentials, s.ClusterKey = r.a.credentials.status(), id.fingerprint
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	r.count++

@@ -1,6 +1,7 @@
 package nodeapi
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -10,7 +11,8 @@ import (
 // handleBootstrap gives a node the bundle with which it can start new nodes of its
 // group while no manager answers.
 func (a *API) handleBootstrap(w http.ResponseWriter, r *http.Request, n membership.Record) error {
-	bundle, err := a.registry.BootstrapBundle(r.Context(), n, a.rollout.GroupRevision(n.Group))
+	signer := cmp.Or(a.authority.IssuerOf(r.TLS.PeerCertificates[0]), a.authority)
+	bundle, err := a.registry.BootstrapBundleBy(r.Context(), signer, n, a.rollout.GroupRevision(n.Group))
 	if err != nil {
 		return err
 	}

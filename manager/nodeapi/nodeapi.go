@@ -79,8 +79,12 @@ func (a *API) handleEnroll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	rec, cert, err := a.registry.Enroll(r.Context(), req, peerOf(r).Addr())
+	rec, _, err := a.registry.Enroll(r.Context(), req, peerOf(r).Addr())
 	a.recordEnrollment(r, req, rec, err)
+	if err != nil {
+		return err
+	}
+	certs, err := a.registry.Certificates(rec, req.CanRotate)
 	if err != nil {
 		return err
 	}
@@ -92,11 +96,10 @@ func (a *API) handleEnroll(w http.ResponseWriter, r *http.Request) error {
 	a.leases.set(rec.ID, info)
 	return httpkit.WriteJSONStatus(w, http.StatusCreated, api.EnrollResponse{
 		NodeID: rec.ID, Cluster: a.authority.Cluster(), Name: rec.Name, Group: rec.Group,
-		Certificate: string(cert), CA: string(a.authority.CAPEM()),
-		MembershipCert: a.registry.MembershipCert(rec),
-		GossipLabel:    gossip.Label(a.authority.Cluster()),
-		Plan:           a.rollout.Plan(rec.ID, rec.Group),
-		Lease:          lease,
+		Certificate: certs.Certificate, CA: certs.CA, MembershipCert: certs.MembershipCert, OldKey: certs.OldKey,
+		GossipLabel: gossip.Label(a.authority.Cluster()),
+		Plan:        a.rollout.Plan(rec.ID, rec.Group),
+		Lease:       lease,
 	})
 }
 
@@ -123,13 +126,15 @@ func (a *API) handleRenew(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	rec, cert, err := a.registry.Renew(r.Context(), r.TLS, []byte(req.CSR))
+	rec, _, err := a.registry.Renew(r.Context(), r.TLS, []byte(req.CSR))
 	if err != nil {
 		return err
 	}
-	return httpkit.WriteJSON(w, api.RenewResponse{
-		Certificate: string(cert), CA: string(a.authority.CAPEM()), MembershipCert: a.registry.MembershipCert(rec),
-	})
+	certs, err := a.registry.Certificates(rec, req.CanRotate)
+	if err != nil {
+		return err
+	}
+	return httpkit.WriteJSON(w, certs)
 }
 
 // handlePlan is the long poll. It answers at once when the plan differs from

@@ -71,6 +71,8 @@ type Options struct {
 	Abandoned func() bool
 	// AuditLogs has Audit and the logs of the other managers; nil reads only Audit.
 	AuditLogs *audit.Logs
+	// ClusterKey rotates the cluster key; nil leaves its routes out.
+	ClusterKey ClusterKey
 	// Group is the manager group; nil is a manager that can have none.
 	Group *peering.Group
 

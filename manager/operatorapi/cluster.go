@@ -19,7 +19,7 @@ func (a *API) health(ctx context.Context, c api.Cluster, nodes []api.Node, backe
 	}
 	h, err := a.judge.Of(ctx, a.Metrics, &health.Seen{
 		Now: time.Now(), Nodes: nodes, Backends: backends, Rollouts: rollouts, License: c.License, Activity: c.Activity,
-		Managers: a.managers().Attention, CutOff: a.cutOffSince(), Alerts: a.alerts(), Remotes: c.Remotes, Incidents: a.currentIncidents(),
+		Managers: append(a.managers().Attention, a.keyTroubles()...), CutOff: a.cutOffSince(), Alerts: a.alerts(), Remotes: c.Remotes, Incidents: a.currentIncidents(),
 	})
 	if err != nil && ctx.Err() == nil {
 		a.Log.Warn("something fails, and since when is not known", "err", err)

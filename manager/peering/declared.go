@@ -188,6 +188,8 @@ func (g *Group) checkStanding(ctx context.Context) error {
 			}
 		case s.Removed:
 			return g.errNoMember("was removed from its group")
+		case s.Key != "" && s.Epoch == g.store.Epoch() && !g.o.Authority.Knows(s.Key):
+			return g.errNoMember("has missed a rotation of the cluster key")
 		case s.Epoch > g.store.Epoch():
 			return g.errNoMember("belongs to a group that was replaced by a recovery at " + addr)
 		}

@@ -33,6 +33,8 @@ type standing struct {
 	Epoch uint64 `json:"epoch,omitempty"`
 	// Removed says that the manager that asks was removed from this group.
 	Removed bool `json:"removed,omitempty"`
+	// Key is the fingerprint of the cluster key that signs.
+	Key string `json:"key,omitempty"`
 }
 
 func askStanding(ctx context.Context, c *http.Client, addr, id string) (s standing, err error) {
@@ -46,7 +48,7 @@ func (g *Group) handleStanding(w http.ResponseWriter, r *http.Request) error {
 	if r.TLS.ServerName != pki.SecretServerName {
 		return httpkit.Fail(http.StatusForbidden, "this route needs the secret of --join-secret-file")
 	}
-	s := standing{Cluster: g.o.Authority.Cluster(), Epoch: g.ownHeartbeat().Epoch}
+	s := standing{Cluster: g.o.Authority.Cluster(), Epoch: g.ownHeartbeat().Epoch, Key: g.o.Authority.Fingerprint()}
 	_, s.Removed = g.removed.Load(r.URL.Query().Get("id"))
 	return httpkit.WriteJSON(w, s)
 }

@@ -61,6 +61,8 @@ type Local struct {
 	Changed func()
 	// Rejoined is called when the quorum is back, before this manager may lead again.
 	Rejoined func()
+	// KeysChanged is called at the start, and when the valid cluster keys change. It may be nil.
+	KeysChanged func()
 	// Record appends an event.
 	Record func(context.Context, api.Event)
 	// AuditKey notes a request for the cluster key; err is nil if it is granted.
@@ -92,9 +94,10 @@ type Group struct {
 	yielding atomic.Bool  // it is about to hand the lead over
 
 	reconfigure sync.Mutex // held while members are added, promoted or removed
-	registered  bool       // this run has stored its addresses; guarded by reconfigure
+	registered  string     // the cluster key with which this run has stored its record; guarded by reconfigure
 	loading     sync.Mutex // keeps an older list of members from replacing a newer one
 	election    election
+	keys        keyState
 	movedTo     map[string]string // by id, where findMoved last found a member; only it uses this
 
 	mu      sync.Mutex // guards what follows
@@ -114,6 +117,7 @@ func New(o Options) (_ *Group, err error) {
 	if g.transport, err = newTransport(o, g.id.ID); err != nil {
 		return nil, err
 	}
+	g.keys.applied = g.fingerprints()
 	g.Handle("GET "+pathHeartbeat, httpkit.Serve(g.log, g.handleHeartbeat))
 	g.open.Handle("GET "+pathStanding, httpkit.Serve(g.log, g.handleStanding))
 	return g, nil
@@ -160,8 +164,11 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	g.local.Store(&local)
 	g.registerMetrics()
 	local.Changed()
+	if local.KeysChanged != nil {
+		local.KeysChanged()
+	}
 	g.open.Handle("POST "+pathKey, httpkit.Serve(g.log, g.handleKey))
-	g.Handle("POST "+pathMembers, httpkit.Serve(g.log, g.AtLeader("", g.handleAdmit)))
+	g.Handle("POST "+pathMembers, httpkit.Serve(g.log, g.newKeyOnly(g.AtLeader("", g.handleAdmit))))
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -170,6 +177,7 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "the choice of a leader", g.elect) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the upkeep of members", g.reconcileMembers) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the search for moved members", g.findMoved) })
+	wg.Go(func() { g.repeat(ctx, time.Second, "the rotation of the cluster key", g.tendRotation) })
 	ended := make(chan error, 2)
 	if len(g.o.Join.Members) > 0 {
 		d := declaration{Group: g, atStart: g.all()}

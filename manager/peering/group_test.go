@@ -46,7 +46,9 @@ func listening(t testing.TB, name string, a *pki.Authority) *Group {
 	g.local.Store(&Local{Ready: func() bool { return true }, AuditKey: func(*http.Request, error) {}})
 	go func() {
 		for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {
-			g.Serve(tls.Server(c, g.peerTLS))
+			if c := tls.Server(c, g.peerTLS); c.Handshake() == nil {
+				g.Serve(c)
+			}
 		}
 	}()
 	t.Cleanup(func() { ln.Close(); g.Close() })

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
 const (
@@ -33,6 +34,8 @@ type heartbeat struct {
 	Now     time.Time `json:"now"`
 	// Members is its Join.Members.
 	Members []string `json:"members,omitempty"`
+	// ClusterKey is the fingerprint of its newest key. Versions that cannot rotate send none.
+	ClusterKey string `json:"cluster_key,omitempty"`
 	// The rest is missing while it starts.
 	Epoch    uint64             `json:"epoch,omitempty"`
 	HTTPAddr string             `json:"http_addr,omitempty"`
@@ -51,6 +54,7 @@ type heard struct {
 	answers  bool
 	clock    time.Duration // by how much its clock is ahead
 	replaced bool          // a manager of a later epoch answers at its address
+	otherKey bool          // it has a cluster key that this manager lacks, or the reverse
 	refuses  bool          // it says that this manager was removed
 }
 
@@ -63,6 +67,7 @@ type view struct {
 
 func (g *Group) ownHeartbeat() heartbeat {
 	h := heartbeat{ID: g.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: g.started, Now: time.Now(), Members: g.o.Join.Members}
+	h.ClusterKey = g.o.Authority.Newest().Fingerprint()
 	local := g.local.Load()
 	if local == nil {
 		return h
@@ -113,6 +118,14 @@ func (g *Group) hear(ctx context.Context, p Peer) heard {
 	} else if err == nil && !h.answers {
 		g.log.Info("a manager answers", "name", p.Name, "addr", p.Addr)
 	}
+	otherKey := errors.Is(err, pki.ErrOtherKey)
+	if otherKey && !h.otherKey {
+		g.log.Error("a manager has another cluster key, so one of the two missed a rotation. If it is this one, "+rejoinAdvice, "name", p.Name, "addr", p.Addr)
+	}
+	if err == nil && h.beat.ID != "" && beat.ClusterKey != h.beat.ClusterKey {
+		g.peers.renewPool() // its side of the present connections shows only the old key
+	}
+	h.otherKey = otherKey
 	h.answers, h.replaced = err == nil, beat.Epoch > g.store.Epoch()
 	problem, ok := errors.AsType[*api.Problem](err)
 	h.refuses = ok && problem.Status == http.StatusForbidden

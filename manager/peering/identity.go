@@ -1,14 +1,18 @@
 package peering
 
 import (
+	"bytes"
+	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
@@ -23,6 +27,7 @@ const (
 	caFolder     = "ca"
 	identityFile = "state/manager.json"
 	certFile     = "state/manager.pem"
+	raftCAFile   = "state/raft-ca.pem"
 	// joinedFile holds the id with which this data directory first joined a group.
 	joinedFile = "joined"
 	// memberFile keeps a member whose state is gone from founding a second cluster. It lists
@@ -93,13 +98,17 @@ func (g *Group) JoinedAs() string {
 }
 
 // openCertificate returns the client certificate of manager id. etcd wants it in a
-// file.
+// file. After a change of the cluster key it is issued again, for the same private key.
 func openCertificate(dataDir string, a *pki.Authority, id string) (tls.Certificate, error) {
 	path := filepath.Join(dataDir, certFile)
-	if cert, err := tls.LoadX509KeyPair(path, path); err == nil && a.VerifyPeer(cert.Leaf) == nil && cert.Leaf.Subject.CommonName == id {
+	cert, err := tls.LoadX509KeyPair(path, path)
+	key, ok := cert.PrivateKey.(ed25519.PrivateKey)
+	if err != nil || !ok || cert.Leaf.Subject.CommonName != id {
+		_, key, _ = ed25519.GenerateKey(nil) // never fails
+	} else if isCurrent(cert, a) {
 		return cert, nil
 	}
-	b, err := a.IssuePeer(id)
+	b, err := a.IssuePeerFor(id, key)
 	if err == nil {
 		err = atomicfile.Write(path, b, 0o600)
 	}
@@ -107,4 +116,30 @@ func openCertificate(dataDir string, a *pki.Authority, id string) (tls.Certifica
 		return tls.Certificate{}, fmt.Errorf("store the certificate of this manager: %w", err)
 	}
 	return tls.X509KeyPair(b, b)
+}
+
+// isCurrent reports whether cert begins with the signing cluster key's certificate, and ends with
+// that of the newest.
+func isCurrent(cert tls.Certificate, a *pki.Authority) bool {
+	signing, newest := a.Keys()
+	last, err := x509.ParseCertificate(cert.Certificate[len(cert.Certificate)-1])
+	return err == nil && signing.VerifyPeer(cert.Leaf) == nil && newest.VerifyPeer(last) == nil
+}
+
+// raftCA returns the file of the authority that etcd trusts while it starts. Afterwards its requests
+// go through peerConns. During a rotation peers show the old key first, and only a new member cannot
+// wait until then.
+func (g *Group) raftCA(joining bool) (string, error) {
+	signing, newest := g.o.Authority.Keys()
+	if !newest.Rotated() {
+		return pki.CertFile(filepath.Join(g.o.DataDir, caFolder)), nil
+	}
+	path, text := filepath.Join(g.o.DataDir, raftCAFile), newest.CAPEM()
+	if joining {
+		text = slices.Concat(signing.CAPEM(), text)
+	}
+	if have, _ := os.ReadFile(path); bytes.Equal(have, text) {
+		return path, nil // a manager with a full disk still starts
+	}
+	return path, atomicfile.Write(path, text, 0o600)
 }

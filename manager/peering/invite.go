@@ -34,16 +34,21 @@ type invitation struct {
 	Epoch uint64 `json:"epoch"`
 	// Token is the id of the API token that made it, and with which it ends.
 	Token string `json:"token,omitempty"`
+	// Key is the fingerprint that it names. A holder of an old key could intercept it.
+	Key string `json:"key,omitempty"`
 }
 
 type keyRequest struct {
 	Invitation string `json:"invitation,omitempty"`
+	CanRotate  bool   `json:"can_rotate,omitempty"`
 }
 
 // clusterKey is what makes a manager one of the cluster, as PEM.
 type clusterKey struct {
 	Key  []byte `json:"key"`
 	Cert []byte `json:"cert"`
+	// Keyring replaces both from the first rotation on.
+	Keyring []byte `json:"keyring,omitempty"`
 }
 
 // Invite makes an invitation for one manager. token is the id of the caller's API
@@ -57,7 +62,7 @@ func (g *Group) Invite(ctx context.Context, n api.NewInvitation, token string) (
 	}
 	secret := make([]byte, 32)
 	rand.Read(secret) // never fails
-	t := membership.JoinToken{ID: newID(), Secret: base64.RawURLEncoding.EncodeToString(secret), Fingerprint: g.o.Authority.Fingerprint()}
+	t := membership.JoinToken{ID: newID(), Secret: base64.RawURLEncoding.EncodeToString(secret), Fingerprint: g.o.Authority.Newest().Fingerprint()}
 	hash := sha256.Sum256([]byte(t.Secret))
 	expires := time.Now().UTC().Add(cmp.Or(time.Duration(n.ExpiresIn*float64(time.Second)), invitationLife))
 	if token != "" {
@@ -69,7 +74,7 @@ func (g *Group) Invite(ctx context.Context, n api.NewInvitation, token string) (
 			expires = maker.Expires
 		}
 	}
-	err := state.CreateJSON(ctx, g.store, prefixInvitations+t.ID, invitation{hash[:], expires, g.store.Epoch(), token})
+	err := state.CreateJSON(ctx, g.store, prefixInvitations+t.ID, invitation{hash[:], expires, g.store.Epoch(), token, t.Fingerprint})
 	return api.Invitation{Token: t.String(), Expires: expires, Join: g.o.Addr}, err
 }
 
@@ -89,7 +94,9 @@ func (g *Group) sweepInvitations(ctx context.Context) error {
 // proved the shared secret in the handshake.
 func (g *Group) handleKey(w http.ResponseWriter, r *http.Request) error {
 	q, err := readRequest[keyRequest](w, r)
-	if err == nil && r.TLS.ServerName != pki.SecretServerName {
+	if err == nil && !q.CanRotate && g.o.Authority.Rotated() {
+		err = httpkit.Fail(http.StatusForbidden, "the cluster key has been rotated, and this version knows only a cluster's first key: upgrade it")
+	} else if err == nil && r.TLS.ServerName != pki.SecretServerName {
 		err = g.redeem(r.Context(), q.Invitation)
 	} else if exposed := g.local.Load().SecretExposed; exposed != nil && exposed() {
 		err = httpkit.Fail(http.StatusForbidden, "the secret of --join-secret-file is also in a file of --credentials-dir: replace both with different secrets")
@@ -98,11 +105,18 @@ func (g *Group) handleKey(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if g.o.Authority.Rotated() {
+		keyring, err := g.o.Authority.Keyring()
+		if err != nil {
+			return err
+		}
+		return httpkit.WriteJSON(w, clusterKey{Keyring: keyring})
+	}
 	key, err := pki.KeyPEM(g.o.Authority.Key())
 	if err != nil {
 		return err
 	}
-	return httpkit.WriteJSON(w, clusterKey{key, g.o.Authority.CAPEM()})
+	return httpkit.WriteJSON(w, clusterKey{Key: key, Cert: g.o.Authority.CAPEM()})
 }
 
 // redeem uses an invitation up.
@@ -121,6 +135,8 @@ func (g *Group) redeem(ctx context.Context, text string) error {
 		return err
 	case subtle.ConstantTimeCompare(hash[:], inv.Hash) != 1 || inv.Epoch != g.store.Epoch():
 		return refuse("is unknown or was used already")
+	case g.o.Authority.Rotated() && inv.Key != g.o.Authority.Newest().Fingerprint():
+		return refuse("is from before a rotation of the cluster key")
 	case time.Now().After(inv.Expires):
 		return refuse("expired at " + inv.Expires.Format(time.RFC3339))
 	}

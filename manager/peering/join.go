@@ -61,6 +61,7 @@ func (j Join) FetchKey(ctx context.Context, dataDir string, log *slog.Logger) (J
 	if err != nil {
 		return j, err
 	}
+	q.CanRotate = true
 	var key clusterKey
 	if err := j.ask(ctx, newClient(config), pathKey, q, &key, log); j.OrCreate && errors.Is(err, errNobody) {
 		log.Warn("no manager of --join answers: this one founds a new cluster", "err", err)
@@ -75,6 +76,9 @@ func (j Join) FetchKey(ctx context.Context, dataDir string, log *slog.Logger) (J
 		}
 	}
 	j.OrCreate = false
+	if key.Keyring != nil {
+		return j, pki.ImportKeyring(dir, key.Keyring)
+	}
 	return j, pki.ImportAuthority(dir, key.Key, key.Cert)
 }
 
@@ -97,7 +101,7 @@ func (j Join) credentials() (*tls.Config, keyRequest, error) {
 	}
 	config := pki.EnrollTLS(t.Fingerprint)
 	config.ServerName = pki.PeerServerName
-	return config, keyRequest{text}, nil
+	return config, keyRequest{Invitation: text}, nil
 }
 
 // secretTLS returns nil if there is no shared secret.
@@ -129,7 +133,7 @@ func (j Join) ask(ctx context.Context, c *http.Client, path string, in, out any,
 			case err == nil:
 				return nil
 			case errors.Is(err, pki.ErrNotManager):
-				return errOtherCluster(addr)
+				return errOtherCluster(addr, err)
 			case errors.Is(err, pki.ErrOtherSecret):
 				return fmt.Errorf("--join %s: %w", addr, err)
 			case errors.Is(err, http.ErrSchemeMismatch):
@@ -154,6 +158,9 @@ func (j Join) ask(ctx context.Context, c *http.Client, path string, in, out any,
 	}
 }
 
-func errOtherCluster(addr string) error {
+func errOtherCluster(addr string, cause error) error {
+	if errors.Is(cause, pki.ErrOtherKey) {
+		return fmt.Errorf("--join %s has another cluster key, so this manager has missed a rotation: %s", addr, rejoinAdvice)
+	}
 	return fmt.Errorf("--join %s is a manager of another cluster: to join it, use an empty --data-dir and an invitation of that cluster", addr)
 }

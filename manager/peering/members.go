@@ -26,6 +26,10 @@ type member struct {
 	Gossip string `json:"gossip,omitempty"`
 	// Epoch is that of the state. The members that a backup brings back do not count.
 	Epoch uint64 `json:"epoch"`
+	// ClusterKey is the fingerprint of its newest cluster key. Recipient is the public key for which
+	// the next one is encrypted. Versions that cannot rotate have neither.
+	ClusterKey string `json:"cluster_key,omitempty"`
+	Recipient  string `json:"recipient,omitempty"`
 }
 
 // application is a manager's request to become a member, and admission the answer.
@@ -118,7 +122,8 @@ func (g *Group) register(ctx context.Context) error {
 			return fmt.Errorf("advertise %s: %w", g.o.Addr, err)
 		}
 	}
-	self := member{Peer: g.Self(), Gossip: was.Gossip, Epoch: g.store.Epoch()}
+	self := member{Peer: g.Self(), Gossip: was.Gossip, Epoch: g.store.Epoch(), ClusterKey: g.o.Authority.Newest().Fingerprint()}
+	_, self.Recipient = g.recipient()
 	if local := g.local.Load(); local != nil {
 		self.Gossip = local.GossipAddr
 	}
@@ -218,7 +223,7 @@ func (g *Group) remove(ctx context.Context, p Peer, actor string, rejoining bool
 	}
 	if rejoining {
 		err = g.store.Delete(ctx, prefixMembers+p.ID)
-	} else {
+	} else if err = g.noteSecretExposed(ctx); err == nil {
 		err = expel(ctx, g.store, p.ID)
 	}
 	if err != nil {
@@ -244,7 +249,7 @@ func (g *Group) inRaft(p Peer) (etcd.Member, bool) {
 	return etcd.Member{}, false
 }
 
-// reconcileMembers registers this manager once, and has the leader give votes to
+// reconcileMembers registers this manager once for each cluster key, and has the leader give votes to
 // copies.
 func (g *Group) reconcileMembers(ctx context.Context) error {
 	if len(g.all()) == 0 || !g.store.HasQuorum() {
@@ -252,11 +257,11 @@ func (g *Group) reconcileMembers(ctx context.Context) error {
 	}
 	g.reconfigure.Lock()
 	defer g.reconfigure.Unlock()
-	if !g.registered {
+	if key := g.o.Authority.Newest().Fingerprint(); g.registered != key {
 		if err := g.register(ctx); err != nil {
 			return err
 		}
-		g.registered = true
+		g.registered = key
 	}
 	if !g.store.Leads() {
 		return nil

@@ -27,7 +27,7 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 	o := etcd.Options{
 		Dir: filepath.Join(g.o.DataDir, stateFolder), Name: g.id.ID, External: g.o.External, Log: g.o.Log, Metrics: g.o.Metrics,
 		Peering: etcd.Peering{
-			CertFile: filepath.Join(g.o.DataDir, certFile), CAFile: pki.CertFile(filepath.Join(g.o.DataDir, caFolder)),
+			CertFile: filepath.Join(g.o.DataDir, certFile), Transport: g.peers,
 			ServerName: pki.PeerServerName, Addr: g.o.Addr, Serve: g.raftRoute(),
 		},
 	}
@@ -41,6 +41,9 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 		err = g.checkSurroundings(ctx)
 	default:
 		o.Peering.Join, err = g.join(ctx)
+	}
+	if err == nil {
+		o.Peering.CAFile, err = g.raftCA(len(o.Peering.Join) > 0)
 	}
 	if err != nil {
 		return nil, err
@@ -56,11 +59,11 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	members := g.store.Follow(prefixMembers)
+	members, rotations := g.store.Follow(prefixMembers), g.store.Follow(keyRotation)
 	if err := g.enter(ctx); err != nil {
 		return nil, errors.Join(err, g.store.Close())
 	}
-	g.watch(ctx, members)
+	g.watch(ctx, members, rotations)
 	if err := g.checkStanding(ctx); err != nil {
 		return nil, errors.Join(err, g.store.Close())
 	}
@@ -78,9 +81,9 @@ func (g *Group) raftRoute() func(http.Handler) {
 	}
 }
 
-// watch follows the members and their heartbeats until Close. When it returns, each
-// has been asked once.
-func (g *Group) watch(open context.Context, members *state.Follower) {
+// watch follows the members, their heartbeats and the cluster key until Close. When it
+// returns, each member has been asked once.
+func (g *Group) watch(open context.Context, members, rotations *state.Follower) {
 	var first sync.WaitGroup
 	for _, p := range g.Peers() {
 		first.Go(func() { g.hear(open, p) })
@@ -91,6 +94,7 @@ func (g *Group) watch(open context.Context, members *state.Follower) {
 	g.watching.Go(func() {
 		members.Run(ctx, func(ctx context.Context, _ []state.Change) error { return g.loadMembers(ctx) })
 	})
+	g.watching.Go(func() { rotations.Run(ctx, g.followRotation) })
 	g.watching.Go(func() { g.ForEachPeer(ctx, g.exchangeHeartbeats) })
 }
 
@@ -100,7 +104,7 @@ func (g *Group) checkSurroundings(ctx context.Context) error {
 	if g.id.Addr == "" {
 		for _, addr := range g.o.Join.Addrs {
 			if _, err := g.fetchHeartbeat(ctx, addr); errors.Is(err, pki.ErrNotManager) {
-				return errOtherCluster(addr)
+				return errOtherCluster(addr, err)
 			}
 		}
 	} else if h, err := g.fetchHeartbeat(ctx, g.id.Addr); err == nil && h.ID == g.id.ID && !h.Started.Equal(g.started) {
@@ -143,6 +147,9 @@ func (g *Group) enter(ctx context.Context) error {
 		}
 	}
 	if err := g.checkMembership(); err != nil {
+		return err
+	}
+	if err := g.openRotation(ctx); err != nil {
 		return err
 	}
 	switch {

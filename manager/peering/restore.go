@@ -30,14 +30,19 @@ type Origin struct {
 	Cluster binnacle.ClusterID
 	// Addrs are the node ports of the members.
 	Addrs []string
+	// Key is the fingerprint of the newest cluster key. It is empty before the first rotation.
+	Key string
 }
 
 // Add takes note of one entry of the snapshot.
 func (o *Origin) Add(kv state.KV) {
 	var m member
+	var r rotation
 	switch {
 	case kv.Key == keyCluster, kv.Key == keyOwner:
 		o.Cluster = binnacle.ClusterID(kv.Value)
+	case kv.Key == keyRotation && json.Unmarshal(kv.Value, &r) == nil:
+		o.Key = r.New
 	case strings.HasPrefix(kv.Key, prefixMembers) && json.Unmarshal(kv.Value, &m) == nil:
 		o.Addrs = append(o.Addrs, m.Addr)
 	}
@@ -86,10 +91,7 @@ func FindQuorum(ctx context.Context, a *pki.Authority, dataDir string, addrs []s
 	if err != nil {
 		return "", err
 	}
-	client, err := newPeerClient(a, cert)
-	if err != nil {
-		return "", err
-	}
+	client := clientOver(newPeerConns(a, cert))
 	defer client.CloseIdleConnections()
 	beats := heartbeatsAt(ctx, client, addrs)
 	if i := slices.IndexFunc(beats, func(h heartbeat) bool { return h.Quorum }); i >= 0 {

@@ -127,6 +127,10 @@ func troubles(v view, silentSince time.Time, writable bool, self string, setting
 			Subject: "Manager " + v.Name, Text: fmt.Sprintf(format, args...),
 		})
 	}
+	if v.otherKey {
+		add("silent", "has another cluster key: the manager that missed a rotation must join again with an empty data directory")
+		return out
+	}
 	if !v.answers {
 		add("silent", "does not answer at %s", v.Addr)
 		return out

@@ -38,8 +38,9 @@ type transport struct {
 	routes             *http.ServeMux
 	server             *http.Server
 	conns              *connQueue
-	client             *http.Client
-	removed            sync.Map // has the ids of removed managers as keys
+	peers              *peerConns
+	client             *http.Client // over peers
+	removed            sync.Map     // has the ids of removed managers as keys
 }
 
 func newTransport(o Options, id string) (*transport, error) {
@@ -47,11 +48,8 @@ func newTransport(o Options, id string) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := newPeerClient(o.Authority, cert)
-	if err != nil {
-		return nil, err
-	}
-	t := &transport{open: http.NewServeMux(), routes: http.NewServeMux(), conns: newConnQueue(), client: client}
+	peers := newPeerConns(o.Authority, cert)
+	t := &transport{open: http.NewServeMux(), routes: http.NewServeMux(), conns: newConnQueue(), peers: peers, client: clientOver(peers)}
 	if t.peerTLS, err = o.Authority.PeerServerTLS(); err != nil {
 		return nil, err
 	}
@@ -59,6 +57,11 @@ func newTransport(o Options, id string) (*transport, error) {
 		return nil, err
 	}
 	t.server = httpkit.Server(t.open, o.Log)
+	t.server.ConnState = func(c net.Conn, s http.ConnState) {
+		if s == http.StateClosed || s == http.StateHijacked {
+			peers.forget(c.(*tls.Conn).NetConn())
+		}
+	}
 	strangers := t.server.Handler
 	t.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if Caller(r) == "" {
@@ -77,25 +80,21 @@ func newTransport(o Options, id string) (*transport, error) {
 	return t, nil
 }
 
-// newPeerClient returns a client that presents cert to the managers of a's cluster.
-func newPeerClient(a *pki.Authority, cert tls.Certificate) (*http.Client, error) {
-	config, err := pki.NodeTLS(cert, a.CAPEM())
-	if err != nil {
-		return nil, err
-	}
-	config.ServerName = pki.PeerServerName
-	return newClient(config), nil
+var dialer = &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}}
+
+func newPool() *http.Transport {
+	return &http.Transport{MaxIdleConnsPerHost: 8, IdleConnTimeout: httpkit.IdleTimeout / 2, DisableCompression: true}
 }
 
+// newClient returns a client for a manager that has no cluster key yet.
 func newClient(config *tls.Config) *http.Client {
-	dialer := &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}}
-	return &http.Client{
-		Transport: &http.Transport{
-			DialContext: dialer.DialContext, TLSClientConfig: config, TLSHandshakeTimeout: dialTimeout,
-			MaxIdleConnsPerHost: 8, IdleConnTimeout: httpkit.IdleTimeout / 2, DisableCompression: true,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	pool := newPool()
+	pool.DialContext, pool.TLSClientConfig, pool.TLSHandshakeTimeout = dialer.DialContext, config, dialTimeout
+	return clientOver(pool)
+}
+
+func clientOver(rt http.RoundTripper) *http.Client {
+	return &http.Client{Transport: rt, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // TLSFor returns the configuration for a client that asks for a manager, and nil for
@@ -112,6 +111,10 @@ func (t *transport) TLSFor(serverName string) *tls.Config {
 
 // Serve takes over a connection whose handshake was made with TLSFor.
 func (t *transport) Serve(c *tls.Conn) {
+	if t.peers.accept(c) != nil {
+		c.Close()
+		return
+	}
 	select {
 	case t.conns.queue <- c:
 	case <-t.conns.ctx.Done():

@@ -34,13 +34,22 @@ func newSealer(o Options) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
+// SetSealKey replaces Options.SealKey. Logins that were sealed with another key end.
+func (p *Provider) SetSealKey(key []byte) error {
+	sealer, err := newSealer(Options{Issuer: p.options.Issuer, ClientID: p.options.ClientID, SealKey: key})
+	if err == nil {
+		p.sealer.Store(&sealer)
+	}
+	return err
+}
+
 // Seal encrypts a person and their refresh token for storage.
 func (p *Provider) Seal(who Person) (string, error) {
 	b, err := json.Marshal(sealed{who, who.grant})
 	if err != nil {
 		return "", fmt.Errorf("seal the login of %s: %w", who.Name, err)
 	}
-	return base64.RawStdEncoding.EncodeToString(p.sealer.Seal(nil, nil, b, nil)), nil
+	return base64.RawStdEncoding.EncodeToString((*p.sealer.Load()).Seal(nil, nil, b, nil)), nil
 }
 
 // Unseal reverses Seal. It returns ErrEnded for text that was not sealed with the same
@@ -48,7 +57,7 @@ func (p *Provider) Seal(who Person) (string, error) {
 func (p *Provider) Unseal(text string) (Person, error) {
 	b, err := base64.RawStdEncoding.DecodeString(text)
 	if err == nil {
-		b, err = p.sealer.Open(nil, nil, b, nil)
+		b, err = (*p.sealer.Load()).Open(nil, nil, b, nil)
 	}
 	var s sealed
 	if err != nil || json.Unmarshal(b, &s) != nil {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -101,7 +102,7 @@ type Provider struct {
 	secret  string
 	rules   []Rule
 	params  []oauth2.AuthCodeOption
-	sealer  cipher.AEAD
+	sealer  atomic.Pointer[cipher.AEAD]
 	client  *http.Client
 
 	mu     sync.Mutex     // guards what follows
@@ -135,7 +136,7 @@ func New(o Options) (*Provider, error) {
 	if p.params, err = parseParams(o.Params); err != nil {
 		return nil, err
 	}
-	if p.sealer, err = newSealer(o); err != nil {
+	if err := p.SetSealKey(o.SealKey); err != nil {
 		return nil, err
 	}
 	return p, nil

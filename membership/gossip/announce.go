@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"bytes"
+	"crypto/ed25519"
 	"time"
 )
 
@@ -22,6 +24,21 @@ func (g *Gossip) SetMeta(m Metadata) error {
 	}
 	g.announceSoon()
 	return nil
+}
+
+// SetClusterKeys follows a rotation of the cluster key. Other members need a membership
+// certificate by one of the valid keys from now on, and this member announces cert.
+func (g *Gossip) SetClusterKeys(cert []byte, valid ed25519.PublicKey, more ...ed25519.PublicKey) error {
+	g.verify.trust(append([]ed25519.PublicKey{valid}, more...))
+	g.sealMu.Lock()
+	same := bytes.Equal(g.opts.Identity.Cert, cert)
+	g.opts.Identity.Cert = cert // read only under sealMu
+	g.sealMu.Unlock()
+	if same {
+		return nil
+	}
+	defer g.announceSoon()
+	return g.reseal()
 }
 
 // reseal signs the current metadata and publishes it to NodeMeta.

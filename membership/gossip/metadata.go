@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 
@@ -176,10 +177,10 @@ func (d *decoder) byte() byte { return d.next(1)[0] }
 // verifier caches the verification of metadata by its hash. memberlist checks every
 // record of every exchange under its lock, and two signatures take about 100 µs.
 type verifier struct {
-	caPub   ed25519.PublicKey
 	cluster binnacle.ClusterID
 
 	mu      sync.Mutex
+	keys    []ed25519.PublicKey           // the valid cluster keys
 	verdict map[[sha256.Size]byte]verdict // emptied when full
 }
 
@@ -193,20 +194,31 @@ type verdict struct {
 const maxVerdicts = 20_000
 
 func newVerifier(caPub ed25519.PublicKey, cluster binnacle.ClusterID) *verifier {
-	return &verifier{caPub: caPub, cluster: cluster, verdict: make(map[[sha256.Size]byte]verdict)}
+	return &verifier{keys: []ed25519.PublicKey{caPub}, cluster: cluster, verdict: make(map[[sha256.Size]byte]verdict)}
 }
 
-func (v *verifier) open(meta []byte) (record, error) {
-	sum := sha256.Sum256(meta)
-	v.mu.Lock()
-	known, ok := v.verdict[sum]
-	v.mu.Unlock()
-	if ok {
-		return known.rec, known.err
-	}
-	rec, err := openMetadata(meta, v.caPub, v.cluster)
+// trust replaces the cluster keys.
+func (v *verifier) trust(keys []ed25519.PublicKey) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if !slices.EqualFunc(v.keys, keys, func(a, b ed25519.PublicKey) bool { return a.Equal(b) }) {
+		v.keys = keys
+		clear(v.verdict)
+	}
+}
+
+func (v *verifier) open(meta []byte) (rec record, err error) {
+	sum := sha256.Sum256(meta)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if known, ok := v.verdict[sum]; ok {
+		return known.rec, known.err
+	}
+	for _, key := range v.keys {
+		if rec, err = openMetadata(meta, key, v.cluster); !errors.Is(err, pki.ErrNotMember) {
+			break
+		}
+	}
 	if len(v.verdict) >= maxVerdicts {
 		clear(v.verdict)
 	}

@@ -113,6 +113,24 @@ func TestVerifierRemembers(t *testing.T) {
 	}
 }
 
+func TestVerifierFollowsARotation(t *testing.T) {
+	old := newAuthority(t)
+	next, _ := fixedIdentity(t, "n-2")
+	b, err := sealMetadata(Metadata{}, netip.MustParseAddrPort("127.0.0.1:1"), identity(t, old, "n-1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := newVerifier(old.PublicKey(), old.Cluster())
+	v.trust([]ed25519.PublicKey{next.PublicKey(), old.PublicKey()})
+	if _, err := v.open(b); err != nil {
+		t.Errorf("while both keys are valid: %v", err)
+	}
+	v.trust([]ed25519.PublicKey{next.PublicKey()})
+	if _, err := v.open(b); err == nil {
+		t.Error("a record of the ended key was accepted")
+	}
+}
+
 // fixedIdentity is signed by, and has, always the same key: fuzzing runs in several
 // processes.
 func fixedIdentity(t testing.TB, id binnacle.NodeID) (*pki.Authority, pki.Identity) {

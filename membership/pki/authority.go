@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/hex"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +16,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -49,13 +50,14 @@ const (
 // Authority is the cluster's certificate authority. Its Ed25519 key, the cluster
 // key, signs node certificates, membership certificates, revisions and leases.
 // Anyone who has that key controls the cluster. It is safe for concurrent use.
+//
+// During a rotation two keys are valid. The old one still signs, because all nodes know
+// it, and Newest issues the certificates of nodes that move.
 type Authority struct {
-	key     ed25519.PrivateKey
-	cert    *x509.Certificate
-	certPEM []byte
-	pool    *x509.CertPool
-	fp      string
-	cluster binnacle.ClusterID
+	cluster  binnacle.ClusterID
+	dir      string     // empty if it is not stored
+	changing sync.Mutex // serializes changes of ring
+	ring     atomic.Pointer[keyring]
 }
 
 // OpenAuthority reads the authority kept in the folder dir and makes one when
@@ -65,6 +67,16 @@ type Authority struct {
 // A folder with only one of the two files is refused: a new key would be a new
 // cluster and lock every node out, which is for a person to decide.
 func OpenAuthority(dir string) (*Authority, error) {
+	if b, err := os.ReadFile(filepath.Join(dir, keyringFile)); !errors.Is(err, fs.ErrNotExist) {
+		var r *keyring
+		if err == nil {
+			r, err = decodeKeyring(b)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("open cluster key in %s: %s: %w", dir, keyringFile, err)
+		}
+		return authorityOf(r, clusterOfCA(r.lineage[0]), dir), nil
+	}
 	keyPEM, keyErr := os.ReadFile(filepath.Join(dir, caKeyFile))
 	certPEM, certErr := os.ReadFile(filepath.Join(dir, caCertFile))
 	switch {
@@ -75,9 +87,13 @@ func OpenAuthority(dir string) (*Authority, error) {
 			dir, errors.Join(keyErr, certErr), caKeyFile, caCertFile)
 	}
 	a, err := parseAuthority(keyPEM, certPEM)
+	if err == nil && clusterOfCA(a.signing().cert) != a.cluster {
+		err = fmt.Errorf("the key has been rotated, and %s is missing: copy the whole folder", keyringFile)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open cluster key in %s: %w", dir, err)
 	}
+	a.dir = dir
 	return a, nil
 }
 
@@ -94,38 +110,21 @@ func createAuthority(dir string) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make cluster key: %w", err)
 	}
-	if err := atomicfile.WriteFolder(dir, map[string][]byte{caKeyFile: keyPEM, caCertFile: a.certPEM}); err != nil {
+	if err := atomicfile.WriteFolder(dir, map[string][]byte{caKeyFile: keyPEM, caCertFile: a.CAPEM()}); err != nil {
 		return nil, fmt.Errorf("keep cluster key: %w", err)
 	}
+	a.dir = dir
 	return a, nil
 }
 
 // NewAuthority returns the authority of a cluster key, with a certificate of its own.
 // Nothing is written to disk.
 func NewAuthority(key ed25519.PrivateKey) (*Authority, error) {
-	spki, err := x509.MarshalPKIXPublicKey(key.Public())
+	k, err := newClusterKey(key, nil)
 	if err != nil {
-		return nil, fmt.Errorf("make cluster key: %w", err)
+		return nil, err
 	}
-	tmpl := &x509.Certificate{
-		SerialNumber:          newSerial(),
-		Subject:               pkix.Name{CommonName: "Binnacle cluster " + string(clusterOf(Fingerprint(spki)))},
-		NotBefore:             time.Now().Add(-clockSlack),
-		NotAfter:              noExpiration,
-		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-		BasicConstraintsValid: true,
-		IsCA:                  true,
-		MaxPathLenZero:        true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	if err != nil {
-		return nil, fmt.Errorf("make cluster certificate: %w", err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("make cluster certificate: %w", err)
-	}
-	return authorityOf(key, cert), nil
+	return authorityOf(firstKeyring(k), clusterOf(k.fp), ""), nil
 }
 
 func parseAuthority(keyPEM, certPEM []byte) (*Authority, error) {
@@ -137,39 +136,36 @@ func parseAuthority(keyPEM, certPEM []byte) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", caCertFile, err)
 	}
-	if pub, ok := cert.PublicKey.(ed25519.PublicKey); !ok || !pub.Equal(key.Public()) || !cert.IsCA {
+	k, err := clusterKeyOf(key, cert)
+	if err != nil {
 		return nil, fmt.Errorf("%s is not the certificate of %s: restore both from the same backup", caCertFile, caKeyFile)
 	}
-	return authorityOf(key, cert), nil
+	return authorityOf(firstKeyring(k), clusterOf(k.fp), ""), nil
 }
 
-func authorityOf(key ed25519.PrivateKey, cert *x509.Certificate) *Authority {
-	fp := Fingerprint(cert.RawSubjectPublicKeyInfo)
-	return &Authority{
-		key:     key,
-		cert:    cert,
-		certPEM: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}),
-		pool:    poolOf(cert),
-		fp:      fp,
-		cluster: clusterOf(fp),
-	}
+func authorityOf(r *keyring, cluster binnacle.ClusterID, dir string) *Authority {
+	a := &Authority{cluster: cluster, dir: dir}
+	a.ring.Store(r)
+	return a
 }
 
-// Cluster returns the id that follows from the cluster key.
+func (a *Authority) signing() *clusterKey { return a.ring.Load().signing() }
+
+// Cluster returns the id that follows from the cluster's first key.
 func (a *Authority) Cluster() binnacle.ClusterID { return a.cluster }
 
-// Key returns the cluster key. The caller must not change it.
-func (a *Authority) Key() ed25519.PrivateKey { return a.key }
+// Key returns the cluster key that signs. The caller must not change it.
+func (a *Authority) Key() ed25519.PrivateKey { return a.signing().private }
 
-// PublicKey returns the public half of the cluster key.
-func (a *Authority) PublicKey() ed25519.PublicKey { return a.key.Public().(ed25519.PublicKey) }
+// PublicKey returns the public half of Key.
+func (a *Authority) PublicKey() ed25519.PublicKey { return a.Key().Public().(ed25519.PublicKey) }
 
-// Fingerprint returns the SHA-256 of the authority's public key (its
-// SubjectPublicKeyInfo), 64 hex digits. Join tokens carry it.
-func (a *Authority) Fingerprint() string { return a.fp }
+// Fingerprint returns the SHA-256 of PublicKey (its SubjectPublicKeyInfo), 64 hex
+// digits. Join tokens carry it.
+func (a *Authority) Fingerprint() string { return a.signing().fp }
 
-// CAPEM returns the authority's certificate. The caller must not change it.
-func (a *Authority) CAPEM() []byte { return a.certPEM }
+// CAPEM returns the certificate of Key. The caller must not change it.
+func (a *Authority) CAPEM() []byte { return a.signing().certPEM }
 
 // ServerTLS returns the TLS 1.3 configuration of the node API. It issues and renews
 // a certificate for hosts, which are names or addresses. The chain includes the
@@ -204,8 +200,12 @@ func (a *Authority) verifyNode(cert *x509.Certificate, now time.Time) error {
 	if now.After(cert.NotAfter) {
 		now = cert.NotAfter
 	}
+	issuer := a.ring.Load().issuerOf(cert)
+	if issuer == nil {
+		return fmt.Errorf("client certificate %q is not of cluster %s, or of a key that was ended", cert.Subject.CommonName, a.cluster)
+	}
 	if _, err := cert.Verify(x509.VerifyOptions{
-		Roots:       a.pool,
+		Roots:       poolOf(issuer.cert),
 		CurrentTime: now,
 		KeyUsages:   []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}); err != nil {
@@ -225,13 +225,18 @@ func (a *Authority) IssueNode(csrPEM []byte, id binnacle.NodeID) (certPEM []byte
 	if err != nil {
 		return nil, "", err
 	}
-	now := time.Now()
-	certPEM, err = a.Issue(pub, id, now.Add(-clockSlack), now.Add(NodeCertLife))
+	certPEM, err = a.IssueNodeFor(pub, id)
 	return certPEM, keyFP, err
 }
 
+// IssueNodeFor is IssueNode for a key that the node has already proved.
+func (a *Authority) IssueNodeFor(pub ed25519.PublicKey, id binnacle.NodeID) (certPEM []byte, err error) {
+	now := time.Now()
+	return a.Issue(pub, id, now.Add(-clockSlack), now.Add(NodeCertLife))
+}
+
 func (a *Authority) Issue(pub ed25519.PublicKey, id binnacle.NodeID, notBefore, notAfter time.Time) (certPEM []byte, err error) {
-	der, err := a.issue(&x509.Certificate{
+	der, err := a.signing().issue(x509.Certificate{
 		Subject:     pkix.Name{CommonName: string(id)},
 		NotBefore:   notBefore,
 		NotAfter:    notAfter,
@@ -241,15 +246,7 @@ func (a *Authority) Issue(pub ed25519.PublicKey, id binnacle.NodeID, notBefore, 
 	if err != nil {
 		return nil, fmt.Errorf("issue certificate of node %s: %w", id, err)
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
-}
-
-// issue completes tmpl and signs it for pub.
-func (a *Authority) issue(tmpl *x509.Certificate, pub ed25519.PublicKey) (der []byte, err error) {
-	tmpl.SerialNumber = newSerial()
-	tmpl.KeyUsage = x509.KeyUsageDigitalSignature
-	tmpl.BasicConstraintsValid = true
-	return x509.CreateCertificate(rand.Reader, tmpl, a.cert, pub, a.key)
+	return encodeCert(der), nil
 }
 
 // newSerial returns a random certificate serial number of 127 bits, so that

@@ -200,7 +200,7 @@ func TestHandshakes(t *testing.T) {
 
 	t.Run("a node is no manager", func(t *testing.T) {
 		impostor := &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{
-			Certificate: [][]byte{valid.Certificate[0], a.cert.Raw}, PrivateKey: valid.PrivateKey,
+			Certificate: [][]byte{valid.Certificate[0], a.signing().cert.Raw}, PrivateKey: valid.PrivateKey,
 		}}}
 		for name, client := range map[string]*tls.Config{"enroll": EnrollTLS(a.Fingerprint()), "node": node(valid, a)} {
 			if _, _, err := handshake(t, impostor, client); !errors.Is(err, ErrNotManager) {

@@ -93,7 +93,7 @@ func CAPublicKey(caPEM []byte) (ed25519.PublicKey, binnacle.ClusterID, error) {
 	if !ok || !cert.IsCA {
 		return nil, "", errors.New("cluster certificate: it does not belong to an Ed25519 authority")
 	}
-	return pub, clusterOf(Fingerprint(cert.RawSubjectPublicKeyInfo)), nil
+	return pub, clusterOfCA(cert), nil
 }
 
 func parseKey(b []byte) (ed25519.PrivateKey, error) {

@@ -13,37 +13,40 @@ import (
 )
 
 // ownCert is the manager's own certificate on :9899, issued at first use and
-// again after a third of its life.
+// again after a third of its life or a change of the cluster key.
 type ownCert struct {
 	authority *Authority
 	hosts     []string
 
 	mu    sync.Mutex
 	cert  *tls.Certificate
+	ring  *keyring // that issued cert
 	renew time.Time
 }
 
 func (o *ownCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now := time.Now()
-	if o.cert != nil && now.Before(o.renew) {
+	now, ring := time.Now(), o.authority.ring.Load()
+	if o.ring == ring && now.Before(o.renew) {
 		return o.cert, nil
 	}
 	cert, err := o.authority.issueManager(o.hosts, now)
 	if err != nil {
 		return nil, err
 	}
-	o.cert, o.renew = cert, now.Add(managerCertLife/3)
+	o.cert, o.ring, o.renew = cert, ring, now.Add(managerCertLife/3)
 	return cert, nil
 }
 
+// issueManager returns a chain with a certificate and an authority for each valid cluster key. All
+// the certificates are for one key, so each client finds one that it can verify.
 func (a *Authority) issueManager(hosts []string, now time.Time) (*tls.Certificate, error) {
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		return nil, fmt.Errorf("make the manager's key: %w", err)
 	}
-	tmpl := &x509.Certificate{
+	tmpl := x509.Certificate{
 		Subject:     pkix.Name{CommonName: "Binnacle manager of " + string(a.cluster)},
 		NotBefore:   now.Add(-clockSlack),
 		NotAfter:    now.Add(managerCertLife),
@@ -57,9 +60,13 @@ func (a *Authority) issueManager(hosts []string, now time.Time) (*tls.Certificat
 			tmpl.DNSNames = append(tmpl.DNSNames, h)
 		}
 	}
-	der, err := a.issue(tmpl, pub)
-	if err != nil {
-		return nil, fmt.Errorf("issue the manager's certificate for %q: %w", hosts, err)
+	chain := &tls.Certificate{PrivateKey: key}
+	for _, k := range a.ring.Load().valid {
+		der, err := k.issue(tmpl, pub)
+		if err != nil {
+			return nil, fmt.Errorf("issue the manager's certificate for %q: %w", hosts, err)
+		}
+		chain.Certificate = append(chain.Certificate, der, k.cert.Raw)
 	}
-	return &tls.Certificate{Certificate: [][]byte{der, a.cert.Raw}, PrivateKey: key}, nil
+	return chain, nil
 }

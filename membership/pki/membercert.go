@@ -52,7 +52,7 @@ func (a *Authority) MembershipCert(id binnacle.NodeID, pub ed25519.PublicKey) []
 	b = append(b, memberCertVersion, byte(len(id)))
 	b = append(b, id...)
 	b = append(b, pub...)
-	return append(b, ed25519.Sign(a.key, membershipText(a.cluster, id, pub))...)
+	return append(b, ed25519.Sign(a.Key(), membershipText(a.cluster, id, pub))...)
 }
 
 // ManagerIdentity makes the identity under which a manager gossips. It is the

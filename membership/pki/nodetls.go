@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,6 +16,10 @@ import (
 // address does not prove to be a manager of the expected cluster.
 var ErrNotManager = errors.New("the server is not a manager of this cluster")
 
+// ErrOtherKey is an ErrNotManager for a server that claims to be of the expected cluster, but
+// has another cluster key. Anyone can claim that, so it only selects the advice to give.
+var ErrOtherKey = fmt.Errorf("%w, or has another cluster key", ErrNotManager)
+
 // EnrollTLS returns the client configuration for POST /v1/enroll. It accepts only a
 // manager's certificate from the authority with this fingerprint, which is the last
 // part of a join token. It ignores host names.
@@ -26,9 +31,9 @@ func EnrollTLS(fingerprint string) *tls.Config {
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			ca := findCA(cs.PeerCertificates, fingerprint)
 			if ca == nil {
-				return fmt.Errorf("%w: its chain does not contain the authority %s… that the join token names; check the manager's address, or take a token of the cluster it serves", ErrNotManager, short(fingerprint))
+				return fmt.Errorf("%w: its chain does not contain the authority %s… that the join token names; check the manager's address, or take a token of the cluster it serves, made since the last rotation of its key", ErrNotManager, short(fingerprint))
 			}
-			return verifyManager(cs.PeerCertificates[0], ca, time.Now())
+			return verifyManager(cs.PeerCertificates, ca, time.Now())
 		},
 	}
 }
@@ -48,10 +53,7 @@ func NodeTLS(cert tls.Certificate, caPEM []byte) (*tls.Config, error) {
 		ClientSessionCache:   tls.NewLRUClientSessionCache(8),
 		InsecureSkipVerify:   true, // replaced by VerifyConnection
 		VerifyConnection: func(cs tls.ConnectionState) error {
-			if len(cs.PeerCertificates) == 0 {
-				return fmt.Errorf("%w: it sent no certificate", ErrNotManager)
-			}
-			return verifyManager(cs.PeerCertificates[0], ca, time.Now())
+			return verifyManager(cs.PeerCertificates, ca, time.Now())
 		},
 	}, nil
 }
@@ -77,8 +79,29 @@ func RenewAt(cert tls.Certificate) time.Time {
 	return cert.Leaf.NotAfter.Add(-NodeCertLife * 2 / 3)
 }
 
-func verifyManager(leaf, ca *x509.Certificate, now time.Time) error {
-	cluster := clusterOf(Fingerprint(ca.RawSubjectPublicKeyInfo))
+// maxChain is the length of a manager's chain during a rotation.
+const maxChain = 4
+
+// leafBy returns the certificate in chain that names ca as its issuer and is for the subject and
+// key of the first one, which the handshake has proved. Without one it returns the first.
+func leafBy(chain []*x509.Certificate, ca *x509.Certificate) *x509.Certificate {
+	for _, c := range chain[:min(len(chain), maxChain)] {
+		if bytes.Equal(c.RawIssuer, ca.RawSubject) && bytes.Equal(c.RawSubject, chain[0].RawSubject) &&
+			bytes.Equal(c.RawSubjectPublicKeyInfo, chain[0].RawSubjectPublicKeyInfo) {
+			return c
+		}
+	}
+	return chain[0]
+}
+
+func verifyManager(chain []*x509.Certificate, ca *x509.Certificate, now time.Time) error {
+	if len(chain) == 0 {
+		return fmt.Errorf("%w: it sent no certificate", ErrNotManager)
+	}
+	cluster, leaf := clusterOfCA(ca), leafBy(chain, ca)
+	if isManager(leaf, cluster) && !bytes.Equal(leaf.RawIssuer, ca.RawSubject) {
+		return fmt.Errorf("%w than %s…", ErrOtherKey, short(fingerprintOf(ca)))
+	}
 	if _, err := leaf.Verify(x509.VerifyOptions{
 		Roots:       poolOf(ca),
 		CurrentTime: now,
@@ -104,7 +127,7 @@ func findCA(certs []*x509.Certificate, fp string) *x509.Certificate {
 
 func short(s string) string { return s[:min(12, len(s))] }
 
-// ClusterOf returns the cluster ID for an authority's fingerprint.
+// ClusterOf returns the ID of the cluster whose first key has this fingerprint.
 func ClusterOf(fingerprint string) (binnacle.ClusterID, error) {
 	if !IsFingerprint(fingerprint) {
 		return "", fmt.Errorf("fingerprint %q is not 64 hex digits", fingerprint)

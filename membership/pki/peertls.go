@@ -6,11 +6,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
@@ -33,30 +33,56 @@ func peerURI(c binnacle.ClusterID) *url.URL {
 // the manager id calls the others. It never expires, because whoever can read it can
 // read the cluster key beside it.
 func (a *Authority) IssuePeer(id string) ([]byte, error) {
-	pub, key, err := ed25519.GenerateKey(nil)
+	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		return nil, err
 	}
-	der, err := a.issue(&x509.Certificate{
-		Subject:   pkix.Name{CommonName: id},
-		NotBefore: a.cert.NotBefore, NotAfter: noExpiration,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-		URIs:        []*url.URL{peerURI(a.cluster)},
-	}, pub)
-	if err != nil {
-		return nil, fmt.Errorf("issue the certificate of manager %s: %w", id, err)
+	return a.IssuePeerFor(id, key)
+}
+
+// IssuePeerFor is IssuePeer for an existing key. During a rotation, the text has a certificate by
+// each cluster key.
+func (a *Authority) IssuePeerFor(id string, key ed25519.PrivateKey) (text []byte, err error) {
+	for _, k := range a.ring.Load().valid {
+		der, err := k.issue(x509.Certificate{
+			Subject:   pkix.Name{CommonName: id},
+			NotBefore: k.cert.NotBefore, NotAfter: noExpiration,
+			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+			URIs:        []*url.URL{peerURI(a.cluster)},
+		}, key.Public().(ed25519.PublicKey))
+		if err != nil {
+			return nil, fmt.Errorf("issue the certificate of manager %s: %w", id, err)
+		}
+		text = append(text, encodeCert(der)...)
 	}
 	keyPEM, err := KeyPEM(key)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), keyPEM...), err
+	return append(text, keyPEM...), err
 }
 
 // VerifyPeer checks that cert comes from IssuePeer of this authority. A node's
 // certificate does not pass.
 func (a *Authority) VerifyPeer(cert *x509.Certificate) error {
-	if err := cert.CheckSignatureFrom(a.cert); err != nil || len(cert.URIs) != 1 || *cert.URIs[0] != *peerURI(a.cluster) {
-		return fmt.Errorf("certificate %q does not belong to a manager of cluster %s", cert.Subject.CommonName, a.cluster)
+	return a.VerifyPeerChain([]*x509.Certificate{cert})
+}
+
+// VerifyPeerChain is VerifyPeer for all that a client has sent. Any valid cluster key will do.
+func (a *Authority) VerifyPeerChain(chain []*x509.Certificate) error {
+	for _, ca := range a.ring.Load().authorities() {
+		if cert := leafBy(chain, ca); cert.CheckSignatureFrom(ca) == nil && len(cert.URIs) == 1 && *cert.URIs[0] == *peerURI(a.cluster) {
+			return nil
+		}
 	}
-	return nil
+	return fmt.Errorf("certificate %q does not belong to a manager of cluster %s", chain[0].Subject.CommonName, a.cluster)
+}
+
+// VerifyManager checks the chain of a manager's node port. Any valid cluster key will do.
+func (a *Authority) VerifyManager(chain []*x509.Certificate) (err error) {
+	for _, ca := range a.ring.Load().authorities() {
+		if err = verifyManager(chain, ca, time.Now()); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // PeerServerTLS returns the configuration for PeerServerName. A client shows the
@@ -71,7 +97,7 @@ func (a *Authority) PeerServerTLS() (*tls.Config, error) {
 		if len(cs.PeerCertificates) == 0 {
 			return nil
 		}
-		return a.VerifyPeer(cs.PeerCertificates[0])
+		return a.VerifyPeerChain(cs.PeerCertificates)
 	}
 	return config, nil
 }
@@ -91,7 +117,7 @@ func SecretTLS(secret string) (*tls.Config, error) {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		ServerName:             SecretServerName,
-		Certificates:           []tls.Certificate{{Certificate: [][]byte{own.cert.Raw}, PrivateKey: own.key}},
+		Certificates:           []tls.Certificate{{Certificate: [][]byte{own.signing().cert.Raw}, PrivateKey: own.Key()}},
 		ClientAuth:             tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true,
 		InsecureSkipVerify:     true, // replaced by VerifyConnection

@@ -259,6 +259,11 @@ func (e *engine) start(ctx context.Context, o Options) error {
 		return damaged(o.Dir, err)
 	}
 	e.server = server
+	if o.Peering.Transport != nil {
+		if err := sendThrough(server.Server, o.Peering.Transport); err != nil {
+			return err
+		}
+	}
 	if o.Peering.Serve != nil {
 		o.Peering.Serve(boundWrites(etcdhttp.NewPeerHandler(server.GetLogger(), server.Server)))
 	}

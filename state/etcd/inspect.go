@@ -20,8 +20,21 @@ import (
 
 // formatVersion is the newest format of control state that this version reads. A
 // single manager writes version 1. Version 2 marks a member of a manager group,
-// which older versions must not run.
-const formatVersion = 2
+// which older versions must not run. Version 3 marks a cluster whose first key has ended.
+const (
+	groupFormat   = 2
+	formatVersion = 3
+)
+
+// MarkKeyEnded keeps versions that know only a cluster's first key from opening the state in dir.
+func MarkKeyEnded(dir string) error { return raiseFormat(dir, formatVersion) }
+
+func raiseFormat(dir string, version int) error {
+	if errors.Is(format.Check("control state", dir, version-1), format.ErrNewer) {
+		return nil
+	}
+	return format.Write(dir, version)
+}
 
 // inspect checks etcd's files before it starts, without changing them. etcd ends the
 // process when it finds damage, often by a panic that cannot be recovered. Any error

@@ -13,8 +13,6 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
-
-	"github.com/binnacle-project/binnacle/state/format"
 )
 
 // MaxMembers is the largest group. Each more member slows every write.
@@ -32,6 +30,9 @@ type Peering struct {
 	// CertFile holds this manager's client certificate and its key. The others show
 	// a certificate for ServerName by the authority in CAFile.
 	CertFile, CAFile, ServerName string
+	// Transport, if set, carries the requests to peers once the server has started. Unlike
+	// CAFile, which is read once, it can follow a change of the authority.
+	Transport http.RoundTripper
 	// Serve receives the handler for peers' requests before the server waits for them.
 	// The caller must restrict it to peers.
 	Serve func(http.Handler)
@@ -96,7 +97,7 @@ func (m *Members) List() []Member {
 
 // Advertise publishes this member's address, and marks its state as part of a group.
 func (m *Members) Advertise(ctx context.Context, addr string) error {
-	if err := format.Write(m.e.guard.dir, formatVersion); err != nil {
+	if err := raiseFormat(m.e.guard.dir, groupFormat); err != nil {
 		return err
 	}
 	s := m.e.server.Server

@@ -248,6 +248,22 @@ export interface Cluster {
   commit?: string;
 }
 
+/** ClusterKey answers GET /v1/cluster-key. Keys are named by their fingerprints. */
+export interface ClusterKey {
+  /** `fingerprint` names the newest key. It is the last part of new join tokens. */
+  fingerprint: string;
+  /** `old` names the key that is being replaced. It is set while a rotation is open. */
+  old?: string;
+  /** `started` and `ended` are the times of the last rotation. */
+  started?: string;
+  /** `started` and `ended` are the times of the last rotation. */
+  ended?: string;
+  /** `managers` and `nodes` say who has moved to the newest key. */
+  managers: KeyProgress;
+  /** `managers` and `nodes` say who has moved to the newest key. */
+  nodes: KeyProgress;
+}
+
 /** CollectLogin is the body of POST /v1/login/token. */
 export interface CollectLogin {
   code: string;
@@ -714,6 +730,18 @@ export interface KeptRequest {
   backend?: string;
 }
 
+/** KeyChange is the body of POST /v1/cluster-key/rotate and POST /v1/cluster-key/end-old. */
+export interface KeyChange {
+  /** `force` starts a rotation although a removed manager knows the join secret, or ends the old key although some managers or nodes have not moved. */
+  force?: boolean;
+}
+
+/** KeyProgress counts the managers or nodes that have the newest cluster key, and lists the others. */
+export interface KeyProgress {
+  moved: number;
+  not_moved: NotMoved[] | null;
+}
+
 /** Latency holds quantiles in seconds. */
 export interface Latency {
   p50: number;
@@ -1009,6 +1037,17 @@ export interface NodeShare {
 
 /** NodeState says what the manager knows of a node's life. */
 export type NodeState = "alive" | "suspect" | "unreachable" | "down" | "left";
+
+/** NotMoved is a manager or a node that lacks the newest cluster key. */
+export interface NotMoved {
+  name: string;
+  /** `node` and `group` are empty for a manager. */
+  node?: string;
+  /** `node` and `group` are empty for a manager. */
+  group?: string;
+  /** `reason` is one of the NotMoved constants. */
+  reason: string;
+}
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
 export interface Overview {

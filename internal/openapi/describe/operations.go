@@ -506,6 +506,19 @@ var operations = map[string]operation{
 		id: "removeManager", tag: "managers", summary: "Remove a manager from the group", command: "managers remove NAME",
 		responses: ok(api.ManagerGroup{}),
 	},
+	"GET /v1/cluster-key": {
+		id: "getClusterKey", tag: "managers", summary: "Get the cluster key's fingerprint, and who has not moved to it", command: "cluster-key",
+		responses: ok(api.ClusterKey{}),
+	},
+	"POST /v1/cluster-key/rotate": {
+		id: "rotateClusterKey", tag: "managers", summary: "Add a new cluster key, which is valid beside the old one", command: "cluster-key rotate",
+		body: asJSON(api.KeyChange{}), responses: ok(api.ClusterKey{}), errors: []int{409},
+	},
+	"POST /v1/cluster-key/end-old": {
+		id: "endOldClusterKey", tag: "managers", summary: "End the old cluster key", command: "cluster-key end-old",
+		details: "It is refused while some managers or nodes have not moved, unless force is set.",
+		body:    asJSON(api.KeyChange{}), responses: ok(api.ClusterKey{}), errors: []int{409},
+	},
 	"GET /v1/backup": {
 		id: "getBackup", tag: "managers", summary: "Download a snapshot of the control state", command: "backup FILE",
 		params:    []param{query("include_key", boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient.")},

@@ -1,6 +1,7 @@
 package credentiallists
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -94,7 +95,7 @@ func (s *Lists) IssueKey(ctx context.Context, g binnacle.Group, k api.NewAPIKey,
 	if k.ExpiresIn > 0 {
 		c.Expires = unixAfter(now.Add(time.Duration(k.ExpiresIn * float64(time.Second))))
 	}
-	c.Key.Signature = credentials.Sign(s.o.Key, g, c)
+	c.Key.Signature = credentials.Sign(s.o.Key(), g, c)
 	change, err := s.change(ctx, g, func(l *list) ([]api.Credential, uint64, error) {
 		if slices.ContainsFunc(l.keys(g, file, now), func(have api.APIKey) bool { return have.Name == k.Name && !have.Revoked }) {
 			return nil, 0, httpkit.Fail(http.StatusConflict, "group %s already has a valid key named %q: choose another name, or revoke that key", g, k.Name)
@@ -102,6 +103,34 @@ func (s *Lists) IssueKey(ctx context.Context, g binnacle.Group, k api.NewAPIKey,
 		return []api.Credential{c}, 0, nil
 	})
 	return api.CreatedAPIKey{APIKey: describe(c), Secret: secret}, change, err
+}
+
+// SignKeys signs the issued keys again if the cluster key has changed. A new node that starts from
+// a peer accepts no others.
+func (s *Lists) SignKeys(ctx context.Context) error {
+	s.mu.RLock()
+	groups := slices.Collect(maps.Keys(s.groups))
+	s.mu.RUnlock()
+	key := s.o.Key()
+	for _, g := range groups {
+		if _, err := s.change(ctx, g, func(l *list) (signed []api.Credential, _ uint64, _ error) {
+			for _, e := range l.entries {
+				if e.Revoked || e.Key == nil || e.Key.Signature == nil {
+					continue
+				}
+				if signature := credentials.Sign(key, g, e.Credential); !bytes.Equal(signature, e.Key.Signature) {
+					c := e.Credential
+					c.Key = new(*c.Key)
+					c.Key.Signature = signature
+					signed = append(signed, c)
+				}
+			}
+			return signed, 0, nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // RevokeKeysNamed revokes the issued keys that have this name, and those in files.

@@ -30,7 +30,8 @@ const prefix = "credentials/"
 type Options struct {
 	Store   *state.Store
 	Cluster binnacle.ClusterID
-	Key     ed25519.PrivateKey
+	// Key returns the newest cluster key, which signs issued API keys.
+	Key func() ed25519.PrivateKey
 	// Dir holds the copies of the lists.
 	Dir string
 	// Changed is called from Run when the position of a list has advanced.

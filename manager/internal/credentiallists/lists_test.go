@@ -35,7 +35,7 @@ func newStore(t *testing.T) *state.Store {
 
 func open(t *testing.T, store *state.Store, dir string) *Lists {
 	return must(Open(t.Context(), Options{
-		Store: store, Cluster: "c", Key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), Dir: dir,
+		Store: store, Cluster: "c", Key: func() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)) }, Dir: dir,
 		Changed: func(binnacle.Group) {}, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}))
 }
@@ -246,5 +246,23 @@ func TestCoverage(t *testing.T) {
 	}
 	if c, pending := CoverageOf([]membership.NodeReport{{State: api.Alive}}, at); c.Confirmed != 0 || !pending {
 		t.Errorf("a node that has not reported: %v, pending = %t", c, pending)
+	}
+}
+
+func TestKeysAreSignedAgainAfterARotation(t *testing.T) {
+	s, n := start(t), new(follower)
+	if _, _, err := s.IssueKey(t.Context(), "g", api.NewAPIKey{Name: "shop"}, FileKeys{}); err != nil {
+		t.Fatal(err)
+	}
+	n.fetch(s)
+	pub, key, _ := ed25519.GenerateKey(nil)
+	s.o.Key = func() ed25519.PrivateKey { return key }
+	for _, want := range []int{1, 0} {
+		if err := s.SignKeys(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.fetch(s); got != want || len(credentials.FromPeer(n.Entries(), pub, "g")) != 1 {
+			t.Errorf("got %d changes and the entries %+v; want %d, and one key that a new node accepts", got, n.Entries(), want)
+		}
 	}
 }

@@ -1,0 +1,192 @@
+package peering
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/membership/pki"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// keyRotation holds the last rotation of the cluster key.
+	keyRotation = "managers/rotation"
+	// prefixExposed has a key for each join secret that a removed manager knew, by fingerprint.
+	prefixExposed = "managers/exposed/"
+)
+
+// rotation is the record of a rotation. The leader writes it, and each manager changes its own
+// keys to match (rotationfollow.go).
+type rotation struct {
+	Cluster binnacle.ClusterID `json:"cluster"`
+	// Epoch is that of the state. A restored record may be behind the keys on disk, or ahead.
+	Epoch uint64 `json:"epoch"`
+	// New is the fingerprint of the new key. Ended is zero while the old one is valid too.
+	New     string    `json:"new"`
+	Started time.Time `json:"started,omitzero"`
+	Ended   time.Time `json:"ended,omitzero"`
+	// Keyrings holds the new keyring, encrypted for each member, by member.Recipient.
+	Keyrings map[string][]byte `json:"keyrings,omitempty"`
+
+	version int64
+}
+
+func (r rotation) open() bool { return r.New != "" && r.Ended.IsZero() }
+
+// StartRotation makes a new cluster key, which is valid beside the old one. It runs at the leader.
+func (g *Group) StartRotation(ctx context.Context, force bool) error {
+	g.reconfigure.Lock() // a manager that joins now would miss the key
+	defer g.reconfigure.Unlock()
+	r := g.lastRotation()
+	if r.open() || g.o.Authority.Rotating() {
+		return httpkit.Fail(http.StatusConflict, "a rotation is already open: `binnacle cluster-key` shows it, and `binnacle cluster-key end-old` completes it")
+	}
+	var tooOld []string
+	for _, p := range g.Peers() {
+		if g.heardOf(p.ID).cannotRotate() {
+			tooOld = append(tooOld, p.Name)
+		}
+	}
+	if len(tooOld) > 0 {
+		return httpkit.Fail(http.StatusConflict, "these managers are too old to change keys: %s. Upgrade or remove them first", strings.Join(tooOld, ", "))
+	}
+	if err := g.checkSecret(ctx, force); err != nil {
+		return err
+	}
+	keyring, fingerprint, err := g.o.Authority.NextKeyring()
+	if err != nil {
+		return err
+	}
+	r = rotation{New: fingerprint, Started: time.Now().UTC(), version: r.version}
+	if r.Keyrings, err = g.sealForMembers(keyring, nil); err != nil {
+		return err
+	}
+	return g.storeRotation(ctx, r)
+}
+
+// EndRotation ends the old cluster key. It runs at the leader. The caller decides whether managers
+// may be left behind, but the group must survive that.
+func (g *Group) EndRotation(ctx context.Context) error {
+	g.reconfigure.Lock()
+	defer g.reconfigure.Unlock()
+	r := g.lastRotation()
+	if !r.open() {
+		return httpkit.Fail(http.StatusConflict, "no rotation is open: `binnacle cluster-key rotate` starts one")
+	}
+	all := g.view()
+	for i, v := range all {
+		all[i].answers = g.hasKey(v.ID, r.New)
+	}
+	if q := quorumOf(all); g.raft != nil && q.answering < q.needed() || !g.hasKey(g.id.ID, r.New) {
+		return httpkit.Fail(http.StatusConflict, "only %d of %d voting managers have the new key, and the group needs its leader and a quorum: start the others first", q.answering, q.voters)
+	}
+	r.Ended = time.Now().UTC()
+	return g.storeRotation(ctx, r)
+}
+
+// storeRotation replaces the record that r was read from, and applies it to this manager.
+func (g *Group) storeRotation(ctx context.Context, r rotation) error {
+	r.Cluster, r.Epoch = g.o.Authority.Cluster(), g.store.Epoch()
+	if _, err := state.UpdateJSON(ctx, g.store, keyRotation, r, r.version); err != nil {
+		return fmt.Errorf("store the rotation of the cluster key: %w", err)
+	}
+	if err := g.loadRotation(ctx); err != nil {
+		return err
+	}
+	return g.applyRotation()
+}
+
+// ClusterKey describes the keys, and which managers have the newest. It leaves out the nodes.
+func (g *Group) ClusterKey() api.ClusterKey {
+	r := g.lastRotation()
+	signing, newest := g.o.Authority.Keys()
+	k := api.ClusterKey{Fingerprint: newest.Fingerprint(), Started: r.Started, Ended: r.Ended}
+	if signing.Fingerprint() != k.Fingerprint {
+		k.Old = signing.Fingerprint()
+	}
+	k.Managers = api.KeyProgress{Moved: 1, NotMoved: []api.NotMoved{}}
+	for _, p := range g.Peers() {
+		reason := api.NotMovedPending
+		switch h := g.heardOf(p.ID); {
+		case !newest.Rotated() || g.hasKey(p.ID, k.Fingerprint) && !h.cannotRotate():
+			k.Managers.Moved++
+			continue
+		case k.Old == "":
+			reason = api.NotMovedLeftBehind
+		case h.cannotRotate():
+			reason = api.NotMovedTooOld
+		case !h.answers:
+			reason = api.NotMovedAway
+		}
+		k.Managers.NotMoved = append(k.Managers.NotMoved, api.NotMoved{Name: p.Name, Reason: reason})
+	}
+	return k
+}
+
+// hasKey reports whether the manager id has stored the cluster key with this fingerprint.
+func (g *Group) hasKey(id, fingerprint string) bool {
+	if id == g.id.ID {
+		return g.o.Authority.Knows(fingerprint)
+	}
+	m, _ := g.member(id)
+	return m.ClusterKey == fingerprint
+}
+
+// cannotRotate reports whether the manager's last heartbeat came from a version without rotation.
+func (h heard) cannotRotate() bool { return h.beat.ID != "" && h.beat.ClusterKey == "" }
+
+// newKeyOnly refuses a caller that shows only the old key of a rotation. A leaked key must not
+// become a member, because members are given the new one.
+func (g *Group) newKeyOnly(h httpkit.HandlerFunc) httpkit.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if g.o.Authority.Newest().VerifyPeerChain(r.TLS.PeerCertificates) != nil {
+			return httpkit.Fail(http.StatusForbidden, "the cluster key is being rotated, and this manager has only the old one: %s", rejoinAdvice)
+		}
+		return h(w, r)
+	}
+}
+
+const rejoinAdvice = "move its folders " + caFolder + " and " + stateFolder + " away, and start it with --join and a new invitation or the join secret"
+
+// exposedKey returns the key of control state that marks this manager's join secret as known to a
+// removed manager, or "" without a secret.
+func (g *Group) exposedKey() string {
+	if g.secretTLS == nil {
+		return ""
+	}
+	return prefixExposed + pki.KeyFingerprint(g.secretTLS.Certificates[0].PrivateKey.(ed25519.PrivateKey).Public().(ed25519.PublicKey))
+}
+
+// noteSecretExposed records that a manager leaves the group with the join secret.
+func (g *Group) noteSecretExposed(ctx context.Context) (err error) {
+	if key := g.exposedKey(); key != "" {
+		_, err = g.store.Put(ctx, key, []byte("{}"))
+	}
+	return err
+}
+
+// checkSecret refuses a rotation whose new key a removed manager could fetch with the join secret.
+func (g *Group) checkSecret(ctx context.Context, force bool) error {
+	key := g.exposedKey()
+	if key == "" {
+		return nil
+	}
+	switch _, err := g.store.Get(ctx, key); {
+	case errors.Is(err, state.ErrNotFound):
+		return nil
+	case err != nil:
+		return err
+	case force:
+		return g.store.Delete(ctx, key)
+	}
+	return httpkit.Fail(http.StatusConflict, "a removed manager knows the secret of --join-secret-file, and could fetch the new key with it: "+
+		"first replace that secret on all managers. If its copy is safe or destroyed, add --force")
+}
