@@ -86,7 +86,7 @@ func (a *Agent) stillKnown(ctx context.Context, id *identity) bool {
 func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identity, api.EnrollResponse, error) {
 	tok, err := a.token()
 	if err == nil && tok.Fingerprint == "" {
-		tok.Fingerprint, err = a.learnFingerprint(ctx, tok)
+		tok.Fingerprint, err = learnFingerprint(ctx, distinct(a.opts.Managers, a.managers.ranking()), tok)
 	}
 	if err != nil {
 		return nil, api.EnrollResponse{}, err

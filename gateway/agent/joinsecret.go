@@ -29,12 +29,12 @@ func parseToken(text string) (membership.JoinToken, error) {
 
 // learnFingerprint returns the fingerprint for which a manager vouches with the join secret
 // of tok. If all fail, it prefers a refusal to a connection error.
-func (a *Agent) learnFingerprint(ctx context.Context, tok membership.JoinToken) (_ string, failed error) {
+func learnFingerprint(ctx context.Context, managers []string, tok membership.JoinToken) (_ string, failed error) {
 	// The voucher authenticates itself, and the request carries only the secret's public id.
 	rt := transport(&tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
 	defer rt.CloseIdleConnections()
 	nonce := rand.Text()
-	for _, addr := range distinct(a.opts.Managers, a.managers.ranking()) {
+	for _, addr := range managers {
 		try, cancel := context.WithTimeout(ctx, 10*time.Second)
 		v, err := api.NewNodeClient(addr, rt).Voucher(try, tok.ID, nonce)
 		cancel()

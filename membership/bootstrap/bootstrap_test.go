@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/declared"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -60,6 +61,13 @@ func newPeer(cluster, config string) *peer {
 	}
 }
 
+// declare turns the token into a declared join secret.
+func (p *peer) declare() *peer {
+	p.bundle.Tokens[0].Voucher = declared.Claim{Fingerprint: p.request.Fingerprint, Expires: p.bundle.Expires}.Voucher("secret")
+	p.request.Fingerprint = ""
+	return p
+}
+
 func (p *peer) serve(t *testing.T) string {
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	s := &Server{
@@ -87,18 +95,22 @@ func TestEachSideChecks(t *testing.T) {
 		change         func(*peer)
 		byPeer, byNode string // the refusal, empty for none
 	}{
-		"sound":             {func(*peer) {}, "", ""},
-		"unknown token":     {func(p *peer) { p.request.Secret = "other" }, "not valid here", "does not name"},
-		"expired token":     {func(p *peer) { p.bundle.Tokens[0].Expires = time.Now() }, "not valid here", "does not name"},
-		"expired bundle":    {func(p *peer) { p.bundle.Expires = time.Now() }, "expired", "expired"},
-		"another's bundle":  {func(p *peer) { p.bundle.PeerKey = public("other") }, "another node", "another node"},
-		"signed by a node":  {func(p *peer) { p.signer = TokenKey("node") }, "did not sign", "did not sign"},
-		"another cluster":   {func(p *peer) { p.chain = newPeer("other", "").chain }, "not a node of", "not a node of"},
-		"borrowed CA":       {func(p *peer) { p.chain.Certificate[0] = newPeer("other", "").chain.Certificate[0] }, "not a node of", "not a node of"},
-		"no revision":       {func(p *peer) { p.bundle.Revision.Number = 0 }, "no revision", "not the one"},
-		"a manager answers": {func(p *peer) { p.managerUp = true }, "a manager answers", ""},
-		"another group":     {func(p *peer) { p.request.Group = "payments" }, "", "for group edge"},
-		"changed bytes":     {func(p *peer) { p.config = []byte("other") }, "", "not the one"},
+		"sound":                 {func(*peer) {}, "", ""},
+		"unknown token":         {func(p *peer) { p.request.Secret = "other" }, "not valid here", "does not name"},
+		"expired token":         {func(p *peer) { p.bundle.Tokens[0].Expires = time.Now() }, "not valid here", "does not name"},
+		"expired bundle":        {func(p *peer) { p.bundle.Expires = time.Now() }, "expired", "expired"},
+		"another's bundle":      {func(p *peer) { p.bundle.PeerKey = public("other") }, "another node", "another node"},
+		"signed by a node":      {func(p *peer) { p.signer = TokenKey("node") }, "did not sign", "did not sign"},
+		"another cluster":       {func(p *peer) { p.chain = newPeer("other", "").chain }, "not a node of", "not a node of"},
+		"borrowed CA":           {func(p *peer) { p.chain.Certificate[0] = newPeer("other", "").chain.Certificate[0] }, "not a node of", "not a node of"},
+		"no revision":           {func(p *peer) { p.bundle.Revision.Number = 0 }, "no revision", "not the one"},
+		"a manager answers":     {func(p *peer) { p.managerUp = true }, "a manager answers", ""},
+		"join secret":           {func(p *peer) { p.declare() }, "", ""},
+		"no voucher":            {func(p *peer) { p.request.Fingerprint = "" }, "", "knows the join secret"},
+		"earlier voucher":       {func(p *peer) { p.declare().bundle.Expires = p.bundle.Expires.Add(time.Hour) }, "", "knows the join secret"},
+		"another key's voucher": {func(p *peer) { p.declare().bundle.Tokens = newPeer("other", "").declare().bundle.Tokens }, "", "knows the join secret"},
+		"another group":         {func(p *peer) { p.request.Group = "payments" }, "", "for group edge"},
+		"changed bytes":         {func(p *peer) { p.config = []byte("other") }, "", "not the one"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPeer("cluster", "config")
@@ -120,6 +132,16 @@ func TestNewestBundleWins(t *testing.T) {
 	stale.bundle.Issued, stale.bundle.Revision.Number = time.Now().Add(-time.Hour), 5
 	q := fresh.request
 	q.Peers = []string{stale.serve(t), fresh.serve(t), stale.serve(t), testkit.FreeAddr(t), "no port"}
+	if got, err := Fetch(t.Context(), q); err != nil || string(got.Config) != "current" {
+		t.Errorf("got %v, %v; want the current configuration", got, err)
+	}
+}
+
+func TestKeyOfMostPeersWins(t *testing.T) {
+	usual, odd := newPeer("cluster", "current").declare(), newPeer("other", "newer").declare()
+	odd.bundle.Issued = time.Now().Add(time.Hour)
+	q := usual.request
+	q.Peers = []string{usual.serve(t), odd.serve(t), usual.serve(t)}
 	if got, err := Fetch(t.Context(), q); err != nil || string(got.Config) != "current" {
 		t.Errorf("got %v, %v; want the current configuration", got, err)
 	}

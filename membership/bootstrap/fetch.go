@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -52,6 +53,8 @@ type Result struct {
 	Config []byte
 	// Credentials are the peer's revocations, and the API keys that the cluster key has signed.
 	Credentials []api.Credential
+
+	signer string // the fingerprint of the bundle's key
 }
 
 // Fetch asks some of the peers and returns the configuration with the newest bundle.
@@ -78,7 +81,16 @@ func Fetch(ctx context.Context, q Request) (*Result, error) {
 	if len(results) == 0 {
 		return nil, errors.Join(append(errs, unresolved)...)
 	}
-	return slices.MaxFunc(results, func(a, b *Result) int { return a.Issued.Compare(b.Issued) }), nil
+	// Any holder of a join secret can vouch for a key of its own, so the key of most peers counts.
+	votes := make(map[string]int)
+	for _, r := range results {
+		if q.Fingerprint == "" {
+			votes[r.signer]++
+		}
+	}
+	return slices.MaxFunc(results, func(a, b *Result) int {
+		return cmp.Or(cmp.Compare(votes[a.signer], votes[b.signer]), a.Issued.Compare(b.Issued))
+	}), nil
 }
 
 // choose resolves peers and picks at most maxPeers addresses at random.
@@ -174,7 +186,7 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	case b.Revision.Number == 0 || fmt.Sprintf("%x", sha256.Sum256(o.Config)) != b.Revision.SHA256:
 		return nil, errors.New("the configuration is not the one that its bundle names")
 	}
-	return &Result{b, o.Config, credentials.FromPeer(o.Credentials, clusterKey, b.Group)}, nil
+	return &Result{b, o.Config, credentials.FromPeer(o.Credentials, clusterKey, b.Group), claim.Fingerprint}, nil
 }
 
 // ErrDenied says that a manager answered and gives this node no bundle.
