@@ -13,6 +13,7 @@ var kinds = []string{
 	NodeAlive, NodeSuspect, NodeUnreachable, NodeDown, NodeLeft, NodeFlapping, NodeIdentityConflict,
 	NodeForgotten, NodeRevoked, NodeDrained, NodeUndrained, NodeRestartOrdered, NodeRestarted, NodeDrifted,
 	NodeOutOfMemory, NodeRequestsCut,
+	ClusterKeyAdded, ClusterKeyEnded,
 	NodeSettled, GossipKeyRotated, RevisionCreated, RevisionRefused, RolloutStarted, RolloutNodeRefused,
 	RolloutQueued, RolloutStep, RolloutBake, RolloutVerdict, RolloutAsks, RolloutPaused, RolloutResumed,
 	RolloutPromoted, RolloutRollingBack, RolloutReport, RolloutCompleted, RolloutFailed, RolloutAborted,
