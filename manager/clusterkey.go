@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -72,7 +73,7 @@ func (k *keyRotator) Rotate(ctx context.Context, actor string, force bool) error
 
 // EndOld implements operatorapi.ClusterKey.
 func (k *keyRotator) EndOld(ctx context.Context, actor string, force bool) error {
-	m, s := k.m, k.Status()
+	m, s := k.m, k.awaitPending()
 	if s.Old != "" && !s.AllMoved() && !force {
 		return httpkit.Fail(http.StatusConflict, "these have not moved to the new key: %s. Start, upgrade or remove them. "+
 			"With --force they are left behind, and must join again", namesNotMoved(s))
@@ -89,6 +90,18 @@ func (k *keyRotator) EndOld(ctx context.Context, actor string, force bool) error
 	}
 	m.record(ctx, api.Event{Kind: events.ClusterKeyEnded, Actor: actor, Message: message})
 	return m.keys.Rotate(ctx) // old backups hold the gossip key too
+}
+
+// awaitPending returns the status, after a short wait for those that are about to move. The leader
+// may hear of a move later than the manager that the operator has asked.
+func (k *keyRotator) awaitPending() api.ClusterKey {
+	pending := func(n api.NotMoved) bool { return n.Reason == api.NotMovedPending }
+	for end := time.Now().Add(2 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		s := k.Status()
+		if !slices.ContainsFunc(slices.Concat(s.Managers.NotMoved, s.Nodes.NotMoved), pending) || time.Now().After(end) {
+			return s
+		}
+	}
 }
 
 // namesNotMoved names the first managers and nodes that lack the newest key.

@@ -113,6 +113,10 @@ func (g *Group) ClusterKey() api.ClusterKey {
 		k.Old = signing.Fingerprint()
 	}
 	k.Managers = api.KeyProgress{Moved: 1, NotMoved: []api.NotMoved{}}
+	// The leader goes by the members' records, so this manager counts only once its own is written.
+	if self, _ := g.member(g.id.ID); k.Old != "" && g.HasPeers() && self.ClusterKey != k.Fingerprint {
+		k.Managers = api.KeyProgress{NotMoved: []api.NotMoved{{Name: g.Self().Name, Reason: api.NotMovedPending}}}
+	}
 	for _, p := range g.Peers() {
 		reason := api.NotMovedPending
 		switch h := g.heardOf(p.ID); {
