@@ -9,10 +9,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
+	chartv2 "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -28,6 +30,8 @@ import (
 )
 
 var separator = regexp.MustCompile(`(?m)^---$`)
+
+var loadChart = sync.OnceValues(func() (*chartv2.Chart, error) { return loader.Load("chart") })
 
 // cluster holds what lookup finds, and says whether a release is upgraded.
 type cluster struct {
@@ -58,7 +62,7 @@ func upgradeOf(installed map[string]runtime.Object) *cluster {
 func render(release, values string) ([]string, error) { return renderIn(nil, release, values) }
 
 func renderIn(c *cluster, release, values string) ([]string, error) {
-	chart, err := loader.Load("chart")
+	chart, err := loadChart()
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +146,7 @@ func isCustom(u *unstructured.Unstructured) bool {
 // and field. A program can link only one k8s.io/api, but each release of it comes
 // with an example of every kind in which all fields are set.
 func TestOldestKubernetes(t *testing.T) {
-	chart, err := loader.Load("chart")
+	chart, err := loadChart()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,13 +78,18 @@ func TestAllowFollowsConfig(t *testing.T) {
 func TestUpgradeKeepsSecretsAndClaims(t *testing.T) {
 	before := objectsIn(t, &cluster{}, "binnacle", "")
 	after := objectsIn(t, upgradeOf(before), "binnacle", "manager: {persistence: {size: 50Gi}}")
-	for _, key := range []string{"Secret/binnacle-credentials", "Secret/binnacle-manager-group"} {
-		if !reflect.DeepEqual(before[key].(*core.Secret).Data, after[key].(*core.Secret).Data) {
-			t.Errorf("%s changes in an upgrade", key)
-		}
+	const credentials, group = "Secret/binnacle-credentials", "Secret/binnacle-manager-group"
+	if after[credentials] != nil || !reflect.DeepEqual(before[group].(*core.Secret).Data, after[group].(*core.Secret).Data) {
+		t.Error("an upgrade changes the Secrets")
 	}
-	if data := before["Secret/binnacle-credentials"].(*core.Secret).Data; bytes.Equal(data["admin"], data["reader"]) {
+	data := before[credentials].(*core.Secret).Data
+	if bytes.Equal(data["admin"], data["reader"]) {
 		t.Error("the admin and the reader have the same secret")
+	}
+	extended := objectsIn(t, upgradeOf(before), "binnacle", "gateway: {cluster: {group: edge}}")[credentials].(*core.Secret).Data
+	delete(extended, "join-short-lived.edge")
+	if !reflect.DeepEqual(data, extended) {
+		t.Error("the key of a new group changes the other credentials")
 	}
 	if got := after["StatefulSet/binnacle-manager"].(*apps.StatefulSet).Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().String(); got != "20Gi" {
 		t.Errorf("the claims have %s; want the 20Gi of the install", got)

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"crypto/rand"
-	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -42,7 +41,7 @@ func applyTemplate(t *testing.T) {
 		r.endpoints["/new"] = "/ok"
 		r.withoutRestart(t, func() {
 			old := r.adminToken()
-			r.kubectl(t, "patch", "secret/binnacle-credentials", "--patch", fmt.Sprintf(`{"stringData": {"admin": "%s%s"}}`, rand.Text(), rand.Text()))
+			r.replaceAdminToken(t)
 			apply()
 			r.clusterID(t)
 			if readAt(r.host("manager"), old, "/v1/cluster", &object{}) == nil {

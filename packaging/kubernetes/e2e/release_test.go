@@ -37,7 +37,7 @@ func newRelease(t *testing.T, name string) *release {
 		managers: 1, gateways: 3, endpoints: map[string]string{"/orders": "/ok"},
 	}
 	items := []object{{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": r.namespace}}}
-	for i := range 8 {
+	for i := range 10 {
 		// Unlike hostPath volumes, local ones obey fsGroup.
 		name := fmt.Sprint(r.namespace, "-", i)
 		path := must(os.Getwd()) + "/volumes/" + name
@@ -106,6 +106,13 @@ func (r *release) adminToken() string {
 		return string(secret.Data["admin"])
 	}
 	return r.token
+}
+
+// replaceAdminToken puts a new admin token into the credentials, and returns it.
+func (r *release) replaceAdminToken(t *testing.T) string {
+	token := rand.Text() + rand.Text()
+	r.kubectl(t, "patch", "secret/binnacle-credentials", "--patch", fmt.Sprintf(`{"stringData": {"admin": %q}}`, token))
+	return token
 }
 
 // binnacle runs the command line as the admin.

@@ -47,6 +47,7 @@ func TestKubernetes(t *testing.T) {
 		t.Run("ScaleGateways", r.scaleGateways)
 		t.Run("ScaleManagers", r.scaleManagers)
 		t.Run("LostVolume", r.lostVolume)
+		t.Run("LostQuorum", r.lostQuorum)
 		t.Run("NoManager", r.noManager)
 		t.Run("Restore", func(t *testing.T) { r.restore(t, identity) })
 	})
@@ -121,7 +122,11 @@ func (r *release) badConfig(t *testing.T) {
 		}
 		r.step(t, "helm rollback after it", func() {
 			r.endpoints["/orders"] = "/ok"
+			token := r.replaceAdminToken(t)
 			run(t, "helm", "rollback", "binnacle", "--namespace", r.namespace, "--wait")
+			if r.adminToken() != token {
+				t.Error("the rollback brought a replaced admin token back")
+			}
 		})
 	})
 }
@@ -197,6 +202,21 @@ func (r *release) lostVolume(t *testing.T) {
 		r.keepsCluster(t, func() {
 			r.kubectl(t, "delete", "pvc/data-binnacle-manager-0", "--wait=false")
 			r.kubectl(t, "delete", "pods", "--selector=app.kubernetes.io/component=manager")
+		})
+	})
+}
+
+func (r *release) lostQuorum(t *testing.T) {
+	r.step(t, "two managers lose their volumes, and the third recovers", func() {
+		r.keepsCluster(t, func() {
+			r.kubectl(t, "delete", "pvc", "data-binnacle-manager-0", "data-binnacle-manager-2", "--wait=false")
+			r.kubectl(t, "delete", "pods", "binnacle-manager-0", "binnacle-manager-2")
+			r.set = append(r.set, "manager.recover.ordinal=1", "manager.recover.label=first")
+			if err := r.tryHelm(t, "upgrade", "--no-hooks"); err != nil {
+				t.Fatal(err)
+			}
+			r.kubectl(t, "delete", "pod", "binnacle-manager-1")
+			r.kubectl(t, "rollout", "status", "statefulset/binnacle-manager", "--timeout=5m")
 		})
 	})
 }

@@ -45,30 +45,3 @@ credentials. A Secret with the default name was made by a person and stays in us
 {{- define "binnacle.readerToken" -}}
 {{ include "binnacle.token" (list . .Values.serviceMonitor.tokenSecret "-reader-token" "reader") }}
 {{- end }}
-
-{{/*
-A Secret with random values, which upgrades keep. It takes a list of the root context, a
-name and keys. It is left out if somebody else has made it. It is also left out if lookup
-does not work, because its values would change each time.
-*/}}
-{{- define "binnacle.generatedSecret" -}}
-{{- $root := first . }}
-{{- $existing := lookup "v1" "Secret" $root.Release.Namespace (index . 1) }}
-{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing }}
-{{- if not (include "binnacle.connected" $root) }}
----
-# Create the Secret {{ index . 1 }} first, or pods cannot start. Give each of these keys its own
-# value from "openssl rand -hex 32": {{ last . | join ", " }}
-{{- else if or (not $existing) (eq $owner $root.Release.Name) }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ index . 1 }}
-  {{- include "binnacle.metadata" (list $root "manager") | nindent 2 }}
-data:
-  {{- range last . }}
-  {{ . }}: {{ dig "data" . (randAlphaNum 48 | b64enc) $existing | quote }}
-  {{- end }}
-{{- end }}
-{{- end }}
