@@ -255,7 +255,7 @@ func decodeBody(resp *http.Response, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("decode the answer of %s: %w", resp.Request.URL, err)
+		return fmt.Errorf("decode the response of %s: %w", resp.Request.URL, err)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func TestRolloutsThatComplete(t *testing.T) {
 		f.check(t, ro, ro.To)
 		// The same again, as a pipeline that runs twice: nothing is to do.
 		stdout, stderr, code = f.push(t, f.backends.config("fine", func(one, _ map[string]any) { one["timeout"] = "20s" }), "--rollout=steps", "--wait")
-		if again := f.last(t); code != 0 || !strings.Contains(stdout, "runs it already") || again.ID != ro.ID {
+		if again := f.last(t); code != 0 || !strings.Contains(stdout, "already runs this revision") || again.ID != ro.ID {
 			t.Errorf("the same pushed again: exit code %d, rollout %s after %s: %s%s", code, again.ID, ro.ID, stdout, stderr)
 		}
 		testkit.Eventually(t, testkit.Timeout, "the report is written", func() error {

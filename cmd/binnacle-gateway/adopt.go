@@ -19,26 +19,25 @@ func newAdopt() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt [SERVICE]",
 		Short: "Turn an installed KrakenD service into a supervised node",
-		Long: `Adopt makes a node of the KrakenD that systemd starts on this machine (the service krakend,
-unless another is named): it puts a drop-in beside the unit, so that binnacle-gateway supervise
-starts the same command, and restarts the service. The unit, its user and its configuration file
-stay as they are. The node's group must be of format opaque.
+		Long: `Adopt turns the KrakenD systemd service on this machine (krakend by default) into a node. It adds a
+drop-in that runs the same command under binnacle-gateway supervise, and restarts the service. The unit,
+its user and its configuration file are not changed. The node's group must have the format opaque.
 
     binnacle-gateway adopt --manager 10.0.0.5 --token-file join.token --group edge
     binnacle-gateway release`,
 		Args: oneService(&o),
 	}
 	f, output := cmd.Flags(), cli.AddOutput(cmd)
-	f.StringSliceVar(&o.Managers, "manager", nil, "`HOST[:PORT]` of the manager's node API; several of one group may be named")
+	f.StringSliceVar(&o.Managers, "manager", nil, "`HOST[:PORT]` of the manager's node API; repeat it for each manager of a group")
 	f.StringVar(&o.TokenFile, "token-file", "", "`FILE` with the join token; the node gets a copy")
-	f.StringVar(&group, "group", "", "the `GROUP` to follow; the token's if not given")
-	f.StringVar(&name, "name", "", "the node's `NAME`; the host's if not given")
-	f.StringVar(&health, "health", "", "`URL` that answers while KrakenD works (by default taken from the unit and its configuration file)")
-	f.StringVar(&advertise, "advertise", "", "`HOST[:PORT]` where others reach it")
-	f.IntVar(&otlpPort, "otlp-port", 0, "loopback `PORT` that receives its telemetry; a free one if not given")
+	f.StringVar(&group, "group", "", "`GROUP` to join (default: the token's group)")
+	f.StringVar(&name, "name", "", "the node's `NAME` (default: the host name)")
+	f.StringVar(&health, "health", "", "`URL` of KrakenD's health check (default: derived from the unit and its configuration file)")
+	f.StringVar(&advertise, "advertise", "", "`HOST[:PORT]` at which clients reach KrakenD")
+	f.IntVar(&otlpPort, "otlp-port", 0, "loopback `PORT` that receives KrakenD's telemetry (default: a free port)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if len(o.Managers) == 0 || o.TokenFile == "" {
-			return usageError{fmt.Errorf("name the manager and the join token: --manager HOST --token-file FILE")}
+			return usageError{fmt.Errorf("--manager HOST and --token-file FILE are required")}
 		}
 		var err error
 		if o.Gateway, err = os.Executable(); err != nil {
@@ -56,7 +55,7 @@ stay as they are. The node's group must be of format opaque.
 		if err := adopt.Adopt(cmd.Context(), o); err != nil {
 			return err
 		}
-		return output.Print(cmd, map[string]any{"service": o.Service}, "%s is a supervised node now; `binnacle-gateway release %s` undoes that\n", o.Service, o.Service)
+		return output.Print(cmd, map[string]any{"service": o.Service}, "%s is now a supervised node; run `binnacle-gateway release %s` to undo this\n", o.Service, o.Service)
 	}
 	return cmd
 }
@@ -73,7 +72,7 @@ func newRelease() *cobra.Command {
 		if err := adopt.Release(cmd.Context(), o); err != nil {
 			return err
 		}
-		return output.Print(cmd, map[string]any{"service": o.Service}, "%s runs by itself again\n", o.Service)
+		return output.Print(cmd, map[string]any{"service": o.Service}, "%s is no longer supervised\n", o.Service)
 	}
 	return cmd
 }

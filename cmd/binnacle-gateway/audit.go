@@ -21,13 +21,13 @@ var errAdvised = errors.New("the audit has recommendations")
 func newAudit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "audit -c FILE",
-		Short: "Say what a configuration could do better: security, limits, time-outs",
+		Short: "Recommend improvements to a configuration's security, limits and timeouts",
 		Args:  noArgs,
 	}
 	file := config(cmd)
 	f := cmd.Flags()
-	ignore := f.StringP("ignore", "i", "", "`RULES` to leave out, such as 1.2.1,2.1.2")
-	ignoreFile := f.StringP("ignore-file", "I", "", "`FILE` with rules to leave out, one a line")
+	ignore := f.StringP("ignore", "i", "", "`RULES` to ignore, such as 1.2.1,2.1.2")
+	ignoreFile := f.StringP("ignore-file", "I", "", "`FILE` with rules to ignore, one per line")
 	severity := f.StringP("severity", "s", "CRITICAL,HIGH,MEDIUM,LOW", "the severities to show")
 	format := f.StringP("format", "f", `{{ range .Recommendations }}{{.Rule}}{{"\t"}}[{{.Severity}}]{{"\t"}}{{.Message}}{{"\n"}}{{ end }}`,
 		"a Go template for .Recommendations, with the function marshal for JSON")
@@ -38,7 +38,7 @@ func newAudit() *cobra.Command {
 		}
 		wanted, ok := advice.ParseSeverities(*severity)
 		if !ok {
-			return usageError{fmt.Errorf("--severity %q: want some of CRITICAL,HIGH,MEDIUM,LOW", *severity)}
+			return usageError{fmt.Errorf("--severity %q: want one or more of CRITICAL,HIGH,MEDIUM,LOW", *severity)}
 		}
 		tmpl, err := template.New("format").Funcs(template.FuncMap{"marshal": marshal}).Parse(*format)
 		if err != nil {

@@ -20,11 +20,11 @@ const defaultHealthURL = "http://127.0.0.1:8080/__health"
 func newHealth() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
-		Short: "Exit with 0 if the gateway is ready and with 1 if not, as the health check of a container",
+		Short: "Exit with 0 if the gateway is ready and 1 if not, for container health checks",
 		Args:  noArgs,
 	}
 	url := cmd.Flags().String("url", "", "`URL` of the health endpoint (default $BINNACLE_HEALTH_URL, or "+defaultHealthURL+")")
-	dir := cmd.Flags().String("state-dir", "", "ask instead whether the node with this `DIR` has got its group's revision, as a startup probe")
+	dir := cmd.Flags().String("state-dir", "", "check instead that the node with this state `DIR` has received its group's revision, for startup probes")
 	required := cmd.Flags().Bool("require-revision", false, "with --state-dir, also fail while the group has no revision")
 	output := cli.AddOutput(cmd)
 	cmd.MarkFlagsMutuallyExclusive("url", "state-dir")

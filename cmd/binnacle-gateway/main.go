@@ -56,7 +56,7 @@ const workerCommand = "worker"
 type usageError struct{ error }
 
 // errFaults ends a check that found faults, which are printed already.
-var errFaults = errors.New("the configuration has faults")
+var errFaults = errors.New("the configuration is invalid")
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := newRoot()
@@ -117,12 +117,12 @@ func newRun() *cobra.Command {
 		Args:  noArgs,
 	}
 	file := config(cmd)
-	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "end the worker with this process, whatever ends it (demos and tests); otherwise it keeps serving until the next start")
+	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "always stop the worker when this process exits (for demos and tests); otherwise the worker keeps serving after a crash")
 	delay := cmd.Flags().Duration("drain-delay", agent.DefaultOptions().DrainDelay, "how long to keep serving after SIGTERM while reporting not ready, so that load balancers notice; overrides drain_delay of the @cluster block")
 	labels := cmd.Flags().StringToString("label", nil, "a label of the node as `KEY=VALUE`, unless the @cluster block has this key or VALUE is empty; repeatable")
-	format := cmd.Flags().String("log-format", "text", "text or json")
-	level := cmd.Flags().String("log-level", "info", "debug, info, warn or error")
-	port := cmd.Flags().IntP("port", "p", 0, "the port for traffic, instead of the one in the file")
+	format := cmd.Flags().String("log-format", "text", "log format: text or json")
+	level := cmd.Flags().String("log-level", "info", "log level: debug, info, warn or error")
+	port := cmd.Flags().IntP("port", "p", 0, "port to serve traffic on; overrides the configuration file")
 	debug := cmd.Flags().CountP("debug", "d", "add the endpoint /__debug/, which logs each request and answers pong")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		l, err := logLevel(*format, *level)
@@ -158,19 +158,19 @@ func newCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "check -c FILE",
 		Aliases: []string{"validate"},
-		Short:   "Say every reason why a configuration would not run, by building all of it without opening a port",
+		Short:   "Validate a configuration and list all errors, without opening a port",
 		Args:    noArgs,
 	}
 	file := config(cmd)
 	format := cmd.Flags().String("format", "text", "text; json: an array of faults on stdout, [] when there are none; or report: an object with faults and warnings, like -o json")
 	output := cli.AddOutput(cmd)
-	revision := cmd.Flags().Bool("revision", false, "judge standard input as a revision for other machines, whose files and variables are not here")
+	revision := cmd.Flags().Bool("revision", false, "validate standard input as a revision for other machines, without resolving their files and variables")
 	f := cmd.Flags()
 	f.BoolP("test-gin-routes", "t", false, "accepted for compatibility; routes are always checked")
-	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as faults")
+	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as errors")
 	f.BoolVarP(strict, "lint-no-network", "n", false, "the same as --lint; no check uses the network")
-	debug := f.CountP("debug", "d", "list what would be served")
-	verbose := f.BoolP("verbose", "v", false, "say which endpoints take the fast path, and which keys keep the others from it")
+	debug := f.CountP("debug", "d", "list the endpoints that would be served")
+	verbose := f.BoolP("verbose", "v", false, "show which endpoints use the fast path, and which keys prevent the others from using it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if output.JSON() && *format == "text" {
 			*format = "report"
@@ -179,7 +179,7 @@ func newCheck() *cobra.Command {
 			return usageError{fmt.Errorf("--format %q: want text, json or report", *format)}
 		}
 		if *verbose && (*format != "text" || *revision) {
-			return usageError{errors.New("--verbose prints text about a file: leave out --format, --output and --revision")}
+			return usageError{errors.New("--verbose cannot be combined with --format, --output or --revision")}
 		}
 		name := *file
 		var r report

@@ -38,7 +38,7 @@ Exit codes: 0 the profile was saved; 1 the process did not deliver it; 2 flags o
 	file, f := config(cmd), cmd.Flags()
 	dir := f.String("state-dir", "", "the node's state `DIR`, instead of the one that the configuration file names")
 	process := f.String("process", "worker", "the `PROCESS` to profile: worker or agent")
-	duration := f.Duration("duration", 10*time.Second, "how long cpu and trace measure, in whole seconds")
+	duration := f.Duration("duration", 10*time.Second, "duration of a cpu or trace profile, in whole seconds")
 	text := f.Bool("text", false, "write heap, allocs or goroutine as text")
 	output := cli.AddOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -19,11 +19,11 @@ import (
 func newStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status -c FILE",
-		Short: "Ask the node on this machine how it is, also while the manager is away",
+		Short: "Show the status of the node on this machine; works without a manager",
 		Args:  noArgs,
 	}
 	file := config(cmd)
-	dir := cmd.Flags().String("state-dir", "", "ask the node with this state folder, instead of the one of a configuration file")
+	dir := cmd.Flags().String("state-dir", "", "the node's state directory; overrides the configuration file")
 	format := cmd.Flags().String("format", "text", "the same as --output")
 	output := cli.AddOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -90,7 +90,7 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	}
 	row("lease", "%s: %s", s.Lease.State, s.Lease.Note)
 	if s.Lease.Refused != "" {
-		row("", "the newest one was refused: %s", s.Lease.Refused)
+		row("", "the latest revision was rejected: %s", s.Lease.Refused)
 	}
 	if s.Gossip.On {
 		alive := 0

@@ -25,12 +25,12 @@ func newSupervise() *cobra.Command {
 	var delay time.Duration
 	cmd := &cobra.Command{
 		Use:   "supervise [flags] -- CMD [ARGS]",
-		Short: "Run any other gateway as the worker of a node: write its file, check, reload, watch it",
-		Long: `Supervise makes a node of any gateway that reads a configuration file. The agent enrolls, polls,
-and brings the revisions of its group to the program: it checks a candidate beside the file, puts
-it in place atomically, reloads (or restarts), and takes it back when the program then does not
-answer. The program is started again when it dies; one that dies again and again with a revision
-gets the last good one. What stands in the file at the first start is the node's own file.
+		Short: "Run another gateway as a node, and manage its configuration file and process",
+		Long: `Supervise turns any gateway that reads a configuration file into a node. The agent enrolls and polls for
+the revisions of its group. It validates each revision, replaces the file atomically, and reloads or
+restarts the program. If the health check then fails, it restores the previous file. The program is
+restarted when it exits. If it crashes repeatedly, it gets the last good revision. The contents of the
+file at the first start become the node's local configuration.
 
 The program gets OTEL_EXPORTER_OTLP_ENDPOINT (OTLP over HTTP, relayed to the manager) and resource
 attributes in its environment. The node's group must be of format opaque: push its first revision
@@ -41,30 +41,30 @@ with ` + "`binnacle config push --group G --format opaque FILE`" + `.
       --health http://127.0.0.1:8080/healthz --advertise 10.0.0.9:8080 -- nginx -g 'daemon off;'`,
 	}
 	f := cmd.Flags()
-	f.StringSliceVar((*[]string)(&o.Block.Manager), "manager", nil, "`HOST[:PORT]` of the manager's node API; several of one group may be named")
+	f.StringSliceVar((*[]string)(&o.Block.Manager), "manager", nil, "`HOST[:PORT]` of the manager's node API; repeat it for each manager of a group")
 	f.StringVar(&o.Block.TokenFile, "token-file", "", "`FILE` with the join token")
-	f.StringVar(&group, "group", "", "the `GROUP` to follow; the token's if not given")
-	f.StringVar(&o.Block.Name, "name", "", "the node's `NAME`; the host's if not given")
+	f.StringVar(&group, "group", "", "`GROUP` to join (default: the token's group)")
+	f.StringVar(&o.Block.Name, "name", "", "the node's `NAME` (default: the host name)")
 	f.StringSliceVar(&labels, "label", nil, "`KEY=VALUE`, repeatable")
-	f.StringVar(&o.Block.Advertise, "advertise", "", "`HOST[:PORT]` where others reach the program")
-	f.StringVar(&o.Block.StateDir, "state-dir", "", "`FOLDER` for identity, last good configurations and spool (default /var/lib/binnacle/NAME)")
-	f.StringVar(&o.Block.Gossip, "gossip", "", fmt.Sprintf("bind `ADDRESS` of gossip, or off (default :%d)", binnacle.PortGossip))
-	f.StringVar(&o.Block.Bootstrap.Listen, "bootstrap-listen", "", "bind `ADDRESS` at which new nodes get the group's configuration while no manager answers; off if not given")
-	f.StringSliceVar((*[]string)(&o.Block.Bootstrap.Peers), "bootstrap-peer", nil, "`HOST:PORT` of such a node, for when this one is new; repeatable")
-	f.Int64Var(&spool, "spool-bytes", 0, "most `BYTES` of telemetry on disk while the manager is away; 0 keeps none (default 256 MiB)")
-	f.StringSliceVar(&o.Block.Allow.Env, "allow-env", nil, "`NAME`s that revisions may use by ${env:NAME}; a trailing * matches any rest")
-	f.StringSliceVar(&o.Block.Allow.Files, "allow-file", nil, "`PATH`s that revisions may use by ${file:PATH}; a trailing / allows a folder")
+	f.StringVar(&o.Block.Advertise, "advertise", "", "`HOST[:PORT]` at which clients reach the program")
+	f.StringVar(&o.Block.StateDir, "state-dir", "", "`FOLDER` for the node's identity, last good configurations and telemetry spool (default /var/lib/binnacle/NAME)")
+	f.StringVar(&o.Block.Gossip, "gossip", "", fmt.Sprintf("`ADDRESS` to listen on for gossip, or off (default :%d)", binnacle.PortGossip))
+	f.StringVar(&o.Block.Bootstrap.Listen, "bootstrap-listen", "", "`ADDRESS` on which to serve the group's configuration to new nodes while no manager is reachable (default off)")
+	f.StringSliceVar((*[]string)(&o.Block.Bootstrap.Peers), "bootstrap-peer", nil, "`HOST:PORT` of a node to get the first configuration from while no manager is reachable; repeatable")
+	f.Int64Var(&spool, "spool-bytes", 0, "maximum `BYTES` of telemetry to spool on disk while the manager is unreachable; 0 disables the spool (default 256 MiB)")
+	f.StringSliceVar(&o.Block.Allow.Env, "allow-env", nil, "environment variable `NAME`s that revisions may use as ${env:NAME}; a trailing * is a wildcard")
+	f.StringSliceVar(&o.Block.Allow.Files, "allow-file", nil, "`PATH`s that revisions may use as ${file:PATH}; a trailing / allows a directory")
 	f.StringVar(&o.ConfigFile, "config-file", "", "the program's configuration `FILE`, which must exist")
-	f.StringVar(&o.Program.Check, "check", "", "shell `COMMAND` that fails for a file it would not run; {} is the file")
-	f.StringVar(&o.Program.Reload, "reload", "", "a signal's name (HUP) or a shell `COMMAND` that makes it read its file; a restart if not given")
-	f.StringVar(&o.Program.Health, "health", "", "http://HOST:PORT/PATH or tcp://HOST:PORT that answers while it works")
-	f.DurationVar(&o.Program.Settle, "settle", 15*time.Second, "how long it may take to answer at --health after a start or reload")
-	f.IntVar(&o.Program.OTLPPort, "otlp-port", 0, "`PORT` of loopback that takes the program's telemetry (OTLP over HTTP), in revisions ${relay:port}; a free one if not given")
-	f.DurationVar(&delay, "drain-delay", 5*time.Second, "how long the program serves on, the node not ready, before a stop or a restart, so that load balancers notice")
-	f.StringVar(&stopSignal, "stop-signal", "TERM", "the `SIGNAL` that ends it in order")
-	f.BoolVar(&o.DieWithParent, "die-with-parent", false, "end the program with this process, whatever ends it; otherwise it runs on until the next start")
-	f.StringVar(&format, "log-format", "text", "text or json")
-	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&o.Program.Check, "check", "", "shell `COMMAND` that validates a configuration file; {} is replaced with the file's path")
+	f.StringVar(&o.Program.Reload, "reload", "", "signal name (such as HUP) or shell `COMMAND` that reloads the configuration (default: restart the program)")
+	f.StringVar(&o.Program.Health, "health", "", "the program's health check: http://HOST:PORT/PATH or tcp://HOST:PORT")
+	f.DurationVar(&o.Program.Settle, "settle", 15*time.Second, "how long to wait for --health to succeed after a start or reload")
+	f.IntVar(&o.Program.OTLPPort, "otlp-port", 0, "loopback `PORT` that receives the program's telemetry (OTLP over HTTP), available to revisions as ${relay:port} (default: a free port)")
+	f.DurationVar(&delay, "drain-delay", 5*time.Second, "how long to keep serving while reporting not ready before a stop or restart, so that load balancers notice")
+	f.StringVar(&stopSignal, "stop-signal", "TERM", "`SIGNAL` that stops the program gracefully")
+	f.BoolVar(&o.DieWithParent, "die-with-parent", false, "always stop the program when this process exits; otherwise the program keeps running after a crash")
+	f.StringVar(&format, "log-format", "text", "log format: text or json")
+	f.StringVar(&level, "log-level", "info", "log level: debug, info, warn or error")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return usageError{fmt.Errorf("name the program after --, as in: supervise … -- nginx -g 'daemon off;'")}

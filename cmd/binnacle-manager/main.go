@@ -68,16 +68,16 @@ func newRun(stderr io.Writer) *cobra.Command {
 	var configFile, logLevel, logFormat string
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Run the manager until it is told to stop",
-		Long: `Run serves the page and the operator API, the nodes, gossip and OTLP.
+		Short: "Run the manager",
+		Long: `Run serves the web UI, the operator API, the node API, gossip and OTLP.
 
-Each flag may also stand in the environment, as BINNACLE_ and its name in capitals with
-underscores (BINNACLE_DATA_DIR), and in the YAML file of --config under its own name
-(data-dir: …). A flag beats the environment, which beats the file.
-Durations take s, m, h, d, w and y. Sizes take units such as MB and GB (powers of 1000), or MiB and GiB.
+Each flag can also be set in the environment, as BINNACLE_ and its name in capitals with underscores
+(BINNACLE_DATA_DIR), and in the YAML file of --config under its own name (data-dir: …). Flags override
+the environment, which overrides the file. Durations take s, m, h, d, w and y. Sizes take units such as
+MB and GB (powers of 1000), or MiB and GiB.
 
-The first start makes the cluster key, a community license, and in --tokens-dir the files
-join.token, admin.token, reader.token and otlp.token. With --credentials-dir it makes no tokens.`,
+The first start creates the cluster key, a community license, and in --tokens-dir the files join.token,
+admin.token, reader.token and otlp.token. With --credentials-dir it creates no tokens.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fillFlags(cmd.Flags(), configFile, os.LookupEnv); err != nil {
@@ -93,34 +93,34 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&configFile, "config", "", "YAML `FILE` with flags by their names (BINNACLE_CONFIG)")
-	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` for everything the manager keeps")
-	f.StringVar(&o.TokensDir, "tokens-dir", o.TokensDir, "`DIR` for the tokens of the first start (default tokens below --data-dir)")
-	f.StringSliceVar(&o.CredentialsDirs, "credentials-dir", nil, "`DIR` with declared credentials, one secret in each file, such as admin, reader and join.GROUP; changes apply without a restart; repeat it")
-	f.StringVar(&o.JoinTokenFile, "join-token-file", "", "also keep join.token in this `FILE`, for gateways that may not see the other tokens")
-	f.StringVar(&o.ReaderTokenFile, "reader-token-file", "", "also keep reader.token in this `FILE`, as for Grafana")
-	f.StringVar(&o.HTTPAddr, "http-addr", o.HTTPAddr, "`ADDR` of the page and the operator API")
-	f.StringVar(&o.NodeAddr, "node-addr", o.NodeAddr, "`ADDR` of the node API (HTTPS with client certificates)")
-	f.StringVar(&o.GossipAddr, "gossip-addr", o.GossipAddr, "`ADDR` of gossip, UDP and TCP, or off")
-	f.StringVar(&o.OTLPGRPCAddr, "otlp-grpc-addr", o.OTLPGRPCAddr, "`ADDR` of OTLP over gRPC; empty closes it")
-	f.StringVar(&o.OTLPHTTPAddr, "otlp-http-addr", o.OTLPHTTPAddr, "`ADDR` of OTLP over HTTP; empty closes it")
-	f.StringVar(&o.Advertise, "advertise", o.Advertise, "`HOST` at which nodes reach this manager's gossip")
+	f.StringVar(&configFile, "config", "", "YAML `FILE` with settings, named like the flags (BINNACLE_CONFIG)")
+	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` in which the manager stores its data")
+	f.StringVar(&o.TokensDir, "tokens-dir", o.TokensDir, "`DIR` for the tokens created at the first start (default tokens below --data-dir)")
+	f.StringSliceVar(&o.CredentialsDirs, "credentials-dir", nil, "`DIR` with declared credentials, one secret in each file, such as admin, reader and join.GROUP; changes apply without a restart; repeatable")
+	f.StringVar(&o.JoinTokenFile, "join-token-file", "", "also write join.token to this `FILE`, for gateways that must not see the other tokens")
+	f.StringVar(&o.ReaderTokenFile, "reader-token-file", "", "also write reader.token to this `FILE`, for example for Grafana")
+	f.StringVar(&o.HTTPAddr, "http-addr", o.HTTPAddr, "`ADDR` to listen on for the web UI and the operator API")
+	f.StringVar(&o.NodeAddr, "node-addr", o.NodeAddr, "`ADDR` to listen on for the node API (HTTPS with client certificates)")
+	f.StringVar(&o.GossipAddr, "gossip-addr", o.GossipAddr, "`ADDR` to listen on for gossip (UDP and TCP), or off")
+	f.StringVar(&o.OTLPGRPCAddr, "otlp-grpc-addr", o.OTLPGRPCAddr, "`ADDR` to listen on for OTLP over gRPC; empty disables it")
+	f.StringVar(&o.OTLPHTTPAddr, "otlp-http-addr", o.OTLPHTTPAddr, "`ADDR` to listen on for OTLP over HTTP; empty disables it")
+	f.StringVar(&o.Advertise, "advertise", o.Advertise, "`HOST` to advertise to nodes for gossip")
 	f.StringVar(&o.License, "license", o.License, "license `FILE`, watched for changes (default: a local community license)")
-	f.StringVar(&o.LicenseKeys, "license-keys", o.LicenseKeys, "`FILE` of issuer keys; only licenses of these issuers count then")
-	f.StringVar(&o.GatewayBinary, "gateway-binary", o.GatewayBinary, "`FILE` that dry-builds configurations (default binnacle-gateway beside this program)")
+	f.StringVar(&o.LicenseKeys, "license-keys", o.LicenseKeys, "`FILE` with issuer public keys; if set, only licenses from these issuers are accepted")
+	f.StringVar(&o.GatewayBinary, "gateway-binary", o.GatewayBinary, "gateway executable (`FILE`) that validates configurations (default: binnacle-gateway next to this program)")
 	f.StringVar(&o.AnonymousRole, "anonymous-role", o.AnonymousRole, "`ROLE` of callers without a token: nobody, viewer, operator or admin (default viewer from loopback, nobody elsewhere)")
-	f.StringSliceVar(&o.TrustedProxies, "trusted-proxy", o.TrustedProxies, "IP address or `NETWORK` of a proxy in front of --http-addr, whose X-Forwarded-For header names the client; repeat it")
-	f.StringVar(&o.SSO.Issuer, "oidc-issuer", o.SSO.Issuer, "single sign-on: the `URL` of an OpenID Connect provider; tokens go on working beside it")
-	f.StringVar(&o.SSO.ClientID, "oidc-client-id", o.SSO.ClientID, "`ID` under which the provider knows this manager; it sends people back to /login/sso/callback")
-	f.StringVar(&o.SSO.ClientSecretFile, "oidc-client-secret-file", o.SSO.ClientSecretFile, "`FILE` with the secret that belongs to it")
-	f.StringArrayVar(&o.SSO.Rules, "oidc-role", o.SSO.Rules, "who may do what, as `CLAIM=VALUE:ROLE`; repeat it, e.g. groups=platform:admin, groups=shop:operator@edge for one group of nodes, email=*@example.org:viewer for a domain")
-	f.StringArrayVar(&o.SSO.Scopes, "oidc-scope", o.SSO.Scopes, "a `SCOPE` to ask for beside openid; repeat it (default profile and email). Some providers need groups, or offline_access so that logins last longer than an hour")
-	f.StringArrayVar(&o.SSO.Params, "oidc-param", o.SSO.Params, "a further parameter of the authorization request, as `NAME=VALUE`; repeat it. Some providers need prompt=consent or access_type=offline to issue refresh tokens")
-	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "`URL` of this manager as browsers see it, where a proxy hides it (default that of each request)")
-	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "let anyone send OTLP without a token, not only loopback")
-	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the certificate of the page and the API")
-	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with its key")
-	f.StringVar(&o.TLS, "tls", o.TLS, "auto: serve the page and the API over HTTPS with an authority of their own, made in tls below --data-dir (`MODE`)")
+	f.StringSliceVar(&o.TrustedProxies, "trusted-proxy", o.TrustedProxies, "IP address or `NETWORK` of a proxy in front of --http-addr, whose X-Forwarded-For header names the client; repeatable")
+	f.StringVar(&o.SSO.Issuer, "oidc-issuer", o.SSO.Issuer, "`URL` of an OpenID Connect provider for single sign-on; tokens keep working")
+	f.StringVar(&o.SSO.ClientID, "oidc-client-id", o.SSO.ClientID, "OpenID Connect client `ID`; the redirect URI is /login/sso/callback")
+	f.StringVar(&o.SSO.ClientSecretFile, "oidc-client-secret-file", o.SSO.ClientSecretFile, "`FILE` with the OpenID Connect client secret")
+	f.StringArrayVar(&o.SSO.Rules, "oidc-role", o.SSO.Rules, "maps a claim to a role, as `CLAIM=VALUE:ROLE`; repeatable, e.g. groups=platform:admin, groups=shop:operator@edge for one group of nodes, email=*@example.org:viewer for a domain")
+	f.StringArrayVar(&o.SSO.Scopes, "oidc-scope", o.SSO.Scopes, "`SCOPE` to request in addition to openid; repeatable (default profile and email). Some providers need groups, or offline_access so that logins last longer than an hour")
+	f.StringArrayVar(&o.SSO.Params, "oidc-param", o.SSO.Params, "an additional parameter of the authorization request, as `NAME=VALUE`; repeatable. Some providers need prompt=consent or access_type=offline to issue refresh tokens")
+	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "external `URL` of this manager, if it is behind a proxy (default: taken from each request)")
+	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")
+	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the TLS certificate for the web UI and the API")
+	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with the private key of the TLS certificate")
+	f.StringVar(&o.TLS, "tls", o.TLS, "auto serves the web UI and the API over HTTPS with a generated CA, stored in tls below --data-dir (`MODE`)")
 	f.DurationVar(&o.MetricsRetention, "metrics-retention", o.MetricsRetention, "how long metrics are kept (`DURATION`)")
 	f.DurationVar(&o.TracesRetention, "traces-retention", o.TracesRetention, "how long traces are kept (`DURATION`)")
 	f.StringVar(&o.MetricsHistograms, "metrics-histograms", o.MetricsHistograms, "how histograms are stored: native, classic or both (`FORM`)")
@@ -141,24 +141,24 @@ join.token, admin.token, reader.token and otlp.token. With --credentials-dir it 
 	f.StringVar(&o.ForwardHeadersFile, "forward-otlp-headers-file", o.ForwardHeadersFile, "`FILE` with more headers for it, one \"Name: value\" a line, such as X-Scope-OrgID for Mimir")
 	f.Int64Var(&o.ForwardBytes, "forward-otlp-bytes", o.ForwardBytes, "disk for what waits while it is away, shared between the signals; beyond it the oldest are dropped (`BYTES`)")
 	remoteFlags(f, &o)
-	f.Int64Var(&o.MaxRequestBytes, "otlp-max-request-bytes", o.MaxRequestBytes, "largest OTLP request, on the wire and inflated (`BYTES`)")
-	f.IntVar(&o.MaxPolls, "max-polls", o.MaxPolls, "polls of nodes that are held at once, about 30 KiB each; one more is answered 503 with Retry-After (`N`)")
-	f.DurationVar(&o.DownAfter, "down-after", o.DownAfter, "`DURATION` from unreachable to down")
-	f.DurationVar(&o.SeatHold, "seat-hold", o.SeatHold, "`DURATION` a seat is kept after a node left or went down")
-	f.DurationVar(&o.LeaseLife, "lease-life", o.LeaseLife, "`DURATION` that a node stays a full member without a manager")
+	f.Int64Var(&o.MaxRequestBytes, "otlp-max-request-bytes", o.MaxRequestBytes, "maximum size of an OTLP request, before and after decompression (`BYTES`)")
+	f.IntVar(&o.MaxPolls, "max-polls", o.MaxPolls, "maximum number of open long polls from nodes, about 30 KiB each; further polls get 503 with Retry-After (`N`)")
+	f.DurationVar(&o.DownAfter, "down-after", o.DownAfter, "`DURATION` after which an unreachable node is marked as down")
+	f.DurationVar(&o.SeatHold, "seat-hold", o.SeatHold, "`DURATION` for which a node keeps its license seat after it leaves or goes down")
+	f.DurationVar(&o.LeaseLife, "lease-life", o.LeaseLife, "`DURATION` of a node's lease: how long it stays a full member without reaching a manager")
 	f.DurationVar(&o.ForgetShortLivedAfter, "forget-short-lived-after", o.ForgetShortLivedAfter, "`DURATION` after which a short-lived node that left or is unreachable is forgotten; 0 means that only --forget-after applies")
-	f.DurationVar(&o.ForgetAfter, "forget-after", o.ForgetAfter, "`DURATION` after which a node that is down or gone is forgotten; 0 means never")
+	f.DurationVar(&o.ForgetAfter, "forget-after", o.ForgetAfter, "`DURATION` after which a node that is down or has left is forgotten; 0 means never")
 	f.StringVar(&o.BackupDir, "backup-dir", o.BackupDir, "`DIR` for backups of control state and keys (default backups below --data-dir)")
-	f.DurationVar(&o.BackupEvery, "backup-every", o.BackupEvery, "`DURATION` between backups; 0 makes none")
-	f.IntVar(&o.BackupKeep, "backup-keep", o.BackupKeep, "how many backups are kept (`N`)")
-	f.StringSliceVar(&o.BackupRecipients, "backup-recipient", nil, "age public `KEY` to which \"binnacle backup --include-key\" encrypts the cluster key; several may be named")
+	f.DurationVar(&o.BackupEvery, "backup-every", o.BackupEvery, "`DURATION` between backups; 0 disables scheduled backups")
+	f.IntVar(&o.BackupKeep, "backup-keep", o.BackupKeep, "number of backups to keep (`N`)")
+	f.StringSliceVar(&o.BackupRecipients, "backup-recipient", nil, "age public `KEY` to which \"binnacle backup --include-key\" encrypts the cluster key; repeatable")
 	addAlertFlags(f, &o.Alerts)
-	f.StringVar(&o.DNSAddr, "dns-addr", o.DNSAddr, "`ADDR` of discovery by DNS, UDP and TCP, e.g. 127.0.0.1:53535; empty leaves it off")
-	f.StringVar(&o.DNSZone, "dns-zone", o.DNSZone, "`DOMAIN` that discovery by DNS answers")
-	f.DurationVar(&o.DNSTTL, "dns-ttl", o.DNSTTL, "`DURATION` for which DNS answers may be kept, in whole seconds")
+	f.StringVar(&o.DNSAddr, "dns-addr", o.DNSAddr, "`ADDR` to listen on for DNS discovery (UDP and TCP), e.g. 127.0.0.1:53535; empty disables it")
+	f.StringVar(&o.DNSZone, "dns-zone", o.DNSZone, "`DOMAIN` to serve for DNS discovery")
+	f.DurationVar(&o.DNSTTL, "dns-ttl", o.DNSTTL, "TTL of DNS responses, in whole seconds (`DURATION`)")
 	groupFlags(f, &o)
-	f.StringVar(&logLevel, "log-level", "info", "`LEVEL`: debug, info, warn or error")
-	f.StringVar(&logFormat, "log-format", "text", "`FORMAT`: text or json")
+	f.StringVar(&logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
+	f.StringVar(&logFormat, "log-format", "text", "log `FORMAT`: text or json")
 	cli.AcceptUnits(f) // also for the commands that read the settings of run
 	cmd.SetUsageFunc(usageByTopic)
 	return cmd
@@ -175,11 +175,11 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 	if len(o.CredentialsDirs) > 0 {
 		tokens, admin = "declared in "+strings.Join(o.CredentialsDirs, ", "), "FILE"
 	} else if m.Joined() {
-		tokens, admin = "those of the other managers work here too", "admin.token"
+		tokens, admin = "use the tokens of the other managers", "admin.token"
 	}
 	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s\n", base, m.NodeAddr(), tokens)
 	if ca != "" {
-		fmt.Fprintf(w, "authority      %s (SHA-256 %s): let browsers and clients trust it\n", ca, sum)
+		fmt.Fprintf(w, "authority      %s (SHA-256 %s): add it to the trusted CAs of browsers and clients\n", ca, sum)
 	}
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		fmt.Fprintf(w, "one-time login %s/login?code=%s\n", base, m.LoginCode())
@@ -199,7 +199,7 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 	if file != "" {
 		b, err := os.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("--config %s: there is no such file", file)
+			return fmt.Errorf("--config %s: no such file", file)
 		} else if err != nil {
 			return fmt.Errorf("--config: %w", err)
 		}
@@ -212,7 +212,7 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 	}
 	for key := range values {
 		if flags.Lookup(key) == nil || key == "config" || key == "help" {
-			return fmt.Errorf("--config %s: %q is not a setting: its keys are the names of the flags (see --help)", file, key)
+			return fmt.Errorf("--config %s: %q is not a setting: the keys must be flag names (see --help)", file, key)
 		}
 	}
 	return setFlags(flags, file, values, env)

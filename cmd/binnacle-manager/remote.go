@@ -12,17 +12,17 @@ import (
 
 func remoteFlags(f *pflag.FlagSet, o *manager.Options) {
 	m, t := &o.RemoteMetrics, &o.RemoteTraces
-	f.StringVar(&m.Write, "metrics-write", "", "`URL` that gets the metrics over OTLP/HTTP (/v1/metrics is added), in place of --forward-otlp")
-	f.StringVar(&m.Read, "metrics-read", "", "`URL` of that engine's Prometheus API (/api/v1 is added); it answers for what is older than --metrics-retention, which may then be 0")
-	f.StringVar(&m.Engine, "metrics-engine", "", "`DIALECT` of it: prometheus (also Cortex, Mimir, Thanos) or victoriametrics (the default for a URL that ends in /opentelemetry)")
-	f.StringVar(&m.HeadersFile, "metrics-headers-file", "", "`FILE` with headers for writing and reading metrics, one \"Name: value\" a line")
-	f.StringVar(&t.Write, "traces-write", "", "`URL` that gets the spans over OTLP/HTTP (/v1/traces is added), in place of --forward-otlp")
-	f.StringVar(&t.Read, "traces-read", "", "`URL` of that engine's query API (/api is added); it answers for what is older than --traces-retention, which may then be 0")
-	f.StringVar(&t.Engine, "traces-engine", "", "`DIALECT` of it: jaeger (the default; also VictoriaTraces) or tempo")
-	f.StringVar(&t.HeadersFile, "traces-headers-file", "", "`FILE` with headers for writing and reading traces, one \"Name: value\" a line")
-	f.StringVar(&o.LogsWrite, "logs-write", "", "`URL` that gets the logs over OTLP/HTTP (/v1/logs is added), in place of --forward-otlp; without a destination, logs are refused")
-	f.StringVar(&o.LogsHeadersFile, "logs-headers-file", "", "`FILE` with headers for writing logs, one \"Name: value\" a line")
-	f.DurationVar(&o.RemoteTimeout, "remote-timeout", o.RemoteTimeout, "`DURATION` after which a query to a remote engine is ended")
+	f.StringVar(&m.Write, "metrics-write", "", "`URL` to send metrics to over OTLP/HTTP (/v1/metrics is appended), instead of --forward-otlp")
+	f.StringVar(&m.Read, "metrics-read", "", "`URL` of the remote metrics engine's Prometheus API (/api/v1 is appended); used for data older than --metrics-retention, which may then be 0")
+	f.StringVar(&m.Engine, "metrics-engine", "", "`DIALECT` of the remote metrics engine: prometheus (also Cortex, Mimir, Thanos) or victoriametrics (the default for a URL that ends in /opentelemetry)")
+	f.StringVar(&m.HeadersFile, "metrics-headers-file", "", "`FILE` with headers for writing and reading metrics, one \"Name: value\" per line")
+	f.StringVar(&t.Write, "traces-write", "", "`URL` to send spans to over OTLP/HTTP (/v1/traces is appended), instead of --forward-otlp")
+	f.StringVar(&t.Read, "traces-read", "", "`URL` of the remote trace engine's query API (/api is appended); used for data older than --traces-retention, which may then be 0")
+	f.StringVar(&t.Engine, "traces-engine", "", "`DIALECT` of the remote trace engine: jaeger (the default; also VictoriaTraces) or tempo")
+	f.StringVar(&t.HeadersFile, "traces-headers-file", "", "`FILE` with headers for writing and reading traces, one \"Name: value\" per line")
+	f.StringVar(&o.LogsWrite, "logs-write", "", "`URL` to send logs to over OTLP/HTTP (/v1/logs is appended), instead of --forward-otlp; without a destination, logs are rejected")
+	f.StringVar(&o.LogsHeadersFile, "logs-headers-file", "", "`FILE` with headers for writing logs, one \"Name: value\" per line")
+	f.DurationVar(&o.RemoteTimeout, "remote-timeout", o.RemoteTimeout, "timeout of a query to a remote engine (`DURATION`)")
 }
 
 // liftTelemetry moves the settings of the file's telemetry block to the top.
@@ -43,7 +43,7 @@ func liftTelemetry(values map[string]any, flags *pflag.FlagSet) error {
 					return err
 				}
 			case twice:
-				return fmt.Errorf("%s.%s and %s are the same setting: leave one out", path, key, name)
+				return fmt.Errorf("%s.%s and %s are the same setting: remove one of them", path, key, name)
 			default:
 				values[name] = v
 			}

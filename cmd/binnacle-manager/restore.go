@@ -23,22 +23,21 @@ func newRestore() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore --data-dir DIR --from FILE",
 		Short: "Restore the control state and the keys from a backup",
-		Long: `Restore fills --data-dir from a backup. Stop the manager first, and move the old folder state away
+		Long: `Restore fills --data-dir from a backup. Stop the manager first, and move the old "state" directory away
 if there is one. Neither the state nor any key is ever overwritten.
 
-The cluster key must be in the backup or in the folder ca of --data-dir. Restore refuses to go on
-without it, and while another manager of the cluster has a quorum. It then exits with 1.
+The cluster key must be in the backup or in the "ca" directory of --data-dir. Restore exits with 1 if
+the key is missing, or if another manager of the cluster has a quorum.
 
-Nodes notice that the state is a restored one and take its plans, also where they are older than
-what they hold. What happened after the backup is forgotten: nodes that enrolled since then ask to
-enroll again, by their token.`,
+Nodes detect the restore and apply the restored configuration, even if it is older than theirs. Changes
+made after the backup are lost. Nodes that enrolled since then enroll again with their join token.`,
 		Example: `  binnacle-manager restore --data-dir data --from binnacle.backup --identity-file backup.key
   binnacle-manager restore --data-dir data --from /mnt/backups/20261128T175500Z`,
 		Args:    cobra.NoArgs,
 		PreRunE: fillSharedFlags,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if from == "" {
-				return errors.New("--from is missing: the backup to restore")
+				return errors.New("--from is missing: specify the backup to restore")
 			}
 			if info, err := os.Stat(from); err == nil && info.IsDir() {
 				o.KeysDir, from = filepath.Clean(from), backup.Info{Path: from}.Snapshot()
@@ -65,12 +64,12 @@ enroll again, by their token.`,
 	output = cli.AddOutput(cmd)
 	f := cmd.Flags()
 	f.String("config", "", sharedConfigUsage)
-	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "`DIR` of the manager")
+	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "the manager's data directory (`DIR`)")
 	f.StringVar(&from, "from", "", "the backup: a `FILE`, - for standard input, or the folder of a scheduled backup")
 	f.StringVar(&o.IdentityFile, "identity-file", "", "`FILE` with the age identity that decrypts the cluster key in the backup")
-	f.StringSliceVar(&o.Join, "join", nil, "also check for a working group at the node port `HOST[:PORT]`; several may be named")
+	f.StringSliceVar(&o.Join, "join", nil, "also check for a working group at the node port `HOST[:PORT]`; repeatable")
 	f.BoolVar(&o.NewCluster, "new-cluster", false, "restore without the backup's cluster key; every node must enroll again")
-	f.BoolVar(&o.Force, "force", false, "restore although another manager has a quorum; this ends its group")
+	f.BoolVar(&o.Force, "force", false, "restore even if another manager has a quorum; this dissolves its group")
 	stateFlags(f, &o.State)
 	return cmd
 }

@@ -18,7 +18,7 @@ import (
 
 func newWhoami(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "whoami", Short: "Show which manager is asked, and who you are to it", Args: noArgs,
+		Use: "whoami", Short: "Show the current manager and identity", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				me, err := c.Me(ctx)
@@ -35,9 +35,8 @@ func newWhoami(conn *connection) *cobra.Command {
 
 func newLogin(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "login", Short: "Print a link that logs a browser in once, with your role; list and end logins", Args: noArgs,
-		Long: `Login prints a link that logs a browser in once. The browser has your role, and is logged out when
-your token ends or is revoked.`,
+		Use: "login", Short: "Print a single-use browser login link; list and end browser sessions", Args: noArgs,
+		Long: `Login prints a single-use login link for a browser. The session has your role, and ends when your token expires or is revoked.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				code, err := c.LoginCode(ctx)
@@ -51,7 +50,7 @@ your token ends or is revoked.`,
 		},
 	}
 	list := &cobra.Command{
-		Use: "list", Short: "List the browsers that are logged in", Args: noArgs,
+		Use: "list", Short: "List browser sessions", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				sessions, err := c.Sessions(ctx)
@@ -69,7 +68,7 @@ your token ends or is revoked.`,
 		},
 	}
 	end := &cobra.Command{
-		Use: "end SESSION", Short: "Log a browser out", Args: exactArgs(1),
+		Use: "end SESSION", Short: "End a browser session", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if err := c.EndSession(ctx, args[0]); err != nil {
@@ -85,7 +84,7 @@ your token ends or is revoked.`,
 
 func newHealth(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "health", Short: "Ask whether the manager is ready: 0 it is, 3 it starts or stops, 5 it does not answer", Args: noArgs,
+		Use: "health", Short: "Check whether the manager is ready (exit code 0: ready, 3: starting or stopping, 5: unreachable)", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if err := c.Ready(ctx); err != nil {
@@ -100,7 +99,7 @@ func newHealth(conn *connection) *cobra.Command {
 func newDiscovery(conn *connection) *cobra.Command {
 	var group, format string
 	cmd := &cobra.Command{
-		Use: "discovery", Short: "Show the nodes that load balancers are told of", Args: noArgs,
+		Use: "discovery", Short: "List the nodes that are published to load balancers", Args: noArgs,
 		Long: `Discovery lists the ready nodes as load balancers see them. --format prints exactly what the
 manager serves: http_sd for Prometheus and scripts, traefik for Traefik's HTTP provider.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -145,7 +144,7 @@ manager serves: http_sd for Prometheus and scripts, traefik for Traefik's HTTP p
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "only nodes of this `GROUP`")
-	cmd.Flags().StringVar(&format, "format", "", "what the manager serves, as it is: `FORMAT` http_sd or traefik")
+	cmd.Flags().StringVar(&format, "format", "", "print the raw discovery response in this `FORMAT`: http_sd or traefik")
 	return conn.watchable(cmd)
 }
 
@@ -154,14 +153,14 @@ func newAPI(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "api METHOD PATH",
 		Short: "Call any path of the manager's API with your token",
-		Long: `Api sends one request and prints the answer: JSON is laid out, all else is left as it is. What
-ends in /stream is followed, one event a line. docs/reference/api.md lists the paths.`,
+		Long: `Api sends one request and prints the response. JSON is indented, and anything else is printed unchanged.
+Paths that end in /stream are followed, one event per line. docs/reference/api.md lists the paths.`,
 		Example: "  binnacle api GET /v1/cluster\n  binnacle api GET /metrics\n  binnacle api POST /v1/groups/default/rollouts --body rollout.json",
 		Args:    exactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			method, path := strings.ToUpper(args[0]), args[1]
 			if !strings.HasPrefix(path, "/") {
-				return usageError{fmt.Errorf("path %q: want one that begins with /, such as /v1/cluster", path)}
+				return usageError{fmt.Errorf("path %q: must begin with /, such as /v1/cluster", path)}
 			}
 			var b []byte
 			if body != "" {
@@ -338,5 +337,5 @@ func backendID(ctx context.Context, c *api.Client, s string) (binnacle.BackendID
 	case 1:
 		return found[0], nil
 	}
-	return "", usageError{fmt.Errorf("%d backends are at %q: give one of %v", len(found), s, found)}
+	return "", usageError{fmt.Errorf("%d backends match %q: specify one of %v", len(found), s, found)}
 }

@@ -25,9 +25,9 @@ func newActivity(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "activity [cluster | group | node | backend | node,backend | endpoint | revision]",
-		Short: "Show requests, errors and latency by what you name, the busiest first",
-		Long: `Activity lists requests, errors and latency of a sliding window. "node,backend" is the matrix
-that tells a broken backend (all nodes fail) from a cut network (one node fails). With --since or
+		Short: "Show live requests, errors and latency, busiest first",
+		Long: `Activity lists requests, errors and latency of a sliding window. "node,backend" is the matrix that
+distinguishes a broken backend (all nodes fail) from a network problem (one node fails). With --since or
 --until it shows that range as binnacle traffic does, with the reasons of failures.`,
 		Example:   "  binnacle activity endpoint --window 5m\n  binnacle activity node,backend --watch",
 		ValidArgs: []string{"cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"},
@@ -42,7 +42,7 @@ that tells a broken backend (all nodes fail) from a cut network (one node fails)
 				return usageError{fmt.Errorf("activity by %q: want one of %s", by, strings.Join(cmd.ValidArgs, ", "))}
 			}
 			if within.given() && (by == api.ByRevision || cmd.Flags().Changed("window")) {
-				return usageError{errors.New("--since and --until go neither with --window nor with revision")}
+				return usageError{errors.New("--since and --until cannot be combined with --window or with revision")}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if within.given() {

@@ -14,7 +14,7 @@ import (
 
 func newAlert(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "alert", Aliases: []string{"alerts"}, Short: "List the alerts that fire and their receivers; send a test; print the rules", Args: noArgs,
+		Use: "alert", Aliases: []string{"alerts"}, Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				alerts, err := c.Alerts(ctx)
@@ -31,7 +31,7 @@ func newAlert(conn *connection) *cobra.Command {
 
 func printAlerts(w io.Writer, alerts api.Alerts) {
 	if len(alerts.Firing) == 0 {
-		fmt.Fprintln(w, "No alert fires.")
+		fmt.Fprintln(w, "No alerts are firing.")
 	} else {
 		fmt.Fprintln(w, "ALERT\tSEVERITY\tSINCE\tSUMMARY")
 	}
@@ -39,7 +39,7 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 		printf(w, "%s\t%s\t%s\t%s\n", a.Name(), a.Severity(), clock(a.Since), a.Summary())
 	}
 	if len(alerts.Receivers) == 0 {
-		fmt.Fprintln(w, "\nNobody is told: start the manager with --alertmanager-url or --alert-webhook-file.")
+		fmt.Fprintln(w, "\nNo receivers are configured: start the manager with --alertmanager-url or --alert-webhook-file.")
 		return
 	}
 	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM")
@@ -55,8 +55,8 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 func newAlertTest(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "test", Short: "Send a test alert to each receiver of the manager", Args: noArgs,
-		Long: `Test has the manager send the alert BinnacleTest, of severity warning, to each Alertmanager and
-webhook. It fails if one of them does not take it.`,
+		Long: `Test makes the manager send the alert BinnacleTest, of severity warning, to each Alertmanager and
+webhook. It fails if one of them does not accept it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				outcomes, err := c.TestAlert(ctx)
@@ -78,7 +78,7 @@ webhook. It fails if one of them does not take it.`,
 					}
 				}
 				if failed > 0 {
-					return fmt.Errorf("%d of %d receivers did not take the test alert", failed, len(outcomes))
+					return fmt.Errorf("%d of %d receivers did not accept the test alert", failed, len(outcomes))
 				}
 				return nil
 			})
@@ -90,9 +90,9 @@ func newAlertRules(conn *connection) *cobra.Command {
 	format := "prometheus"
 	cmd := &cobra.Command{
 		Use: "rules", Short: "Print the alert rules as a file", Args: noArgs,
-		Long: `Rules prints the situations that somebody should hear of: as a rule file for Prometheus, vmalert,
-Mimir and Thanos, or as a file for the folder provisioning/alerting of Grafana. The manager
-evaluates the same rules; it takes an edited file with --alert-rules.`,
+		Long: `Rules prints the built-in alert rules as a rule file for Prometheus, vmalert, Mimir and Thanos, or as a
+file for Grafana's provisioning/alerting directory. The manager evaluates the same rules. To change
+them, pass an edited file to its --alert-rules.`,
 		Example: `  binnacle alert rules > /etc/prometheus/rules/binnacle.yaml
   binnacle alert rules --format grafana > /etc/grafana/provisioning/alerting/binnacle.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -42,7 +42,7 @@ The key goes to standard output, and the nodes that accept it go to standard err
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&roles, "role", nil, "a `ROLE` of the key; repeat it for more")
+	cmd.Flags().StringSliceVar(&roles, "role", nil, "a `ROLE` of the key; repeatable")
 	cmd.Flags().DurationVar(&life, "expires-in", 0, "`DURATION` until the key expires; 0 means never")
 	return cmd
 }
@@ -80,7 +80,7 @@ func newAPIKeyRevoke(conn *connection, group *string) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "revoke [NAME]", Short: "Revoke a key permanently, by its name or its value", Args: maxArgs(1),
-		Long:    "Revoke makes all nodes refuse a key, also one from a configuration file. No rollback brings it back.\n\n" + confirmHelp,
+		Long:    "Revoke makes all nodes refuse a key, even one from a configuration file. A rollback does not restore the key.\n\n" + confirmHelp,
 		Example: "  binnacle apikey revoke acme\n  binnacle apikey revoke --from-file leaked.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var r api.APIKeyRevocation

@@ -23,9 +23,9 @@ func newAudit(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "audit",
 		Short: "Show who changed what, and which calls were refused, newest last",
-		Long: `Audit lists the changes that were made through the manager and the calls that it refused: who made
-them, from where, by which token. It needs the role admin or the right audit:read. The log is kept
-apart from the control state: a restore does not take it back.`,
+		Long: `Audit lists the changes that were made through the manager and the calls that it refused: who made them,
+from where, and with which token. It needs the role admin or the right audit:read. The log is kept
+separately from the control state, so a restore does not change it.`,
 		Example: `  binnacle audit --refused --since 24h
   binnacle audit export audit.jsonl && binnacle audit verify audit.jsonl`,
 		Args: noArgs,
@@ -52,7 +52,7 @@ apart from the control state: a restore does not take it back.`,
 	f := cmd.Flags()
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of records")
 	within.register(f, "")
-	f.StringVar(&filter.Text, "text", "", "only those with this `TEXT` in who, what, about what, from where or why")
+	f.StringVar(&filter.Text, "text", "", "only records whose caller, action, target, address or reason contains this `TEXT`")
 	f.BoolVar(&filter.Refused, "refused", false, "only refused and failed calls")
 	cmd.AddCommand(newAuditExport(conn), newAuditVerify(conn))
 	return cmd
@@ -96,8 +96,8 @@ func changeText(r api.AuditRecord) string {
 
 func newAuditExport(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "export FILE", Short: "Write all records into a file, one JSON document a line", Args: exactArgs(1),
-		Long: "Export writes the log as it is stored, oldest record first, and then the log of each other manager. - is the standard output.",
+		Use: "export FILE", Short: "Export all records to a file, one JSON document per line", Args: exactArgs(1),
+		Long: "Export writes the log as it is stored, oldest record first, and then the log of each other manager. Use - for standard output.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -126,9 +126,9 @@ func newAuditExport(conn *connection) *cobra.Command {
 func newAuditVerify(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "verify [FILE]", Short: "Check that no record was changed, removed or added", Args: cobra.MaximumNArgs(1),
-		Long: `Verify follows the chain of hashes through the manager's log, or through an exported file, and names
-the first record that is not as it was written. Keep the hash of the newest record elsewhere: a log
-that was written anew from the beginning has another one. The exit code is 1 when something is wrong.`,
+		Long: `Verify follows the chain of hashes through the manager's log, or through an exported file, and names the
+first record that was altered. Keep the hash of the newest record elsewhere: a log that was rewritten
+from the beginning has a different one. The exit code is 1 if verification fails.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
@@ -153,10 +153,10 @@ func (c *connection) printVerdict(w io.Writer) func(api.AuditVerdict, error) err
 			return err
 		}
 		if !v.OK {
-			return fmt.Errorf("the audit log is not as it was written: %s", v.Fault)
+			return fmt.Errorf("the audit log has been altered: %s", v.Fault)
 		}
 		return c.print(w, v, func(w io.Writer) {
-			printf(w, "%d records are as they were written; the newest is %d with the hash %s\n", v.Records, v.Last, v.Head)
+			printf(w, "%d records are intact; the newest is %d with the hash %s\n", v.Records, v.Last, v.Head)
 		})
 	}
 }

@@ -43,7 +43,7 @@ func newBackends(conn *connection) *cobra.Command {
 func newBackendsShow(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "show BACKEND", Short: "Show a backend from each node that calls it, its endpoints, and why calls fail", Args: exactArgs(1),
+		Use: "show BACKEND", Short: "Show a backend's traffic by node and endpoint, and why calls fail", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := backendID(ctx, c, args[0])
@@ -86,7 +86,7 @@ func newBackendsShow(conn *connection) *cobra.Command {
 func printBackend(w io.Writer, b api.Backend, past *api.TrafficList, names nodeNames) {
 	printf(w, "backend\t%s\n", b.ID)
 	if past == nil {
-		printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in all\n", rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
+		printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in total\n", rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
 	}
 	printf(w, "endpoints\t%s\n\n", firstOf(strings.Join(b.Endpoints, ", "), dash))
 	if past != nil {

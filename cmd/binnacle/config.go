@@ -22,7 +22,7 @@ import (
 )
 
 func newConfig(conn *connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and look at their history"}
+	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and show their history"}
 	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigGit(conn),
 		newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigSchema())
 	return cmd
@@ -36,23 +36,23 @@ func newConfigPush(conn *connection) *cobra.Command {
 	var unattended unattendedFlags
 	cmd := &cobra.Command{
 		Use:   "push FILE",
-		Short: "Validate a configuration and make it a revision; with --rollout, bring it to the nodes",
-		Long: `Push sends FILE ("-" for standard input) to the manager, which judges it as
-"binnacle-gateway check" does. It may be JSON, YAML or TOML; with FC_ENABLE=1 it is rendered
-here first, as flexible configuration. A faulty file is refused with every reason. The same
-configuration is the same revision: pushing again is harmless.
+		Short: "Validate a configuration and store it as a revision; with --rollout, deploy it",
+		Long: `Push sends FILE ("-" for standard input) to the manager, which validates it as "binnacle-gateway check"
+does. It may be JSON, YAML or TOML; with FC_ENABLE=1 it is rendered here first, as flexible
+configuration. An invalid file is rejected with a list of all errors. Pushing the same configuration
+again creates no new revision.
 
 A rendered revision keeps its sources: the templates, the settings, and the partials and
 environment variables that were read. The group's operators can read and edit them.
 
-Without --rollout no node is touched. With --rollout=all every node of the group gets the
-revision at once. With --rollout=steps a few nodes get it first, and gates compare them with the
-others before the next ones follow; a revision that is worse is taken back. Push follows the
-rollout to its end, and ends with 4 when it did not complete.
+Without --rollout no node is changed. With --rollout=all every node of the group gets the revision at
+once. With --rollout=steps a few nodes get it first, and gates compare them with the others before the
+next ones follow; a revision that is worse is rolled back. Push waits for the rollout, and exits with 4
+if it does not complete.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
-Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), until
---accept accepts them.
+Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), unless you
+accept the result with --accept.
 
 A pipeline or a Job may repeat the same push. --keep-edits then protects revisions by others: it
 pushes nothing, with a warning, or with exit code 3 if the file has changed since this token's last
@@ -139,18 +139,18 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` whose configuration it is")
-	f.StringVarP(&message, "message", "m", "", "what changed and why (`TEXT`), kept with the revision")
+	f.StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` that the configuration belongs to")
+	f.StringVarP(&message, "message", "m", "", "description of the change, stored with the revision (`TEXT`)")
 	f.StringVar(&format, "format", "", "`FORMAT` of a new group: krakend, or opaque for programs under supervise; --rollout needs it to create a group")
 	f.StringVar(&commit, "commit", "", "the `COMMIT` that the file is from, shown with the revision")
 	f.StringVar(&commitURL, "commit-url", "", "the web address of that commit (`URL`)")
-	f.BoolVar(&noSources, "no-sources", false, "send only what a flexible configuration renders to")
+	f.BoolVar(&noSources, "no-sources", false, "send only the rendered flexible configuration, without its sources")
 	f.StringVar(&flags.strategy, "rollout", "", "also start a rollout: `STRATEGY` all or steps")
 	f.StringVar(&flags.strategy, "strategy", "", "the same as --rollout")
-	f.BoolVar(&dryRun, "dry-run", false, "validate and compare only, store nothing")
-	f.BoolVar(&wait, "wait", true, "follow the rollout to its end")
+	f.BoolVar(&dryRun, "dry-run", false, "validate and compare, but store nothing")
+	f.BoolVar(&wait, "wait", true, "wait for the rollout to finish")
 	f.BoolVar(&noWait, "no-wait", false, "the same as --wait=false")
-	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop at lost fields or new failures")
+	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop if fields are lost or new failures appear")
 	previews.register(f, "preview-")
 	unattended.register(f)
 	flags.register(f)
@@ -176,7 +176,7 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 		var p *api.Problem
 		switch {
 		case errors.As(err, &p) && p.Status == http.StatusNotFound: // the revision would be accepted
-			printf(out, "group %s is new: its first revision makes it\n", g)
+			printf(out, "group %s is new: its first revision creates it\n", g)
 		case err != nil:
 			return none, err
 		default:
@@ -187,19 +187,19 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 		return none, nil
 	}
 	if rev.Existing {
-		printf(out, "revision %d of group %s already holds these bytes (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
+		printf(out, "revision %d of group %s already has this content (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
 	} else {
 		printf(out, "revision %d of group %s (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
 	}
 	if flags.strategy == "" {
-		printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, g)
+		printf(out, "no node was changed: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, g)
 		return none, nil
 	}
 	if rev.Existing {
 		if there, err := runsAlready(ctx, c, rev.Group, rev.Number); err != nil {
 			return none, err
 		} else if there {
-			printf(out, "group %s runs it already: no rollout is needed\n", rev.Group)
+			printf(out, "group %s already runs this revision: no rollout is needed\n", rev.Group)
 			return none, nil
 		}
 	}
@@ -237,10 +237,11 @@ func newConfigDiff(conn *connection) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "diff [FILE | FROM TO]",
-		Short: "Compare configurations by structure, with the traffic of what differs",
-		Long: `Diff shows which endpoints go, change and come, field by field, and what each served in the past
-24 hours. With FILE ("-" for standard input) it compares what the group should run with that file;
-with two numbers, two revisions; with nothing, what the group should run with its newest revision.`,
+		Short: "Compare configurations, and show the traffic of the endpoints that differ",
+		Long: `Diff shows which endpoints are removed, changed and added, field by field, and what each served in the
+past 24 hours. With FILE ("-" for standard input) it compares the group's desired revision with that
+file. With two numbers it compares those revisions. Without arguments it compares the desired revision
+with the newest one.`,
 		Args: maxArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
@@ -281,7 +282,7 @@ with two numbers, two revisions; with nothing, what the group should run with it
 func parseRevision(s string) (binnacle.Revision, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || n == 0 {
-		return 0, usageError{fmt.Errorf("revision %q: want a number from 1", s)}
+		return 0, usageError{fmt.Errorf("revision %q: want a positive number", s)}
 	}
 	return binnacle.Revision(n), nil
 }
@@ -465,9 +466,9 @@ func newConfigShow(conn *connection) *cobra.Command {
 	var raw bool
 	cmd := &cobra.Command{
 		Use:   "show [REVISION]",
-		Short: "Show a revision, or with --raw its bytes as they were pushed",
-		Long: `Show tells who made a revision, when and why. Without a number it is the one that the group should
-run. --raw prints the configuration itself, byte for byte: redirect it to a file.`,
+		Short: "Show a revision, or with --raw its content as it was pushed",
+		Long: `Show prints who created a revision, when and why. The default is the group's desired revision. --raw
+prints the configuration itself, byte for byte.`,
 		Example: "  binnacle config show 7 --raw > krakend.json",
 		Args:    maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -526,12 +527,12 @@ func revisionOrDesired(ctx context.Context, c *api.Client, g binnacle.Group, arg
 	if _, err := c.Revisions(ctx, g); err != nil { // there is no such group
 		return 0, err
 	}
-	return 0, usageError{fmt.Errorf("group %s has no revision in force: its nodes run their own files; give a number (`binnacle config history --group %s`)", g, g)}
+	return 0, usageError{fmt.Errorf("group %s has no active revision, so its nodes run their own files; specify a revision number (see `binnacle config history --group %s`)", g, g)}
 }
 
 func newConfigGroups(conn *connection) *cobra.Command {
 	return conn.watchable(&cobra.Command{
-		Use: "groups", Short: "List the groups: parts of the cluster with a configuration line of their own", Args: noArgs,
+		Use: "groups", Short: "List the groups: sets of nodes that share a configuration", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				gs, err := c.Groups(ctx)
@@ -556,9 +557,8 @@ func newConfigGroups(conn *connection) *cobra.Command {
 func newConfigSchema() *cobra.Command {
 	return &cobra.Command{
 		Use: "schema", Short: "Print the JSON Schema of configurations, for editors", Args: noArgs,
-		Long: `Schema prints the JSON Schema that a configuration is checked against, for editors that complete
-and check while one types. A file names it with "$schema". A manager serves the same at
-/v1/schema/config.`,
+		Long: `Schema prints the JSON Schema that a configuration is checked against, for completion and validation in
+editors. A file refers to it with "$schema". A manager serves the same at /v1/schema/config.`,
 		Example: `  binnacle config schema > krakend.schema.json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := cmd.OutOrStdout().Write(configschema.JSON)

@@ -24,7 +24,7 @@ import (
 func newConfigPatch(conn *connection) *cobra.Command {
 	var edit editFlags
 	cmd := &cobra.Command{
-		Use: "patch FILE", Short: "Change the current revision by a JSON patch", Args: exactArgs(1),
+		Use: "patch FILE", Short: "Change the current revision with a JSON patch", Args: exactArgs(1),
 		Long: `FILE ("-" for standard input) holds a JSON Merge Patch (RFC 7396), which is an object, or a
 JSON Patch (RFC 6902), which is an array. Lines that the patch does not touch stay as they were.`,
 		Example: `  echo '{"timeout": "5s"}' | binnacle config patch - --rollout steps`,
@@ -38,7 +38,7 @@ JSON Patch (RFC 6902), which is an array. Lines that the patch does not touch st
 			})
 		},
 	}
-	cmd.Flags().StringVar(&edit.IfMatch, "if-match", "", "refuse unless this `REVISION` is still the current one")
+	cmd.Flags().StringVar(&edit.IfMatch, "if-match", "", "fail unless this `REVISION` is still the current one")
 	return edit.register(cmd)
 }
 
@@ -46,9 +46,10 @@ func newConfigEdit(conn *connection) *cobra.Command {
 	var edit editFlags
 	return edit.register(&cobra.Command{
 		Use: "edit [SOURCE]", Short: "Change the current revision in your editor", Args: maxArgs(1),
-		Long: `Edit opens the current revision in $VISUAL or $EDITOR, and makes a revision of what you save. If
-that has faults, it lists them and offers to open the editor again. A revision that somebody else
-made meanwhile is merged into your draft, which needs git. A draft that is not stored stays in a file.
+		Long: `Edit opens the current revision in $VISUAL or $EDITOR, and stores the result as a new revision. If the
+result is invalid, it lists the errors and offers to open the editor again. A revision that somebody
+else made meanwhile is merged into your draft, which needs git. A draft that is not stored stays in a
+file.
 
 For a flexible configuration SOURCE names the file to edit, such as settings/service.json.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -139,7 +140,7 @@ func (s *editSession) load() error {
 	text, ok := s.sources.Files[s.source]
 	if !ok {
 		names := strings.Join(slices.Sorted(maps.Keys(s.sources.Files)), ", ")
-		return usageError{fmt.Errorf("revision %d was rendered from templates: name one of %s", g.Current, binnacle.Line(names))}
+		return usageError{fmt.Errorf("revision %d was rendered from templates: specify one of %s", g.Current, binnacle.Line(names))}
 	}
 	s.base = []byte(text)
 	return nil
@@ -168,7 +169,7 @@ func (s *editSession) save() (api.Edited, error) {
 		}
 		if before, _, found := bytes.Cut(text, []byte("<<<<<<< "+draftLabel)); found {
 			return api.Edited{}, &api.Problem{Status: http.StatusUnprocessableEntity, Detail: fmt.Sprintf(
-				"line %d: revision %d changed the same lines; choose between the marks <<<<<<< and >>>>>>>", bytes.Count(before, []byte("\n"))+1, s.revision.Number)}
+				"line %d: revision %d changed the same lines; resolve the conflict between the markers <<<<<<< and >>>>>>>", bytes.Count(before, []byte("\n"))+1, s.revision.Number)}
 		}
 		edited, err := s.flags.submit(s.cmd, s.client, func(ctx context.Context, c *api.Client, o api.EditOptions) (api.Edited, error) {
 			if o.IfMatch = api.RevisionETag(s.revision.Number); s.source == "" {

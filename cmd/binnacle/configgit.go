@@ -23,14 +23,14 @@ func newConfigPull(conn *connection) *cobra.Command {
 	var revision binnacle.Revision
 	var dir string
 	cmd := &cobra.Command{
-		Use: "pull [FILE]", Short: "Write the current revision into a file, as it was written", Args: maxArgs(1),
+		Use: "pull [FILE]", Short: "Write the current revision to a file, with its original formatting", Args: maxArgs(1),
 		Long: `Pull writes the current revision into FILE, or to standard output. Order, spacing and comments
 are as they were pushed, also in YAML and TOML, so git shows only what was edited since.
 For a flexible configuration it writes the rendered text, or with --sources the templates.`,
 		Example: "  binnacle config pull krakend.json && git diff",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" && len(args) > 0 {
-				return usageError{errors.New("give either FILE or --sources")}
+				return usageError{errors.New("specify either FILE or --sources")}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if dir != "" {
@@ -58,7 +58,7 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 		},
 	}
 	groupFlag(cmd, &group)
-	cmd.Flags().Uint64Var((*uint64)(&revision), "revision", 0, "another `REVISION` than the current one")
+	cmd.Flags().Uint64Var((*uint64)(&revision), "revision", 0, "`REVISION` to write (default: the current one)")
 	cmd.Flags().StringVar(&dir, "sources", "", "write the main template and the folders settings, partials and templates into `DIR`")
 	return cmd
 }
@@ -97,12 +97,12 @@ func newConfigGit(conn *connection) *cobra.Command {
 	var off bool
 	cmd := &cobra.Command{
 		Use: "git [URL]", Short: "Mark a group as managed in git, or show whether it is", Args: maxArgs(1),
-		Long: `A group that is managed in git takes pushes, rollouts and rollbacks, and refuses edits. The page
+		Long: `A group that is managed in git accepts pushes, rollouts and rollbacks, but rejects edits. The web UI
 shows its configuration with a link to URL, the web address where it is changed.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			address := firstOf(args...)
 			if off && address != "" {
-				return usageError{errors.New("give either URL or --off")}
+				return usageError{errors.New("specify either URL or --off")}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
 				if off || address != "" {
@@ -128,7 +128,7 @@ shows its configuration with a link to URL, the web address where it is changed.
 		},
 	}
 	groupFlag(cmd, &group)
-	cmd.Flags().BoolVar(&off, "off", false, "remove the mark")
+	cmd.Flags().BoolVar(&off, "off", false, "stop treating the group as managed in git")
 	return cmd
 }
 

@@ -41,7 +41,7 @@ type previewFlags struct {
 
 // register adds the flags. prefix goes before those whose names would be unclear beside a rollout's.
 func (p *previewFlags) register(f *pflag.FlagSet, prefix string) {
-	f.DurationVar(&p.duration, prefix+"duration", time.Minute, "end the preview after this `DURATION` at the latest")
+	f.DurationVar(&p.duration, prefix+"duration", time.Minute, "maximum `DURATION` of the preview")
 	f.IntVar(&p.samples, prefix+"samples", 50, "end the preview when each changed endpoint has this `NUMBER` of compared requests")
 	f.BoolVar(&p.liveCalls, "live-calls", true, "let the candidate send a GET or HEAD to a backend if its call differs from the running revision's")
 	f.StringArrayVar(&p.accept, "accept", nil, "accept the preview's breaking differences of this `ENDPOINT`, such as 'GET /orders'; repeatable; all accepts any result")
@@ -61,9 +61,9 @@ Where the candidate makes the same backend call, it gets the recorded response. 
 sent only if both it and the client's request are GET or HEAD. Only counts, statuses and names leave
 the nodes.
 
-Exit codes: 0 nothing breaking was found; 3 the file has faults; 6 there are breaking differences,
-such as lost fields or new failures; 7 there is no evidence, because no node can preview or no
-changed endpoint had traffic.`,
+Exit codes: 0 nothing breaking was found; 3 the file is invalid; 6 there are breaking differences, such
+as lost fields or new failures; 7 there is no evidence, because no node can preview or no changed
+endpoint had traffic.`,
 		Example: `  binnacle config preview krakend.json
   binnacle config preview krakend.json --duration 5m --live-calls=false -o json`,
 		Args: exactArgs(1),
@@ -171,7 +171,7 @@ func (f *previewFlags) check(p api.Preview) error {
 		return nil
 	}
 	if p.Verdict == api.PreviewInconclusive {
-		return fmt.Errorf("%w, because none of the changes could be compared; try again with more traffic or time, or go on with --accept all", errInconclusive)
+		return fmt.Errorf("%w, because none of the changes could be compared; try again with more traffic or time, or continue with --accept all", errInconclusive)
 	}
 	if slices.ContainsFunc(p.Nodes, func(n api.PreviewNode) bool { return n.State == api.PreviewNodeFailed }) {
 		return fmt.Errorf("%w: the candidate failed on a node", errBreaking)

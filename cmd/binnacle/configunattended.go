@@ -26,8 +26,8 @@ type unattendedFlags struct {
 }
 
 func (u *unattendedFlags) register(f *pflag.FlagSet) {
-	f.DurationVar((*time.Duration)(&u.patience), "wait-for-manager", 0, "try again for this `DURATION` while no manager answers, has a quorum or knows the token")
-	f.BoolVar(&u.keepEdits, "keep-edits", false, "push nothing if the group's current revision is by somebody else")
+	f.DurationVar((*time.Duration)(&u.patience), "wait-for-manager", 0, "keep retrying for this `DURATION` while no manager responds, has a quorum or knows the token")
+	f.BoolVar(&u.keepEdits, "keep-edits", false, "push nothing if the group's current revision was created by someone else")
 	f.BoolVar(&u.ifNoRevision, "if-no-revision", false, "push nothing if the group runs a revision")
 	f.StringVar(&u.git, "git", "", "after the push, mark the group as managed in git at this `URL`")
 }
@@ -102,7 +102,7 @@ func checkEdits(ctx context.Context, w io.Writer, c *api.Client, g api.Group, pu
 	if d.From == g.Current && len(d.Endpoints)+len(d.Service) == 0 && d.Lines == "" {
 		return true, nil
 	}
-	edited := fmt.Sprintf("group %s has revision %d by %s. To keep it, take it into the file with `binnacle config pull`; to overwrite it, push without --keep-edits",
+	edited := fmt.Sprintf("group %s has revision %d by %s. To keep it, update your file with `binnacle config pull`; to overwrite it, push without --keep-edits",
 		g.Name, g.Current, firstOf(current.Author, "somebody else"))
 	switch {
 	case mine.Number == 0: // remember the file, so that its next change is noticed

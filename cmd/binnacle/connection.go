@@ -36,10 +36,10 @@ type connection struct {
 func (c *connection) register(f *pflag.FlagSet) {
 	f.StringVar(&c.context, "context", "", "`NAME` of the context to use (BINNACLE_CONTEXT; see `binnacle context`)")
 	f.StringVar(&c.manager, "manager", "", "address of the manager's API, or those of a group separated by commas (`URL`; BINNACLE_MANAGER; default "+defaultManager+")")
-	f.StringVar(&c.tokenFile, "token-file", "", "`FILE` with the API token (BINNACLE_TOKEN_FILE); the token itself may stand in BINNACLE_TOKEN")
-	f.StringVar(&c.caFile, "ca-file", "", "PEM `FILE` with the authority of an https manager, such as the ca.pem of --tls=auto (BINNACLE_CA_FILE)")
+	f.StringVar(&c.tokenFile, "token-file", "", "`FILE` with the API token (BINNACLE_TOKEN_FILE); the token itself can be set in BINNACLE_TOKEN")
+	f.StringVar(&c.caFile, "ca-file", "", "PEM `FILE` with the CA certificate of an HTTPS manager, such as the ca.pem of --tls=auto (BINNACLE_CA_FILE)")
 	f.StringVarP(&c.output, "output", "o", "table", "output as `FORMAT`: table, json or yaml")
-	f.BoolVar(&c.noColor, "no-color", false, "no colors (NO_COLOR; never when the output is no terminal)")
+	f.BoolVar(&c.noColor, "no-color", false, "disable colors (NO_COLOR); they are always off if the output is not a terminal")
 }
 
 // target is a command's manager and credentials, resolved from flags, environment and
@@ -68,7 +68,7 @@ func (c *connection) target() (target, error) {
 		if name != "" {
 			found, ok := file.Contexts[name]
 			if !ok {
-				return t, usageError{fmt.Errorf("there is no context %q: `binnacle context list` shows them, `binnacle context add` makes one", name)}
+				return t, usageError{fmt.Errorf("there is no context %q: `binnacle context list` lists the contexts, and `binnacle context add` creates one", name)}
 			}
 			t = found
 		}
@@ -146,7 +146,7 @@ func trusting(caFile string) (*http.Client, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("%s holds no PEM certificate", caFile)
+		return nil, fmt.Errorf("%s contains no PEM certificate", caFile)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
@@ -176,7 +176,7 @@ const minWatch = 200 * time.Millisecond
 // watchable gives cmd the flag --watch, which repeats it.
 func (c *connection) watchable(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
-	f.DurationVarP(&c.watch, "watch", "w", 0, "show it again each `PERIOD` (2s when none is given), until Ctrl-C")
+	f.DurationVarP(&c.watch, "watch", "w", 0, "refresh the output every `PERIOD` (default 2s) until Ctrl-C")
 	f.Lookup("watch").NoOptDefVal = "2s"
 	return cmd
 }
@@ -203,7 +203,7 @@ func (c *connection) repeat(cmd *cobra.Command, client *api.Client, f func(conte
 		if err != nil && (first || !errors.Is(err, api.ErrUnreachable)) {
 			return err
 		} else if err != nil {
-			printf(cmd.ErrOrStderr(), "binnacle: %v; trying on\n", err)
+			printf(cmd.ErrOrStderr(), "binnacle: %v; retrying\n", err)
 		}
 		select {
 		case <-cmd.Context().Done():

@@ -32,7 +32,7 @@ func contextsFile() (string, error) {
 	}
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", usageError{fmt.Errorf("find the file of contexts: %w: set BINNACLE_CONTEXTS", err)}
+		return "", usageError{fmt.Errorf("find the contexts file: %w: set BINNACLE_CONTEXTS", err)}
 	}
 	return filepath.Join(dir, "binnacle", "contexts.yaml"), nil
 }
@@ -76,7 +76,7 @@ func (c contexts) write() error {
 		return fmt.Errorf("write the contexts: %w", err)
 	}
 	if err := atomicfile.Write(file, b, 0o600); err != nil {
-		return fmt.Errorf("keep the contexts: %w", err)
+		return fmt.Errorf("save the contexts: %w", err)
 	}
 	return nil
 }
@@ -86,12 +86,12 @@ var contextName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 func newContext(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "context",
-		Short: "Name the clusters you work with, and choose one",
-		Long: `A context is a name for a manager and the token file to use with it. Contexts stand in
+		Short: "Manage contexts: saved connections to clusters",
+		Long: `A context is a name for a manager and the token file to use with it. Contexts are stored in
 binnacle/contexts.yaml below your configuration folder (~/.config), or in the file that
 BINNACLE_CONTEXTS names. Tokens stay in their own files.
 
-A flag beats the environment, which beats the context. Where --manager or BINNACLE_MANAGER names
+Flags override the environment, which overrides the context. If --manager or BINNACLE_MANAGER names
 another manager than the context's, the context's token is not sent there.`,
 	}
 	var t target
@@ -130,7 +130,7 @@ another manager than the context's, the context's token is not sent there.`,
 			if err := c.write(); err != nil {
 				return err
 			}
-			return conn.done(cmd, result{"name": args[0], "current": c.Current}, "context %s is %s, and in use\n", args[0], t.Manager)
+			return conn.done(cmd, result{"name": args[0], "current": c.Current}, "context %s points to %s and is now in use\n", args[0], t.Manager)
 		},
 	}
 	change := func(use, short string, do func(c *contexts, name string) string) *cobra.Command {
@@ -184,11 +184,11 @@ another manager than the context's, the context's token is not sent there.`,
 		},
 	}
 	cmd.AddCommand(list, add,
-		change("use", "Use a context from now on", func(c *contexts, name string) string {
+		change("use", "Switch to a context", func(c *contexts, name string) string {
 			c.Current = name
 			return fmt.Sprintf("context %s (%s) is in use", name, c.Contexts[name].Manager)
 		}),
-		change("remove", "Remove a context; its token file stays", func(c *contexts, name string) string {
+		change("remove", "Remove a context, but keep its token file", func(c *contexts, name string) string {
 			delete(c.Contexts, name)
 			if c.Current == name {
 				c.Current = ""

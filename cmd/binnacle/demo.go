@@ -23,11 +23,11 @@ func newDemo(conn *connection) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Dir, "dir", o.Dir, "`DIR` for data, tokens and logs; a second start continues with it")
+	f.StringVar(&o.Dir, "dir", o.Dir, "`DIR` for data, tokens and logs; an existing one is reused")
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "`NUMBER` of gateways")
-	f.IntVar(&o.Managers, "managers", o.Managers, "`NUMBER` of managers; 3 make a group of which any one may fail")
+	f.IntVar(&o.Managers, "managers", o.Managers, "`NUMBER` of managers; a group of 3 tolerates one failure")
 	f.IntVar(&o.PortOffset, "port-offset", o.PortOffset, "`NUMBER` added to every port")
-	f.Float64Var(&o.RequestsPerSecond, "rate", o.RequestsPerSecond, "requests per second of the traffic source, 0 for none (`NUMBER`)")
+	f.Float64Var(&o.RequestsPerSecond, "rate", o.RequestsPerSecond, "requests per second to generate; 0 generates none (`NUMBER`)")
 	f.StringVar(&o.BinDir, "bin-dir", o.BinDir, "`DIR` of binnacle-manager and binnacle-gateway (default beside this program)")
 	f.StringVar(&o.Incident, "incident", o.Incident, "`NAME` of an incident to play after 90 s of normal traffic; \"demo incident --help\" lists them")
 	cmd.AddCommand(newDemoBackends(), newDemoTraffic(conn), newDemoIncident())
@@ -61,7 +61,7 @@ func newDemoBackends() *cobra.Command {
 			return demo.Backends(cmd.Context(), addr, cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringVar(&addr, "addr", addr, "`ADDR` of the first; the others take the next ports")
+	cmd.Flags().StringVar(&addr, "addr", addr, "`ADDR` of the first backend; the others use the following ports")
 	return cmd
 }
 
@@ -69,7 +69,7 @@ func newDemoTraffic(conn *connection) *cobra.Command {
 	rate := demo.DefaultOptions().RequestsPerSecond
 	cmd := &cobra.Command{
 		Use:   "traffic",
-		Short: "Send only the traffic of the demo, to the nodes that the manager's discovery names",
+		Short: "Only generate the demo's traffic, for the nodes that the manager's discovery lists",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()

@@ -25,27 +25,27 @@ type editFlags struct {
 }
 
 func groupFlag(cmd *cobra.Command, g *binnacle.Group) {
-	cmd.Flags().StringVar((*string)(g), "group", string(binnacle.DefaultGroup), "the `GROUP` whose configuration it is")
+	cmd.Flags().StringVar((*string)(g), "group", string(binnacle.DefaultGroup), "`GROUP` that the configuration belongs to")
 }
 
 func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 	groupFlag(cmd, &e.group)
 	f := cmd.Flags()
-	f.StringVarP(&e.Message, "message", "m", "", "what changed and why (`TEXT`), kept with the revision")
-	f.BoolVar(&e.DryRun, "dry-run", false, "validate and compare only, store nothing")
-	f.StringVar(&e.Rollout, "rollout", "", "bring the edit to the nodes, in one rollout with others of the same time: `STRATEGY` all or steps")
-	f.StringVar(&e.Steps, "steps", "", "steps of that rollout with their bakes (`LIST`), e.g. 1/2m,50%/2m,100%/5m")
+	f.StringVarP(&e.Message, "message", "m", "", "description of the change, stored with the revision (`TEXT`)")
+	f.BoolVar(&e.DryRun, "dry-run", false, "validate and compare, but store nothing")
+	f.StringVar(&e.Rollout, "rollout", "", "roll out the edit, together with other pending edits: `STRATEGY` all or steps")
+	f.StringVar(&e.Steps, "steps", "", "rollout steps with their bake times (`LIST`), e.g. 1/2m,50%/2m,100%/5m")
 	f.StringSliceVar(&e.expect, "expect", nil, expectUsage)
-	f.BoolVar(&e.SkipQueue, "skip-queue", false, "in an emergency: edit the revision that the group runs, and roll it out now, in place of running and queued rollouts")
-	f.BoolVar(&e.wait, "wait", false, "follow that rollout to its end")
-	f.BoolVarP(&e.yes, "yes", "y", false, "roll out also when an endpoint that has traffic goes")
+	f.BoolVar(&e.SkipQueue, "skip-queue", false, "in an emergency: edit the revision that the group runs, and roll it out now, replacing running and queued rollouts")
+	f.BoolVar(&e.wait, "wait", false, "wait for the rollout to finish")
+	f.BoolVarP(&e.yes, "yes", "y", false, "roll out even if an endpoint that has traffic is removed")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		e.Expect = strings.Join(e.expect, ",")
 		if e.Rollout == "" && (e.Expect != "" || e.SkipQueue) {
-			return usageError{errors.New("--expect and --skip-queue go with --rollout")}
+			return usageError{errors.New("--expect and --skip-queue require --rollout")}
 		}
 		if e.Rollout == "" && (e.Steps != "" || e.wait) {
-			return usageError{errors.New("--steps and --wait go with --rollout")}
+			return usageError{errors.New("--steps and --wait require --rollout")}
 		}
 		_, err := (&rolloutFlags{strategy: firstOf(e.Rollout, "all"), steps: e.Steps}).request(0)
 		return err
@@ -118,7 +118,7 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	case ro != nil:
 		printStarted(out, *ro)
 	case !edited.Unchanged:
-		printf(out, "no node is touched: start a rollout with `binnacle rollout start %d --group %s`\n", edited.Number, edited.Group)
+		printf(out, "no node was changed: start a rollout with `binnacle rollout start %d --group %s`\n", edited.Number, edited.Group)
 	}
 	return nil
 }

@@ -18,9 +18,9 @@ import (
 func newEndpoint(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "endpoint", Aliases: []string{"endpoints"}, Short: "List, add, change and remove single endpoints",
-		Long: `These commands work on the current revision of a group. Each change is validated and makes a new
-revision, in which all other lines stay as they were. No node is touched without --rollout.
-METHOD may be left out for GET.`,
+		Long: `These commands work on the current revision of a group. Each change is validated and creates a new
+revision, in which all other lines are unchanged. No node is changed without --rollout. METHOD may be
+left out for GET.`,
 	}
 	cmd.AddCommand(newEndpointList(conn), newEndpointShow(conn), newEndpointAdd(conn), newEndpointSet(conn), newEndpointRemove(conn))
 	return cmd
@@ -102,7 +102,7 @@ func newEndpointAdd(conn *connection) *cobra.Command {
 		Example: "  binnacle endpoint add GET '/users/{id}' --backend 'http://users:8080/v1/users/{id}' --rate-limit 100 --rollout steps",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if fields.file == "" && len(fields.backends) == 0 {
-				return usageError{errors.New("an endpoint needs a backend: give --backend URL, or all of it with --file")}
+				return usageError{errors.New("an endpoint needs a backend: use --backend URL, or provide the whole endpoint with --file")}
 			}
 			method, path := endpointOf(args)
 			text, err := fields.apply(cmd, []byte("{}"), path)
@@ -125,12 +125,12 @@ func newEndpointSet(conn *connection) *cobra.Command {
 	var patch string
 	cmd := &cobra.Command{
 		Use: "set METHOD PATH", Short: "Change an endpoint", Args: endpointArgs,
-		Long: "Set changes what the flags name and keeps the rest. An empty value removes a setting.",
+		Long: "Set changes only the settings that you specify. An empty value removes a setting.",
 		Example: `  binnacle endpoint set GET /search --timeout 5s --rate-limit ''
   binnacle endpoint set GET /search --patch '{"output_encoding": "no-op"}'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if fields.given(cmd) == (patch != "") {
-				return usageError{fmt.Errorf("say what changes, either by flags or by --patch (see '%s --help')", cmd.CommandPath())}
+				return usageError{fmt.Errorf("specify the changes, either with flags or with --patch (see '%s --help')", cmd.CommandPath())}
 			}
 			method, path := endpointOf(args)
 			return edit.run(cmd, conn, func(ctx context.Context, c *api.Client, o api.EditOptions) (api.Edited, error) {

@@ -29,16 +29,16 @@ type endpointSetting struct {
 }
 
 var endpointSettings = []endpointSetting{
-	{"timeout", "how long a request may take (`DURATION`)", nil, "timeout", asText, nil},
-	{"cache-ttl", "how long clients may cache answers (`DURATION`)", nil, "cache_ttl", asText, nil},
-	{"headers", "headers that go to the backends (`LIST`)", nil, "input_headers", asList, nil},
-	{"query-strings", "query strings that go to the backends (`LIST`)", nil, "input_query_strings", asList, nil},
-	{"rate-limit", "requests that each node takes in a period (`NUMBER`)", &endpoints.RateLimit, "max_rate", asNumber, nil},
-	{"client-rate-limit", "the same for each client, by its address (`NUMBER`)", &endpoints.RateLimit, "client_max_rate", asNumber, object{"strategy": "ip"}},
-	{"rate-limit-scope", "whether --rate-limit holds for each node or for the whole group (`node|group`)", &endpoints.RateLimit, "@scope", asText, nil},
-	{"every", "the period of both limits, a second unless set (`DURATION`)", &endpoints.RateLimit, "every", asText, nil},
-	{"jwk-url", "check tokens with the keys at this `URL`, by RS256 unless set", &endpoints.Validator, "jwk_url", asText, object{"alg": "RS256", "cache": true}},
-	{"roles", "roles of which a token needs one (`LIST`)", &endpoints.Validator, "roles", asList, object{"roles_key": "roles"}},
+	{"timeout", "request timeout (`DURATION`)", nil, "timeout", asText, nil},
+	{"cache-ttl", "how long clients may cache responses (`DURATION`)", nil, "cache_ttl", asText, nil},
+	{"headers", "headers to forward to the backends (`LIST`)", nil, "input_headers", asList, nil},
+	{"query-strings", "query parameters to forward to the backends (`LIST`)", nil, "input_query_strings", asList, nil},
+	{"rate-limit", "maximum requests per period (`NUMBER`)", &endpoints.RateLimit, "max_rate", asNumber, nil},
+	{"client-rate-limit", "maximum requests per period for each client address (`NUMBER`)", &endpoints.RateLimit, "client_max_rate", asNumber, object{"strategy": "ip"}},
+	{"rate-limit-scope", "whether --rate-limit applies to each node or to the whole group (`node|group`)", &endpoints.RateLimit, "@scope", asText, nil},
+	{"every", "period of both rate limits (`DURATION`; default 1s)", &endpoints.RateLimit, "every", asText, nil},
+	{"jwk-url", "validate JWTs with the keys at this `URL`; the default algorithm is RS256", &endpoints.Validator, "jwk_url", asText, object{"alg": "RS256", "cache": true}},
+	{"roles", "roles, at least one of which a token must have (`LIST`)", &endpoints.Validator, "roles", asList, object{"roles_key": "roles"}},
 }
 
 func asText(s string) (any, error) { return s, nil }
@@ -48,7 +48,7 @@ func asList(s string) (any, error) { return strings.Fields(strings.ReplaceAll(s,
 func asNumber(s string) (any, error) {
 	var n float64
 	if json.Unmarshal([]byte(s), &n) != nil || n < 0 {
-		return nil, errors.New("want a number from 0")
+		return nil, errors.New("want a number of 0 or more")
 	}
 	return n, nil
 }
@@ -62,7 +62,7 @@ type endpointFlags struct {
 
 func (e *endpointFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVarP(&e.file, "file", "f", "", "take the whole endpoint from a `FILE` of JSON, or from standard input with -")
+	f.StringVarP(&e.file, "file", "f", "", "read the whole endpoint from a JSON `FILE`, or from standard input with -")
 	f.StringArrayVar(&e.backends, "backend", nil, "the `URL` of a backend, or only its host or its path; give one for each backend, in order")
 	for _, s := range endpointSettings {
 		f.String(s.flag, "", s.usage)

@@ -22,7 +22,7 @@ func newEvents(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "events",
-		Short: "Show the newest events, newest last; with --follow also those to come",
+		Short: "Show recent events, newest last; with --follow, stream new ones",
 		Long:  "Events lists what happened and who did it. docs/reference/events.md lists the kinds.",
 		Example: `  binnacle events --kind rollout. --follow
   binnacle events --node gw-1 --limit 10
@@ -31,7 +31,7 @@ func newEvents(conn *connection) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			filter.Group = binnacle.Group(group)
 			if followOn && within.until != "" {
-				return usageError{errors.New("--until does not go with --follow")}
+				return usageError{errors.New("--until cannot be combined with --follow")}
 			}
 			var err error
 			if filter.Since, filter.Until, err = within.times(); err != nil {
@@ -64,10 +64,10 @@ func newEvents(conn *connection) *cobra.Command {
 	f := cmd.Flags()
 	within.register(f, "")
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of past events")
-	f.StringVar(&filter.Kind, "kind", "", "only this `KIND`, or those that begin with it, such as node.")
-	f.StringVar(&group, "group", "", "only those of this `GROUP`")
-	f.StringVar(&node, "node", "", "only those of this `NODE`, by name or id")
-	f.BoolVarP(&followOn, "follow", "f", false, "go on with events as they happen, until Ctrl-C")
+	f.StringVar(&filter.Kind, "kind", "", "only events whose `KIND` is or begins with this, such as node.")
+	f.StringVar(&group, "group", "", "only events of this `GROUP`")
+	f.StringVar(&node, "node", "", "only events of this `NODE`, by name or id")
+	f.BoolVarP(&followOn, "follow", "f", false, "stream new events until Ctrl-C")
 	return cmd
 }
 
@@ -114,7 +114,7 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, filter a
 		} else if errors.As(err, &p) {
 			return err
 		}
-		printf(cmd.ErrOrStderr(), "binnacle: %v; trying on\n", err)
+		printf(cmd.ErrOrStderr(), "binnacle: %v; retrying\n", err)
 		select {
 		case <-cmd.Context().Done():
 			return nil

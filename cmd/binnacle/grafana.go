@@ -14,7 +14,7 @@ import (
 )
 
 func newGrafana(conn *connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "grafana", Short: "Bring the dashboards into a Grafana, or write them to files"}
+	cmd := &cobra.Command{Use: "grafana", Short: "Install the dashboards in Grafana, or write them to files"}
 	cmd.AddCommand(newGrafanaProvision(conn), newGrafanaExport(conn))
 	return cmd
 }
@@ -25,12 +25,12 @@ func newGrafanaProvision(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "provision --url URL",
 		Short: "Install data sources and dashboards into a running Grafana",
-		Long: `Provision makes two data sources (metrics and traces of the manager), a folder and the dashboards,
-through Grafana's HTTP API. It changes only what it made before, so run it again after an upgrade.
+		Long: `Provision creates two data sources (metrics and traces of the manager), a folder and the dashboards,
+through Grafana's HTTP API. It changes only what it created earlier, so run it again after an upgrade.
 
-The token is one of a Grafana service account with the role Admin, which data sources need. Grafana
-reaches the manager at --manager-url with the token of --reader-token-file: give it the manager's
-reader.token. Without it, data sources that exist keep the token they have.`,
+The token must belong to a Grafana service account with the Admin role. Grafana reaches the manager at
+--manager-url with the token of --reader-token-file: give it the manager's reader.token. Without it,
+existing data sources keep their token.`,
 		Example: `  binnacle grafana provision --url http://grafana:3000 --grafana-token-file grafana.token \
     --manager-url http://10.0.0.5:9897 --reader-token-file /var/lib/binnacle-manager/tokens/reader.token`,
 		Args: noArgs,
@@ -58,7 +58,7 @@ reader.token. Without it, data sources that exist keep the token they have.`,
 			}
 			in.Token = firstOf(in.Token, os.Getenv("GRAFANA_TOKEN"))
 			if in.Token == "" {
-				return usageError{errors.New("no token of Grafana: --grafana-token-file, --token or GRAFANA_TOKEN")}
+				return usageError{errors.New("a Grafana token is required: set --grafana-token-file, --token or GRAFANA_TOKEN")}
 			}
 			in.Say = func(format string, args ...any) { printf(conn.progress(cmd), format+"\n", args...) }
 			if err := in.Install(cmd.Context()); err != nil {
@@ -70,10 +70,10 @@ reader.token. Without it, data sources that exist keep the token they have.`,
 	f := cmd.Flags()
 	f.StringVar(&in.URL, "url", os.Getenv("GRAFANA_URL"), "address of Grafana (`URL`; GRAFANA_URL)")
 	f.StringVar(&tokenFile, "grafana-token-file", "", "`FILE` with the token of a Grafana service account")
-	f.StringVar(&in.Token, "token", "", "that token itself (`TOKEN`; GRAFANA_TOKEN); others on this machine may see it, a file is better")
+	f.StringVar(&in.Token, "token", "", "Grafana service account `TOKEN` (GRAFANA_TOKEN); other users of this machine may see it, so prefer --grafana-token-file")
 	f.StringVar(&in.ManagerURL, "manager-url", "", "`URL` at which Grafana reaches the manager (default the one this command uses)")
 	f.StringVar(&in.PageURL, "page-url", "", "`URL` at which browsers reach the manager, for links to traces (default --manager-url)")
-	f.StringVar(&readerFile, "reader-token-file", "", "`FILE` with the manager's token for Grafana, reader.token of the first start")
+	f.StringVar(&readerFile, "reader-token-file", "", "`FILE` with the token that Grafana uses to query the manager, usually reader.token")
 	return cmd
 }
 
@@ -81,9 +81,9 @@ func newGrafanaExport(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "export DIR",
 		Short: "Write dashboards and provisioning files below DIR",
-		Long: `Export writes dashboards/*.json and provisioning/: mount the one at
-/var/lib/grafana/dashboards/binnacle and the other at /etc/grafana/provisioning. The manager serves
-the same files at /grafana/.`,
+		Long: `Export writes dashboards/*.json and provisioning/. Mount the first at
+/var/lib/grafana/dashboards/binnacle and the second at /etc/grafana/provisioning. The manager serves the
+same files at /grafana/.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n := 0

@@ -16,9 +16,9 @@ import (
 func newIncidents(conn *connection) *cobra.Command {
 	var when rangeFlags
 	cmd := &cobra.Command{
-		Use: "incidents", Short: "List what needed attention, with start, end, cause and requests affected", Args: noArgs,
-		Long: `Incidents lists the lines of the summary and the alerts that overlap a range of time, the oldest
-first. An incident that has ended is described as it was at its worst.`,
+		Use: "incidents", Short: "List incidents with their start, end, cause and affected requests", Args: noArgs,
+		Long: `Incidents lists the problems from the status summary and the alerts in a time range, oldest first. An
+incident that has ended is described as it was at its worst.`,
 		Example: `  binnacle incidents
   binnacle incidents --since 22:00 --until 06:00`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -40,13 +40,13 @@ func printLicense(w io.Writer, l api.License) {
 	printf(w, "issuer\t%s\n", l.Issuer)
 	printf(w, "seats\t%d of %s\n", l.SeatsUsed, seats(l.Seats))
 	if l.OverSeats > 0 {
-		printf(w, "over seats\t%d: a node keeps its lease to the end, and gets no other until a seat is free\n", l.OverSeats)
+		printf(w, "over seats\t%d: these nodes keep their leases until they expire, and get new ones only when seats are free\n", l.OverSeats)
 	}
 	printf(w, "expires\t%s\n", when(l.Expires))
 	if l.Left != nil && l.Grace > 0 {
 		printf(w, "grace\t%s after that\n", seconds(l.Grace))
 	}
-	printf(w, "leases\t%d valid, %d warning, %d fallen; a node goes on for %s without a manager\n", l.Leases[licensing.LeaseValid], l.Leases[licensing.LeaseWarning], l.Leases[licensing.LeaseFallen], seconds(l.LeaseLife))
+	printf(w, "leases\t%d valid, %d warning, %d fallen; a lease lasts %s without a manager\n", l.Leases[licensing.LeaseValid], l.Leases[licensing.LeaseWarning], l.Leases[licensing.LeaseFallen], seconds(l.LeaseLife))
 	printf(w, "fallback\t%s\n", fallback(l.FallbackRate))
 	if l.Problem != "" {
 		printf(w, "problem\t%s\n", l.Problem)
@@ -77,16 +77,16 @@ func when(t time.Time) string {
 
 func fallback(r *float64) string {
 	if r == nil {
-		return "no limit after the end of a lease"
+		return "no limit after a lease expires"
 	}
-	return fmt.Sprintf("%g requests/s per node after the end of a lease", *r)
+	return fmt.Sprintf("%g requests/s per node after a lease expires", *r)
 }
 
 func newLicenseKeygen(conn *connection) *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "keygen",
-		Short: "Make an issuer key: the file of --out signs licenses, the one with .pub is for --license-keys of managers",
+		Short: "Generate an issuer key pair: --out signs licenses, and the .pub file is for the managers' --license-keys",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if out == "" {
@@ -158,13 +158,13 @@ func newLicenseIssue(conn *connection) *cobra.Command {
 	f.StringVar(&c.Issuer, "issuer", "", "`NAME` of the issuer")
 	f.StringVar(&c.Customer, "customer", "", "`NAME` of the holder")
 	f.StringVar(&c.Plan, "plan", "team", "`NAME` of the plan")
-	f.StringVar(&c.Cluster, "cluster", "", "bind it to the cluster with this key `FINGERPRINT`; empty is any cluster")
+	f.StringVar(&c.Cluster, "cluster", "", "bind the license to the cluster with this key `FINGERPRINT`; empty allows any cluster")
 	f.IntVar(&c.Seats, "seats", 0, "how many nodes may run, 0 for unlimited (`NUMBER`)")
-	f.StringSliceVar(&c.Features, "feature", nil, "a `FEATURE` it grants; may be given several times")
-	f.DurationVar(&expiresIn, "expires-in", 365*24*time.Hour, "`DURATION` until it ends; 0 is never")
-	f.DurationVar(&notBeforeIn, "not-before-in", 0, "`DURATION` until it begins")
-	f.DurationVar(&c.Grace, "grace", 7*24*time.Hour, "`DURATION` that nodes go on after the end")
-	f.Float64Var(&rate, "fallback-rate", licensing.DefaultFallbackRate, "requests per second of a node whose lease ended; negative is no limit (`NUMBER`)")
+	f.StringSliceVar(&c.Features, "feature", nil, "a `FEATURE` that the license grants; repeatable")
+	f.DurationVar(&expiresIn, "expires-in", 365*24*time.Hour, "`DURATION` until the license expires; 0 means never")
+	f.DurationVar(&notBeforeIn, "not-before-in", 0, "`DURATION` until the license becomes valid")
+	f.DurationVar(&c.Grace, "grace", 7*24*time.Hour, "grace period after the license expires (`DURATION`)")
+	f.Float64Var(&rate, "fallback-rate", licensing.DefaultFallbackRate, "requests per second allowed on a node whose lease has expired; negative means no limit (`NUMBER`)")
 	return cmd
 }
 
@@ -172,7 +172,7 @@ func newLicenseInspect(conn *connection) *cobra.Command {
 	var keys, cluster string
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
-		Short: "Show what a license says, and with --keys whether it is any good",
+		Short: "Show the contents of a license; with --keys, verify it",
 		Args:  exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b, err := readFile(cmd.InOrStdin(), args[0])
@@ -230,7 +230,7 @@ func newLicenseInspect(conn *connection) *cobra.Command {
 func newLicenseInstall(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "install FILE",
-		Short: "Put a license in force while everything runs",
+		Short: "Install a license without a restart",
 		Args:  exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			b, err := readFile(cmd.InOrStdin(), args[0])

@@ -61,7 +61,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, context.Canceled):
 		return exitFailed
 	case errors.Is(err, api.ErrUnreachable):
-		printf(stderr, "binnacle: %v\n  is it running, and is this its address? --manager, BINNACLE_MANAGER or `binnacle context` name another\n", err)
+		printf(stderr, "binnacle: %v\n  is it running, and is this its address? --manager, BINNACLE_MANAGER or `binnacle context` selects another manager\n", err)
 		return exitAway
 	case errors.As(err, &p):
 		printProblem(stderr, p)
@@ -90,9 +90,9 @@ func printProblem(w io.Writer, p *api.Problem) {
 	printf(w, "binnacle: %v\n", p)
 	switch p.Status {
 	case http.StatusUnauthorized:
-		fmt.Fprintln(w, "  name a token file with --token-file, BINNACLE_TOKEN_FILE or `binnacle context add`; the manager's first start made admin.token and reader.token")
+		fmt.Fprintln(w, "  specify a token file with --token-file, BINNACLE_TOKEN_FILE or `binnacle context add`; the manager created admin.token and reader.token at its first start")
 	case http.StatusForbidden:
-		fmt.Fprintln(w, "  `binnacle whoami` says who you are to the manager")
+		fmt.Fprintln(w, "  `binnacle whoami` shows your identity and role")
 	}
 	for _, f := range p.Faults {
 		printf(w, "  %s\n", f)
@@ -106,20 +106,18 @@ func newRoot() *cobra.Command {
 	var conn connection
 	root := &cobra.Command{
 		Use:   "binnacle",
-		Short: "See and steer a cluster of API gateways",
-		Long: `Binnacle shows a cluster of API gateways and steers it, through the API of its manager.
+		Short: "Inspect and control a cluster of API gateways",
+		Long: `Binnacle inspects and controls a cluster of API gateways through the manager's API.
 
-The manager is found by --manager, else BINNACLE_MANAGER, else the context in use (binnacle
-context), else at ` + defaultManager + `. Callers from loopback may look without a token;
-everything else needs one (--token-file).
+The manager's address comes from --manager, BINNACLE_MANAGER or the current context (binnacle context),
+in that order. The default is ` + defaultManager + `. Callers from loopback have read access without a token; everything else needs one (--token-file).
 
 With -o json or -o yaml, standard output holds only the result, and progress goes to standard error.
 Commands that print a file, such as config pull, print it unchanged. Durations take s, m, h, d, w and y.
 
-Exit codes: 0 done; 1 it could not be done; 2 flags or arguments are wrong; 3 the manager refused:
-a faulty configuration, no right, an endpoint with traffic would go; 4 a rollout ended otherwise
-than completed; 5 no manager answered; 6 a preview found breaking differences; 7 a preview has no
-evidence.`,
+Exit codes: 0 success; 1 failure; 2 invalid flags or arguments; 3 the manager refused (invalid
+configuration, no permission, or an endpoint with traffic would be removed); 4 a rollout did not
+complete; 5 no manager responded; 6 a preview found breaking differences; 7 a preview has no evidence.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -135,7 +133,7 @@ evidence.`,
 			root.AddCommand(c)
 		}
 	}
-	group("see", "See the cluster:",
+	group("see", "Inspect the cluster:",
 		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
 		newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Steer it:",
@@ -146,7 +144,7 @@ evidence.`,
 	group("admin", "Look after it:",
 		newManagers(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
-	group("this", "This command and machine:",
+	group("this", "Local settings and tools:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn), newDemo(&conn))
 	version.Add(root, "binnacle version", noArgs).GroupID = "this"
 	completions(root, &conn)
@@ -156,7 +154,7 @@ evidence.`,
 // noArgs and exactArgs are cobra's checks as errors of usage.
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usageError{fmt.Errorf("%s takes no argument, and got %q (see '%s --help')", cmd.CommandPath(), args[0], cmd.CommandPath())}
+		return usageError{fmt.Errorf("%s takes no arguments, but got %q (see '%s --help')", cmd.CommandPath(), args[0], cmd.CommandPath())}
 	}
 	return nil
 }

@@ -27,11 +27,11 @@ func newManagers(conn *connection) *cobra.Command {
 		}
 	}
 	cmd := &cobra.Command{
-		Use: "managers", Short: "Show the manager group: who leads, and how many may fail", Args: noArgs,
+		Use: "managers", Short: "Show the managers, the leader, and how many failures the group tolerates", Args: noArgs,
 		RunE: show(func(c *api.Client, ctx context.Context, _ string) (api.ManagerGroup, error) { return c.Managers(ctx) }),
 	}
 	cmd.AddCommand(newInvite(conn), &cobra.Command{
-		Use: "lead NAME", Short: "Move the lead to another manager", Args: exactArgs(1), RunE: show((*api.Client).MoveLead),
+		Use: "lead NAME", Short: "Transfer leadership to another manager", Args: exactArgs(1), RunE: show((*api.Client).MoveLead),
 	}, &cobra.Command{
 		Use: "remove NAME", Short: "Take a manager out of the group", Args: exactArgs(1), RunE: show((*api.Client).RemoveManager),
 		Long: "Remove takes a manager out of the group. If it still runs, it stops. Its disk keeps the cluster key, so erase it, or run `binnacle cluster-key rotate`.",
@@ -42,7 +42,7 @@ func newManagers(conn *connection) *cobra.Command {
 func newInvite(conn *connection) *cobra.Command {
 	var expires time.Duration
 	cmd := &cobra.Command{
-		Use: "invite", Short: "Print an invitation for one more manager; it gives the cluster key", Args: noArgs,
+		Use: "invite", Short: "Print an invitation for a new manager; it grants access to the cluster key", Args: noArgs,
 		Example: "  binnacle managers invite > manager.token",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
@@ -57,7 +57,7 @@ func newInvite(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&expires, "expires-in", time.Hour, "`DURATION` until it ends")
+	cmd.Flags().DurationVar(&expires, "expires-in", time.Hour, "`DURATION` until the invitation expires")
 	return cmd
 }
 

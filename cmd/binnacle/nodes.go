@@ -48,11 +48,11 @@ func newNodes(conn *connection) *cobra.Command {
 func newNodesRevoke(conn *connection) *cobra.Command {
 	var keepToken, sure bool
 	cmd := &cobra.Command{
-		Use: "revoke NODE", Short: "Bar a node's key and id for good, and revoke its join token", Args: exactArgs(1),
-		Long: `Revoke shuts a lost or stolen node out. Its key and id are barred for good, the gossip key
-changes, and the join token by which it enrolled is revoked, because it may lie on the machine. Nodes
-that enrolled by the same token stay. With --keep-token new ones can go on using it, and so can
-whoever has the machine.`,
+		Use: "revoke NODE", Short: "Ban a node's key and id permanently, and revoke its join token", Args: exactArgs(1),
+		Long: `Revoke bans a lost or stolen node. Its key and id are rejected permanently, and the gossip key is
+rotated. The join token that it enrolled with is revoked too, because it may be stored on the machine.
+Other nodes that enrolled with that token are not affected. With --keep-token the token stays valid, for
+new nodes and for anyone who has the machine.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if in, ok := cmd.InOrStdin().(*os.File); ok && !sure && term.IsTerminal(int(in.Fd())) {
 				if err := confirm(cmd, "Revoke "+args[0]+" for good?"); err != nil {
@@ -77,15 +77,15 @@ whoever has the machine.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&keepToken, "keep-token", false, "leave the join token valid by which it enrolled, as for a rack that shares one")
-	cmd.Flags().BoolVar(&sure, "yes", false, "do not ask; only a person at a terminal is asked")
+	cmd.Flags().BoolVar(&keepToken, "keep-token", false, "do not revoke the node's join token, for example if other machines share it")
+	cmd.Flags().BoolVar(&sure, "yes", false, "skip the confirmation prompt, which appears only in a terminal")
 	return cmd
 }
 
 func newNodesShow(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "show NODE", Short: "Show all that is known of a node: its ledger, lease, conditions, calls, and why requests fail", Args: exactArgs(1),
+		Use: "show NODE", Short: "Show a node's revisions, lease, conditions, backend calls and failure reasons", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := nodeID(ctx, c, args[0])
@@ -161,7 +161,7 @@ func printNode(w io.Writer, n api.Node) {
 	if n.Lease != nil {
 		printf(w, "lease\t%s, until %s\n", leaseText(n.Lease), when(n.Lease.Expires))
 	}
-	printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in all\n", rate(n.Activity), ratio(n.Activity), quantile(n.Activity, 50), p99(n.Activity), total(n.Activity))
+	printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in total\n", rate(n.Activity), ratio(n.Activity), quantile(n.Activity, 50), p99(n.Activity), total(n.Activity))
 	if l := n.Ledger; l != nil {
 		fmt.Fprintln(w, "\nLEDGER\tREVISION\tSHA256\tTIME\tERROR")
 		for _, e := range []struct {
@@ -286,11 +286,11 @@ func findNode(nodes []api.Node, s string) (binnacle.NodeID, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", usageError{fmt.Errorf("no node has the id or name %q: there are %s", s, namesIn(nodes))}
+		return "", usageError{fmt.Errorf("no node has the id or name %q: known nodes: %s", s, namesIn(nodes))}
 	case 1:
 		return found[0], nil
 	}
-	return "", usageError{fmt.Errorf("%d nodes are named %q: give the id of one of %v", len(found), s, found)}
+	return "", usageError{fmt.Errorf("%d nodes are named %q: specify one of the ids %v", len(found), s, found)}
 }
 
 func newDrain(conn *connection, action, short string) *cobra.Command {

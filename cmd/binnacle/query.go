@@ -24,9 +24,9 @@ func newQuery(conn *connection) *cobra.Command {
 	var length, step time.Duration
 	cmd := &cobra.Command{
 		Use:   "query PROMQL",
-		Short: "Ask the manager's metrics store by PromQL",
-		Long: `Query asks the Prometheus HTTP API of the manager, now or at --at; with --range or --since it
-asks for the past, and the table shows the first, lowest, highest and last value of each series.`,
+		Short: "Run a PromQL query",
+		Long: `Query calls the manager's Prometheus HTTP API. It runs an instant query, now or at --at. With --range or
+--since it runs a range query, and shows the first, lowest, highest and last value of each series.`,
 		Example: `  binnacle query 'histogram_quantile(0.99, sum(rate(group:http_server_request_duration_seconds[5m])))'
   binnacle query --range 6h 'sum by (kind) (increase(binnacle_events_total[5m]))'`,
 		Args: exactArgs(1),
@@ -37,7 +37,7 @@ asks for the past, and the table shows the first, lowest, highest and last value
 			}
 			if within.given() {
 				if within.since == "" || at != "" || length != 0 {
-					return usageError{errors.New("give either --since with an optional --until, or --at and --range")}
+					return usageError{errors.New("use either --since with an optional --until, or --at and --range")}
 				}
 				var from time.Time
 				if from, when, err = within.times(); err != nil {
@@ -49,7 +49,7 @@ asks for the past, and the table shows the first, lowest, highest and last value
 				step = max(length/240, time.Second).Round(time.Second)
 			}
 			if length < 0 || step < 0 || step > 0 && length == 0 {
-				return usageError{fmt.Errorf("--range %v --step %v: want durations above zero, and no --step without --range", length, step)}
+				return usageError{fmt.Errorf("--range %v --step %v: durations must be positive, and --step requires --range", length, step)}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				rs, warnings, err := c.QueryWithWarnings(ctx, args[0], when, length, step)
@@ -64,16 +64,16 @@ asks for the past, and the table shows the first, lowest, highest and last value
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&at, "at", "", "ask as of this `TIME`, written as for --since")
+	f.StringVar(&at, "at", "", "evaluate the query at this `TIME`, in the same format as --since")
 	within.register(f, "")
-	f.DurationVar(&length, "range", 0, "ask for the past `DURATION` before that")
-	f.DurationVar(&step, "step", 0, "`DURATION` between values of a range (default a 240th of it)")
+	f.DurationVar(&length, "range", 0, "run a range query over this `DURATION`, ending at --at")
+	f.DurationVar(&step, "step", 0, "`DURATION` between the points of a range query (default: 1/240 of the range)")
 	return conn.watchable(cmd)
 }
 
 func printSeries(w io.Writer, rs []api.QueryResult, past bool) {
 	if len(rs) == 0 {
-		fmt.Fprintln(w, "no data: no series matches now; `binnacle query 'count by (__name__) ({__name__=~\".+\"})'` lists what there is")
+		fmt.Fprintln(w, "no data: no series matches now; `binnacle query 'count by (__name__) ({__name__=~\".+\"})'` lists the available metrics")
 		return
 	}
 	if past {

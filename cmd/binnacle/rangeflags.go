@@ -19,7 +19,7 @@ func (r *rangeFlags) register(f *pflag.FlagSet, otherwise string) {
 		usage += " (default " + otherwise + ")"
 	}
 	f.StringVar(&r.since, "since", "", usage)
-	f.StringVar(&r.until, "until", "", "end at this `TIME`, written as for --since (default now)")
+	f.StringVar(&r.until, "until", "", "end at this `TIME`, in the same format as --since (default now)")
 }
 
 // given reports whether either flag is set.

@@ -16,9 +16,9 @@ func newRequests(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "requests",
 		Short: "Find failed, slow and sampled requests, newest first",
-		Long: `Requests searches what gateways have kept: failed and unusually slow requests up to a rate, and a
-sample of the others. A request must meet all conditions. binnacle traces show TRACE prints its calls
-to backends.`,
+		Long: `Requests searches the requests that gateways have recorded: failed and unusually slow ones up to a rate
+limit, and a sample of the others. A request must meet all conditions. binnacle traces show TRACE prints
+its calls to backends.`,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
@@ -54,18 +54,18 @@ to backends.`,
 	f.StringVar(&q.Method, "method", "", "only with this `METHOD`")
 	f.StringVar(&q.Status, "status", "", "only with this `STATUS`, such as 401 or 5xx")
 	f.StringVar(&q.Reason, "reason", "", "only with this `REASON` (binnacle traffic reasons lists them)")
-	f.BoolVar(&q.Failed, "failed", false, "only those that were not served in full")
-	f.BoolVar(&q.Slow, "slow", false, "only those that were unusually slow")
-	f.StringVar((*string)(&q.Group), "group", "", "only of this `GROUP`")
-	f.StringVar((*string)(&q.Node), "node", "", "only of this `NODE`, by name or id")
-	f.StringVar((*string)(&q.Backend), "backend", "", "only those that called this `BACKEND`, or failed because of it")
+	f.BoolVar(&q.Failed, "failed", false, "only requests that failed or were incomplete")
+	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
+	f.StringVar((*string)(&q.Group), "group", "", "only requests of this `GROUP`")
+	f.StringVar((*string)(&q.Node), "node", "", "only requests of this `NODE`, by name or id")
+	f.StringVar((*string)(&q.Backend), "backend", "", "only requests that called this `BACKEND`, or failed because of it")
 	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")
 	return conn.watchable(cmd)
 }
 
 func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 	if len(list) == 0 {
-		fmt.Fprintln(w, "No kept request matches.")
+		fmt.Fprintln(w, "No recorded request matches.")
 		return
 	}
 	fmt.Fprintln(w, "TIME\tTRACE\tNODE\tCLIENT\tREQUEST\tSTATUS\tDURATION\tREASON")

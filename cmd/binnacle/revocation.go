@@ -36,7 +36,7 @@ func newRevocation(conn *connection) *cobra.Command {
 	group := cmd.PersistentFlags().String("group", string(binnacle.DefaultGroup), "the `GROUP` whose nodes refuse the tokens")
 	cmd.AddCommand(newRevocationAdd(conn, group), newRevocationList(conn, group), &cobra.Command{
 		Use: "lift CLAIM VALUE", Short: "Undo a revocation", Args: exactArgs(2),
-		Long:    "Lift lets the tokens with this value pass again.\n\n" + confirmHelp,
+		Long:    "Lift accepts tokens with this value again.\n\n" + confirmHelp,
 		Example: "  binnacle revocation lift sub alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
@@ -100,8 +100,8 @@ The revocation must last until those tokens have expired: give --expires-in, or 
 	}
 	f := cmd.Flags()
 	f.DurationVar(&life, "expires-in", 0, "`DURATION` until the last of the tokens expires")
-	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value a line; - is standard input")
-	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token a line, from which value and expiry are read; - is standard input")
+	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value per line; - is standard input")
+	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token per line, from which value and expiry are read; - is standard input")
 	return cmd
 }
 
@@ -137,7 +137,7 @@ func revocationOfTokens(cmd *cobra.Command, file string, r api.NewRevocations) (
 	for i, token := range tokens {
 		value, expires, err := claimOf(token, r.Claim)
 		if err == nil && expires.IsZero() && r.ExpiresIn == 0 {
-			err = errors.New("it has no exp, so give --expires-in")
+			err = errors.New("it has no exp claim, so --expires-in is required")
 		}
 		if err != nil {
 			return r, usageError{fmt.Errorf("token %d of %s: %w", i+1, file, err)}

@@ -14,14 +14,14 @@ import (
 )
 
 // errNeedsYes stops a rollout that takes an endpoint with traffic away.
-var errNeedsYes = errors.New("an endpoint that has traffic would go: nothing was rolled out; add --yes if that is meant")
+var errNeedsYes = errors.New("an endpoint that has traffic would be removed, so nothing was rolled out; add --yes to confirm")
 
 func newRollout(conn *connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "rollout", Short: "Start, watch and steer rollouts"}
+	cmd := &cobra.Command{Use: "rollout", Short: "Start, watch and control rollouts"}
 	var group string
 	var flags rolloutFlags
 	start := &cobra.Command{
-		Use: "start REVISION", Short: "Bring a group to a revision", Args: exactArgs(1),
+		Use: "start REVISION", Short: "Roll out a revision to a group", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := parseRevision(args[0])
 			if err != nil {
@@ -40,7 +40,7 @@ func newRollout(conn *connection) *cobra.Command {
 			return conn.follow(ctx, cmd, client, follower{inconclusive: flags.inconclusive}, ro)
 		},
 	}
-	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring there")
+	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll out to")
 	start.Flags().StringVar(&flags.strategy, "strategy", "all", "`STRATEGY`: all or steps")
 	start.Flags().StringVar(&flags.strategy, "rollout", "all", "the same as --strategy")
 	flags.register(start.Flags())
@@ -88,7 +88,7 @@ func newRollout(conn *connection) *cobra.Command {
 	}
 	status.Flags().BoolVar(&evidence, "evidence", false, "with ROLLOUT, also what its gates measured, and the traffic before and after")
 	watch := &cobra.Command{
-		Use: "watch ROLLOUT", Short: "Follow a rollout to its end", Args: exactArgs(1),
+		Use: "watch ROLLOUT", Short: "Follow a rollout until it finishes", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -102,10 +102,10 @@ func newRollout(conn *connection) *cobra.Command {
 		},
 	}
 	cmd.AddCommand(start, status, watch,
-		steer(conn, "pause", "Let a rollout go no further for now; its gates still fail it", (*api.Client).PauseRollout),
-		steer(conn, "resume", "Let a paused rollout go on", (*api.Client).ResumeRollout),
-		steer(conn, "promote", "Let the step under way pass without its gate", (*api.Client).PromoteRollout),
-		steer(conn, "abort", "Stop a rollout and bring its nodes back", (*api.Client).AbortRollout),
+		steer(conn, "pause", "Pause a rollout; its gates keep running", (*api.Client).PauseRollout),
+		steer(conn, "resume", "Resume a paused rollout", (*api.Client).ResumeRollout),
+		steer(conn, "promote", "Skip the gate of the current step", (*api.Client).PromoteRollout),
+		steer(conn, "abort", "Stop a rollout and roll back its nodes", (*api.Client).AbortRollout),
 	)
 	return cmd
 }
@@ -130,7 +130,7 @@ func newRollback(conn *connection) *cobra.Command {
 	var group string
 	var from uint64
 	cmd := &cobra.Command{
-		Use: "rollback", Short: "Bring a group back to the last revision that completed a rollout", Args: noArgs,
+		Use: "rollback", Short: "Roll back a group to the last revision that completed a rollout", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -146,7 +146,7 @@ func newRollback(conn *connection) *cobra.Command {
 			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
 		},
 	}
-	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to bring back")
+	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll back")
 	cmd.Flags().Uint64Var(&from, "from", 0, "roll back only if the group is still on this `REVISION`")
 	return cmd
 }
@@ -154,9 +154,9 @@ func newRollback(conn *connection) *cobra.Command {
 func newRestart(conn *connection) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
-		Use: "restart [NODE]", Short: "Restart the nodes of a group one after the other, each drained first; or one node",
-		Long: `Restart takes the nodes of a group one after the other: drain, restart, serve again, next, and
-follows it to the end. With NODE it orders one graceful restart of that node's worker and returns.`,
+		Use: "restart [NODE]", Short: "Drain and restart the nodes of a group one at a time, or restart one node",
+		Long: `Restart drains and restarts the nodes of a group one at a time, and waits until all are done. With NODE
+it requests a graceful restart of that node's worker and returns immediately.`,
 		Args: maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
@@ -165,7 +165,7 @@ follows it to the end. With NODE it orders one graceful restart of that node's w
 			}
 			if len(args) == 1 {
 				if cmd.Flags().Changed("group") {
-					return usageError{errors.New("give a node or --group, not both")}
+					return usageError{errors.New("specify a node or --group, not both")}
 				}
 				id, err := nodeID(cmd.Context(), client, args[0])
 				if err != nil {
@@ -174,7 +174,7 @@ follows it to the end. With NODE it orders one graceful restart of that node's w
 				if err := client.NodeAction(cmd.Context(), id, "restart"); err != nil {
 					return err
 				}
-				return conn.done(cmd, result{"node": id, "action": "restart"}, "%s: restart is ordered; the event node.restarted says when it is done\n", id)
+				return conn.done(cmd, result{"node": id, "action": "restart"}, "%s: restart requested; the event node.restarted reports when it is done\n", id)
 			}
 			ro, err := client.RestartGroup(cmd.Context(), binnacle.Group(group))
 			if err != nil {

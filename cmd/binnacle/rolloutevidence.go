@@ -43,7 +43,7 @@ func printVerdict(w io.Writer, v *api.Verdict) {
 	if v == nil {
 		return
 	}
-	printf(w, "  gate: %s after %d looks: %s\n", v.Result, v.Looks, v.Reason)
+	printf(w, "  gate: %s after %d checks: %s\n", v.Result, v.Looks, v.Reason)
 	if h := v.History; h != nil {
 		printf(w, "    %s\n", historyWords(h))
 	}
@@ -61,9 +61,9 @@ func printVerdict(w io.Writer, v *api.Verdict) {
 		printf(w, "    %s: canary %.0f of %.0f, control %.0f of %.0f, evidence %.3g of %.3g: %s\n", what,
 			c.Canary.Bad, c.Canary.Requests, c.Control.Bad, c.Control.Requests, c.Evidence, c.Needed, c.Result)
 		if x := c.Exact; x != nil {
-			printf(w, "      at %.0f and %.0f requests: equally good ones fail in %s of gates, at most %s whatever happens to both sides", x.Canary.Requests, x.Control.Requests, share(x.Alpha), share(x.Ceiling))
+			printf(w, "      at %.0f and %.0f requests: an equally good revision fails %s of gates, and at most %s in the worst case", x.Canary.Requests, x.Control.Requests, share(x.Alpha), share(x.Ceiling))
 			if x.Power > 0 {
-				printf(w, "; those with 2 points more than the usual %s in %s", share(x.Usual), share(x.Power))
+				printf(w, "; one with an error rate 2 points above the usual %s fails %s", share(x.Usual), share(x.Power))
 			}
 			fmt.Fprintln(w)
 		}
@@ -79,7 +79,7 @@ func printVerdict(w io.Writer, v *api.Verdict) {
 		if c.What == "memory" {
 			unit, scale = "MiB", 1<<20
 		}
-		printf(w, "    %s of a node: canary at least %.4g %s, control at most %.4g, too much above %.4g: %s\n", c.What, c.Canary/scale, unit, c.Control/scale, c.Limit/scale, c.Result)
+		printf(w, "    %s of a node: canary at least %.4g %s, control at most %.4g, limit %.4g: %s\n", c.What, c.Canary/scale, unit, c.Control/scale, c.Limit/scale, c.Result)
 		if c.Result == api.VerdictFail {
 			printf(w, "      %s\n", c.CanaryQuery)
 		}
@@ -89,9 +89,9 @@ func printVerdict(w io.Writer, v *api.Verdict) {
 // historyWords describes the traffic of the hours before a rollout.
 func historyWords(h *api.History) string {
 	if !h.Used {
-		return "the hours before: " + h.Note
+		return "baseline: " + h.Note
 	}
-	return fmt.Sprintf("the %.0f hours before: %s of %.0f requests failed, %s in the worst of %d spells of %s",
+	return fmt.Sprintf("the previous %.0f hours: %s of %.0f requests failed, %s in the worst of %d windows of %s",
 		h.To.Sub(h.From).Hours(), share(h.Sum.Bad/max(1, h.Sum.Requests)), h.Sum.Requests, share(h.Worst), h.Spells, duration(h.SpellSeconds))
 }
 

@@ -30,13 +30,13 @@ type rolloutFlags struct {
 const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"
 
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&r.steps, "steps", "", "steps of a rollout in steps, with their bakes (`LIST`), e.g. 1/2m,10%/2m,50%/2m,100%/5m (which is near the default)")
+	f.StringVar(&r.steps, "steps", "", "rollout steps with their bake times (`LIST`), e.g. 1/2m,10%/2m,50%/2m,100%/5m, which is close to the default")
 	f.IntVar(&r.maxUnavailable, "max-unavailable", 0, "at most this `NUMBER` of nodes apply the revision at the same time (default a quarter of the group)")
 	f.StringSliceVar(&r.expect, "expect", nil, expectUsage)
-	f.BoolVar(&r.queue, "queue", false, "wait for the end of another rollout of the group instead of superseding it")
-	f.BoolVarP(&r.yes, "yes", "y", false, "also when an endpoint that has traffic goes")
+	f.BoolVar(&r.queue, "queue", false, "wait for the group's running rollout to finish instead of superseding it")
+	f.BoolVarP(&r.yes, "yes", "y", false, "roll out even if an endpoint that has traffic is removed")
 	f.StringVar(&r.inconclusive, "inconclusive", "ask", "what to do while following if a gate lacks evidence (`ACTION`): ask waits for a person; promote or abort")
-	f.DurationVar(&r.timeout, "timeout", 0, "give up waiting after this `DURATION`; the rollout goes on (default 5m, in steps 2h)")
+	f.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `DURATION`; the rollout continues (default 5m, or 2h with steps)")
 }
 
 // waitFor is how long to follow a rollout.
@@ -66,7 +66,7 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 		return req, nil
 	}
 	if r.strategy != "steps" {
-		return req, usageError{errors.New("--steps goes with a rollout in steps")}
+		return req, usageError{errors.New("--steps requires the strategy steps")}
 	}
 	var err error
 	if req.Steps, err = api.ParseSteps(r.steps); err != nil {

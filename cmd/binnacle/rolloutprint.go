@@ -52,7 +52,7 @@ func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api
 		}
 		select {
 		case <-ctx.Done():
-			return ro, fmt.Errorf("stopped waiting, the rollout goes on (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
+			return ro, fmt.Errorf("stopped waiting, but the rollout continues (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
 		case <-tick.C:
 		}
 		var next api.Rollout
@@ -99,7 +99,7 @@ func progress(ro api.Rollout) string {
 		line += ", no node is in the group yet"
 	case ro.State == api.RolloutQueued, ro.Strategy == "steps" && all == 0:
 	case ro.Strategy == "steps":
-		line += fmt.Sprintf(", %d of %d told nodes confirmed", len(ro.Confirmed), all)
+		line += fmt.Sprintf(", %d of %d notified nodes confirmed", len(ro.Confirmed), all)
 	default:
 		line += fmt.Sprintf(", %d of %d nodes confirmed", len(ro.Confirmed), all)
 	}
@@ -121,7 +121,7 @@ func gated(ro api.Rollout) bool { return len(ro.Steps) > 0 && ro.Steps[ro.Step].
 // printUntested lists the changed endpoints that the rollout could not judge.
 func printUntested(w io.Writer, ro api.Rollout) {
 	if len(ro.Untested) > 0 {
-		printf(w, "untested, because they got no request: %s\n", strings.Join(ro.Untested, ", "))
+		printf(w, "untested, because they received no requests: %s\n", strings.Join(ro.Untested, ", "))
 	}
 }
 

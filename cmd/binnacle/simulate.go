@@ -17,11 +17,11 @@ func newLicenseSimulate(conn *connection) *cobra.Command {
 	var expireIn, managerGone string
 	cmd := &cobra.Command{
 		Use:   "simulate --expire-in DURATION | --manager-gone DURATION",
-		Short: "Show node by node what would happen, and change nothing",
+		Short: "Simulate an expired license or a manager outage, node by node",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (expireIn == "") == (managerGone == "") {
-				return usageError{errors.New("give one of --expire-in and --manager-gone")}
+				return usageError{errors.New("specify either --expire-in or --manager-gone")}
 			}
 			flag, text := "--expire-in", expireIn
 			if managerGone != "" {
@@ -47,13 +47,13 @@ func newLicenseSimulate(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&expireIn, "expire-in", "", "the license expires after `DURATION`, such as 0s or 30d")
-	cmd.Flags().StringVar(&managerGone, "manager-gone", "", "no manager answers for `DURATION`, such as 6d")
+	cmd.Flags().StringVar(&expireIn, "expire-in", "", "simulate that the license expires after `DURATION`, such as 0s or 30d")
+	cmd.Flags().StringVar(&managerGone, "manager-gone", "", "simulate that no manager responds for `DURATION`, such as 6d")
 	return cmd
 }
 
 func printSimulation(w io.Writer, s api.Simulation) {
-	printf(w, "Nothing is changed. If %s:\n%s\n\n", s.Scenario, s.Summary)
+	printf(w, "This is a simulation. If %s:\n%s\n\n", s.Scenario, s.Summary)
 	fmt.Fprintln(w, "NAME\tGROUP\tLEASE THEN\tWARNS\tFALLS\tREQUESTS\tEFFECT")
 	moment := func(t time.Time) string {
 		if t.IsZero() {

@@ -31,10 +31,10 @@ const loginTime = 10 * time.Minute
 func newLoginSSO(conn *connection) *cobra.Command {
 	var device bool
 	cmd := &cobra.Command{
-		Use: "sso", Short: "Log this command line in by single sign-on", Args: noArgs,
-		Long: `Sso opens the page of your identity provider in a browser, and keeps the token that you get in a
-file of the context in use, or of a new context. The token ends with your session at the provider.
-With --device you confirm on any other machine or phone. The manager must have --oidc-issuer.`,
+		Use: "sso", Short: "Log in with single sign-on", Args: noArgs,
+		Long: `Sso opens the page of your identity provider in a browser, and saves the token for the current context,
+or for a new one. The token expires with your session at the provider. With --device you confirm on any
+other machine or phone. The manager must have --oidc-issuer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), loginTime)
 			defer cancel()
@@ -108,7 +108,7 @@ func loginByBrowser(ctx context.Context, c *api.Client, manager string, prompts 
 	openBrowser(page)
 	select {
 	case <-ctx.Done():
-		return api.CreatedToken{}, errors.New("nobody logged in within ten minutes: begin again, or use --device")
+		return api.CreatedToken{}, errors.New("the login timed out after ten minutes: try again, or use --device")
 	case code := <-codes:
 		return collect(ctx, c, code, verifier)
 	}
@@ -172,10 +172,10 @@ func (c *connection) keepToken(t target, secret string) (string, error) {
 	}
 	file := filepath.Join(filepath.Dir(at), name+".sso.token")
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return "", fmt.Errorf("keep the token: %w", err)
+		return "", fmt.Errorf("save the token: %w", err)
 	}
 	if err := atomicfile.Write(file, []byte(secret+"\n"), 0o600); err != nil {
-		return "", fmt.Errorf("keep the token: %w", err)
+		return "", fmt.Errorf("save the token: %w", err)
 	}
 	t.TokenFile = file
 	all.Contexts[name], all.Current = t, name

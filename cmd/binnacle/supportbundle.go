@@ -122,7 +122,7 @@ are wrong; 3 every request was refused; 5 no manager responded.`,
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&cpu, "cpu-profile", 5*time.Second, "`DURATION` of the CPU profile; 0 leaves it out")
+	cmd.Flags().DurationVar(&cpu, "cpu-profile", 5*time.Second, "`DURATION` of the CPU profile; 0 skips it")
 	cmd.Flags().DurationVar(&timeout, "timeout", 15*time.Second, "`DURATION` to wait for the managers, in addition to --cpu-profile")
 	return cmd
 }

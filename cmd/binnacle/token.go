@@ -25,7 +25,7 @@ func newToken(conn *connection) *cobra.Command {
 	var group string
 	var expires time.Duration
 	create := &cobra.Command{
-		Use: "create", Short: "Create a token and print it; it is shown this once", Args: noArgs,
+		Use: "create", Short: "Create a token and print it; it is shown only once", Args: noArgs,
 		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --group edge --short-lived\n  binnacle token create --name ci --role operator --group edge\n  binnacle token create --name login --right jwt:revoke@edge",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.ExpiresIn = expires.Seconds()
@@ -49,10 +49,10 @@ func newToken(conn *connection) *cobra.Command {
 	f.StringVar(&t.Kind, "kind", "join", "`KIND`: join (enrolls nodes) or api (calls this API; the default with --role or --right)")
 	f.StringVar(&t.Name, "name", "", "`NAME` shown in lists and as the author of changes")
 	f.StringVar(&t.Role, "role", "", "`ROLE` of an API token: viewer, operator or admin")
-	f.StringSliceVar(&t.Rights, "right", nil, "single `RIGHT` beside the role: traces:read, otlp:write, audit:read, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
-	f.StringVar(&group, "group", "", "`GROUP` that nodes enrolled with it belong to; with --role operator the one group that it may change")
-	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until it ends; 0 means never")
-	f.IntVar(&t.UsesMax, "uses", 0, "how many nodes may enroll with it; 0 means any `NUMBER`")
+	f.StringSliceVar(&t.Rights, "right", nil, "`RIGHT` to grant in addition to the role: traces:read, otlp:write, audit:read, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
+	f.StringVar(&group, "group", "", "`GROUP` that the token enrolls nodes into; with --role operator, the only group that it may change")
+	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until the token expires; 0 means never")
+	f.IntVar(&t.UsesMax, "uses", 0, "maximum `NUMBER` of nodes that may enroll with the token; 0 means no limit")
 	f.BoolVar(&t.ShortLived, "short-lived", false, "forget its nodes soon after they leave or become unreachable, as for pods and autoscaled machines")
 	list := &cobra.Command{
 		Use: "list", Short: "List tokens, without their secrets", Args: noArgs,
@@ -96,9 +96,9 @@ func newTokenRevoke(conn *connection) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use: "revoke TOKEN", Short: "Revoke a token, by its id or name", Args: exactArgs(1),
-		Long: `Revoke ends a token at once. Nodes that a join token enrolled stay. An API token ends with the
-browsers that are logged in by it, their open pages, and its login links. The last admin token
-is revoked only after a question, or with --yes.`,
+		Long: `Revoke invalidates a token immediately. Nodes that enrolled with a join token stay enrolled. Revoking an
+API token also ends its browser sessions and login links. Revoking the last admin token requires
+confirmation, or --yes.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				tokens, err := c.Tokens(ctx)
@@ -173,7 +173,7 @@ func tokenID(tokens []api.Token, s string) (string, error) {
 	case 1:
 		return ids[0], nil
 	}
-	return "", usageError{fmt.Errorf("%d tokens have the name %q: give the id of one, %s", len(ids), s, strings.Join(ids, " or "))}
+	return "", usageError{fmt.Errorf("%d tokens have the name %q: specify one of the ids %s", len(ids), s, strings.Join(ids, " or "))}
 }
 
 // confirm asks a question on the terminal. Where nobody can answer it says which
@@ -181,7 +181,7 @@ func tokenID(tokens []api.Token, s string) (string, error) {
 func confirm(cmd *cobra.Command, question string) error {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
-		return usageError{fmt.Errorf("%s Say so with --yes", question)}
+		return usageError{fmt.Errorf("%s Confirm with --yes", question)}
 	}
 	printf(cmd.ErrOrStderr(), "%s [y/N] ", document(question))
 	answer, err := bufio.NewReader(in).ReadString('\n')

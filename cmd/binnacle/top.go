@@ -25,11 +25,11 @@ func newTop(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster live: traffic, nodes, backends, rollouts",
-		Long: `Top shows what the overview page shows, every two seconds: the cluster's traffic of the past
-minute, what needs attention first, then the busiest nodes and backends. q or Ctrl-C ends it.
+		Long: `Top shows what the overview page shows, every two seconds: the cluster's traffic of the past minute,
+what needs attention first, then the busiest nodes and backends. Press q or Ctrl-C to quit.
 
-Where the output is no terminal each frame is plain text; -n 1 prints one. With -o json each frame
-is one line of JSON.`,
+If the output is not a terminal, each frame is plain text; -n 1 prints one. With -o json each frame is
+one line of JSON.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()
@@ -61,7 +61,7 @@ is one line of JSON.`,
 			}
 		},
 	}
-	cmd.Flags().IntVarP(&frames, "frames", "n", 0, "end after this `NUMBER` of frames; 0 goes on")
+	cmd.Flags().IntVarP(&frames, "frames", "n", 0, "exit after this `NUMBER` of frames; 0 means never")
 	return cmd
 }
 

@@ -102,10 +102,10 @@ func newTraces(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "traces",
 		Short: "Find traces, newest first; show one",
-		Long: `Traces lists those of a service. If none is named and our gateway has sent no spans, it lists those of
-all services but the manager. Responses of the gateway carry a traceresponse header: its second part
-is the id to give to binnacle traces show. To find a request by its client, path, status or reason,
-use binnacle requests.`,
+		Long: `Traces lists the traces of a service. If none is named and the gateway has sent no spans, it lists the
+traces of all services but the manager. Responses of the gateway carry a traceresponse header: its
+second part is the id to give to binnacle traces show. To find a request by its client, path, status or
+reason, use binnacle requests.`,
 		Example: "  binnacle traces --errors --since 10m\n  binnacle traces --operation 'GET /users/{id}' --min-duration 500ms",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -152,11 +152,11 @@ use binnacle requests.`,
 	f := cmd.Flags()
 	f.StringVar(&service, "service", binnacle.ServiceGateway, "`NAME` of the service (binnacle traces services lists them)")
 	f.StringVar(&operation, "operation", "", "only traces with a span of this `NAME`")
-	f.StringVar(&lookback, "lookback", "1h", "how far back from now (`DURATION`, such as 10m or 2d)")
+	f.StringVar(&lookback, "lookback", "1h", "how far back to search (`DURATION`, such as 10m or 2d)")
 	within.register(f, "1h before --until")
 	f.DurationVar(&minDuration, "min-duration", 0, "only spans that took at least this `DURATION`")
 	f.BoolVar(&failed, "errors", false, "only traces with an error; the same as --tag error=true")
-	f.StringSliceVar(&tags, "tag", nil, "only spans with this attribute (`KEY=VALUE`); may be given several times")
+	f.StringSliceVar(&tags, "tag", nil, "only spans with this attribute (`KEY=VALUE`); repeatable")
 	f.IntVar(&limit, "limit", 20, "show at most this `NUMBER`")
 	cmd.AddCommand(&cobra.Command{
 		Use: "show TRACE", Short: "Show one trace as a tree", Args: exactArgs(1),
@@ -213,7 +213,7 @@ func setTraceRange(q url.Values, within rangeFlags, lookback string, lookbackGiv
 		return nil
 	}
 	if lookbackGiven {
-		return usageError{errors.New("--lookback does not go with --since or --until")}
+		return usageError{errors.New("--lookback cannot be combined with --since or --until")}
 	}
 	from, to, err := within.times()
 	to = cmp.Or(to, time.Now())
@@ -236,14 +236,14 @@ func jaeger(ctx context.Context, c *api.Client, path string, out any) error {
 		return err
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("decode the answer of %s: %w", path, err)
+		return fmt.Errorf("decode the response of %s: %w", path, err)
 	}
 	return nil
 }
 
 func printTraces(w io.Writer, ts []trace, service string) {
 	if len(ts) == 0 {
-		printf(w, "no trace of %s matches: `binnacle traces services` lists who sent spans\n", firstOf(service, "any service"))
+		printf(w, "no trace of %s matches: `binnacle traces services` lists the services that sent spans\n", firstOf(service, "any service"))
 		return
 	}
 	fmt.Fprintln(w, "TRACE\tSTART\tOPERATION\tDURATION\tSPANS\tERRORS")

@@ -25,9 +25,9 @@ func newTraffic(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "traffic [endpoint [METHOD ROUTE] | cluster | group | node | backend | node,backend]",
 		Short: "Show requests, failures and their reasons in any time range; show one endpoint",
-		Long: `Traffic lists the endpoints, or what else you name, the busiest first. FAILURES counts all requests
-that were not served in full, and ERRORS those with a 5xx status. For one endpoint it also shows status
-codes, where the time went, the revisions that changed it, and recent failed requests.`,
+		Long: `Traffic lists traffic by endpoint, or by the dimension that you name, busiest first. FAILURES counts all
+requests that were not served in full, and ERRORS those with a 5xx status. For one endpoint it also
+shows status codes, where the time went, the revisions that changed it, and recent failed requests.`,
 		Example: `  binnacle traffic --since 10:20 --until 10:40
   binnacle traffic endpoint GET '/users/{id}' --since 2d
   binnacle traffic backend --node gw-1`,
@@ -75,7 +75,7 @@ codes, where the time went, the revisions that changed it, and recent failed req
 
 func newReasons(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "reasons", Short: "List the reasons why a request is not served in full", Args: noArgs,
+		Use: "reasons", Short: "List the possible reasons for failed requests", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				list, err := c.Reasons(ctx)

@@ -200,7 +200,7 @@ func grants(n api.NewToken) (Role, []string, error) {
 		rights[0] += "@" + string(n.Group)
 	} else if n.Group != "" {
 		if role != Operator {
-			return role, nil, badRequest("a group goes with the role operator: viewers see all groups, and admins have them all")
+			return role, nil, badRequest("a group can only be set with the role operator: viewers and admins always have access to all groups")
 		}
 		role, rights = Viewer, append(rights, RightToOperate(n.Group))
 	}
@@ -219,7 +219,7 @@ func (a *Access) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 
 func (a *Access) create(ctx context.Context, n api.NewToken, p *Person) (api.CreatedToken, error) {
 	if n.Name == "" {
-		return api.CreatedToken{}, badRequest("an API token needs a name: it stands as the author of what it does")
+		return api.CreatedToken{}, badRequest("an API token needs a name, which is recorded as the author of its changes")
 	}
 	role, rights, err := grants(n)
 	if err != nil {

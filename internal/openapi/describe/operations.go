@@ -111,7 +111,7 @@ var operations = map[string]operation{
 		responses: done,
 	},
 	"POST /v1/nodes/{id}/undrain": {
-		id: "undrainNode", tag: "nodes", summary: "Let a drained node take traffic again", command: "undrain NODE",
+		id: "undrainNode", tag: "nodes", summary: "Send traffic to a drained node again", command: "undrain NODE",
 		responses: done,
 	},
 	"POST /v1/nodes/{id}/restart": {
@@ -442,11 +442,11 @@ var operations = map[string]operation{
 		params: []param{query("confirm", boolean, "Allows revoking the last admin token.")}, responses: done,
 	},
 	"GET /v1/sessions": {
-		id: "listSessions", tag: "access", summary: "List the browsers that are logged in", command: "login list",
+		id: "listSessions", tag: "access", summary: "List browser sessions", command: "login list",
 		responses: ok(api.List[api.Session]{}),
 	},
 	"DELETE /v1/sessions/{id}": {
-		id: "endSession", tag: "access", summary: "Log a browser out", command: "login end SESSION",
+		id: "endSession", tag: "access", summary: "End a browser session", command: "login end SESSION",
 		responses: done,
 	},
 	"POST /v1/login-codes": {
