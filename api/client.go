@@ -277,7 +277,7 @@ func callWith[T any](ctx context.Context, c *Client, method, path string, body a
 		return out, err
 	}
 	if err := json.Unmarshal(b, &out); err != nil {
-		return out, fmt.Errorf("decode the answer of %s %s (is %s a manager?): %w", method, path, c.base, err)
+		return out, fmt.Errorf("decode the response to %s %s (is %s a manager?): %w", method, path, c.base, err)
 	}
 	return out, nil
 }
@@ -296,10 +296,10 @@ func (c *Client) exchange(ctx context.Context, method, path string, body any, he
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the answer of %s %s: %w", method, path, err)
+		return nil, nil, fmt.Errorf("read the response to %s %s: %w", method, path, err)
 	}
 	if len(b) > maxResponseBytes {
-		return nil, nil, fmt.Errorf("%s %s: the answer is over %d MiB", method, path, maxResponseBytes>>20)
+		return nil, nil, fmt.Errorf("%s %s: the response is larger than %d MiB", method, path, maxResponseBytes>>20)
 	}
 	if resp.StatusCode >= 400 {
 		return nil, nil, problemOf(resp, b)

@@ -166,7 +166,7 @@ func (c *Client) Stream(ctx context.Context, path string, f func(data []byte) er
 }
 
 // ErrUnreachable marks a call that got no answer at all.
-var ErrUnreachable = errors.New("no answer from the manager")
+var ErrUnreachable = errors.New("no response from the manager")
 
 // unreachable says what did not answer and why.
 type unreachable struct {
@@ -242,7 +242,7 @@ func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Tim
 		return nil, nil, err
 	}
 	if err := json.Unmarshal(b, &answer); err != nil {
-		return nil, nil, fmt.Errorf("decode the answer to %s: %w", expr, err)
+		return nil, nil, fmt.Errorf("decode the response to %s: %w", expr, err)
 	}
 	var out []QueryResult
 	if answer.Data.Type == "scalar" || answer.Data.Type == "string" {
@@ -252,7 +252,7 @@ func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Tim
 		err = json.Unmarshal(answer.Data.Result, &out)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("decode the %s that answers %s: %w", answer.Data.Type, expr, err)
+		return nil, nil, fmt.Errorf("decode the %s in the response to %s: %w", answer.Data.Type, expr, err)
 	}
 	return out, answer.Warnings, nil
 }

@@ -71,7 +71,7 @@ func (c *NodeClient) Enroll(ctx context.Context, r EnrollRequest) (EnrollRespons
 	var out EnrollResponse
 	err := c.call(ctx, http.MethodPost, "/v1/enroll", nil, r, &out)
 	if err == nil && (out.NodeID == "" || out.Certificate == "" || out.CA == "") {
-		err = fmt.Errorf("POST %s/v1/enroll: the answer lacks the node id, the certificate or the CA", c.base)
+		err = fmt.Errorf("POST %s/v1/enroll: the response lacks the node id, the certificate or the CA", c.base)
 	}
 	return out, err
 }
@@ -241,10 +241,10 @@ func drainClose(body io.ReadCloser) {
 func readBody(resp *http.Response, limit int64) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
 	if err != nil {
-		return nil, fmt.Errorf("read the answer of %s: %w", resp.Request.URL, err)
+		return nil, fmt.Errorf("read the response to %s: %w", resp.Request.URL, err)
 	}
 	if int64(len(b)) > limit {
-		return nil, fmt.Errorf("read the answer of %s: more than %d bytes; refused", resp.Request.URL, limit)
+		return nil, fmt.Errorf("read the response to %s: more than %d bytes; refused", resp.Request.URL, limit)
 	}
 	return b, nil
 }

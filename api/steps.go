@@ -27,21 +27,21 @@ func parseStep(text string) (NewStep, error) {
 	var s NewStep
 	size, bake, ok := strings.Cut(text, "/")
 	if !ok {
-		return s, errors.New("want how many nodes and how long they are watched, such as 1/2m or 10%/2m")
+		return s, errors.New("want a number of nodes and a bake time, such as 1/2m or 10%/2m")
 	}
 	d, err := time.ParseDuration(bake)
 	if err != nil || d < 0 {
-		return s, fmt.Errorf("%q is no duration, such as 90s or 2m", bake)
+		return s, fmt.Errorf("%q is not a duration such as 90s or 2m", bake)
 	}
 	s.Bake = d.Seconds()
 	if percent, ok := strings.CutSuffix(size, "%"); ok {
 		if s.Percent, err = strconv.ParseFloat(percent, 64); err != nil || !(s.Percent > 0 && s.Percent <= 100) {
-			return s, fmt.Errorf("%q is no share up to 100%%", size)
+			return s, fmt.Errorf("%q is not a percentage up to 100%%", size)
 		}
 		return s, nil
 	}
 	if s.Nodes, err = strconv.Atoi(size); err != nil || s.Nodes < 1 {
-		return s, fmt.Errorf("%q is no number of nodes from 1", size)
+		return s, fmt.Errorf("%q is not a positive number of nodes", size)
 	}
 	return s, nil
 }

@@ -54,7 +54,7 @@ func open(line []byte) (api.AuditRecord, error) {
 		return r, fmt.Errorf("it is not JSON: %w", err)
 	}
 	if !bytes.Equal(line[at:], []byte(hashField+r.Hash+`"}`)) || r.Hash != hashOf(line[:at]) {
-		return r, errors.New("its text does not fit its hash")
+		return r, errors.New("its content does not match its hash")
 	}
 	return r, nil
 }
@@ -86,7 +86,7 @@ func verify(in io.Reader, known ...Head) (api.AuditVerdict, error) {
 			copies[id] = &checker{}
 		}
 		if len(copies) > maxCopies || !copies[id].add(line) {
-			c.fail("in the log of manager %q, %s", manager, cmp.Or(copies[id].verdict.Fault, "there are more logs than a group has"))
+			c.fail("in the log of manager %q, %s", manager, cmp.Or(copies[id].verdict.Fault, "there are more logs than a group can have"))
 			return c.verdict, nil
 		}
 		c.verdict.Records++
@@ -101,7 +101,7 @@ func verify(in io.Reader, known ...Head) (api.AuditVerdict, error) {
 	c.verdict.OK = true
 	for _, k := range known {
 		if k.Seq > c.verdict.Last {
-			c.fail("the log ends at %s, but record %d was written: records were cut off", c.place(), k.Seq)
+			c.fail("the log ends at %s, but record %d was written: the log was truncated", c.place(), k.Seq)
 		}
 	}
 	return c.verdict, nil
@@ -139,7 +139,7 @@ func (c *checker) add(line []byte) bool {
 	case !c.begun:
 		c.begun, v.First = true, r.Seq
 	case r.Seq != v.Last+1:
-		return c.fail("after record %d comes record %d: records were removed, added or moved", v.Last, r.Seq)
+		return c.fail("record %d is followed by record %d: records were removed, added or moved", v.Last, r.Seq)
 	case r.Prev != v.Head:
 		return c.fail("record %d does not follow the record %d before it: one of them was replaced", r.Seq, v.Last)
 	}

@@ -134,7 +134,7 @@ func (l *Log) resume(first uint64) error {
 		if err := l.file.Truncate(int64(whole)); err != nil {
 			return err
 		}
-		l.log.Warn("put an unfinished record of the audit log aside", "file", aside, "bytes", len(rest))
+		l.log.Warn("moved an unfinished audit record aside", "file", aside, "bytes", len(rest))
 	}
 	l.size = int64(whole)
 	l.head.Seq = first - 1
@@ -188,7 +188,7 @@ func (l *Log) begin(first uint64) error {
 	}
 	if l.file != nil {
 		if err := l.file.Close(); err != nil {
-			l.log.Warn("close a file of the audit log", "err", err)
+			l.log.Warn("could not close an audit log file", "err", err)
 		}
 	}
 	l.file, l.size = f, 0

@@ -114,9 +114,9 @@ func TestVerifyNamesWhatWasChanged(t *testing.T) {
 		{"the oldest dropped", join(lines[4:]), ""},
 		{"a word changed", strings.Replace(join(lines), `"ci-4"`, `"ci-3"`, 1), "record 5 was changed"},
 		{"a record written anew", join(lines[:3], []string{resealed(lines[3])}, lines[4:]), "record 5 does not follow the record 4"},
-		{"one removed", join(lines[:3], lines[4:]), "after record 3 comes record 5"},
-		{"two swapped", join(lines[:3], lines[4:5], lines[3:4], lines[5:]), "after record 3 comes record 5"},
-		{"one twice", join(lines[:4], lines[3:]), "after record 4 comes record 4"},
+		{"one removed", join(lines[:3], lines[4:]), "record 3 is followed by record 5"},
+		{"two swapped", join(lines[:3], lines[4:5], lines[3:4], lines[5:]), "record 3 is followed by record 5"},
+		{"one twice", join(lines[:4], lines[3:]), "record 4 is followed by record 4"},
 		{"no records at all", "hello\n", "the first record was changed"},
 	} {
 		v, err := Verify(strings.NewReader(c.text))
@@ -141,7 +141,7 @@ func TestKnownHeadGuardsTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = openLog(t, Options{Dir: dir, Known: known})
-	wantVerdict(t, l, "record 6 was written: records were cut off")
+	wantVerdict(t, l, "record 6 was written: the log was truncated")
 	appendSome(t, l, 1) // another record 6
 	wantVerdict(t, l, "record 6 is not the one that was written")
 }

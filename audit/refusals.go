@@ -99,7 +99,7 @@ func (f *Refusals) writeOrCount(r api.AuditRecord) {
 
 func (f *Refusals) write(r api.AuditRecord) {
 	if _, err := f.to.Append(r); err != nil {
-		f.log.Error("a refused call is missing in the audit log", "err", err, "action", r.Action, "actor", r.Actor)
+		f.log.Error("could not write the audit record for a refused call", "err", err, "action", r.Action, "actor", r.Actor)
 	}
 }
 

@@ -20,7 +20,7 @@ func (l *Log) dropOldest() {
 	for excess > 0 && len(l.files) > 2 {
 		oldest := l.files[0]
 		if err := os.Remove(l.path(oldest)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.log.Warn("delete the oldest file of the audit log", "err", err)
+			l.log.Warn("could not delete the oldest audit log file", "err", err)
 			return
 		}
 		excess -= fileBytes - l.anonymous[oldest]
@@ -37,7 +37,7 @@ func (l *Log) anonymousBytes(first uint64) int64 {
 	}
 	b, err := os.ReadFile(l.path(first))
 	if err != nil {
-		l.log.Warn("measure a file of the audit log", "err", err)
+		l.log.Warn("could not determine the size of an audit log file", "err", err)
 		return 0
 	}
 	var n int64

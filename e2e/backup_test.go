@@ -43,7 +43,7 @@ func TestBackupWithKey(t *testing.T) {
 	restore("the cluster key is neither", plain, empty)
 	restore("--identity-file", whole, empty)
 	restore("cannot decrypt", whole, empty, "--identity-file", textFile(t, stranger.String()))
-	restore("not a whole snapshot", whole[:len(whole)-1], empty, key...)
+	restore("not a complete snapshot", whole[:len(whole)-1], empty, key...)
 	restore("has a quorum", whole, empty, append(key, "--join", a.nodeAPI)...)
 	if left, _ := os.ReadDir(empty); len(left) > 0 {
 		t.Errorf("refused restores left %v", left)

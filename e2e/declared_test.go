@@ -53,7 +53,7 @@ func TestDeclaredCredentials(t *testing.T) {
 	c.args = append(c.args, "--credentials-dir", dir, "--join-secret-file", textFile(t, managers))
 
 	mountSecret(t, dir, map[string]string{"admin.token": admin, "join.edge": managers})
-	start(t, "manager", "binnacle-manager", c.args...).endsWith(t, "gives the cluster key")
+	start(t, "manager", "binnacle-manager", c.args...).endsWith(t, "grants access to the cluster key")
 	files := map[string]string{"admin.token": admin, "admin.job": job, "join-short-lived.edge": join + "\r\n"}
 	mountSecret(t, dir, files)
 

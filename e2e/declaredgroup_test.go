@@ -92,10 +92,10 @@ func TestDeclaredGroup(t *testing.T) {
 	g.stop("abc")
 	g.run("a", "a")
 	g.whole("a")
-	a.manager.logs(t, "goes on with its copy")
+	a.manager.logs(t, "removed from --members have left")
 	g.run("bc", "abc")
 	g.whole("abc")
-	g.by["b"].manager.logs(t, "joining again")
+	g.by["b"].manager.logs(t, "rejoining")
 
 	// The first loses its volume, and starts while the others are away.
 	g.stop("abc")
@@ -119,7 +119,7 @@ func TestDeclaredGroup(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		g.by[name].manager.endsWith(t, "was removed from its group")
 	}
-	if strings.Contains(g.by["c"].manager.out.String(), "goes on with its copy") {
+	if strings.Contains(g.by["c"].manager.out.String(), "removed from --members have left") {
 		t.Error("c recovered although the group had a quorum")
 	}
 	g.run("ab", "abc")

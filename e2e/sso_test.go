@@ -79,14 +79,14 @@ func TestSingleSignOn(t *testing.T) {
 
 	t.Log("a rate limit")
 	configure(map[string]int{"/token": http.StatusTooManyRequests})
-	awaitMatch(t, c.manager, `not renewed.*429 Too Many`)
+	awaitMatch(t, c.manager, `could not renew.*429 Too Many`)
 	awaitRole("admin")
 
 	t.Log("a restart, and then a renewal whose user info fails")
 	c.manager.kill(t)
 	configure(map[string]int{"/me": http.StatusServiceUnavailable})
 	c.runManager()
-	awaitMatch(t, c.manager, `not renewed.*user info: 503`)
+	awaitMatch(t, c.manager, `could not renew.*user info: 503`)
 	awaitRole("admin")
 
 	t.Log("a restart, and then a renewal without the group")

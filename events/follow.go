@@ -69,7 +69,7 @@ func (l *Log) applyLocked(c state.Change) {
 	case id > l.last:
 		var e api.Event
 		if err := json.Unmarshal(c.Value, &e); err != nil {
-			l.log.Warn("skipped an event that does not decode", "id", id, "err", err)
+			l.log.Warn("skipped an event that could not be decoded", "id", id, "err", err)
 			l.last = id
 			return
 		}

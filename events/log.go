@@ -143,7 +143,7 @@ func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 		return e, fmt.Errorf("append event %s: %w", e.Kind, err)
 	}
 	if len(b) > MaxEventBytes {
-		return e, fmt.Errorf("append event %s: it has %d bytes, at most %d fit", e.Kind, len(b), MaxEventBytes)
+		return e, fmt.Errorf("append event %s: it has %d bytes, the limit is %d", e.Kind, len(b), MaxEventBytes)
 	}
 	p := &pending{event: e, bytes: b, done: make(chan struct{})}
 	l.mu.Lock()

@@ -54,7 +54,7 @@ func (k *Keeper) Admit(held int) error {
 	if l.gives(time.Now()) && (l.Seats == 0 || held < l.Seats) {
 		return nil
 	}
-	return &api.Problem{Title: "No seat is free", Status: http.StatusForbidden, Detail: api.SeatsMessage}
+	return &api.Problem{Title: "No license seat is available", Status: http.StatusForbidden, Detail: api.SeatsMessage}
 }
 
 // Seats returns the limit on members. It is 0 for no limit, and -1 if no license

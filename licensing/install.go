@@ -24,7 +24,7 @@ func (k *Keeper) Install(ctx context.Context, token, actor string) error {
 	}
 	k.refused.Inc()
 	k.recordEvent(ctx, events.LicenseRefused, actor, wrong.Error())
-	return &api.Problem{Title: "License not taken", Status: http.StatusUnprocessableEntity, Detail: wrong.Error()}
+	return &api.Problem{Title: "License rejected", Status: http.StatusUnprocessableEntity, Detail: wrong.Error()}
 }
 
 // wrongLicense marks an error caused by the license, not by the manager.

@@ -183,7 +183,7 @@ func (k *Keeper) recordEvent(ctx context.Context, kind, actor, message string) {
 		return
 	}
 	if _, err := k.o.Events.Append(ctx, api.Event{Kind: kind, Actor: actor, Message: message}); err != nil {
-		k.log.Error("an event could not be kept", "kind", kind, "message", message, "err", err)
+		k.log.Error("could not store an event", "kind", kind, "message", message, "err", err)
 	}
 }
 

@@ -305,7 +305,7 @@ func TestKeysFileShutsOutTheLocalIssuer(t *testing.T) {
 	r.open(t)
 	r.issuerOf(t)
 	k := r.open(t)
-	if s := k.Summary(); s.State != StateMissing || !strings.Contains(k.Problem(), "not known here") {
+	if s := k.Summary(); s.State != StateMissing || !strings.Contains(k.Problem(), "issuer is unknown") {
 		t.Errorf("got %+v, problem %q; want missing and why", s, k.Problem())
 	}
 	r.o.KeysFile = filepath.Join(r.dir, "none.pem")

@@ -75,7 +75,7 @@ func ParseIssuerKey(b []byte) (IssuerKey, error) {
 		return IssuerKey{}, errors.New("this is not an issuer key: it holds no PEM block; create one with `binnacle license keygen`")
 	}
 	if block.Type != "PRIVATE KEY" {
-		return IssuerKey{}, fmt.Errorf("this is not an issuer key: its PEM block is a %q and should be a \"PRIVATE KEY\"; give the private half", block.Type)
+		return IssuerKey{}, fmt.Errorf("this is not an issuer key: its PEM block is a %q and should be a \"PRIVATE KEY\"; use the private key", block.Type)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -160,7 +160,7 @@ func ReadIssuerKey(path string) (IssuerKey, error) {
 // replace one.
 func WriteIssuerKey(path string, k IssuerKey) error {
 	if err := atomicfile.WriteNew(path, k.PEM(), 0o600); err != nil {
-		return fmt.Errorf("keep the issuer key: %w", err)
+		return fmt.Errorf("save the issuer key: %w", err)
 	}
 	return nil
 }

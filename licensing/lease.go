@@ -69,15 +69,15 @@ func VerifyLease(token string, clusterKey ed25519.PublicKey, cluster binnacle.Cl
 	var c leaseClaims
 	err := open(token, typLease, &c, func(string) (ed25519.PublicKey, error) {
 		if len(clusterKey) != ed25519.PublicKeySize {
-			return nil, fmt.Errorf("%w: the node has no key of its cluster", ErrUnknownKey)
+			return nil, fmt.Errorf("%w: the node does not have its cluster's key", ErrUnknownKey)
 		}
 		return clusterKey, nil
 	})
 	if err != nil {
-		return Lease{}, fmt.Errorf("the lease is not taken: %w", err)
+		return Lease{}, fmt.Errorf("the lease was rejected: %w", err)
 	}
 	wrong := func(what, got, want string) error {
-		return fmt.Errorf("the lease is not taken: %w: its %s is %s, and here it is %q", ErrOtherHolder, what, show(got), want)
+		return fmt.Errorf("the lease was rejected: %w: its %s is %s, but should be %q", ErrOtherHolder, what, show(got), want)
 	}
 	switch {
 	case c.Cluster != string(cluster):
@@ -87,9 +87,9 @@ func VerifyLease(token string, clusterKey ed25519.PublicKey, cluster binnacle.Cl
 	case c.KeyFP != keyFP:
 		return Lease{}, wrong("key", c.KeyFP, keyFP)
 	case c.ID == "" || len(c.ID) > maxText:
-		return Lease{}, fmt.Errorf("the lease is not taken: %w: its id is missing or too long", ErrClaims)
+		return Lease{}, fmt.Errorf("the lease was rejected: %w: its id is missing or too long", ErrClaims)
 	case !c.Issued.ok() || !c.Expires.ok() || c.Expires <= c.Issued || !c.Fallback.ok():
-		return Lease{}, fmt.Errorf("the lease is not taken: %w: a time or the fallback rate is out of range", ErrClaims)
+		return Lease{}, fmt.Errorf("the lease was rejected: %w: a time or the fallback rate is out of range", ErrClaims)
 	}
 	return Lease{
 		ID: c.ID, Cluster: cluster, Node: id, KeyFP: keyFP, Epoch: c.Epoch, Plan: c.Plan,

@@ -78,7 +78,7 @@ func (c *licenseClaims) check() error {
 	texts := append([]string{c.ID, c.Issuer, c.Customer, c.Plan}, c.Features...)
 	for _, s := range texts {
 		if len(s) > maxText || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			return bad("a text is longer than %d bytes or holds a control character", maxText)
+			return bad("a field is longer than %d bytes or contains a control character", maxText)
 		}
 	}
 	switch {
@@ -101,7 +101,7 @@ func (c *licenseClaims) check() error {
 	case !c.Issued.ok() || !c.NotBefore.ok() || !c.Expires.ok():
 		return bad("a time is before 1970 or after 9999")
 	case c.Expires != 0 && c.Expires <= c.NotBefore:
-		return bad("it ends before it begins")
+		return bad("it expires before it becomes valid")
 	}
 	return nil
 }
@@ -165,9 +165,9 @@ func ParseLicense(token string, keys []IssuerPublicKey, cluster string, now time
 	case l.Cluster != "" && l.Cluster != cluster:
 		err = fmt.Errorf("%w: it is bound to the cluster whose key begins with %.12s, and this one's begins with %.12s", ErrOtherHolder, l.Cluster, cluster)
 	case now.Before(l.NotBefore):
-		err = fmt.Errorf("%w: it begins at %s, and it is %s now", ErrNotYetValid, stamp(l.NotBefore), stamp(now))
+		err = fmt.Errorf("%w: it is valid from %s, and the current time is %s", ErrNotYetValid, stamp(l.NotBefore), stamp(now))
 	case !l.Expires.IsZero() && !now.Before(l.Expires):
-		err = fmt.Errorf("%w: it ended at %s, and it is %s now", ErrExpired, stamp(l.Expires), stamp(now))
+		err = fmt.Errorf("%w: it expired at %s, and the current time is %s", ErrExpired, stamp(l.Expires), stamp(now))
 	default:
 		return l, nil
 	}
@@ -202,14 +202,14 @@ var advice = []struct {
 }{
 	{ErrEmpty, "put the whole license, three parts joined by dots, into the file"},
 	{ErrTooLarge, "that is not a license: check which file was given"},
-	{ErrMalformed, "copy it again, whole and in one line"},
+	{ErrMalformed, "copy the whole license again, on one line"},
 	{ErrAlgorithm, "ask the issuer for a license signed by EdDSA"},
 	{ErrType, "check which file was given: a lease, or a token of another product, is not a license"},
 	{ErrUnknownKey, "add the issuer's public key to the file of --license-keys, or issue the license with a key that is in it"},
-	{ErrSignature, "it was changed after it was signed, or signed by another key of the same name: get it from the issuer again"},
+	{ErrSignature, "it was changed after it was signed, or signed by another key of the same name: request a new copy from the issuer"},
 	{ErrClaims, "ask the issuer for a corrected license"},
 	{ErrOtherHolder, "ask the issuer for a license for this cluster, or install it where it belongs"},
-	{ErrNotYetValid, "install it then (the file of --license is taken by itself when its time comes), or check this machine's clock"},
+	{ErrNotYetValid, "install it when it becomes valid (the file of --license is loaded automatically at that time), or check this machine's clock"},
 	{ErrExpired, "ask the issuer for a renewed license, or check this machine's clock"},
 }
 
@@ -217,7 +217,7 @@ var advice = []struct {
 func advise(err error) error {
 	for _, a := range advice {
 		if errors.Is(err, a.is) {
-			return fmt.Errorf("the license is not taken: %w: %s", err, a.do)
+			return fmt.Errorf("the license was rejected: %w: %s", err, a.do)
 		}
 	}
 	return err

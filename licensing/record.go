@@ -50,7 +50,7 @@ func (k *Keeper) save(ctx context.Context, rec record) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if _, err := state.PutJSON(ctx, k.o.Store, keyLicense, rec); err != nil {
-		return fmt.Errorf("keep the license: %w", err)
+		return fmt.Errorf("save the license: %w", err)
 	}
 	k.license.accepted = rec.FileHash
 	return nil
@@ -69,8 +69,8 @@ func (k *Keeper) loadStored(ctx context.Context) error {
 	k.license.accepted = rec.FileHash
 	l, err := ParseLicense(rec.Token, k.trusted(), k.o.ClusterFingerprint, time.Now())
 	if err != nil && !IsExpired(err) {
-		k.log.Error("the stored license does not count any more", "err", err)
-		k.set(&inForce{problem: "the stored license does not count any more: " + err.Error()})
+		k.log.Error("the stored license is no longer valid", "err", err)
+		k.set(&inForce{problem: "the stored license is no longer valid: " + err.Error()})
 		return nil
 	}
 	now := k.current.Load()
@@ -91,7 +91,7 @@ func (k *Keeper) openLocalIssuer(ctx context.Context) error {
 	issuer, err := ReadIssuerKey(path)
 	if errors.Is(err, os.ErrNotExist) {
 		if err = os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			return fmt.Errorf("make the local issuer: %w", err)
+			return fmt.Errorf("create the local issuer: %w", err)
 		}
 		if issuer, err = GenerateIssuer(); err == nil {
 			err = WriteIssuerKey(path, issuer)
@@ -102,7 +102,7 @@ func (k *Keeper) openLocalIssuer(ctx context.Context) error {
 	}
 	public := issuer.Public()
 	if _, err := k.o.Store.Put(ctx, keyIssuers+public.ID(), public.PEM()); err != nil && !errors.Is(err, state.ErrReadOnly) && !errors.Is(err, state.ErrNotLeader) {
-		return fmt.Errorf("keep the local issuer: %w", err)
+		return fmt.Errorf("save the local issuer: %w", err)
 	}
 	k.local = []IssuerPublicKey{public}
 	return k.loadIssuers(ctx)

@@ -39,13 +39,13 @@ func Simulate(l *License, s Scenario, nodes []api.Node, now time.Time) api.Simul
 		}
 		lastLease = expires.Add(grace)
 		out.Until = lastLease
-		out.Scenario = fmt.Sprintf("the license expires at %s, and leases are given for another %s of grace", stamp(expires), words(grace))
+		out.Scenario = fmt.Sprintf("the license expires at %s, and leases are still granted for a grace period of %s", stamp(expires), words(grace))
 		if grace == 0 {
-			out.Scenario = fmt.Sprintf("the license expires at %s and has no grace", stamp(expires))
+			out.Scenario = fmt.Sprintf("the license expires at %s and has no grace period", stamp(expires))
 		}
 	case s.ManagerGone != nil:
 		out.Until = now.Add(*s.ManagerGone)
-		out.Scenario = fmt.Sprintf("no manager answers from now until %s", stamp(out.Until))
+		out.Scenario = fmt.Sprintf("no manager responds from now until %s", stamp(out.Until))
 	}
 	for _, n := range nodes {
 		if !n.Managed {
@@ -71,14 +71,14 @@ func holds(n api.Node, lastLease, now time.Time) api.SimulatedNode {
 	}
 	switch {
 	case n.State == api.Down || n.State == api.Left && !ended(n):
-		r.Effect = fmt.Sprintf("it is %s: nothing of it serves now", n.State)
+		r.Effect = fmt.Sprintf("it is %s and serves no traffic", n.State)
 		return r
 	case ended(n):
 		r.State = LeaseFallen
-		r.Effect = "its lease has ended already: nothing changes until a manager gives another"
+		r.Effect = "its lease has already expired: nothing changes until a manager grants a new one"
 		return r
 	case n.Lease == nil:
-		r.Effect = "it has not polled since this manager started: its lease is not known here"
+		r.Effect = "it has not polled since this manager started, so its lease is unknown"
 		return r
 	}
 	held := *n.Lease
@@ -108,7 +108,7 @@ func decide(r *api.SimulatedNode, sim *api.Simulation) {
 		r.State, r.Effect = LeaseValid, "it stays a full member without a limit"
 		return
 	case sim.Until.Before(r.Falls):
-		r.State, r.Effect = LeaseWarning, "it stays a full member without a limit, and warns"
+		r.State, r.Effect = LeaseWarning, "it stays a full member without a limit, but logs warnings"
 		return
 	}
 	r.State = LeaseFallen
@@ -116,11 +116,11 @@ func decide(r *api.SimulatedNode, sim *api.Simulation) {
 	sim.LimitedPerSecond += r.LimitedPerSecond
 	switch {
 	case limit == nil:
-		r.Effect = "it leaves the gossip and takes no configuration, and serves on without a limit"
+		r.Effect = "it leaves the gossip and receives no configuration, but keeps serving without a limit"
 	case r.LimitedPerSecond > 0:
-		r.Effect = fmt.Sprintf("it leaves the gossip, takes no configuration, and serves on at %g requests per second: of the %.0f that come now, %.0f would get 429", *limit, r.RequestsPerSecond, r.LimitedPerSecond)
+		r.Effect = fmt.Sprintf("it leaves the gossip, receives no configuration, and is limited to %g requests per second: of the current %.0f, %.0f would get 429", *limit, r.RequestsPerSecond, r.LimitedPerSecond)
 	default:
-		r.Effect = fmt.Sprintf("it leaves the gossip, takes no configuration, and serves on at up to %g requests per second: no request would be refused at the %.0f that come now", *limit, r.RequestsPerSecond)
+		r.Effect = fmt.Sprintf("it leaves the gossip, receives no configuration, and is limited to %g requests per second: none of the current %.0f would be refused", *limit, r.RequestsPerSecond)
 	}
 }
 
@@ -136,7 +136,7 @@ func ended(n api.Node) bool {
 
 func summary(s api.Simulation) string {
 	if s.Falls == 0 {
-		return fmt.Sprintf("no node of %d falls by %s: no request is refused and nothing is lost", len(s.Nodes), stamp(s.Until))
+		return fmt.Sprintf("none of %d nodes loses its lease by %s: no request is refused and nothing is lost", len(s.Nodes), stamp(s.Until))
 	}
 	var first, last time.Time
 	for _, n := range s.Nodes {
@@ -154,7 +154,7 @@ func summary(s api.Simulation) string {
 	if last.Sub(first) >= time.Second {
 		at = fmt.Sprintf("the first at %s, the last at %s", stamp(first), stamp(last))
 	}
-	out := fmt.Sprintf("%d of %d nodes fall, %s; all of them serve on", s.Falls, len(s.Nodes), at)
+	out := fmt.Sprintf("%d of %d nodes lose their lease, %s; all of them keep serving", s.Falls, len(s.Nodes), at)
 	if s.LimitedPerSecond > 0 {
 		return out + fmt.Sprintf(", and %.0f requests per second of today's traffic would get 429", s.LimitedPerSecond)
 	}

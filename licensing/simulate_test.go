@@ -59,7 +59,7 @@ func TestSimulate(t *testing.T) {
 		if got.LimitedPerSecond != tc.limited {
 			t.Errorf("%s: %g requests a second limited; want %g", tc.name, got.LimitedPerSecond, tc.limited)
 		}
-		if tc.s.ExpireIn != nil && !strings.Contains(got.Summary, "2 of 5 nodes fall") {
+		if tc.s.ExpireIn != nil && !strings.Contains(got.Summary, "2 of 5 nodes lose their lease") {
 			t.Errorf("%s: summary %q; want it played until both that can have fallen", tc.name, got.Summary)
 		}
 		if got.Scenario == "" || got.Summary == "" || got.Nodes[2].LeaseExpires != (time.Time{}) {

@@ -184,10 +184,10 @@ func (l Lease) Life() time.Duration { return l.Expires.Sub(l.Issued) }
 // Why an offered lease does not replace the one held.
 var (
 	// ErrOldEpoch: control state was restored since it was given.
-	ErrOldEpoch = errors.New("it is of an earlier epoch")
+	ErrOldEpoch = errors.New("it is from an earlier epoch")
 	// ErrShorter means that the new lease ends before the current one, which stays
 	// valid.
-	ErrShorter = errors.New("it ends sooner than the one held")
+	ErrShorter = errors.New("it expires sooner than the current lease")
 )
 
 // shorterBy is how much sooner an offered lease may end: the clocks of node and
@@ -200,10 +200,10 @@ const shorterBy = time.Minute
 // manager is out of date.
 func (l Lease) Supersedes(held Standing, epoch uint64) error {
 	if l.Epoch < epoch {
-		return fmt.Errorf("the lease is not taken: %w: %d, and the cluster is at %d", ErrOldEpoch, l.Epoch, epoch)
+		return fmt.Errorf("the lease was rejected: %w: %d, and the cluster is at %d", ErrOldEpoch, l.Epoch, epoch)
 	}
 	if held.Member() && l.Life() < held.Left-min(shorterBy, held.Left/10) {
-		return fmt.Errorf("the lease is not taken: %w, which has %v left: the one held is honored to its end", ErrShorter, held.Left.Round(time.Second))
+		return fmt.Errorf("the lease was rejected: %w, which has %v left and stays valid", ErrShorter, held.Left.Round(time.Second))
 	}
 	return nil
 }

@@ -29,13 +29,13 @@ const (
 var (
 	ErrEmpty       = errors.New("it is empty")
 	ErrTooLarge    = errors.New("it is too large")
-	ErrMalformed   = errors.New("it is truncated or no token at all")
+	ErrMalformed   = errors.New("it is truncated or not a token")
 	ErrAlgorithm   = errors.New("it is signed by an algorithm that is not allowed")
-	ErrType        = errors.New("it is a token of another kind")
-	ErrUnknownKey  = errors.New("its issuer is not known here")
-	ErrSignature   = errors.New("its signature is wrong")
-	ErrClaims      = errors.New("it holds a value that makes no sense")
-	ErrOtherHolder = errors.New("it was made for somebody else")
+	ErrType        = errors.New("it is a different kind of token")
+	ErrUnknownKey  = errors.New("its issuer is unknown")
+	ErrSignature   = errors.New("its signature is invalid")
+	ErrClaims      = errors.New("it contains an invalid value")
+	ErrOtherHolder = errors.New("it was issued to someone else")
 	ErrNotYetValid = errors.New("it is not valid yet")
 	ErrExpired     = errors.New("it has expired")
 )
@@ -62,7 +62,7 @@ func open(token, typ string, claims jwt.Claims, pick func(kid string) (ed25519.P
 		if t != nil {
 			alg = t.Header["alg"]
 		}
-		return fmt.Errorf("%w: alg is %s, and only EdDSA is taken", ErrAlgorithm, show(alg))
+		return fmt.Errorf("%w: alg is %s, and only EdDSA is accepted", ErrAlgorithm, show(alg))
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %s", ErrMalformed, cause(err))
@@ -87,11 +87,11 @@ func cause(err error) string {
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
-		return "it is not JSON inside"
+		return "its content is not JSON"
 	case errors.As(err, &kind):
-		return fmt.Sprintf("%q has a value of the wrong kind", kind.Field)
+		return fmt.Sprintf("%q has the wrong type", kind.Field)
 	}
-	return "it has not three parts of base64url"
+	return "it does not consist of three base64url parts"
 }
 
 // show quotes and shortens an untrusted header value for an error message.
@@ -121,7 +121,7 @@ func sign(key ed25519.PrivateKey, typ, kid string, claims jwt.Claims) (string, e
 		return "", err
 	}
 	if len(token) > maxToken {
-		return "", fmt.Errorf("%w: it would have %d bytes, and %d are allowed; shorten its texts", ErrTooLarge, len(token), maxToken)
+		return "", fmt.Errorf("%w: it would have %d bytes, and %d are allowed; shorten its fields", ErrTooLarge, len(token), maxToken)
 	}
 	return token, nil
 }

@@ -121,7 +121,7 @@ func (k *Keeper) dropEnded(now time.Time) {
 func (k *Keeper) checkKeys(ctx context.Context) {
 	keys, err := ReadIssuerPublicKeys(k.o.KeysFile)
 	if err != nil {
-		k.log.Warn("the issuer keys could not be read again: those read before stay", "err", err)
+		k.log.Warn("could not reload the issuer keys; keeping the previous ones", "err", err)
 		return
 	}
 	k.keys = keys
@@ -168,7 +168,7 @@ func (k *Keeper) checkFile(ctx context.Context) {
 	case err != nil:
 		w.tried = "" // the store failed: try again
 		w.last = nil
-		k.log.Error("a new license could not be kept: the one in force stays, and it is tried again", "file", w.path, "err", err)
+		k.log.Error("could not save the new license; keeping the current one and retrying", "file", w.path, "err", err)
 	}
 }
 
@@ -177,7 +177,7 @@ func (k *Keeper) refuse(ctx context.Context, err error) {
 	problem := fmt.Sprintf("%s: %v", k.o.LicenseFile, err)
 	k.setProblem(problem)
 	k.refused.Inc()
-	k.log.Error("the license file is not taken: the license in force stays", "file", k.o.LicenseFile, "err", err)
+	k.log.Error("the license file was rejected; keeping the current license", "file", k.o.LicenseFile, "err", err)
 	k.recordEvent(ctx, events.LicenseRefused, "file "+k.o.LicenseFile, problem)
 }
 
@@ -211,10 +211,10 @@ func (k *Keeper) notice(ctx context.Context) {
 	next.lastNotice = days
 	k.current.Store(&next)
 	if days == 0 {
-		k.log.Error("the license has expired: nodes keep their leases, and fall back when these end", "id", f.license.ID, "grace", f.license.Grace)
-		k.recordEvent(ctx, events.LicenseExpired, "manager", fmt.Sprintf("license %s has expired at %s: leases are given until %s; install a renewed license by `binnacle license install`", f.license.ID, stamp(f.license.Expires), stamp(f.license.End())))
+		k.log.Error("the license has expired: nodes keep their leases, and fall back when those expire", "id", f.license.ID, "grace", f.license.Grace)
+		k.recordEvent(ctx, events.LicenseExpired, "manager", fmt.Sprintf("license %s expired at %s: leases are granted until %s; install a renewed license with `binnacle license install`", f.license.ID, stamp(f.license.Expires), stamp(f.license.End())))
 		return
 	}
-	k.log.Warn("the license ends soon", "id", f.license.ID, "days", days, "expires", f.license.Expires)
-	k.recordEvent(ctx, events.LicenseWarning, "manager", fmt.Sprintf("license %s ends within %d days, at %s: ask its issuer for a renewed one", f.license.ID, days, stamp(f.license.Expires)))
+	k.log.Warn("the license expires soon", "id", f.license.ID, "days", days, "expires", f.license.Expires)
+	k.recordEvent(ctx, events.LicenseWarning, "manager", fmt.Sprintf("license %s expires within %d days, at %s: ask its issuer for a renewed one", f.license.ID, days, stamp(f.license.Expires)))
 }

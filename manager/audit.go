@@ -69,7 +69,7 @@ func (m *Manager) keepAuditHead(ctx context.Context) {
 		return
 	}
 	if _, err := state.PutJSON(ctx, m.store.Unfenced(), m.auditHeadKey(), head); err != nil {
-		m.log.Warn("the control state does not know the newest record of the audit log", "err", err)
+		m.log.Warn("could not record the newest audit record in the control state", "err", err)
 		return
 	}
 	m.auditKnown = head
@@ -84,6 +84,6 @@ func (m *Manager) auditKey(r *http.Request, err error) {
 		record.Status, record.Reason = p.Status, p.Detail
 		m.refusals.Add(record)
 	} else if _, err := m.audit.Append(record); err != nil {
-		m.log.Error("a new manager is missing in the audit log", "from", from, "err", err)
+		m.log.Error("could not write the audit record for a new manager", "from", from, "err", err)
 	}
 }

@@ -102,7 +102,7 @@ func TestAuditLogHasChangesAndRefusals(t *testing.T) {
 	for name, c := range map[string]struct{ log, fault string }{
 		"as written":   {export.String(), ""},
 		"line changed": {strings.Replace(export.String(), `"actor":"admin","role":"admin"`, `"actor":"other","role":"admin"`, 1), "the first record was changed"},
-		"line removed": {strings.Join(append(strings.SplitAfter(export.String(), "\n")[:2:2], strings.SplitAfter(export.String(), "\n")[3:]...), ""), "after record 2 comes record 4"},
+		"line removed": {strings.Join(append(strings.SplitAfter(export.String(), "\n")[:2:2], strings.SplitAfter(export.String(), "\n")[3:]...), ""), "record 2 is followed by record 4"},
 	} {
 		v, err := audit.Verify(strings.NewReader(c.log))
 		if err != nil || v.OK != (c.fault == "") || !strings.Contains(v.Fault, c.fault) {

@@ -30,12 +30,12 @@ func (o Options) wayBack(err error) error {
 		return err
 	}
 	if peering.IsMember(o.DataDir) {
-		return fmt.Errorf("%w. But do not restore while other managers of its group work: move %s/state away and start this one with --join", err, o.DataDir)
+		return fmt.Errorf("%w. Do not restore while other managers of its group are working: instead, move %s/state away and start this manager with --join", err, o.DataDir)
 	}
 	newest, backupErr := backup.Newest(o.backupDir())
 	if backupErr != nil {
-		return fmt.Errorf("%w. In %s is no whole backup (%w)", err, o.backupDir(), backupErr)
+		return fmt.Errorf("%w. There is no complete backup in %s (%w)", err, o.backupDir(), backupErr)
 	}
-	return fmt.Errorf("%w. The newest whole backup there is of %s:\n  mv %s/state %s/state.damaged\n  binnacle-manager restore --data-dir %s --from %s",
+	return fmt.Errorf("%w. The newest complete backup is from %s:\n  mv %s/state %s/state.damaged\n  binnacle-manager restore --data-dir %s --from %s",
 		err, newest.Taken.Format("2006-01-02 15:04 MST"), o.DataDir, o.DataDir, o.DataDir, newest.Snapshot())
 }

@@ -104,7 +104,7 @@ func (m *Manager) recordDeclared(ctx context.Context, credentials, others []decl
 		token := fmt.Sprintf("token %s (%s)", c.Name, c.Secret.ID())
 		m.log.Info("a declared credential changed", "action", action, "name", c.Name, "token", c.Secret.ID())
 		if _, err := m.audit.Append(api.AuditRecord{Actor: "--credentials-dir", Action: action + " declared token", Target: token, Status: http.StatusOK}); err != nil {
-			m.log.Error("a declared credential is missing in the audit log", "name", c.Name, "err", err)
+			m.log.Error("could not write the audit record for a declared credential", "name", c.Name, "err", err)
 		}
 		if m.store.Leads() {
 			m.record(ctx, api.Event{Kind: kind, Actor: "manager", Message: fmt.Sprintf("a change in --credentials-dir: %s the %s", action, token)})

@@ -35,7 +35,7 @@ func (m *Manager) shutOut(ctx context.Context) error {
 		return err
 	}
 	if recovered > 0 {
-		m.log.Info("repeated the changes of revoked JWTs and API keys that were made after the backup", "entries", recovered)
+		m.log.Info("reapplied the changes to revoked JWTs and API keys that were made after the backup", "entries", recovered)
 	}
 	return m.revocations.ShutOut(ctx, backup)
 }
@@ -53,21 +53,21 @@ func (m *Manager) noteRestore(ctx context.Context) error {
 	if was != 0 {
 		// Some may be of people who were shut out since then.
 		if err := m.access.EndSessions(ctx); err != nil {
-			return fmt.Errorf("end the sessions of before the restore: %w", err)
+			return fmt.Errorf("end the sessions from before the restore: %w", err)
 		}
 		m.recordRestore(ctx, was, now)
 	}
 	if _, err := state.PutJSON(ctx, m.store, keyEpoch, now); err != nil && !errors.Is(err, state.ErrReadOnly) {
-		return fmt.Errorf("keep the epoch of this start: %w", err)
+		return fmt.Errorf("save the epoch of this start: %w", err)
 	}
 	return nil
 }
 
 func (m *Manager) recordRestore(ctx context.Context, was, now uint64) {
-	message := fmt.Sprintf("the managers that are no longer among --members have left: %s goes on with its copy of the control state, whose epoch rose from %d to %d. If a change was made while it was away, that is missing. Browsers log in again", m.name, was, now)
+	message := fmt.Sprintf("the managers that were removed from --members have left: %s continues with its own copy of the control state, whose epoch rose from %d to %d. Changes made while it was offline are missing. Browsers must log in again", m.name, was, now)
 	if !m.opts.shrunk {
-		m.log.Warn("control state was restored from a backup: what was changed since then is not known", "epoch_before", was, "epoch", now, "revocations", m.revocations.Told())
-		message = fmt.Sprintf("control state was restored from a backup, and its epoch rose from %d to %d: nodes go on with their leases and take what this state wants of them; nodes that enrolled since the backup enroll anew. %s Browsers log in again. The tokens that are good: %s", was, now, m.revocations.Told(), m.tokensThere(ctx))
+		m.log.Warn("control state was restored from a backup: later changes are lost", "epoch_before", was, "epoch", now, "revocations", m.revocations.Told())
+		message = fmt.Sprintf("control state was restored from a backup, and its epoch rose from %d to %d: nodes keep their leases and apply the restored configuration; nodes that enrolled since the backup enroll again. %s Browsers must log in again. Valid tokens: %s", was, now, m.revocations.Told(), m.tokensThere(ctx))
 	}
 	m.record(ctx, api.Event{Kind: events.StateRestored, Actor: "manager", Message: message})
 }

@@ -18,7 +18,7 @@ func (m *Manager) forgetGhosts(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		if err := m.forgetOnce(ctx); err != nil && ctx.Err() == nil {
-			m.log.Warn("nodes that are gone for long are not forgotten; trying on", "err", err)
+			m.log.Warn("could not forget long-absent nodes; will retry", "err", err)
 		}
 		select {
 		case <-tick.C:

@@ -17,7 +17,7 @@ func (m *Manager) openState(ctx context.Context) error {
 	o := m.opts
 	serverTLS, err := m.authority.ServerTLS(m.hosts())
 	if err != nil {
-		return fmt.Errorf("make the certificate of the node API: %w", err)
+		return fmt.Errorf("create the certificate of the node API: %w", err)
 	}
 	raw, err := net.Listen("tcp", o.NodeAddr)
 	if err != nil {

@@ -47,9 +47,9 @@ func (o Options) validateMembers() error {
 	case len(members) == 0:
 		return nil
 	case len(o.Join.Addrs) > 0 || o.Join.OrCreate || o.Join.InvitationFile != "":
-		return errors.New("--members replaces --join, --join-or-create and --invitation-file: leave them out")
+		return errors.New("--members replaces --join, --join-or-create and --invitation-file: remove those flags")
 	case o.AdvertiseAddr == "":
-		return errors.New("--members needs --advertise-addr: this manager's address, as the list has it")
+		return errors.New("--members needs --advertise-addr: this manager's address, as it appears in the list")
 	case len(members) > 1 && o.Join.SecretFile == "":
 		return errors.New("--members needs --join-secret-file: a random secret that all managers share")
 	case len(members) > etcd.MaxMembers:
@@ -77,7 +77,7 @@ func checkManagerAddr(flag, addr string) error {
 	full := withPort(addr, binnacle.PortNode)
 	u, err := url.Parse("https://" + full)
 	if err != nil || u.Host != full || u.Hostname() == "" || u.Port() == "" || strings.ContainsAny(full, ",=") || net.ParseIP(u.Hostname()).IsUnspecified() {
-		return fmt.Errorf("%s %q: want HOST or HOST:PORT, where the node port of a manager is reached", flag, addr)
+		return fmt.Errorf("%s %q: want HOST or HOST:PORT, the address of a manager's node API", flag, addr)
 	}
 	return nil
 }

@@ -34,9 +34,9 @@ var keyFolders = []keyFolder{
 		_, err := licensing.ReadIssuerKey(filepath.Join(dir, "issuer.key"))
 		return err
 	},
-		"a new local issuer is made, and leases of the community license are given anew"},
+		"a new local issuer is created, and the leases of the community license are issued again"},
 	{"tls", func(dir string) error { _, err := pagetls.Auto(dir, nil); return err },
-		"a new authority is made for the page, and browsers warn until they trust it"},
+		"a new CA is created for the web UI, and browsers warn until they trust it"},
 }
 
 // openKeys reads the cluster key. A new manager gets it from its group, or makes one.
@@ -46,7 +46,7 @@ func (m *Manager) openKeys(ctx context.Context, report damage.Reporter) (err err
 		return fmt.Errorf("open the control state: %w", err)
 	}
 	if err := m.mendKeys(report); err != nil {
-		return fmt.Errorf("mend damaged keys: %w", err)
+		return fmt.Errorf("repair damaged keys: %w", err)
 	}
 	if err := m.findCluster(ctx); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (m *Manager) mendKeys(report damage.Reporter) error {
 			if err := damage.Copy(from, dir); err != nil {
 				return err
 			}
-			lost = "nothing is missing, for the keys were taken from the backup " + from
+			lost = "nothing was lost, because the keys were restored from the backup " + from
 		}
 		report.Report(m.log, damage.Report{Store: k.name, KeptAt: aside, Lost: lost, Err: found})
 	}

@@ -59,7 +59,7 @@ func addrOf(ln net.Listener) string {
 // listenError says which address, which flag, and what to do.
 func listenError(flag, addr string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s %s is in use: stop what holds the port, or choose another with %s", flag, addr, flag)
+		return fmt.Errorf("%s %s is in use: stop the process that uses the port, or choose another with %s", flag, addr, flag)
 	}
 	return fmt.Errorf("listen on %s %s: %w", flag, addr, err)
 }

@@ -287,7 +287,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, fmt.Errorf("open the configurations: %w", err)
 	}
 	if o.gatewayBinary() == "" {
-		m.log.Warn("no binnacle-gateway beside this program: configurations are checked but not dry-built; see --gateway-binary")
+		m.log.Warn("binnacle-gateway was not found next to this program, so configurations are only partly validated; see --gateway-binary")
 	}
 	if o.GossipAddr != GossipOff {
 		if err := m.startGossip(ctx, o.Log); err != nil {
@@ -350,7 +350,7 @@ func (m *Manager) Stop(ctx context.Context) error {
 			err := s.do(ctx)
 			if errors.Is(err, syscall.ENOSPC) {
 				// All that was acknowledged is on disk: this was to tidy up.
-				m.log.Error("the disk is full: the next start takes longer", "stopped", s.what, "err", err)
+				m.log.Error("the disk is full: the next start will take longer", "stopped", s.what, "err", err)
 			} else if err != nil {
 				errs = append(errs, fmt.Errorf("stop %s: %w", s.what, err))
 			}
@@ -387,6 +387,6 @@ func (m *Manager) nodeName(id binnacle.NodeID) string {
 // record appends an event; that it cannot is logged and stops nothing.
 func (m *Manager) record(ctx context.Context, e api.Event) {
 	if _, err := m.events.Append(ctx, e); err != nil {
-		m.log.Error("record an event", "kind", e.Kind, "err", err)
+		m.log.Error("could not record an event", "kind", e.Kind, "err", err)
 	}
 }

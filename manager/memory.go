@@ -28,11 +28,11 @@ func LimitMemory(log *slog.Logger) {
 		memlimit.WithRatio(memoryShare),
 		memlimit.WithProvider(memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)),
 	); err != nil {
-		log.Warn("memory is not limited: set GOMEMLIMIT, or a flood of telemetry may end the process", "err", err)
+		log.Warn("no memory limit is set: set GOMEMLIMIT, or a flood of telemetry may crash the process", "err", err)
 		return
 	}
 	if limit := debug.SetMemoryLimit(-1); limit != before {
-		log.Info("memory is limited", "soft_limit_bytes", limit, "telemetry_refused_from", limit/5*4)
+		log.Info("using a memory limit", "soft_limit_bytes", limit, "telemetry_refused_from", limit/5*4)
 	}
 }
 

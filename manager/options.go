@@ -245,7 +245,7 @@ func (o Options) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if o.DataDir == "" {
-		bad("--data-dir is empty: name the folder that keeps the manager's state")
+		bad("--data-dir is empty: specify the directory for the manager's state")
 	}
 	for _, a := range []struct{ flag, addr string }{
 		{"--http-addr", o.HTTPAddr}, {"--node-addr", o.NodeAddr}, {"--gossip-addr", o.GossipAddr},
@@ -274,13 +274,13 @@ func (o Options) Validate() error {
 		bad("--traces-sample-window %v: want at most %v", o.TracesSampleWindow, maxSampleWindow)
 	}
 	if (o.TLSCert == "") != (o.TLSKey == "") {
-		bad("--tls-cert and --tls-key go together: one of them is missing")
+		bad("--tls-cert and --tls-key must be used together")
 	}
 	if o.TLS != "" && o.TLS != TLSAuto {
 		bad("--tls %q: want auto, or leave it out", o.TLS)
 	}
 	if o.TLS == TLSAuto && o.TLSCert != "" {
-		bad("--tls=auto makes a certificate and --tls-cert names one: leave one of them out")
+		bad("--tls=auto cannot be combined with --tls-cert")
 	}
 	if o.AnonymousRole != "" {
 		if _, err := access.ParseRole(o.AnonymousRole); err != nil {

@@ -25,7 +25,7 @@ func (m *Manager) openPageAuthority(ctx context.Context, hosts []string) (*paget
 	}
 	if own[folderPageTLS] == nil && m.group.HasPeers() {
 		if theirs, _ := peers.Ask[map[string][]byte](ctx, m.group, pathPageAuthority, nil); len(theirs) == 0 {
-			m.log.Warn("no other manager shares a certificate authority for the page, so this one makes its own")
+			m.log.Warn("no other manager shares a certificate authority for the web UI, so this one creates its own")
 		} else if _, err := (keyset.Set{folderPageTLS: theirs[0]}).Write(m.opts.DataDir); err != nil {
 			return nil, err
 		}

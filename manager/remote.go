@@ -45,7 +45,7 @@ func (m *Manager) openRemotes() (err error) {
 	if o.RemoteMetrics.Read == "" {
 		// An engine that is added again will lack what comes in until then.
 		if err := os.Remove(coverage); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			m.log.Warn("an outdated file was not removed", "err", err)
+			m.log.Warn("could not remove an outdated file", "err", err)
 		}
 	}
 	if !o.forwards() {

@@ -42,7 +42,7 @@ func TestRemoteOptions(t *testing.T) {
 	for want, r := range map[string]Remote{
 		"give --metrics-write":  {Read: "http://e"},
 		"--metrics-read: want":  {Write: "http://e", Read: "user:s3cret@e:9090"},
-		"leave out /v1/metrics": {Write: "http://e/v1/metrics"},
+		"remove /v1/metrics": {Write: "http://e/v1/metrics"},
 		"want prometheus or":    {Engine: "influx"},
 	} {
 		o := DefaultOptions()

@@ -83,13 +83,13 @@ func (o Options) validateRemotes() error {
 			bad("--%s-write: %w", s.name, err)
 		}
 		if strings.HasSuffix(s.Write, "/v1/"+s.name) {
-			bad("--%[1]s-write: leave out /v1/%[1]s, which the manager adds", s.name)
+			bad("--%[1]s-write: remove /v1/%[1]s from the URL; the manager appends it", s.name)
 		}
 		if err := (forward.Target{URL: s.Read}).Validate(); err != nil {
 			bad("--%s-read: %w", s.name, err)
 		}
 		if s.Read != "" && s.written == "" {
-			bad("--%[1]s-read: no %[1]s are sent to that engine: give --%[1]s-write or --forward-otlp too", s.name)
+			bad("--%[1]s-read: no %[1]s are sent to that engine: set --%[1]s-write or --forward-otlp too", s.name)
 		}
 		if s.Engine != "" && s.Engine != s.engines[0] && s.Engine != s.engines[1] {
 			bad("--%s-engine %q: want %s or %s", s.name, s.Engine, s.engines[0], s.engines[1])
@@ -102,7 +102,7 @@ func (o Options) validateRemotes() error {
 		bad("--logs-write: %w", err)
 	}
 	if strings.HasSuffix(o.LogsWrite, "/v1/logs") {
-		bad("--logs-write: leave out /v1/logs, which the manager adds")
+		bad("--logs-write: remove /v1/logs from the URL; the manager appends it")
 	}
 	if o.RemoteTimeout <= 0 && cmp.Or(o.RemoteMetrics.Read, o.RemoteTraces.Read) != "" {
 		bad("--remote-timeout %v: want more than 0", o.RemoteTimeout)

@@ -140,7 +140,7 @@ func (o RestoreOptions) missingKeys(encrypted []byte) (keys keyset.Set, err erro
 // check refuses a restore that would found another cluster or end a working group. The keys
 // are already in the data directory.
 func (o RestoreOptions) check(ctx context.Context, origin peering.Origin, backupHasKey bool) error {
-	const orNew = "To found a new cluster instead, in which every node must enroll again, add --new-cluster"
+	const orNew = "To create a new cluster instead, in which every node must enroll again, add --new-cluster"
 	dir := filepath.Join(o.DataDir, "ca")
 	if _, err := os.Stat(pki.CertFile(dir)); errors.Is(err, fs.ErrNotExist) {
 		switch {
@@ -156,7 +156,7 @@ func (o RestoreOptions) check(ctx context.Context, origin peering.Origin, backup
 		return err
 	}
 	if origin.Cluster != "" && origin.Cluster != authority.Cluster() && !o.NewCluster {
-		return fmt.Errorf("the backup is of cluster %s, but %s holds the key of cluster %s: restore into an empty --data-dir, with the backup's key. %s",
+		return fmt.Errorf("the backup belongs to cluster %s, but %s holds the key of cluster %s: restore into an empty --data-dir, with the backup's key. %s",
 			origin.Cluster, dir, authority.Cluster(), orNew)
 	}
 	if origin.Key != "" && origin.Cluster == authority.Cluster() && !authority.Knows(origin.Key) {

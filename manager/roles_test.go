@@ -283,7 +283,7 @@ func TestRevokeAsks(t *testing.T) {
 	if err := client.RevokeToken(t.Context(), first.ID); err != nil {
 		t.Errorf("another admin's token: %v", err)
 	}
-	refused(other.ID, "last one of an admin")
+	refused(other.ID, "last admin token")
 	if err := client.RevokeTokenConfirmed(t.Context(), other.ID); err != nil {
 		t.Errorf("confirmed: %v", err)
 	}

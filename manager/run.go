@@ -79,7 +79,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	if m.pageTLS != nil {
 		httpLn = tls.NewListener(httpLn, m.pageTLS)
 	} else if !loopback(httpLn.Addr()) {
-		m.log.Warn("the page and the API are plain HTTP on an address beyond this machine: give --tls-cert and --tls-key, or --tls=auto", "addr", m.HTTPAddr())
+		m.log.Warn("the web UI and the API use plain HTTP on a non-loopback address: set --tls-cert and --tls-key, or --tls=auto", "addr", m.HTTPAddr())
 	}
 	run("operator API", serving(operator, httpLn))
 	nodes, nodeConns := m.nodeAPI.Server(m.nodeLn, nil)

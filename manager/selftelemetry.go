@@ -55,11 +55,11 @@ func startSelfTelemetry(ctx context.Context, rec *otlp.Receiver, name string, se
 	)
 	te, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpoint("self.invalid"), otlptracehttp.WithInsecure(), otlptracehttp.WithHTTPClient(client))
 	if err != nil {
-		return nil, fmt.Errorf("make the manager's trace exporter: %w", err)
+		return nil, fmt.Errorf("create the manager's trace exporter: %w", err)
 	}
 	me, err := otlpmetrichttp.New(ctx, otlpmetrichttp.WithEndpoint("self.invalid"), otlpmetrichttp.WithInsecure(), otlpmetrichttp.WithHTTPClient(client))
 	if err != nil {
-		return nil, fmt.Errorf("make the manager's metric exporter: %w", err)
+		return nil, fmt.Errorf("create the manager's metric exporter: %w", err)
 	}
 	return &selfTelemetry{
 		stopping: stopping, log: log,
@@ -104,7 +104,7 @@ func (s *selfTelemetry) stop(ctx context.Context) error {
 	wg.Go(func() { metrics = s.metrics.Shutdown(ctx) })
 	wg.Wait()
 	if err := errors.Join(traces, metrics); err != nil {
-		s.log.Warn("the manager's own last telemetry was not taken", "err", err)
+		s.log.Warn("could not store the manager's own telemetry at shutdown", "err", err)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ type inProcess struct {
 }
 
 // errRefusedAtStop is final: exporters try again after a status.
-var errRefusedAtStop = errors.New("the manager stops, and refuses telemetry")
+var errRefusedAtStop = errors.New("the manager is shutting down and does not accept telemetry")
 
 func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
@@ -192,7 +192,7 @@ func (m *Manager) ownMetricsCopier() func(context.Context) error {
 func (m *Manager) copyOwnMetrics(ctx context.Context, text []byte, at time.Time) {
 	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
 	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), func(w io.Writer) { _, _ = w.Write(text) }, lbls, at); err != nil {
-		m.log.Warn("copy the own metrics into the store", "err", err)
+		m.log.Warn("could not store the manager's own metrics", "err", err)
 	}
 }
 
@@ -203,6 +203,6 @@ func (m *Manager) copyNamesAndMarks(ctx context.Context, at time.Time) {
 	}
 	// All managers write the same series; samples of the same time count once.
 	if err := m.replication.ScrapeFrom(m.tapOnce(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
-		m.log.Warn("write the names of nodes into the store", "err", err)
+		m.log.Warn("could not store the names of nodes", "err", err)
 	}
 }

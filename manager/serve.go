@@ -36,14 +36,14 @@ func Serve(ctx context.Context, o Options, opened func(*Manager)) error {
 			if err != nil {
 				return fmt.Errorf("set the old control state aside: %w", err)
 			}
-			log.Warn("this manager is among --members, but its group has gone on without it: joining again", "old_state", kept)
+			log.Warn("this manager is among --members, but its group has continued without it; rejoining", "old_state", kept)
 		case errors.Is(err, peering.ErrShrunk):
 			kept, err := peering.Recover(ctx, o.DataDir, o.State, o.Log)
 			if err != nil {
 				return fmt.Errorf("shrink the group to --members: %w", err)
 			}
 			o.shrunk = true
-			log.Warn("the managers that are no longer among --members have left: this one goes on with its copy of the control state", "old_state", kept)
+			log.Warn("the managers that were removed from --members have left; continuing with this manager's copy of the control state", "old_state", kept)
 		default:
 			return err
 		}

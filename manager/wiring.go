@@ -98,7 +98,7 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 	signing, _ := m.authority.Keys()
 	id, err := signing.ManagerIdentity(m.name)
 	if err != nil {
-		return fmt.Errorf("make the manager's gossip identity: %w", err)
+		return fmt.Errorf("create the manager's gossip identity: %w", err)
 	}
 	m.rotator.gossipID = id
 	plan := m.keys.GossipPlan()
@@ -128,7 +128,7 @@ func (m *Manager) startGossip(ctx context.Context, log *slog.Logger) error {
 func (m *Manager) gossipKeysChanged() {
 	if m.gossip != nil {
 		if err := m.gossip.SetKeys(m.keys.Keys()); err != nil {
-			m.log.Error("change the gossip keys", "err", err)
+			m.log.Error("could not change the gossip keys", "err", err)
 		}
 	}
 	m.rollout.GossipChanged()

@@ -80,12 +80,12 @@ func (g *admission) memory() error {
 		return nil
 	}
 	g.busy.memory.Inc()
-	return refuseBusy("memory is short (more than %d bytes in use): try again", g.soft)
+	return refuseBusy("memory is low (more than %d bytes in use): try again", g.soft)
 }
 
 func (g *admission) full() error {
 	g.busy.inFlight.Inc()
-	return refuseBusy("%d requests are in work already: try again", g.max)
+	return refuseBusy("%d requests are already in progress: try again", g.max)
 }
 
 func (g *admission) leave() { g.inFlight.Add(-1) }

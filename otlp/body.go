@@ -150,7 +150,7 @@ func (p *bodyPool) readAll(ctx context.Context, rd io.Reader, limit int64, sh *s
 		n, err := rd.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
 		if int64(len(b)) > limit {
-			return nil, refuse(tooLarge, "the body has more than %d bytes when inflated: send smaller batches", limit)
+			return nil, refuse(tooLarge, "the body has more than %d bytes after decompression: send smaller batches", limit)
 		}
 		if err == io.EOF {
 			return b, nil
@@ -177,7 +177,7 @@ func readError(what string, err error) error {
 		return err
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return &refusal{reason: gone, retry: time.Second, err: fmt.Errorf("the body did not come for %s, or not all of it within %s: %w", stallTime, bodyTime, err)}
+		return &refusal{reason: gone, retry: time.Second, err: fmt.Errorf("the body stalled for %s, or was not complete within %s: %w", stallTime, bodyTime, err)}
 	}
 	return refuse(badRequest, "the %s cannot be read: %w", what, err)
 }

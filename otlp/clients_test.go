@@ -121,7 +121,7 @@ func TestGoSDKRetries(t *testing.T) {
 		}{
 			{"retryable", Retry(errors.New("disk is full"), time.Second), 2, ""},
 			{"permanent", Permanent(errors.New("bad")), 1, "bad"},
-			{"internal", errors.New("broken"), 1, "its log says why"},
+			{"internal", errors.New("broken"), 1, "see its log"},
 		} {
 			t.Run(string(via)+"/"+tt.name, func(t *testing.T) {
 				t.Parallel()

@@ -67,7 +67,7 @@ func (l *limitedListener) admit(peer netip.Addr) bool {
 		l.refused.Inc()
 		if now := time.Now(); now.Sub(l.warnedAt) > time.Minute {
 			l.warnedAt = now
-			l.log.Warn("too many connections: the newest are closed", "listener", l.name, "open", l.open.Load(), "of_this_address", l.peers[peer], "address", peer)
+			l.log.Warn("too many connections; closing new ones", "listener", l.name, "open", l.open.Load(), "of_this_address", l.peers[peer], "address", peer)
 		}
 		return false
 	}

@@ -187,7 +187,7 @@ func (r *Receiver) export(stream grpc.ServerStream, sig signal) error {
 		ref := classify(err)
 		why = ref.reason
 		if why == internal {
-			r.log.Error("batch not kept", "signal", string(sig), "err", err)
+			r.log.Error("could not store a batch", "signal", string(sig), "err", err)
 		}
 		err = ref.grpc()
 	}

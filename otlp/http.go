@@ -60,7 +60,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Method != http.MethodPost {
 		h.r.meters.done(h.sig, overHTTP, start, Result{}, badRequest)
 		w.Header().Set("Allow", http.MethodPost)
-		http.Error(w, "OTLP is sent with POST", http.StatusMethodNotAllowed)
+		http.Error(w, "OTLP requests must use POST", http.StatusMethodNotAllowed)
 		return
 	}
 	media := req.Header.Get("Content-Type")
@@ -80,7 +80,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		ref := classify(err)
 		why = ref.reason
 		if why == internal {
-			h.r.log.Error("batch not kept", "signal", string(h.sig), "err", err)
+			h.r.log.Error("could not store a batch", "signal", string(h.sig), "err", err)
 		}
 		writeRefusal(w, ref, media)
 	} else {

@@ -199,7 +199,7 @@ func TestAnswers(t *testing.T) {
 		{name: "store retryable", td: many(1), err: fmt.Errorf("append: %w", Retry(errors.New("disk is full"), 7*time.Second)),
 			code: codes.Unavailable, http: 503, retry: 7 * time.Second, message: "disk is full"},
 		{name: "store permanent", td: many(1), err: Permanent(errors.New("bad span")), code: codes.InvalidArgument, http: 400, message: "bad span"},
-		{name: "store internal", td: many(1), err: errors.New("secret path /x"), code: codes.Internal, http: 500, message: "its log says why"},
+		{name: "store internal", td: many(1), err: errors.New("secret path /x"), code: codes.Internal, http: 500, message: "see its log"},
 		{name: "unauthenticated", td: many(1), identify: func(context.Context, Sender) (binnacle.Origin, error) {
 			return binnacle.Origin{}, errors.New("send a bearer token")
 		}, code: codes.Unauthenticated, http: 401, message: "bearer token"},
@@ -213,7 +213,7 @@ func TestAnswers(t *testing.T) {
 		{name: "too many elements", td: many(100), opts: Options{MaxElements: 50}, code: codes.ResourceExhausted, http: 413, message: "more than 50 elements"},
 		{name: "too many attributes", td: crowded(), http: 200, message: "left out", kept: 1},
 		{name: "too costly", td: many(1000), opts: Options{DecodeBytes: 100_000}, code: codes.ResourceExhausted, http: 413, message: "to decode"},
-		{name: "memory short", td: many(1), opts: Options{SoftMemory: 1}, code: codes.Unavailable, http: 503, retry: time.Second, message: "memory is short"},
+		{name: "memory short", td: many(1), opts: Options{SoftMemory: 1}, code: codes.Unavailable, http: 503, retry: time.Second, message: "memory is low"},
 	}
 	for _, tt := range tests {
 		for _, via := range []wireForm{viaGRPC, viaProto, viaJSON} {

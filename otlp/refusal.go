@@ -84,7 +84,7 @@ func classify(err error) *refusal {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return &refusal{reason: gone, retry: time.Second, err: err}
 	}
-	return &refusal{reason: internal, err: errors.New("the manager could not keep the batch; its log says why")}
+	return &refusal{reason: internal, err: errors.New("the manager could not store the batch; see its log")}
 }
 
 // classifyIdentity turns an error from Identify into a refusal.

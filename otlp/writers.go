@@ -86,8 +86,8 @@ func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (c
 	if before != peer {
 		from = fmt.Sprintf("from %s and from %s", before, peer)
 	}
-	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and only one of them is counted: "+
-		"give each a service.instance.id of its own, as by OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME", service, instance, from)
+	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and only one of them is counted: give each a unique "+
+		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME", service, instance, from)
 }
 
 // startWentBack reports whether a counter's start time has gone back.
@@ -131,12 +131,12 @@ type Events interface {
 // recordConflicts records an event for each identity with two senders.
 func (r *Receiver) recordConflicts(ctx context.Context, conflicts []string) {
 	for _, c := range conflicts {
-		r.log.Warn("two senders have one identity", "conflict", c)
+		r.log.Warn("two senders have the same identity", "conflict", c)
 		if r.o.Events == nil {
 			continue
 		}
 		if _, err := r.o.Events.Append(ctx, api.Event{Kind: events.OTLPIdentityConflict, Actor: "manager", Message: c}); err != nil {
-			r.log.Error("record an event", "kind", events.OTLPIdentityConflict, "err", err)
+			r.log.Error("could not record an event", "kind", events.OTLPIdentityConflict, "err", err)
 		}
 	}
 }

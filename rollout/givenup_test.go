@@ -13,7 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
-const diedOfIt = api.WorkerDied + ", which was taken back: worker: exit status 2: panic: boom\n\ngoroutine 1 [running]:\nmain.main()"
+const diedOfIt = api.WorkerDied + ", which was rolled back: worker: exit status 2: panic: boom\n\ngoroutine 1 [running]:\nmain.main()"
 
 // take has a node load what its plan says, without having served with it for long.
 func (b *bench) take(t testing.TB, ids ...binnacle.NodeID) {

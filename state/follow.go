@@ -52,7 +52,7 @@ func (f *Follower) Run(ctx context.Context, apply func(context.Context, []Change
 func (f *Follower) applyWithRetries(ctx context.Context, apply func(context.Context, []Change) error, batch []Change) bool {
 	err := apply(ctx, batch)
 	if err != nil && ctx.Err() == nil {
-		f.store.log.Warn("a change of the control state was not applied; reading it again", "prefix", f.sub.prefix, "err", err)
+		f.store.log.Warn("could not apply a change of the control state; reloading it", "prefix", f.sub.prefix, "err", err)
 	}
 	for ; err != nil; err = apply(ctx, []Change{{Resync: true}}) {
 		select {

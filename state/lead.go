@@ -76,7 +76,7 @@ func (s *Store) Holds(l Lead) bool {
 // previous leader's writes. TakeLead, RenewLead and Resign must not overlap.
 func (s *Store) TakeLead(ctx context.Context, id string, was Lead) error {
 	if err := s.Sync(ctx); err != nil { // a manager that cannot catch up must not block the others
-		return fmt.Errorf("take the lead: %w", err)
+		return fmt.Errorf("acquire leadership: %w", err)
 	}
 	began := time.Now()
 	term, err := s.eng.Commit(ctx, []Cond{{leaderKey, was.term}, {renewalKey, was.renewal}}, []Op{OpPut(leaderKey, []byte(id))})
@@ -84,7 +84,7 @@ func (s *Store) TakeLead(ctx context.Context, id string, was Lead) error {
 		err = s.Sync(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("take the lead: %w", err)
+		return fmt.Errorf("acquire leadership: %w", err)
 	}
 	s.fence.Store(&fence{term, began.Add(LeadFor)})
 	return nil
@@ -97,7 +97,7 @@ func (s *Store) RenewLead(ctx context.Context) error {
 		return nil
 	}
 	if _, err := s.commitFenced(ctx, nil, []Op{OpPut(renewalKey, nil)}); err != nil {
-		return fmt.Errorf("renew the lead: %w", err)
+		return fmt.Errorf("renew leadership: %w", err)
 	}
 	s.fence.CompareAndSwap(f, &fence{f.term, began.Add(LeadFor)})
 	return nil
@@ -111,7 +111,7 @@ func (s *Store) Resign(ctx context.Context, successor string) error {
 		return ErrNotLeader
 	}
 	if _, err := s.eng.Commit(ctx, []Cond{{leaderKey, f.term}}, []Op{OpPut(leaderKey, []byte(successor))}); err != nil {
-		return fmt.Errorf("give up the lead: %w", err)
+		return fmt.Errorf("release leadership: %w", err)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ import (
 const snapshotMagic = "BNSTATE1"
 
 // ErrBadSnapshot is returned for a snapshot that is cut, damaged or none at all.
-var ErrBadSnapshot = errors.New("not a whole snapshot of control state")
+var ErrBadSnapshot = errors.New("not a complete snapshot of control state")
 
 // SnapshotInfo describes a snapshot.
 type SnapshotInfo struct {
@@ -152,7 +152,7 @@ func (d *snapshotReader) bytes(n uint64) []byte {
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(d.r, b); err != nil {
-		d.bad = fmt.Errorf("it is cut: %w", err)
+		d.bad = fmt.Errorf("it is truncated: %w", err)
 		return nil
 	}
 	d.sum.Write(b)

@@ -34,13 +34,13 @@ var (
 	// ErrUnavailable is returned when no answer came for ten seconds, or
 	// before the caller's own deadline. A write that ends so may have happened
 	// or may still happen, once or not at all.
-	ErrUnavailable = errors.New("control state does not answer")
+	ErrUnavailable = errors.New("control state is not responding")
 	// ErrNoQuorum is returned at once by writes while too few members of a
 	// replicated engine answer. Nothing was written. It is an ErrUnavailable.
 	ErrNoQuorum = fmt.Errorf("%w: it has no quorum", ErrUnavailable)
 	// ErrNotLeader is returned by writes of a manager that does not lead its
 	// group. Nothing was written.
-	ErrNotLeader = errors.New("this manager does not lead its group")
+	ErrNotLeader = errors.New("this manager is not the leader of its group")
 	// ErrDamaged is returned by Open when the log on disk cannot be trusted.
 	ErrDamaged = errors.New("control state on disk is damaged")
 )

@@ -103,12 +103,12 @@ func checkTxn(conds []Cond, ops []Op) error {
 		}
 		seen[op.key] = true
 		if len(op.value) > MaxValueBytes {
-			return fmt.Errorf("value of %q has %d bytes, at most %d fit: store it in chunks", op.key, len(op.value), MaxValueBytes)
+			return fmt.Errorf("value of %q has %d bytes, the limit is %d: store it in chunks", op.key, len(op.value), MaxValueBytes)
 		}
 		total += len(op.key) + len(op.value)
 	}
 	if total > maxTxnBytes {
-		return fmt.Errorf("transaction has %d bytes, at most %d fit", total, maxTxnBytes)
+		return fmt.Errorf("transaction has %d bytes, the limit is %d", total, maxTxnBytes)
 	}
 	return nil
 }

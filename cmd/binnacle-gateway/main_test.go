@@ -76,6 +76,6 @@ func TestCommands(t *testing.T) {
 	f(1, "", "token_file", "supervise", "--manager", "m", "--config-file", good, "--", "nginx")
 	f(1, "", "--advertise", "supervise", "--manager", "m", "--token-file", "t", "--config-file", good, "--", "nginx")
 	f(1, "", "no @cluster block", "status", "-c", good)
-	f(1, "", "no agent runs", "status", "--state-dir", dir)
+	f(1, "", "no agent is running", "status", "--state-dir", dir)
 	f(1, "", "token_file", "run", "-c", block)
 }

@@ -107,7 +107,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringVar(&o.Advertise, "advertise", o.Advertise, "`HOST` to advertise to nodes for gossip")
 	f.StringVar(&o.License, "license", o.License, "license `FILE`, watched for changes (default: a local community license)")
 	f.StringVar(&o.LicenseKeys, "license-keys", o.LicenseKeys, "`FILE` with issuer public keys; if set, only licenses from these issuers are accepted")
-	f.StringVar(&o.GatewayBinary, "gateway-binary", o.GatewayBinary, "gateway executable (`FILE`) that validates configurations (default: binnacle-gateway next to this program)")
+	f.StringVar(&o.GatewayBinary, "gateway-binary", o.GatewayBinary, "gateway executable (`FILE`) that validates configurations (default binnacle-gateway beside this program)")
 	f.StringVar(&o.AnonymousRole, "anonymous-role", o.AnonymousRole, "`ROLE` of callers without a token: nobody, viewer, operator or admin (default viewer from loopback, nobody elsewhere)")
 	f.StringSliceVar(&o.TrustedProxies, "trusted-proxy", o.TrustedProxies, "IP address or `NETWORK` of a proxy in front of --http-addr, whose X-Forwarded-For header names the client; repeatable")
 	f.StringVar(&o.SSO.Issuer, "oidc-issuer", o.SSO.Issuer, "`URL` of an OpenID Connect provider for single sign-on; tokens keep working")

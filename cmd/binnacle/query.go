@@ -67,7 +67,7 @@ func newQuery(conn *connection) *cobra.Command {
 	f.StringVar(&at, "at", "", "evaluate the query at this `TIME`, in the same format as --since")
 	within.register(f, "")
 	f.DurationVar(&length, "range", 0, "run a range query over this `DURATION`, ending at --at")
-	f.DurationVar(&step, "step", 0, "`DURATION` between the points of a range query (default: 1/240 of the range)")
+	f.DurationVar(&step, "step", 0, "`DURATION` between the points in the range (default a 240th of it)")
 	return conn.watchable(cmd)
 }
 

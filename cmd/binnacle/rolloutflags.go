@@ -36,7 +36,7 @@ func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&r.queue, "queue", false, "wait for the group's running rollout to finish instead of superseding it")
 	f.BoolVarP(&r.yes, "yes", "y", false, "roll out even if an endpoint that has traffic is removed")
 	f.StringVar(&r.inconclusive, "inconclusive", "ask", "what to do while following if a gate lacks evidence (`ACTION`): ask waits for a person; promote or abort")
-	f.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `DURATION`; the rollout continues (default 5m, or 2h with steps)")
+	f.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `DURATION`; the rollout continues (default 5m, in steps 2h)")
 }
 
 // waitFor is how long to follow a rollout.

@@ -196,7 +196,7 @@ func (a *Agent) loadState() error {
 	case !errors.Is(err, fs.ErrNotExist):
 		a.log.Warn("could not read the stored plan; the next poll will fetch it", "err", err)
 	}
-	a.join, a.joinDetail = joinAway, "no manager has answered yet"
+	a.join, a.joinDetail = joinAway, "no manager has responded yet"
 	return nil
 }
 
@@ -238,7 +238,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		defer os.Remove(a.state.path(socketAgent))
 		wg.Go(func() {
 			if err := control.ServeAt(bg, a.status, a.state.path(socketAgent), a.log, a.handleCall, nil); err != nil {
-				a.log.Warn("the status command does not work any more", "err", err)
+				a.log.Warn("the status command has stopped working", "err", err)
 			}
 		})
 	}

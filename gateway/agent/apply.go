@@ -54,7 +54,7 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 				return
 			}
 			if s.retries == 0 {
-				s.log.Warn("the desired revision could not be fetched; trying again", "revision", want.Number, "err", err)
+				s.log.Warn("could not fetch the desired revision; retrying", "revision", want.Number, "err", err)
 			}
 			s.retryAt = time.Now().Add(retryDelay(s.retries, 0, rand.Float64()))
 			s.retries++
@@ -151,7 +151,7 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, er
 func (a *Agent) download(ctx context.Context, sha string) ([]byte, error) {
 	c := a.managers.client()
 	if c == nil {
-		return nil, errors.New("the node is no member of a cluster yet")
+		return nil, errors.New("the node is not a member of a cluster yet")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -41,7 +41,7 @@ func (s *supervisor) boot(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	if s.run == nil {
-		return fmt.Errorf("no configuration can be started with: %w", errors.Join(errs...))
+		return fmt.Errorf("could not start with any configuration: %w", errors.Join(errs...))
 	}
 	for _, p := range replaced {
 		s.log.Info("replacing a previous agent's worker; it will finish its requests in flight", "worker_pid", p.PID)

@@ -24,7 +24,7 @@ func (a *Agent) fetchFromPeers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.log.Info("no manager answers; starting the group's configuration from a peer",
+	a.log.Info("no manager is reachable; starting with the group's configuration from a peer",
 		"peer", got.Peer, "group", got.Group, "revision", got.Revision.Number, "as_of", got.Issued)
 	a.credentials.commit(got.Credentials, nil)
 	a.fromPeer.Store(got)

@@ -23,7 +23,7 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	run := s.run
 	err := s.respawn(ctx)
 	if err == nil {
-		s.log.Info("the worker is back", "worker_pid", s.worker.PID, "revision", run.ref.Number)
+		s.log.Info("the worker is running again", "worker_pid", s.worker.PID, "revision", run.ref.Number)
 		if s.ledger.Applied == nil || s.ledger.Applied.RevisionRef != run.ref {
 			s.ledger.recordApplied(run.ref, time.Now().UTC()) // it fell back to this
 			s.saveLedger()
@@ -33,7 +33,7 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.log.Error("the worker could not be started again", "err", err)
+	s.log.Error("could not restart the worker", "err", err)
 	if s.excuseOutOfMemory(run.config, err) {
 		return
 	}
@@ -50,13 +50,13 @@ func (s *supervisor) handleCrash() {
 	now := time.Now()
 	cause := s.worker.Cause()
 	if p := s.runner.failureThreshold(); p > 0 && s.unhealthy >= p {
-		cause = fmt.Errorf("it was ended because it did not answer at its health address %d times in a row", s.unhealthy)
+		cause = fmt.Errorf("it was killed because it failed its health check %d times in a row", s.unhealthy)
 	}
 	s.unhealthy = 0
 	if cause == nil {
-		cause = errors.New("worker: ended without being asked to")
+		cause = errors.New("worker: exited unexpectedly")
 	}
-	s.log.Error("the worker died; starting another", "worker_pid", s.worker.PID, "revision", s.run.ref.Number, "err", cause)
+	s.log.Error("the worker died; starting a new one", "worker_pid", s.worker.PID, "revision", s.run.ref.Number, "err", cause)
 	s.a.metric("binnacle_agent_worker_crashes_total").Inc()
 	s.worker.Release()
 	whileApplying := s.killed == s.worker
@@ -83,20 +83,20 @@ func (s *supervisor) fallBack(cause error) {
 	bad := s.run
 	s.ledger.Unproven = nil
 	s.ledger.dropLastGood(bad.ref)
-	s.ledger.recordRefusal(bad.ref, time.Now().UTC(), api.WorkerDied+", which was taken back: "+cause.Error())
+	s.ledger.recordRefusal(bad.ref, time.Now().UTC(), api.WorkerDied+", which was rolled back: "+cause.Error())
 	if p := s.a.plan.Load(); p != nil {
 		s.refused = refusal{ref: bad.ref, epoch: p.Epoch, serial: p.Serial}
 	}
 	for _, ref := range s.ledger.bootOrder() {
 		c, err := s.load(ref)
 		if err != nil {
-			s.log.Warn("a configuration to fall back to cannot be read", "revision", ref.Number, "err", err)
+			s.log.Warn("could not read a fallback configuration", "revision", ref.Number, "err", err)
 			continue
 		}
 		if c.ref == bad.ref {
 			continue
 		}
-		s.log.Warn("falling back to a configuration that served before", "from", bad.ref.Number, "to", ref.Number)
+		s.log.Warn("falling back to a previous working configuration", "from", bad.ref.Number, "to", ref.Number)
 		s.a.metric("binnacle_agent_fallbacks_total").Inc()
 		s.run = &prepared{config: c, applied: time.Now()}
 		s.startAt = time.Now()
@@ -104,7 +104,7 @@ func (s *supervisor) fallBack(cause error) {
 		return
 	}
 	// Nothing else to run: serving some of the time is better than never.
-	s.log.Error("there is no other configuration to fall back to; the worker is started again with this one", "revision", bad.ref.Number)
+	s.log.Error("no fallback configuration is available; restarting the worker with the current one", "revision", bad.ref.Number)
 	bad.crashes = nil
 	s.startAt = time.Now().Add(10 * time.Second)
 	s.saveLedger()

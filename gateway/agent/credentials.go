@@ -147,7 +147,7 @@ func (c *credentialList) fetch(ctx context.Context, at, wanted api.CredentialPos
 			return nil, at, err
 		}
 		if page.Position.List != at.List || page.Position.Serial <= at.Serial {
-			return nil, at, fmt.Errorf("the manager is at %v, and the plan at %v", page.Position, wanted)
+			return nil, at, fmt.Errorf("the manager is at %v, but the plan requires %v", page.Position, wanted)
 		}
 		entries, at = append(entries, page.Items...), page.Position
 	}

@@ -40,7 +40,7 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 			return id, &resp, nil
 		}
 		if former != nil && a.stillKnown(ctx, former) {
-			a.log.Info("the manager knows this node again", "node", former.NodeID)
+			a.log.Info("the manager recognizes this node again", "node", former.NodeID)
 			return former, nil, nil
 		}
 		if ctx.Err() != nil {
@@ -49,14 +49,14 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 		a.metric("binnacle_agent_enroll_failures_total").Inc()
 		if api.RefusedWith(err)/100 != 4 && a.needsBootstrap() { // a manager's refusal stands
 			if perr := a.fetchFromPeers(ctx); perr != nil {
-				err = fmt.Errorf("%w; no peer gave the group's configuration: %w", err, perr)
+				err = fmt.Errorf("%w; no peer provided the group's configuration: %w", err, perr)
 			}
 		}
 		a.credentials.settle()
 		a.setJoin(joinWaiting, err.Error())
 		// Repeated errors go to the debug log.
 		if err.Error() != last {
-			a.log.Warn("not a member of the cluster yet; serving standalone and asking again", "err", err)
+			a.log.Warn("not a member of the cluster yet; serving standalone and retrying", "err", err)
 			last = err.Error()
 		} else {
 			a.log.Debug("enrollment failed again", "err", err)
@@ -131,7 +131,7 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 		id, err = newIdentity(saved, key)
 	}
 	if err != nil {
-		return nil, resp, fmt.Errorf("enroll at %s: the answer cannot be used: %w", c.Addr(), err)
+		return nil, resp, fmt.Errorf("enroll at %s: invalid response: %w", c.Addr(), err)
 	}
 	return id, resp, a.state.saveIdentity(id)
 }
@@ -165,7 +165,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 	}
 	next, err := id.renewed(resp)
 	if err != nil {
-		return nil, fmt.Errorf("renew the certificate: the answer cannot be used: %w", err)
+		return nil, fmt.Errorf("renew the certificate: invalid response: %w", err)
 	}
 	moved := next.fingerprint != id.fingerprint
 	if err := a.state.saveIdentity(next); err != nil && moved {

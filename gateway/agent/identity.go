@@ -64,7 +64,7 @@ func newIdentity(s savedIdentity, key ed25519.PrivateKey) (*identity, error) {
 		return nil, err
 	}
 	if cluster != s.Cluster {
-		return nil, fmt.Errorf("the answer speaks of cluster %s, its certificate of %s", s.Cluster, cluster)
+		return nil, fmt.Errorf("the response names cluster %s, but its certificate belongs to %s", s.Cluster, cluster)
 	}
 	if id.tls, err = pki.NodeTLS(id.cert, []byte(s.CA)); err != nil {
 		return nil, err

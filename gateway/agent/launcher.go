@@ -115,7 +115,7 @@ func (l *launcher) launch(ctx context.Context, listeners []net.Listener, interva
 	}
 	p.Kill()
 	<-p.Exited()
-	return nil, fmt.Errorf("start a worker (%s): it does not answer on its control socket: %w", l.command[0], errors.Join(err, p.Cause()))
+	return nil, fmt.Errorf("start a worker (%s): it does not respond on its control socket: %w", l.command[0], errors.Join(err, p.Cause()))
 }
 
 // start runs cmd and watches for its end.

@@ -174,7 +174,7 @@ func (l *leaseHolder) drop() {
 	l.mu.Lock()
 	l.token, l.lease, l.tenure, l.fail = "", nil, licensing.Tenure{}, ""
 	if err := l.state.remove(fileLease); err != nil {
-		l.log.Warn("an old lease could not be removed", "err", err)
+		l.log.Warn("could not remove an old lease", "err", err)
 	}
 	l.mu.Unlock()
 	l.notifyChange()
@@ -244,7 +244,7 @@ func (l *leaseHolder) notifyChange() {
 	switch {
 	case now.State == licensing.LeaseFallen && was.Member():
 		l.falls.Inc()
-		l.log.Error("the lease has ended: until a manager renews it, the node is limited to its fallback rate, without gossip or remote configuration", "expires", end, "fallback_rate", rateText(now.Limit))
+		l.log.Error("the lease has expired: until a manager renews it, the node is limited to its fallback rate, without gossip or remote configuration", "expires", end, "fallback_rate", rateText(now.Limit))
 	case now.State == licensing.LeaseFallen:
 		l.log.Warn("there is no valid lease: the node is limited to its fallback rate until a manager grants one", "expires", end, "fallback_rate", rateText(now.Limit))
 	case now.State == licensing.LeaseRestored && !was.Member():

@@ -31,9 +31,9 @@ type LeaseNote struct {
 func describeStanding(s licensing.Standing) string {
 	switch s.State {
 	case licensing.LeaseNone:
-		return "no lease held: the free limits apply, " + rateText(s.Limit) + ", until a manager gives one"
+		return "no lease: the free limits apply, " + rateText(s.Limit) + ", until a manager grants one"
 	case licensing.LeaseFallen:
-		return "ended: " + rateText(s.Limit) + ", no gossip, no remote configuration, until a manager gives another"
+		return "ended: " + rateText(s.Limit) + ", no gossip, no remote configuration, until a manager grants a new one"
 	case licensing.LeaseWarning:
 		return fmt.Sprintf("%s left, and no manager has renewed it: the node stays a full member until then", daysText(s.Left))
 	case licensing.LeaseRestored:
@@ -46,7 +46,7 @@ func rateText(limit *float64) string {
 	if limit == nil {
 		return "no limit"
 	}
-	return fmt.Sprintf("%g requests per second at most", *limit)
+	return fmt.Sprintf("at most %g requests per second", *limit)
 }
 
 // daysText formats a duration for people.
@@ -64,7 +64,7 @@ func daysText(d time.Duration) string {
 // joinDetail explains why an enrolled node is not a member.
 func joinDetail(why, membership, detail string) string {
 	if membership == joinMember {
-		return why + "; the manager answers and gives none"
+		return why + "; the manager is reachable but grants no lease"
 	}
 	if detail == "" {
 		return why

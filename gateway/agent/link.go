@@ -70,7 +70,7 @@ func (l *link) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if l.countServerErrors(req.URL.Path, resp) >= maxServerErrors {
-		l.managers.failed(l, fmt.Errorf("%s %s was answered with %d, %d times in a row", req.Method, req.URL.Path, resp.StatusCode, maxServerErrors))
+		l.managers.failed(l, fmt.Errorf("%s %s returned %d, %d times in a row", req.Method, req.URL.Path, resp.StatusCode, maxServerErrors))
 	}
 	resp.Body = releasingBody{resp.Body, release}
 	return resp, nil

@@ -34,10 +34,10 @@ type longPolls struct {
 
 // errPollBroken is returned for a poll that was held and then lost its connection. The
 // manager is not at fault, so the next poll can follow at once.
-var errPollBroken = errors.New("the connection of the poll was closed")
+var errPollBroken = errors.New("the poll's connection was closed")
 
 // errSilent ends a request that nobody answers.
-var errSilent = errors.New("no answer came in time")
+var errSilent = errors.New("timed out waiting for a response")
 
 // timedOut reports whether err is a timeout, as opposed to a reset or a refusal.
 func timedOut(err error) bool {

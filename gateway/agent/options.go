@@ -144,7 +144,7 @@ func (o *Options) validate() error {
 	if len(o.WorkerCommand) == 0 {
 		exe, err := os.Executable()
 		if err != nil {
-			return fmt.Errorf("find this program to start workers with: %w", err)
+			return fmt.Errorf("find this executable to start workers: %w", err)
 		}
 		o.WorkerCommand = []string{exe, "worker"}
 	}
@@ -166,7 +166,7 @@ func (o *Options) validate() error {
 	}
 	var errs []error
 	if len(o.Managers) == 0 {
-		errs = append(errs, errors.New("manager: name at least one, as host:port"))
+		errs = append(errs, errors.New("manager: specify at least one, as host:port"))
 	}
 	for _, m := range o.Managers {
 		if _, _, err := net.SplitHostPort(m); err != nil {
@@ -174,13 +174,13 @@ func (o *Options) validate() error {
 		}
 	}
 	if o.TokenFile == "" {
-		errs = append(errs, errors.New("token_file: name the file that holds the join token"))
+		errs = append(errs, errors.New("token_file: specify the file that holds the join token"))
 	}
 	if o.Program != nil {
 		errs = append(errs, o.Program.Validate())
 	}
 	if o.StateDir == "" {
-		errs = append(errs, errors.New("state_dir: name a folder"))
+		errs = append(errs, errors.New("state_dir: specify a directory"))
 	}
 	if o.Name != "" {
 		errs = append(errs, binnacle.CheckName("node", o.Name))

@@ -27,7 +27,7 @@ const (
 )
 
 // errForgotten ends a poll loop: the node must enroll again.
-var errForgotten = errors.New("the manager does not know this node any more")
+var errForgotten = errors.New("the manager no longer knows this node")
 
 // poll asks for the plan until ctx ends or the managers have forgotten the node.
 // After a failure the node keeps the plan that it has and tries the other managers.
@@ -48,7 +48,7 @@ func (a *Agent) poll(ctx context.Context, id *identity) error {
 		case err == nil:
 			candidates = distinct([]string{better, l.addr})
 		case errors.Is(err, errPollBroken):
-			a.log.Debug("a poll was cut off; asking again", "manager", l.addr, "err", err)
+			a.log.Debug("a poll was interrupted; retrying", "manager", l.addr, "err", err)
 			candidates = []string{l.addr}
 		default:
 			if err := p.backOff(ctx, l, err); err != nil {
@@ -147,9 +147,9 @@ func (p *poller) connected(addr string) {
 	switch {
 	case p.last != "" && p.last != addr:
 		a.metric("binnacle_agent_manager_moves_total").Inc()
-		a.log.Info("moved to another manager", "manager", addr, "from", p.last)
+		a.log.Info("switched to another manager", "manager", addr, "from", p.last)
 	case p.failures > 0:
-		a.log.Info("the manager answers polls again", "manager", addr, "failures", p.failures)
+		a.log.Info("the manager responds to polls again", "manager", addr, "failures", p.failures)
 	}
 	p.last, p.failures, p.leftBehind = addr, 0, false
 	if p.paths[addr] == nil {
@@ -186,7 +186,7 @@ func (p *poller) renewIfDue(ctx context.Context) {
 	}
 	p.triedRenewal = time.Now()
 	if err := p.renew(ctx, p.a.managers.current().addr); err != nil && ctx.Err() == nil {
-		p.a.log.Warn("the node's certificate was not renewed; trying again with the next poll", "until", p.id.cert.Leaf.NotAfter, "err", err)
+		p.a.log.Warn("could not renew the node's certificate; will retry with the next poll", "until", p.id.cert.Leaf.NotAfter, "err", err)
 	}
 }
 
@@ -263,7 +263,7 @@ func (a *Agent) acceptPlan(p api.Plan) planOrder {
 			break
 		}
 		a.metric("binnacle_agent_plans_refused_total").Inc()
-		a.log.Warn("refused a plan older than the one held; a manager is behind, or its state was restored without raising the epoch",
+		a.log.Warn("rejected a plan older than the current one; a manager is behind, or its state was restored without raising the epoch",
 			"epoch", p.Epoch, "serial", p.Serial, "held_epoch", held.Epoch, "held_serial", held.Serial)
 	case planNew:
 		if err := a.state.saveJSON(filePlan, p); err != nil {

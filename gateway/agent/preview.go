@@ -103,7 +103,7 @@ func (r *previewRun) run(ctx context.Context) {
 	order := r.job.Order
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(order.Seconds*float64(time.Second))+previewGrace)
 	defer cancel()
-	r.a.log.Info("a preview begins", "preview", order.ID, "sha256", order.SHA256)
+	r.a.log.Info("starting a preview", "preview", order.ID, "sha256", order.SHA256)
 	defer r.a.log.Info("the preview has ended", "preview", order.ID)
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -84,9 +84,9 @@ func (s *supervisor) killIfUnhealthy(r probeResult) {
 	s.unhealthy++
 	switch s.unhealthy {
 	case 1:
-		s.log.Warn("the program does not answer at its health address", "revision", s.run.ref.Number, "err", r.err)
+		s.log.Warn("the program is failing its health check", "revision", s.run.ref.Number, "err", r.err)
 	case failureThreshold:
-		s.log.Error("stopping the program: it does not answer at its health address", "times", s.unhealthy, "revision", s.run.ref.Number, "err", r.err)
+		s.log.Error("stopping the program because it is failing its health check", "times", s.unhealthy, "revision", s.run.ref.Number, "err", r.err)
 		r.worker.Kill()
 	}
 }

@@ -68,7 +68,7 @@ type stoppedForError struct{ error }
 
 // Error returns the cause, and says that traffic was interrupted.
 func (e *stoppedForError) Error() string {
-	return "the program was stopped for this, and did not come to serve: " + e.error.Error()
+	return "the program was restarted for this change and failed to start: " + e.error.Error()
 }
 
 // Unwrap returns the cause.
@@ -130,7 +130,7 @@ func (s *supervisor) respawn(ctx context.Context) error {
 // restart carries out a restart order: a new process with the same
 // configuration takes over.
 func (s *supervisor) restart(ctx context.Context, id string) {
-	s.log.Info("restarting the worker as ordered", "order", id)
+	s.log.Info("restarting the worker as requested", "order", id)
 	if err := s.respawn(ctx); err != nil {
 		if ctx.Err() != nil {
 			return

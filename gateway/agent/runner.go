@@ -49,4 +49,4 @@ type runner interface {
 }
 
 // errUnchanged is returned by reread when the file holds what the agent wrote.
-var errUnchanged = errors.New("the file holds what the agent wrote")
+var errUnchanged = errors.New("the file contains what the agent wrote")

@@ -51,7 +51,7 @@ func (a *Agent) exportOwn() {
 	}
 	body, err := ownMetrics(a.opts.Metrics, "agent-"+strconv.FormatInt(a.started.UnixMilli(), 36), a.started, time.Now())
 	if err != nil {
-		a.log.Warn("the agent's own metrics were not exported", "err", err)
+		a.log.Warn("could not export the agent's own metrics", "err", err)
 		return
 	}
 	a.relay.Put("/v1/metrics", "application/x-protobuf", body)

@@ -131,14 +131,14 @@ func (s *shares) fetch(ctx context.Context, limits []api.GroupLimit) {
 	switch {
 	case err == nil:
 		if s.stale {
-			s.a.log.Info("a manager divides the group's rate limits again")
+			s.a.log.Info("a manager is assigning shares of the group's rate limits again")
 		}
 		s.answered, s.stale = time.Now(), false
 		next = mergeShares(limits, next, answer)
 	case !s.stale && (time.Since(s.answered) > sharesStaleAfter || api.RefusedWith(err) == http.StatusNotFound):
 		s.stale = true
 		next = atLeastEqual(next)
-		s.a.log.Warn("no manager divides the group's rate limits; this node keeps its last shares, and at least equal ones",
+		s.a.log.Warn("no manager is assigning shares of the group's rate limits; this node keeps its last shares, but at least an equal share",
 			"nodes", max(next.Nodes, 1), "err", err)
 	}
 	s.mu.Lock()

@@ -95,7 +95,7 @@ func unseal(name string, b []byte) ([]byte, error) {
 	}
 	sum := sha256.Sum256(body)
 	if string(head) != fmt.Sprintf("binnacle-state v1 %s %x", name, sum) {
-		return nil, fmt.Errorf("%w: header %.80q does not fit the %d bytes that follow", errDamaged, head, len(body))
+		return nil, fmt.Errorf("%w: header %.80q does not match the %d bytes that follow", errDamaged, head, len(body))
 	}
 	return body, nil
 }
@@ -139,7 +139,7 @@ func (s *stateDir) Load(name string) ([]byte, error) {
 		if rerr := os.Rename(p, aside); rerr != nil {
 			return nil, fmt.Errorf("load %s: %w; moving it aside failed: %w", path, err, rerr)
 		}
-		s.log.Warn("a state file was damaged; it was moved aside and the one before it is used, if there is one", "file", path, "aside", aside, "err", err)
+		s.log.Warn("a state file was damaged and was moved aside; using the previous version, if there is one", "file", path, "aside", aside, "err", err)
 	}
 	return nil, fmt.Errorf("load %s: %w", path, fs.ErrNotExist)
 }
@@ -222,13 +222,13 @@ func (s *stateDir) loadConfig(sha string) ([]byte, error) {
 func (s *stateDir) pruneConfigs(shas map[string]bool) {
 	entries, err := os.ReadDir(filepath.Join(s.dir, dirConfigs))
 	if err != nil {
-		s.log.Warn("old configurations were not cleaned up", "err", err)
+		s.log.Warn("could not clean up old configurations", "err", err)
 		return
 	}
 	for _, e := range entries {
 		if !shas[strings.TrimSuffix(e.Name(), ".new")] {
 			if err := os.Remove(filepath.Join(s.dir, dirConfigs, e.Name())); err != nil {
-				s.log.Warn("an old configuration was not deleted", "err", err)
+				s.log.Warn("could not delete an old configuration", "err", err)
 			}
 		}
 	}

@@ -131,7 +131,7 @@ func (a *Agent) Status() NodeStatus {
 // handleCall serves the agent's own socket.
 func (a *Agent) handleCall(_ context.Context, method string, _ json.RawMessage) (any, []*os.File, error) {
 	if method != control.MethodNode {
-		return nil, nil, &control.Error{Method: method, Code: control.CodeUnknown, Message: fmt.Sprintf("an agent does not know the call %q", method)}
+		return nil, nil, &control.Error{Method: method, Code: control.CodeUnknown, Message: fmt.Sprintf("the agent does not support the call %q", method)}
 	}
 	return a.Status(), nil, nil
 }
@@ -141,7 +141,7 @@ func AskStatus(ctx context.Context, stateDir string) (NodeStatus, error) {
 	var s NodeStatus
 	c, err := control.Dial(ctx, stateDir, socketAgent)
 	if err != nil {
-		return s, fmt.Errorf("no agent runs with state_dir %s: %w", stateDir, err)
+		return s, fmt.Errorf("no agent is running with state_dir %s: %w", stateDir, err)
 	}
 	defer c.Close()
 	return s, c.Call(ctx, control.MethodNode, nil, &s)

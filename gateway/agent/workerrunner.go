@@ -72,7 +72,7 @@ func (r *workerRunner) adopt(ctx context.Context, workers []*process.Process, se
 	for _, p := range workers {
 		lns, err := copyListeners(ctx, p)
 		if err != nil {
-			r.log.Warn("the sockets of an earlier worker were not taken over", "err", err)
+			r.log.Warn("could not take over the sockets of an earlier worker", "err", err)
 			continue
 		}
 		for _, ln := range lns {
@@ -93,7 +93,7 @@ func (r *workerRunner) prepare(own []byte, c config) (*prepared, error) {
 	var err error
 	if c.ref.Number != 0 {
 		if merged, next.overridden, err = krakendfile.Merge(own, c.raw); err != nil {
-			return nil, fmt.Errorf("join the revision with the node's own file: %w", err)
+			return nil, fmt.Errorf("merge the revision with the node's own file: %w", err)
 		}
 	}
 	lookup, filled := r.redactor.recordingLookup(r.allow)

@@ -129,7 +129,7 @@ func (p *Pair) take(c content) {
 	}
 	if err != nil {
 		if old.problem == nil || old.problem.Error() != err.Error() {
-			p.log.Warn("the files of a certificate are ignored, and the previous one stays in use", "file", p.certFile, "err", err)
+			p.log.Warn("could not load the certificate files; keeping the previous certificate", "file", p.certFile, "err", err)
 			p.state.Store(&state{old.cert, err})
 		}
 		return

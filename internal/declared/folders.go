@@ -16,7 +16,7 @@ import (
 const maxFiles = 1000
 
 // ErrReserved says that a file holds the secret by which managers admit each other.
-var ErrReserved = errors.New("it holds the secret of --join-secret-file, which gives the cluster key: replace both with different secrets")
+var ErrReserved = errors.New("it holds the secret of --join-secret-file, which grants access to the cluster key: replace both with different secrets")
 
 // Folders follows the credentials in some folders. It is not safe for concurrent use.
 type Folders struct {

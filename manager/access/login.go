@@ -58,7 +58,7 @@ func (a *Access) HasCode(c string) bool {
 
 // Errors of logins, each with what to do.
 var (
-	ErrBadCode       = errors.New("this login link was used already or has ended: ask for a new one, or log in with a token")
+	ErrBadCode       = errors.New("this login link has expired or was already used: request a new one, or log in with a token")
 	ErrTooManyLogins = errors.New("too many failed logins from this address: wait a minute")
 )
 

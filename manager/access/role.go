@@ -123,7 +123,7 @@ func (p Principal) Groups() (groups []binnacle.Group) {
 }
 
 // ErrLoginEnded is the cause of a context that ended with a login.
-var ErrLoginEnded = errors.New("the login has ended")
+var ErrLoginEnded = errors.New("the session has ended")
 
 // While returns a context that ends with ctx, and as soon as the login of p ends:
 // its token or session expired, or was revoked. The caller calls cancel.

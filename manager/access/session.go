@@ -54,7 +54,7 @@ func (a *Access) OpenSession(w http.ResponseWriter, r *http.Request, p Principal
 		s.Expires = p.Expires
 	}
 	if err := a.endSessions(r.Context(), func(s session) bool { return now.After(s.Expires) }); err != nil {
-		a.log.Warn("delete expired sessions", "err", err)
+		a.log.Warn("could not delete expired sessions", "err", err)
 	}
 	if _, err := state.PutJSON(r.Context(), a.store, sessionPrefix+s.Hash, s); err != nil {
 		return fmt.Errorf("store the session: %w", err)
@@ -125,7 +125,7 @@ func (a *Access) loadSessions(ctx context.Context) error {
 			continue
 		}
 		if err := a.store.Delete(ctx, sessionPrefix+s.Hash); err != nil {
-			a.log.Warn("delete an ended session", "err", err)
+			a.log.Warn("could not delete an ended session", "err", err)
 		}
 	}
 	return nil

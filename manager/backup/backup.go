@@ -70,7 +70,7 @@ type Source struct {
 func Write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	b, err := write(ctx, s, now.UTC().Truncate(time.Second))
 	if err != nil {
-		return b, fmt.Errorf("make a backup in %s: %w", s.Dir, err)
+		return b, fmt.Errorf("create a backup in %s: %w", s.Dir, err)
 	}
 	return b, nil
 }
@@ -199,7 +199,7 @@ func readSmall(path string) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if err == nil && len(b) > maxKeyFile {
-		err = fmt.Errorf("%s has more than %d bytes, which no key file has", path, maxKeyFile)
+		err = fmt.Errorf("%s is larger than %d bytes, which is too large for a key file", path, maxKeyFile)
 	}
 	return b, err
 }
@@ -262,7 +262,7 @@ func describe(path string) (Info, error) {
 		err = json.Unmarshal(b, &i)
 	}
 	if err != nil {
-		return i, fmt.Errorf("%s is no backup: %w", path, err)
+		return i, fmt.Errorf("%s is not a backup: %w", path, err)
 	}
 	i.Path = path
 	return i, nil

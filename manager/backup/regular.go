@@ -46,7 +46,7 @@ func NewRegular(o Options) *Regular {
 		}
 	}
 	if list, err := List(o.Dir); err != nil {
-		r.log.Warn("the backups made before could not be listed", "err", err)
+		r.log.Warn("could not list existing backups", "err", err)
 	} else if len(list) > 0 {
 		r.last = list[len(list)-1].Taken
 	}
@@ -74,7 +74,7 @@ func (r *Regular) Now(ctx context.Context) (Info, error) {
 	r.last = b.Taken
 	r.log.Info("backup made", "path", b.Path, "keys", b.Keys)
 	if err := Prune(r.o.Dir, r.o.Keep); err != nil {
-		r.log.Warn("old backups could not be deleted", "err", err)
+		r.log.Warn("could not delete old backups", "err", err)
 	}
 	return b, nil
 }
@@ -101,7 +101,7 @@ func (r *Regular) Run(ctx context.Context) error {
 		}
 		wait = r.o.Every
 		if _, err := r.Now(ctx); err != nil && ctx.Err() == nil {
-			r.log.Error("no backup was made; trying again in a while", "err", err)
+			r.log.Error("the scheduled backup failed; will retry", "err", err)
 			wait = min(wait, retryDelay)
 		}
 	}

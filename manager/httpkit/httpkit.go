@@ -37,19 +37,19 @@ func ProblemOf(err error) *api.Problem {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &tooBig):
-		return Fail(http.StatusRequestEntityTooLarge, "the body is over %d bytes", tooBig.Limit)
+		return Fail(http.StatusRequestEntityTooLarge, "the request body is larger than %d bytes", tooBig.Limit)
 	case errors.Is(err, state.ErrReadOnly):
 		return Fail(http.StatusInsufficientStorage, "the manager's disk is nearly full: nothing was written; free some space and try again")
 	case errors.Is(err, state.ErrConflict):
-		return Fail(http.StatusConflict, "somebody else changed this at the same time: look at it again and repeat")
+		return Fail(http.StatusConflict, "someone else changed this at the same time: reload it and try again")
 	case errors.Is(err, state.ErrNotLeader):
-		return Fail(http.StatusServiceUnavailable, "another manager took the lead during this call: look at what was done, then repeat it")
+		return Fail(http.StatusServiceUnavailable, "the leader changed during this request: check whether it took effect before you retry")
 	case errors.Is(err, state.ErrNoQuorum):
-		return Fail(http.StatusServiceUnavailable, "the control state has no quorum: `binnacle managers` says what is needed")
+		return Fail(http.StatusServiceUnavailable, "the control state has no quorum: run `binnacle managers` for details")
 	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
-		return Fail(http.StatusServiceUnavailable, "the manager's state does not answer in time: try again; its log says why")
+		return Fail(http.StatusServiceUnavailable, "the control state timed out: try again, or see the manager's log")
 	}
-	return Fail(http.StatusInternalServerError, "the manager could not do this; its log says why")
+	return Fail(http.StatusInternalServerError, "internal error; see the manager's log")
 }
 
 // Serve adapts h. A client that has left is no error.
@@ -86,7 +86,7 @@ func WriteJSON(w http.ResponseWriter, v any) error { return WriteJSONStatus(w, h
 func WriteJSONStatus(w http.ResponseWriter, status int, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode the answer: %w", err)
+		return fmt.Errorf("encode the response: %w", err)
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
@@ -125,10 +125,10 @@ func readJSON[T any](w http.ResponseWriter, r *http.Request, strict bool) (T, er
 		if errors.As(err, &tooBig) {
 			return v, err
 		}
-		return v, Fail(http.StatusBadRequest, "the body is not the JSON that %s %s takes: %v", r.Method, r.URL.Path, err)
+		return v, Fail(http.StatusBadRequest, "invalid JSON body for %s %s: %v", r.Method, r.URL.Path, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return v, Fail(http.StatusBadRequest, "something follows the JSON document in the body")
+		return v, Fail(http.StatusBadRequest, "the body has unexpected data after the JSON document")
 	}
 	return v, nil
 }

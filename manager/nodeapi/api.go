@@ -84,7 +84,7 @@ func New(o Options) *API {
 	files := openFiles()
 	mostPolls, mostConns := nodeBounds(o.MaxPolls, files)
 	if mostPolls < o.MaxPolls {
-		o.Log.Warn("few files may be open: fewer polls are held than --max-polls; raise the limit (LimitNOFILE, ulimit -n) for more nodes", "files", files, "polls", mostPolls)
+		o.Log.Warn("the limit on open files is too low for --max-polls; raise it (LimitNOFILE, ulimit -n) to serve more nodes", "files", files, "polls", mostPolls)
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,

@@ -66,7 +66,7 @@ func (a *API) followContacts(ctx context.Context, p peering.Peer) {
 	for ctx.Err() == nil {
 		more, err := a.readContacts(ctx, p, &at)
 		if err != nil {
-			a.log.Debug("no contacts from another manager", "name", p.Name, "err", err)
+			a.log.Debug("could not get node contacts from another manager", "name", p.Name, "err", err)
 			a.registry.ManagerSilent(p.ID)
 		}
 		if !more {

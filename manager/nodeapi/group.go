@@ -62,7 +62,7 @@ func (a *API) inGroup(next http.Handler) http.Handler {
 // A node that has just enrolled elsewhere would take a 401 as the order to enroll anew.
 func (a *API) checkCurrent(r *http.Request) error {
 	if epoch, _ := strconv.ParseUint(r.Header.Get(api.HeaderEpoch), 10, 64); epoch > a.group.Epoch() {
-		return httpkit.Fail(http.StatusServiceUnavailable, "this manager's group was replaced by a recovery: ask another manager")
+		return httpkit.Fail(http.StatusServiceUnavailable, "this manager's group was replaced by a recovery: use another manager")
 	}
 	if len(r.TLS.PeerCertificates) > 0 {
 		if id, err := pki.NodeOf(r.TLS.PeerCertificates[0], a.authority.Cluster()); err == nil && !a.registry.IsNode(id) {
@@ -91,10 +91,10 @@ func (a *API) FollowGroup(ctx context.Context) error {
 		behind := a.behind()
 		switch {
 		case behind && !wasBehind:
-			a.log.Warn("this manager is cut off from its group: it sends its nodes to the others")
+			a.log.Warn("this manager is cut off from its group; redirecting its nodes to the other managers")
 			a.polls.answerAll()
 		case !behind && a.grouped() && time.Since(current) > absentAfter:
-			a.log.Info("this manager is in touch with its group again")
+			a.log.Info("this manager has reconnected to its group")
 			a.registry.Rejoined()
 		}
 		if wasBehind = behind; !behind {

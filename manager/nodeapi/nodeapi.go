@@ -68,7 +68,7 @@ func (a *API) node(h nodeFunc) httpkit.HandlerFunc {
 			return err
 		}
 		if id := r.PathValue("id"); id != "" && id != string(n.ID) {
-			return httpkit.Fail(http.StatusForbidden, "the certificate is that of node %s, not of %s", n.ID, id)
+			return httpkit.Fail(http.StatusForbidden, "the certificate belongs to node %s, not to %s", n.ID, id)
 		}
 		return h(w, r, n)
 	}
@@ -117,7 +117,7 @@ func (a *API) recordEnrollment(r *http.Request, req api.EnrollRequest, rec membe
 		record.Target += " by " + name
 	}
 	if _, err := a.audit.Append(record); err != nil {
-		a.log.Error("an enrollment is missing in the audit log", "err", err, "node", rec.ID, "name", rec.Name)
+		a.log.Error("could not write the audit record for an enrollment", "err", err, "node", rec.ID, "name", rec.Name)
 	}
 }
 
@@ -145,7 +145,7 @@ func (a *API) handlePlan(w http.ResponseWriter, r *http.Request, n membership.Re
 	if s := r.Header.Get(binnacle.HeaderLeaseExpires); s != "" {
 		t, err := time.Parse(time.RFC3339, s)
 		if err != nil {
-			return httpkit.Fail(http.StatusBadRequest, "%s: %q is no RFC 3339 time", binnacle.HeaderLeaseExpires, s)
+			return httpkit.Fail(http.StatusBadRequest, "%s: %q is not an RFC 3339 time", binnacle.HeaderLeaseExpires, s)
 		}
 		p.held = t
 	}
@@ -250,7 +250,7 @@ func (a *API) handleNodeConfig(w http.ResponseWriter, r *http.Request, n members
 		return err
 	}
 	if !slices.Contains(groups, n.Group) {
-		return httpkit.Fail(http.StatusForbidden, "this configuration is not of group %s", n.Group)
+		return httpkit.Fail(http.StatusForbidden, "this configuration does not belong to group %s", n.Group)
 	}
 	w.Header().Set("Cache-Control", "private, immutable, max-age=31536000") // named by its hash
 	return httpkit.WriteConfig(w, r, zipped)

@@ -47,7 +47,7 @@ func hijackConn(w http.ResponseWriter) (*nodeConn, error) {
 		c = &nodeConn{}
 		if c.Conn, ok = raw.(*tls.Conn); !ok {
 			raw.Close()
-			return nil, errors.New("the connection of a node has no TLS")
+			return nil, errors.New("the node's connection does not use TLS")
 		}
 	}
 	if n := buf.Reader.Buffered(); n > 0 {

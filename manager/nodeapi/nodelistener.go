@@ -123,7 +123,7 @@ func (l *nodeListener) acceptAll() {
 				return
 			}
 			if pause == 0 {
-				l.log.Error("cannot accept nodes: they serve on with what they have", "err", err)
+				l.log.Error("cannot accept connections from nodes; they keep serving their current configuration", "err", err)
 			}
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			select {

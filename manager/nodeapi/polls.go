@@ -110,13 +110,13 @@ func (p *polls) admit(h *parkedPoll, seen int, now time.Time) error {
 	}
 	switch {
 	case p.stopping:
-		return httpkit.Fail(http.StatusServiceUnavailable, "the manager stops: ask again later")
+		return httpkit.Fail(http.StatusServiceUnavailable, "the manager is shutting down: try again later")
 	case len(p.held) >= p.max:
 		p.tooMany.Inc()
-		return httpkit.Fail(http.StatusServiceUnavailable, "the manager holds %d polls, which is all that --max-polls or its file descriptors allow: ask again later", p.max)
+		return httpkit.Fail(http.StatusServiceUnavailable, "the manager has %d open polls, the limit set by --max-polls or by its file descriptors: try again later", p.max)
 	case p.short:
 		p.shortOfMemory.Inc()
-		return httpkit.Fail(http.StatusServiceUnavailable, "the manager is short of memory (more than %d MiB in use, nine tenths of GOMEMLIMIT): ask again later", p.soft>>20)
+		return httpkit.Fail(http.StatusServiceUnavailable, "the manager is low on memory (more than %d MiB in use, 90%% of GOMEMLIMIT): try again later", p.soft>>20)
 	}
 	p.held[h] = struct{}{}
 	p.wg.Add(1)

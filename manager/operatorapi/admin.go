@@ -115,7 +115,7 @@ func (a *API) handleRevokeToken(w http.ResponseWriter, r *http.Request) error {
 		return httpkit.Fail(http.StatusUnprocessableEntity, "token %s is declared in a file: to revoke it, remove the file from the --credentials-dir of every manager", tokenText(t))
 	}
 	if r.URL.Query().Get("confirm") != "true" && a.Access.IsLastAdmin(id) {
-		return httpkit.Fail(http.StatusConflict, "token %s is the last one of an admin: without it nobody can make tokens, and the way back is a start of the manager in a terminal, which prints a login link: repeat the call with ?confirm=true to revoke it all the same", id)
+		return httpkit.Fail(http.StatusConflict, "token %s is the last admin token; without it, new tokens can only be created through the login link that the manager prints when it is started in a terminal: repeat the call with ?confirm=true to revoke it anyway", id)
 	}
 	ctx := context.WithoutCancel(r.Context()) // it may end this very login
 	what := a.tokenByID(ctx, id)

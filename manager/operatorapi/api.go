@@ -155,6 +155,6 @@ func (a *API) StopStreams() { close(a.stopping) }
 // record appends an event; that it cannot is logged and stops nothing.
 func (a *API) record(ctx context.Context, e api.Event) {
 	if _, err := a.Events.Append(ctx, e); err != nil {
-		a.Log.Error("record an event", "kind", e.Kind, "err", err)
+		a.Log.Error("could not record an event", "kind", e.Kind, "err", err)
 	}
 }

@@ -98,7 +98,7 @@ func (a *API) audited(rt Route, next httpkit.HandlerFunc) httpkit.HandlerFunc {
 			a.Refusals.Add(rec)
 		default:
 			if _, aerr := a.Audit.Append(rec); aerr != nil {
-				a.Log.Error("a change is missing in the audit log", "err", aerr, "action", rec.Action, "actor", rec.Actor, "target", rec.Target)
+				a.Log.Error("could not write the audit record for a change", "err", aerr, "action", rec.Action, "actor", rec.Actor, "target", rec.Target)
 			}
 		}
 		return err

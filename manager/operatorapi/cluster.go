@@ -22,7 +22,7 @@ func (a *API) health(ctx context.Context, c api.Cluster, nodes []api.Node, backe
 		Managers: append(a.managers().Attention, a.keyTroubles()...), CutOff: a.cutOffSince(), Alerts: a.alerts(), Remotes: c.Remotes, Incidents: a.currentIncidents(),
 	})
 	if err != nil && ctx.Err() == nil {
-		a.Log.Warn("something fails, and since when is not known", "err", err)
+		a.Log.Warn("could not determine when a failure began", "err", err)
 	}
 	return h
 }

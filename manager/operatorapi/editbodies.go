@@ -24,7 +24,7 @@ const maxRenderedBytes = 3 * maxConfigBytes
 func readConfig(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, httpkit.Fail(http.StatusRequestEntityTooLarge, "the body is over %d bytes, and a configuration may have at most 8 MiB: nothing was changed", limit)
+		return nil, httpkit.Fail(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes, and a configuration may have at most 8 MiB: nothing was changed", limit)
 	}
 	return body, err
 }

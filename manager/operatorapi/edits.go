@@ -107,7 +107,7 @@ func (a *API) handleSetGit(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		if link.URL == "" {
-			return httpkit.Fail(http.StatusUnprocessableEntity, `"url" must say where the configuration is changed`)
+			return httpkit.Fail(http.StatusUnprocessableEntity, `"url" is required: the web address where the configuration is maintained`)
 		}
 	}
 	before, err := a.Rollout.SetGit(r.Context(), g, link.URL)
@@ -181,7 +181,7 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 				return e, httpkit.Fail(http.StatusBadRequest, "steps: %v", err)
 			}
 		default:
-			return e, httpkit.Fail(http.StatusBadRequest, "an edit takes message, dry_run, diff, preview, rollout, steps, expect and skip_queue, but not %.40q", key)
+			return e, httpkit.Fail(http.StatusBadRequest, "an edit accepts message, dry_run, diff, preview, rollout, steps, expect and skip_queue, but not %.40q", key)
 		}
 		if err != nil {
 			return e, httpkit.Fail(http.StatusBadRequest, "%s must be true or false", key)
@@ -214,7 +214,7 @@ func checkRevision(r *http.Request, d rollout.Document) error {
 	case !given && r.Method == http.MethodPut:
 		return httpkit.Fail(http.StatusPreconditionRequired, "send If-Match with the ETag that you read, so that nobody's change is overwritten")
 	case given && !matches(r, "If-Match", api.RevisionETag(d.Number)):
-		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is at revision %d by %s now: read it again and repeat your change", d.Group, d.Number, d.Author)
+		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is now at revision %d by %s: read it again and repeat your change", d.Group, d.Number, d.Author)
 	}
 	return nil
 }

@@ -123,11 +123,11 @@ func checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document)
 	}
 	exists := err == nil
 	if exists && matches(r, "If-None-Match", endpointETag(text)) {
-		return pathTaken(http.StatusPreconditionFailed, fmt.Sprintf("revision %d of group %s has %.200s already", d.Number, d.Group, name))
+		return pathTaken(http.StatusPreconditionFailed, fmt.Sprintf("revision %d of group %s already has %.200s", d.Number, d.Group, name))
 	}
 	holds := matches(r, "If-Match", endpointETag(text), api.RevisionETag(d.Number)) && (exists || r.Header.Get("If-Match") != "*")
 	if r.Header.Values("If-Match") != nil && !holds {
-		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is at revision %d by %s now: read %.200s again and repeat your change", d.Group, d.Number, d.Author, name)
+		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is now at revision %d by %s: read %.200s again and repeat your change", d.Group, d.Number, d.Author, name)
 	}
 	return nil
 }
@@ -135,9 +135,9 @@ func checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document)
 func endpointProblem(r *http.Request, d rollout.Document, err error) error {
 	switch {
 	case errors.Is(err, endpoints.ErrNotFound) && r.Method == http.MethodPut:
-		return httpkit.Fail(http.StatusUnprocessableEntity, "the body has another method or path than the address, and there is no %.200s to rename", pathEndpoint(r))
+		return httpkit.Fail(http.StatusUnprocessableEntity, "the method or path in the body differs from the URL, and there is no %.200s to rename", pathEndpoint(r))
 	case errors.Is(err, endpoints.ErrNotFound):
-		return httpkit.Fail(http.StatusNotFound, "revision %d of group %s has no endpoint %.200s: `binnacle endpoint list` shows those that it has", d.Number, d.Group, pathEndpoint(r))
+		return httpkit.Fail(http.StatusNotFound, "revision %d of group %s has no endpoint %.200s: `binnacle endpoint list` lists its endpoints", d.Number, d.Group, pathEndpoint(r))
 	case errors.Is(err, endpoints.ErrExists):
 		return pathTaken(http.StatusConflict, "the endpoint cannot be renamed: "+err.Error())
 	}

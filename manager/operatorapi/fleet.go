@@ -90,7 +90,7 @@ func (a *API) showSeries(nodes []api.Node) {
 		n.Series, n.SeriesLimit = s.Series, s.Limit
 		if s.Series >= s.Limit {
 			n.Conditions = append(n.Conditions, api.Condition{
-				Kind: api.CondSeriesLimit, Since: time.Now().UTC(), Cause: fmt.Sprintf("it has %d series of metrics, its share of the limit; new ones are refused", s.Series),
+				Kind: api.CondSeriesLimit, Since: time.Now().UTC(), Cause: fmt.Sprintf("it has reached its limit of %d metric series; new series are rejected", s.Series),
 			})
 		}
 	}
@@ -202,7 +202,7 @@ func windowOf(r *http.Request, def time.Duration) (time.Duration, error) {
 	if d := time.Duration(n) * time.Second; err == nil && slices.Contains(activity.Windows, d) {
 		return d, nil
 	}
-	return 0, httpkit.Fail(http.StatusBadRequest, "window=%q: want 30, 60, 300 or 3600 seconds; longer ones are asked by PromQL", s)
+	return 0, httpkit.Fail(http.StatusBadRequest, "window=%q: want 30, 60, 300 or 3600 seconds; use PromQL for longer windows", s)
 }
 
 func (a *API) handleActivity(w http.ResponseWriter, r *http.Request) error {

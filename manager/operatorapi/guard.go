@@ -52,7 +52,7 @@ func handleUnknown(w http.ResponseWriter, r *http.Request) error {
 func (a *API) guard(rt Route) httpkit.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if a.cross.Check(r) != nil {
-			return httpkit.Fail(http.StatusForbidden, "a page of another site may not change anything here. Is this page your own, behind a proxy? Have it pass the Host on, in nginx: proxy_set_header Host $http_host; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; proxy_set_header X-Forwarded-Proto $scheme;")
+			return httpkit.Fail(http.StatusForbidden, "cross-origin requests may not make changes. If the manager is behind a proxy, make the proxy forward the Host header. For nginx: proxy_set_header Host $http_host; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; proxy_set_header X-Forwarded-Proto $scheme;")
 		}
 		if rt.Role == access.Nobody && rt.Right == "" {
 			return rt.handler(w, r)
@@ -104,7 +104,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, rt Route, p access.P
 	defer cancel()
 	err := rt.handler(w, r.WithContext(ctx))
 	if err != nil && errors.Is(context.Cause(ctx), access.ErrLoginEnded) {
-		return httpkit.Fail(http.StatusUnauthorized, "your login ended during this call: log in again, and look at what was done")
+		return httpkit.Fail(http.StatusUnauthorized, "your session ended during this request: log in again, and check whether the request took effect")
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (a *API) caller(r *http.Request) (access.Principal, error) {
 	p, err := a.Access.Who(r)
 	if errors.Is(err, access.ErrBadToken) {
 		a.loginFailed(r, "a bearer token that is unknown, revoked or expired")
-		return p, httpkit.Fail(http.StatusUnauthorized, "%v: see --tokens-dir or --credentials-dir of the manager, or make one with `binnacle token create`", err)
+		return p, httpkit.Fail(http.StatusUnauthorized, "%v: see --tokens-dir or --credentials-dir of the manager, or create a token with `binnacle token create`", err)
 	}
 	return p, err
 }

@@ -42,12 +42,12 @@ func scenario(q url.Values) (licensing.Scenario, error) {
 		}
 		d, err := time.ParseDuration(q.Get(p.name))
 		if err != nil || d < 0 || d > maxScenario {
-			return s, httpkit.Fail(http.StatusBadRequest, "%s=%.40q: want a duration such as 0s or 144h, and not a negative one", p.name, q.Get(p.name))
+			return s, httpkit.Fail(http.StatusBadRequest, "%s=%.40q: want a non-negative duration such as 0s or 144h", p.name, q.Get(p.name))
 		}
 		*p.into = &d
 	}
 	if (s.ExpireIn == nil) == (s.ManagerGone == nil) {
-		return s, httpkit.Fail(http.StatusBadRequest, "give one of expire_in and manager_gone")
+		return s, httpkit.Fail(http.StatusBadRequest, "specify either expire_in or manager_gone")
 	}
 	return s, nil
 }
@@ -66,7 +66,7 @@ func showLease(n *api.Node, over map[binnacle.NodeID]time.Time, now time.Time) {
 	if since, ok := over[n.ID]; ok {
 		n.Conditions = append(n.Conditions, api.Condition{
 			Kind: api.CondOverSeats, Since: since,
-			Cause: "it came back when all seats were taken: it keeps its lease to the end, and gets another when a seat is free",
+			Cause: "it returned when all seats were taken: it keeps its lease until that expires, and gets a new one when a seat is free",
 		})
 	}
 }

@@ -48,7 +48,7 @@ func (a *API) loginPage(page httpkit.HandlerFunc) httpkit.HandlerFunc {
 		callOf(r.Context()).refuse(err)
 		switch {
 		case errors.Is(err, access.ErrBadCode):
-			a.loginFailed(r, "a login link that is used or too old")
+			a.loginFailed(r, "a login link that is used or expired")
 			http.Redirect(w, r, "/login?error=code", http.StatusSeeOther)
 			return nil
 		case errors.Is(err, access.ErrTooManyLogins):
@@ -63,7 +63,7 @@ func (a *API) loginPage(page httpkit.HandlerFunc) httpkit.HandlerFunc {
 }
 
 // errLoggedOut is why a login by single sign-on ends with the browser's.
-var errLoggedOut = errors.New("the person logged out")
+var errLoggedOut = errors.New("the user logged out")
 
 func (a *API) handleLogout(w http.ResponseWriter, r *http.Request) error {
 	if p, err := a.Access.Who(r); err == nil && p.Session != "" {

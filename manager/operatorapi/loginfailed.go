@@ -63,7 +63,7 @@ func (a *API) loginFailed(r *http.Request, what string) {
 	}
 	message := "somebody at " + address + " showed " + what
 	if missed > 0 {
-		message += fmt.Sprintf("; %d more logins failed since the event before, of this address or others", missed)
+		message += fmt.Sprintf("; %d more logins from this or other addresses failed since the previous event", missed)
 	}
 	a.record(context.WithoutCancel(r.Context()), api.Event{Kind: events.LoginFailed, Actor: address, Message: message})
 }

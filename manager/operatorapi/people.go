@@ -124,7 +124,7 @@ func (p *people) check(ctx context.Context, now time.Time) {
 		case errors.Is(err, sso.ErrEnded), errors.Is(err, sso.ErrNoRole), now.After(login.Deadline()):
 			p.end(calls, id, err)
 		default:
-			p.log.Warn("a login by single sign-on was not renewed; trying again", "err", err, "login", id, "until", login.Deadline())
+			p.log.Warn("could not renew a single sign-on session; will retry", "err", err, "login", id, "until", login.Deadline())
 		}
 	}
 	maps.DeleteFunc(p.unsaved, func(sealed string, _ sso.Person) bool { return !stored[sealed] })
@@ -162,10 +162,10 @@ func (p *people) renew(ctx context.Context, id string, login access.Person, now 
 
 func (p *people) end(ctx context.Context, id string, why error) {
 	if err := p.access.Revoke(ctx, id); err != nil && !errors.Is(err, access.ErrNoToken) {
-		p.log.Error("end a login", "err", err, "login", id)
+		p.log.Error("could not end a session", "err", err, "login", id)
 		return
 	}
-	p.log.Info("a login by single sign-on ended", "login", id, "reason", why)
+	p.log.Info("a single sign-on session ended", "login", id, "reason", why)
 }
 
 // endSession ends the logins that belong to a session at the provider, or all of a

@@ -34,7 +34,7 @@ type attempt struct {
 }
 
 func errNoSSO() error {
-	return httpkit.Fail(http.StatusNotFound, "single sign-on is off: --oidc-issuer of the manager turns it on; API tokens work in any case")
+	return httpkit.Fail(http.StatusNotFound, "single sign-on is disabled: start the manager with --oidc-issuer, or use an API token")
 }
 
 // handleSSO sends a browser to the provider.
@@ -47,7 +47,7 @@ func (a *API) handleSSO(w http.ResponseWriter, r *http.Request) error {
 	if q.Has("port") {
 		port, err := strconv.ParseUint(q.Get("port"), 10, 16)
 		if err != nil || port == 0 || at.Challenge == "" {
-			return httpkit.Fail(http.StatusBadRequest, "port=%q: want that of a waiting command line, and its challenge", q.Get("port"))
+			return httpkit.Fail(http.StatusBadRequest, "port=%q: want the local port of the waiting command, together with its challenge", q.Get("port"))
 		}
 		at.Port = int(port)
 	}

@@ -27,8 +27,8 @@ const (
 )
 
 var (
-	errNoLogin      = errors.New("this login was collected already, has ended, or was begun by somebody else: begin again")
-	errLoginPending = errors.New("the person has not confirmed the login yet")
+	errNoLogin      = errors.New("this login has expired, was already completed, or was started by someone else: start again")
+	errLoginPending = errors.New("the user has not confirmed the login yet")
 )
 
 // commandLogins are the logins of command lines between the person, who confirms

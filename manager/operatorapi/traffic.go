@@ -33,7 +33,7 @@ func read[T any](a *API, r *http.Request, search func(context.Context) (T, error
 		err = ctx.Err()
 	}
 	if err != nil && ctx.Err() != nil {
-		err = httpkit.Fail(http.StatusServiceUnavailable, "the search did not end within %v: ask for a shorter range, or try again", readTimeout)
+		err = httpkit.Fail(http.StatusServiceUnavailable, "the search timed out after %v: use a shorter range, or try again", readTimeout)
 	}
 	return result, err
 }

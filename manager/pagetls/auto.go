@@ -67,19 +67,19 @@ func Auto(dir string, hosts []string) (*Authority, error) {
 	switch {
 	case errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
 		if certPEM, keyPEM, err = create(dir); err != nil {
-			return nil, fmt.Errorf("make an authority for the page: %w", err)
+			return nil, fmt.Errorf("create a CA for the web UI: %w", err)
 		}
 	case certErr != nil || keyErr != nil:
-		return nil, fmt.Errorf("open the page's authority: %w; restore both %s and %s, or move the folder %s away to make a new one",
+		return nil, fmt.Errorf("open the web UI's CA: %w; restore both %s and %s, or move the folder %s away to create a new one",
 			errors.Join(certErr, keyErr), CAFile, caKeyFile, dir)
 	}
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
-		return nil, fmt.Errorf("open the page's authority in %s: %w; restore both files, or move the folder away to make a new one", dir, err)
+		return nil, fmt.Errorf("open the web UI's CA in %s: %w; restore both files, or move the folder away to create a new one", dir, err)
 	}
 	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("open the page's authority in %s: want an ECDSA authority, found a %T (authority: %t)", dir, pair.PrivateKey, pair.Leaf.IsCA)
+		return nil, fmt.Errorf("open the web UI's CA in %s: want an ECDSA authority, found a %T (authority: %t)", dir, pair.PrivateKey, pair.Leaf.IsCA)
 	}
 	a := &Authority{dir: dir, key: key, cert: pair.Leaf}
 	for _, h := range hosts {
@@ -122,7 +122,7 @@ func (a *Authority) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	leaf, err := a.issue(now)
 	if err != nil {
-		return nil, fmt.Errorf("issue the page's certificate: %w", err)
+		return nil, fmt.Errorf("issue the web UI's certificate: %w", err)
 	}
 	a.leaf, a.renew = leaf, now.Add(leafLife/3)
 	return leaf, nil

@@ -202,7 +202,7 @@ func candidates(all []view) []view {
 func (v view) ineligible() string {
 	switch {
 	case !v.answers:
-		return "does not answer"
+		return "is not responding"
 	case !v.voter:
 		return "is a copy, and gets a vote when the number of managers is odd"
 	case !v.beat.Ready:

@@ -100,7 +100,7 @@ func (rd *reader) fetchPatiently(ctx context.Context) bool {
 			return true
 		}
 		if time.Since(began) > catchUpPatience {
-			rd.r.log.Warn("catching up goes on without the log of a manager", "peer", rd.peer.Name, "err", err)
+			rd.r.log.Warn("continuing to catch up without the log of one manager", "peer", rd.peer.Name, "err", err)
 			return false
 		}
 		if !sleep(ctx, retryPause) {

@@ -24,7 +24,7 @@ var errStarting = errors.New("it is still starting")
 func (r *Replicator) call(ctx context.Context, p peering.Peer, method, path string, body []byte, silence time.Duration, read func(io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watchdog := time.AfterFunc(silence, func() { cancel(fmt.Errorf("no answer for %v", silence)) })
+	watchdog := time.AfterFunc(silence, func() { cancel(fmt.Errorf("no response for %v", silence)) })
 	defer watchdog.Stop()
 	req, err := http.NewRequestWithContext(ctx, method, "https://"+p.Addr+path, bytes.NewReader(body))
 	if err != nil {

@@ -78,7 +78,7 @@ func (r *Replicator) serveCopy(w http.ResponseWriter, req *http.Request) error {
 		err = errors.Join(archive.WriteHeader(&tar.Header{Name: endOfCopy}), archive.Close())
 	}
 	if err != nil {
-		r.log.Error("a copy of the telemetry for another manager failed", "err", err) // which misses endOfCopy
+		r.log.Error("could not send a copy of the telemetry to another manager", "err", err) // which misses endOfCopy
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (r *Replicator) copyFromAnyPeer(ctx context.Context) error {
 			if err = r.copyFrom(ctx, p); err == nil {
 				return nil
 			}
-			r.log.Warn("the telemetry of a manager was not copied", "peer", p.Name, "err", err)
+			r.log.Warn("could not copy the telemetry of another manager", "peer", p.Name, "err", err)
 		}
 		if time.Since(began) > copyPatience || !sleep(ctx, time.Second) {
 			return err
@@ -142,7 +142,7 @@ func (r *Replicator) copyFrom(ctx context.Context, p peering.Peer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	r.log.Info("copying the telemetry of another manager; this one starts after that", "peer", p.Name)
+	r.log.Info("copying the telemetry of another manager; this manager will start afterwards", "peer", p.Name)
 	began := time.Now()
 	var size int64
 	if err := r.call(ctx, p, http.MethodGet, copyPath, nil, copyPatience, func(answer io.Reader) (err error) {
@@ -160,14 +160,14 @@ func extract(from io.Reader, dir string) (size int64, err error) {
 	for archive := tar.NewReader(from); ; {
 		h, err := archive.Next()
 		if err != nil {
-			return size, fmt.Errorf("the copy ends early; see the log of its sender: %w", err)
+			return size, fmt.Errorf("the copy is incomplete; see the sending manager's log: %w", err)
 		}
 		path := filepath.Join(dir, h.Name)
 		switch {
 		case h.Name == endOfCopy:
 			return size, nil
 		case !filepath.IsLocal(h.Name):
-			err = fmt.Errorf("%q lies outside of the copy", h.Name)
+			err = fmt.Errorf("%q is outside the copied directory", h.Name)
 		case h.Typeflag == tar.TypeDir:
 			err = os.MkdirAll(path, 0o700)
 		case h.Typeflag == tar.TypeReg:

@@ -42,9 +42,9 @@ func (f *follower) follow(ctx context.Context, live <-chan struct{}) {
 		case ctx.Err() != nil:
 			return
 		case err != nil && !failing && !errors.Is(err, errStarting):
-			f.r.log.Warn("the telemetry of a manager cannot be fetched, will try again", "peer", f.peer.Name, "err", err)
+			f.r.log.Warn("could not fetch the telemetry of another manager; will retry", "peer", f.peer.Name, "err", err)
 		case err == nil && failing:
-			f.r.log.Info("the telemetry of a manager is fetched again", "peer", f.peer.Name)
+			f.r.log.Info("resumed fetching the telemetry of another manager", "peer", f.peer.Name)
 		}
 		if failing = err != nil; !failing {
 			rd.applyPage(ctx)

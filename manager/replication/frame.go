@@ -122,7 +122,7 @@ func decodeEntries(b []byte) ([]entry, error) {
 	return entries, nil
 }
 
-var errCutOff = errors.New("the data are cut off")
+var errCutOff = errors.New("the data is truncated")
 
 // decoder reads fields. After an error all further ones are zero.
 type decoder struct {

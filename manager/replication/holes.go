@@ -78,7 +78,7 @@ func (r *Replicator) addHole(from, to time.Time, of peering.Peer, why error, sig
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if from.Before(to) && len(r.progress.Holes[signals[0]].within(from, to)) == 0 {
-		r.log.Warn("this manager lacks telemetry of another: queries about that time go to a peer", "peer", of.Name, "from", from.UTC(), "to", to.UTC(), "err", why)
+		r.log.Warn("this manager is missing telemetry from another manager; queries for that time are forwarded to a peer", "peer", of.Name, "from", from.UTC(), "to", to.UTC(), "err", why)
 	}
 	for _, s := range signals {
 		r.progress.Holes[s] = r.progress.Holes[s].with(from, to)

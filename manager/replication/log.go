@@ -151,7 +151,7 @@ func (l *frameLog) flushLocked() error {
 	l.meters.dropped.AddInt64(dropped)
 	if dropped > 0 && !l.dropping {
 		l.dropping = true
-		l.log.Warn("the replication log is full: a manager that is away will have a hole; see --replication-max-bytes", "max_bytes", l.options.MaxBytes)
+		l.log.Warn("the replication log is full: an offline manager will have a gap in its telemetry; see --replication-max-bytes", "max_bytes", l.options.MaxBytes)
 	}
 	if l.noteLocked(err); err != nil {
 		l.meters.dropped.Inc()
@@ -199,7 +199,7 @@ func (l *frameLog) read(from diskqueue.Position) (page []byte, more <-chan struc
 			markLast(page)
 			break
 		} else if _, damaged := errors.AsType[*diskqueue.DamageError](err); damaged {
-			l.log.Warn("a damaged part of the replication log is skipped", "err", err)
+			l.log.Warn("skipped a damaged part of the replication log", "err", err)
 		} else if err != nil {
 			return nil, nil, err
 		} else {

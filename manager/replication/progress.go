@@ -126,7 +126,7 @@ func (r *Replicator) save(ctx context.Context) {
 	}
 	err = errors.Join(err, r.own.trim(r.cursor(r.self).Counted, r.o.Group.Peers()))
 	if err != nil && !errors.Is(err, context.Canceled) {
-		r.log.Warn("the progress of replication was not saved: the next start reads more again", "err", err)
+		r.log.Warn("could not save the replication progress; some data will be fetched again after a restart", "err", err)
 	}
 }
 

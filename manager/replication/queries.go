@@ -44,7 +44,7 @@ func (r *Replicator) serveQuery(signal Signal) httpkit.HandlerFunc {
 		local := r.handlers[signal]
 		r.mu.Unlock()
 		if local == nil {
-			return httpkit.Fail(http.StatusServiceUnavailable, "this manager answers no queries of %s", signal)
+			return httpkit.Fail(http.StatusServiceUnavailable, "this manager does not serve queries of %s", signal)
 		}
 		http.StripPrefix(queryPath+signal.String(), local).ServeHTTP(w, req)
 		return nil

@@ -92,7 +92,7 @@ func (rd *reader) noteEnd() {
 // That moment is given by both clocks.
 func (rd *reader) noteGap(frame uint64, theirs, ours time.Time) {
 	if c := rd.r.cursor(rd.peer.ID); frame > c.Frame {
-		rd.r.addHole(ours.Add(c.Through.Sub(theirs)), ours, rd.peer, errors.New("its log does not have that time"), Metrics, Traces)
+		rd.r.addHole(ours.Add(c.Through.Sub(theirs)), ours, rd.peer, errors.New("its log does not cover that time"), Metrics, Traces)
 	}
 }
 

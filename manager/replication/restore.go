@@ -26,8 +26,8 @@ func (r *Replicator) restore(ctx context.Context) error {
 			return ctx.Err()
 		} else if err != nil {
 			unknown = true
-			r.log.Error("no manager gave a copy of its telemetry: this one starts empty and passes on queries about the past. "+
-				"To try again, stop it and remove metrics/, traces/ and activity/ from its data folder", "err", err)
+			r.log.Error("could not copy the telemetry of any other manager: this one starts empty and forwards queries for older data. To try "+
+				"again, stop it and remove metrics/, traces/ and activity/ from its data folder", "err", err)
 		} else if err := r.installCopy(); err != nil {
 			return err
 		}
@@ -44,7 +44,7 @@ func (r *Replicator) restore(ctx context.Context) error {
 			return err
 		}
 		r.o.Damaged.Report(r.log, damage.Report{
-			Store: "replication", File: progressFile, KeptAt: path + ".damaged", Err: err, Lost: "queries about the past go to another manager",
+			Store: "replication", File: progressFile, KeptAt: path + ".damaged", Err: err, Lost: "queries for older data are forwarded to another manager",
 		})
 		r.progress, unknown = progress{Time: now}, true
 	}

@@ -78,7 +78,7 @@ func (r *Replicator) whileRunning(h httpkit.HandlerFunc) httpkit.HandlerFunc {
 		running := r.running
 		if running == nil || running.Err() != nil {
 			r.mu.Unlock()
-			return httpkit.Fail(http.StatusServiceUnavailable, "this manager starts or stops")
+			return httpkit.Fail(http.StatusServiceUnavailable, "this manager is starting or stopping")
 		}
 		r.requests.Add(1)
 		r.mu.Unlock()

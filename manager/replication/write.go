@@ -71,7 +71,7 @@ func (r *Replicator) write(k kind, o binnacle.Origin, body encoder, store func()
 // after the older ones of its sender. It declines if catching up has just ended.
 func (r *Replicator) writeBehindBacklog(k kind, o binnacle.Origin, body encoder) (deferred bool, err error) {
 	if r.stalled.Load() {
-		err = errors.New("this manager catches up with its group, and its stores take nothing now")
+		err = errors.New("this manager is catching up with its group and cannot store telemetry yet")
 	} else {
 		r.handover.RLock()
 		defer r.handover.RUnlock()

@@ -88,7 +88,7 @@ func (k *Keeper) ShutOut(ctx context.Context, backup time.Time) error {
 		if !backup.IsZero() {
 			since = backup.UTC().Format(time.RFC3339)
 		}
-		k.told = "All sessions ended. Tokens and nodes revoked since " + since + " are valid again: revoke them anew"
+		k.told = "All sessions ended. Tokens and nodes revoked since " + since + " are valid again: revoke them once more"
 		return nil
 	}
 	tokens := 0
@@ -110,7 +110,7 @@ func (k *Keeper) ShutOut(ctx context.Context, backup time.Time) error {
 	if err != nil {
 		return err
 	}
-	k.told = fmt.Sprintf("All sessions ended. What was revoked since the backup was revoked again: tokens: %d, nodes: %d", tokens, nodes)
+	k.told = fmt.Sprintf("All sessions ended. Revocations made since the backup were reapplied: tokens: %d, nodes: %d", tokens, nodes)
 	return nil
 }
 
@@ -144,7 +144,7 @@ func (k *Keeper) read() (list, error) {
 		return l, fmt.Errorf("%s is damaged: %w", k.path, err)
 	}
 	if l.Cluster != k.o.Cluster {
-		return l, fmt.Errorf("%s is of the cluster %s: %w", k.path, l.Cluster, fs.ErrNotExist)
+		return l, fmt.Errorf("%s belongs to the cluster %s: %w", k.path, l.Cluster, fs.ErrNotExist)
 	}
 	return l, nil
 }
@@ -222,7 +222,7 @@ func (k *Keeper) follow(ctx context.Context, batch []state.Change) (changed bool
 		switch {
 		case c.Resync:
 			if err := k.load(ctx); err != nil {
-				k.o.Log.Warn("read who was revoked", "err", err)
+				k.o.Log.Warn("could not read the revoked tokens and nodes", "err", err)
 			}
 			changed = true
 		case !strings.HasPrefix(c.Key, membership.PrefixNodes):
@@ -253,6 +253,6 @@ func (k *Keeper) write() {
 		err = atomicfile.Write(k.path, append(b, '\n'), 0o600)
 	}
 	if err != nil {
-		k.o.Log.Error("keep the list of revocations: a restore would not know of the newest", "err", err)
+		k.o.Log.Error("could not save the list of revocations; a restore would lose the newest ones", "err", err)
 	}
 }

@@ -110,7 +110,7 @@ func TestRestoreLetsNobodyBackIn(t *testing.T) {
 		// Without the list, or with that of another cluster, sessions end all the same.
 		for name, at := range map[string]string{"c-1": t.TempDir(), "c-2": dir} {
 			restored, told := restore(binnacle.ClusterID(name), at)
-			if !strings.Contains(told, "revoke them anew") || !has(restored, bad) || has(restored, session) {
+			if !strings.Contains(told, "revoke them once more") || !has(restored, bad) || has(restored, session) {
 				t.Errorf("%s: told %q; want nobody shut out, a word on it, and no session", name, told)
 			}
 		}

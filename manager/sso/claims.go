@@ -15,7 +15,7 @@ import (
 // verifiable are the claims that have a companion NAME_verified.
 var verifiable = []string{"email", "phone_number"}
 
-var errOtherSubject = errors.New("the identity provider's user info is that of another subject")
+var errOtherSubject = errors.New("the identity provider's user info belongs to a different subject")
 
 // userInfo returns the claims of the user info. There are none if the provider has no
 // such endpoint or denies this client access to it.

@@ -21,7 +21,7 @@ type DeviceLogin struct {
 }
 
 // ErrNoDevices is returned when the provider has no device flow.
-var ErrNoDevices = errors.New("the identity provider has no login by device code: log in through the browser")
+var ErrNoDevices = errors.New("the identity provider does not support device codes: log in through the browser")
 
 // BeginDevice asks the provider for a code.
 func (p *Provider) BeginDevice(ctx context.Context) (*DeviceLogin, error) {

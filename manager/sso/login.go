@@ -37,8 +37,8 @@ func (p *Provider) Begin(redirect string) (string, Attempt, error) {
 
 // Errors of logins, each with what to do.
 var (
-	ErrOtherLogin = errors.New("this login was begun in another browser or too long ago: begin again")
-	ErrNoRole     = errors.New("your account has no role here: ask an administrator for an --oidc-role rule that fits one of your groups")
+	ErrOtherLogin = errors.New("this login has expired or was started in another browser: start again")
+	ErrNoRole     = errors.New("your account has no role here: ask an administrator for an --oidc-role rule that matches one of your groups")
 )
 
 // Likely causes of ErrNoRole, which are wrapped along with it.
@@ -97,7 +97,7 @@ func (p *Provider) person(ctx context.Context, known *oidc.Provider, t *oauth2.T
 	raw, _ := t.Extra("id_token").(string)
 	id, err := known.VerifierContext(ctx, &oidc.Config{ClientID: p.options.ClientID}).Verify(ctx, raw)
 	if err != nil {
-		return Person{}, fmt.Errorf("the identity provider's answer does not hold: %w", err)
+		return Person{}, fmt.Errorf("the identity provider's response is invalid: %w", err)
 	}
 	if nonce != "" && subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(nonce)) != 1 {
 		return Person{}, ErrOtherLogin
@@ -135,7 +135,7 @@ func (p *Provider) Ended(ctx context.Context, notice string) (subject, session s
 	ctx = p.context(ctx)
 	t, err := known.VerifierContext(ctx, &oidc.Config{ClientID: p.options.ClientID}).VerifyLogout(ctx, notice)
 	if err != nil {
-		return "", "", fmt.Errorf("the notice of logout does not hold: %w", err)
+		return "", "", fmt.Errorf("the logout token is invalid: %w", err)
 	}
 	return t.Subject, t.SessionID, nil
 }
@@ -148,7 +148,7 @@ func explain(err error) error {
 		if temporary(refused.Response.StatusCode) {
 			return fmt.Errorf("%w (%s)", ErrUnavailable, refused.Response.Status)
 		}
-		return fmt.Errorf("the identity provider refused the login (%s %s): begin again", refused.ErrorCode, refused.ErrorDescription)
+		return fmt.Errorf("the identity provider refused the login (%s %s): start again", refused.ErrorCode, refused.ErrorDescription)
 	}
 	return fmt.Errorf("%w (%w)", ErrUnavailable, err)
 }

@@ -46,7 +46,7 @@ func ParseRule(s string) (Rule, error) {
 		return Rule{}, fmt.Errorf("--oidc-role %q: the group after @ is missing", s)
 	}
 	if bounded && role != access.Operator {
-		return Rule{}, fmt.Errorf("--oidc-role %q: only operator can be bounded to a group, as in operator@%s", s, group)
+		return Rule{}, fmt.Errorf("--oidc-role %q: only operator can be limited to a group, as in operator@%s", s, group)
 	}
 	return Rule{Claim: claim, Value: rest[:colon], Role: role, Group: group}, nil
 }

@@ -69,7 +69,7 @@ func (o Options) Validate() error {
 		errs = append(errs, errors.New("--oidc-client-id is missing: the provider gives it when you register this manager"))
 	}
 	if len(o.Rules) == 0 {
-		errs = append(errs, errors.New("--oidc-role is missing: without one nobody gets in; for example --oidc-role groups=platform:admin"))
+		errs = append(errs, errors.New("--oidc-role is missing: without it nobody can log in; for example --oidc-role groups=platform:admin"))
 	}
 	if u, err := url.Parse(o.URL); o.URL != "" && (err != nil || u.Host == "") {
 		errs = append(errs, fmt.Errorf("--oidc-url %q: want the manager's URL, such as https://binnacle.example.com", o.URL))
@@ -160,7 +160,7 @@ func (p *Provider) Callback(r *http.Request) string {
 
 // ErrUnavailable means that the provider is unreachable or does not speak OpenID
 // Connect.
-var ErrUnavailable = errors.New("the identity provider does not answer: log in with an API token, or try again later")
+var ErrUnavailable = errors.New("the identity provider is not responding: log in with an API token, or try again later")
 
 // ErrIssuer means that the provider names another issuer than Options.Issuer.
 var ErrIssuer = errors.New("--oidc-issuer must equal the provider's issuer exactly")

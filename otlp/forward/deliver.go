@@ -123,7 +123,7 @@ func (l *lane) count(r record, a answer) {
 		rejected, why = int(r.items), a.err.Error()
 	}
 	if rejected > 0 {
-		l.log.Warn("the remote refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
+		l.log.Warn("the remote engine refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
 		l.status.lost("the engine refused them: " + why)
 	}
 	l.meters.refused.Add(rejected)

@@ -142,7 +142,7 @@ func (l *lane) write() {
 		lost, err := l.queue.Append(record{r.items, pack(r.body)}.encode())
 		dropped += lost
 		if err != nil {
-			l.log.Error("the forwarding queue cannot be written, will try again", "err", err)
+			l.log.Error("could not write to the forwarding queue; will retry", "err", err)
 			break // the rest stays pending, within the limit of enqueue
 		}
 		written, size = written+n, size+len(r.body)
@@ -150,10 +150,10 @@ func (l *lane) write() {
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
 		l.status.lost("the queue is full; see --forward-otlp-bytes")
-		l.log.Warn("the forwarding queue is full: the oldest were dropped", "items", dropped)
+		l.log.Warn("the forwarding queue is full: the oldest data was dropped", "items", dropped)
 	}
 	if err := l.queue.Sync(); err != nil {
-		l.log.Error("the forwarding queue was not synced: a power failure would lose its end", "err", err)
+		l.log.Error("could not sync the forwarding queue; a power failure would lose its newest data", "err", err)
 	}
 	l.mu.Lock()
 	clear(l.pending[:written])
@@ -168,7 +168,7 @@ func (l *lane) write() {
 // release removes the records before next from the queue.
 func (l *lane) release(next diskqueue.Position) {
 	if err := l.queue.Release(next); err != nil {
-		l.log.Warn("place in the queue not kept: some will be sent twice after a restart", "err", err)
+		l.log.Warn("could not save the position in the forwarding queue; some data will be sent twice after a restart", "err", err)
 	}
 }
 
@@ -188,7 +188,7 @@ func (l *lane) send(ctx context.Context) {
 			if errors.Is(err, io.EOF) {
 				l.status.sending(time.Time{})
 			} else {
-				l.log.Warn("the forwarding queue cannot be read, will try again", "err", err)
+				l.log.Warn("could not read the forwarding queue; will retry", "err", err)
 			}
 			select {
 			case <-l.written:
@@ -214,7 +214,7 @@ func (l *lane) leaveOut(d *diskqueue.DamageError) {
 	}
 	l.meters.damaged.Inc()
 	if err := damage.Keep(d.Path, aside); err != nil {
-		l.log.Warn("a damaged part of the queue could not be kept", "file", d.Path, "err", err)
+		l.log.Warn("could not preserve a damaged part of the forwarding queue", "file", d.Path, "err", err)
 		aside = ""
 	}
 	l.report.Report(l.log, damage.Report{

@@ -27,7 +27,7 @@ func parseSignals(text string) (on [numSignals]bool, err error) {
 		case "logs":
 			on[logsSignal] = true
 		default:
-			return on, fmt.Errorf("signal %q: want metrics, traces or logs, or several with commas", name)
+			return on, fmt.Errorf("signal %q: want metrics, traces or logs, or a comma-separated list of them", name)
 		}
 	}
 	return on, nil

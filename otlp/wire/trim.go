@@ -30,7 +30,7 @@ type Omitted struct {
 // These errors travel up to the nearest message that can be cut as a whole. They are
 // never wrapped and never leave the package.
 var (
-	errBadID      = errors.New("a trace id has 16 bytes and a span id 8")
+	errBadID      = errors.New("a trace id must have 16 bytes and a span id 8")
 	errTooDeep    = errors.New("a value is nested too deeply")
 	errPointAttrs = errors.New("a data point has too many attributes")
 )

@@ -28,7 +28,7 @@ type Report struct {
 
 // Message is the report in one sentence for people.
 func (r Report) Message() string {
-	kept := "nothing is left of it"
+	kept := "nothing could be recovered"
 	if r.KeptAt != "" {
 		kept = "it is kept at " + r.KeptAt
 	}
@@ -41,7 +41,7 @@ type Reporter func(Report)
 
 // Report logs r and hands it on.
 func (f Reporter) Report(log *slog.Logger, r Report) {
-	log.Error("a stored file is damaged and was put aside; the rest is read", "store", r.Store, "file", r.File, "lost", r.Lost, "kept_at", r.KeptAt, "err", r.Err)
+	log.Error("a stored file is damaged and was moved aside; using the remaining data", "store", r.Store, "file", r.File, "lost", r.Lost, "kept_at", r.KeptAt, "err", r.Err)
 	if f != nil {
 		f(r)
 	}

@@ -25,8 +25,8 @@ func (e *DamageError) Error() string { return fmt.Sprintf("%s is damaged: %v", e
 func (e *DamageError) Unwrap() error { return e.Err }
 
 var (
-	errMagic    = errors.New("the file does not begin like a segment")
-	errLength   = errors.New("a record is cut off or has a wrong length")
+	errMagic    = errors.New("the file has no valid segment header")
+	errLength   = errors.New("a record is truncated or has an invalid length")
 	errChecksum = errors.New("a record has a wrong checksum")
 )
 

@@ -177,7 +177,7 @@ func openEngine(ctx context.Context, o Options, f state.Feed) (_ *engine, err er
 		return nil, errors.New("control state needs a directory: Options.Dir is empty")
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the directory of control state: %w", err)
+		return nil, fmt.Errorf("create the directory for control state: %w", err)
 	}
 	e := &engine{
 		log: o.Log, retries: o.Metrics.GetOrCreateCounter(`binnacle_state_retries_total`), feed: f, quota: o.QuotaBytes,
@@ -297,7 +297,7 @@ func (e *engine) awaitReady(ctx context.Context) error {
 			return fmt.Errorf("not ready: %w", ctx.Err())
 		case <-time.After(quorumWithin):
 			if self := s.Cluster().Member(s.MemberID()); self != nil && self.IsStarted() && !e.alone() && s.AppliedIndex() >= s.CommittedIndex() {
-				e.log.Warn("too few managers answer: starting on this manager's own copy of the control state")
+				e.log.Warn("too few managers are reachable; starting with this manager's own copy of the control state")
 				return nil
 			}
 		}
@@ -316,8 +316,8 @@ func launch(cfg *embed.Config) (_ *embed.Etcd, err error) {
 
 // damaged returns an error with advice for a log that etcd refuses.
 func damaged(dir string, err error) error {
-	return fmt.Errorf("open control state in %s: %w: %w. "+
-		"A power cut or a failing disk can do this; nothing was changed. Move the directory away, keep it, and restore the newest backup into an empty one", dir, state.ErrDamaged, err)
+	return fmt.Errorf("open control state in %s: %w: %w. A power cut or a failing disk can cause this; nothing was changed. Move the directory "+
+		"away, keep it, and restore the newest backup into an empty one", dir, state.ErrDamaged, err)
 }
 
 // Close releases resources in reverse order, the client before the server.

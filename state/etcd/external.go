@@ -42,13 +42,13 @@ func (x External) Validate() error {
 		case err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https":
 			return errors.New("--state-endpoints: want URLs such as https://etcd-1:2379, without user and password")
 		case u.Scheme == "http" && x.CAFile+x.CertFile != "":
-			return fmt.Errorf("--state-endpoints %s has no TLS, so the certificates would not be used: write https", endpoint)
+			return fmt.Errorf("--state-endpoints %s has no TLS, so the certificates would not be used: use https", endpoint)
 		case !strings.HasSuffix(x.Prefix, "/"):
 			return fmt.Errorf("--state-prefix %q: end it with a slash, so that it is not part of another prefix", x.Prefix)
 		}
 	}
 	if (x.CertFile == "") != (x.KeyFile == "") {
-		return errors.New("--state-cert-file and --state-key-file go together: one of them is missing")
+		return errors.New("--state-cert-file and --state-key-file must be used together")
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (e *engine) connect(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithTimeout(ctx, giveUpAfter)
 	defer cancel()
 	if _, err := e.client.Get(ctx, state.Reserved); err != nil {
-		return fmt.Errorf("etcd at %s does not answer: check --state-endpoints and the certificates: %w", strings.Join(x.Endpoints, ", "), err)
+		return fmt.Errorf("etcd at %s is not responding: check --state-endpoints and the certificates: %w", strings.Join(x.Endpoints, ", "), err)
 	}
 	e.confirm(time.Now())
 	return nil

@@ -55,7 +55,7 @@ func (g *guard) check() error {
 		if low := free < g.min; low != g.low {
 			g.low = low
 			if low {
-				g.log.Error("control state is read-only until the disk has room again", "dir", g.dir, "free_bytes", free, "needed_bytes", g.min)
+				g.log.Error("control state is read-only until the disk has free space again", "dir", g.dir, "free_bytes", free, "needed_bytes", g.min)
 			} else {
 				g.log.Info("control state is writable again", "dir", g.dir, "free_bytes", free)
 			}
@@ -106,7 +106,7 @@ func lockDir(dir string) (*filelock.Lock, error) {
 // It lets a manager find that out before it changes any other file.
 func Claim(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the directory of control state: %w", err)
+		return fmt.Errorf("create the directory for control state: %w", err)
 	}
 	lock, err := lockDir(dir)
 	if err != nil {

@@ -87,7 +87,7 @@ func inspectDatabase(path string) (err error) {
 	defer db.Close()
 	return db.View(func(tx *bolt.Tx) error {
 		if info, err := os.Stat(path); err != nil || info.Size() < tx.Size() {
-			return errors.Join(fmt.Errorf("the file is cut: it should have %d bytes", tx.Size()), err)
+			return errors.Join(fmt.Errorf("the file is truncated: it should have %d bytes", tx.Size()), err)
 		}
 		sum := crc32.NewIEEE()
 		if err := tx.ForEach(func(_ []byte, b *bolt.Bucket) error { return inspectBucket(b, sum) }); err != nil {
@@ -129,7 +129,7 @@ func checkVersion(tx *bolt.Tx, path string) error {
 		return err
 	}
 	if major > ourMajor || major == ourMajor && minor > ourMinor {
-		return fmt.Errorf("%s is %w: it is of etcd %s, and this version has etcd %s. Nothing was changed. Start the newer version again", path, format.ErrNewer, wrote, version.Version)
+		return fmt.Errorf("%s is %w: it was written by etcd %s, and this version has etcd %s. Nothing was changed. Start the newer version again", path, format.ErrNewer, wrote, version.Version)
 	}
 	return nil
 }

@@ -57,11 +57,11 @@ func (e *engine) makeRoom(ctx context.Context) {
 	}
 	e.defrag()
 	if used := e.server.Server.Backend().SizeInUse(); used > e.quota/10*9 {
-		e.log.Error("control state is read-only: its quota is used up by living keys; raise the quota", "used_bytes", used, "quota_bytes", e.quota)
+		e.log.Error("control state is read-only: live keys exceed its quota; raise the quota", "used_bytes", used, "quota_bytes", e.quota)
 		return
 	}
 	if _, err := e.client.AlarmDisarm(ctx, &clientv3.AlarmMember{}); err != nil {
-		e.log.Error("control state stays read-only: the alarm could not be ended", "err", err)
+		e.log.Error("control state stays read-only: could not clear the etcd alarm", "err", err)
 		return
 	}
 	e.log.Info("control state is writable again after compaction")
@@ -74,12 +74,12 @@ func (e *engine) defrag() {
 	backend := e.server.Server.Backend()
 	before := backend.Size()
 	if free, err := diskspace.Free(e.guard.dir); err == nil && free < uint64(before)+e.guard.min {
-		e.log.Warn("no room to rewrite the file of control state", "file_bytes", before, "free_bytes", free)
+		e.log.Warn("not enough disk space to defragment the control state", "file_bytes", before, "free_bytes", free)
 		return
 	}
 	if err := backend.Defrag(); err != nil {
-		e.log.Warn("rewriting the file of control state failed", "err", err)
+		e.log.Warn("could not defragment the control state", "err", err)
 		return
 	}
-	e.log.Info("rewrote the file of control state", "before_bytes", before, "after_bytes", backend.Size())
+	e.log.Info("defragmented the control state", "before_bytes", before, "after_bytes", backend.Size())
 }

@@ -23,7 +23,7 @@ var ErrRemoved = errors.New("this manager was removed from its group")
 
 // ErrJoin says that a new member could not start, most often because the members
 // changed after it was added. It may try again.
-var ErrJoin = errors.New("the control state of the other managers was not copied")
+var ErrJoin = errors.New("could not copy the control state from the other managers")
 
 // Peering configures replication with other managers. The zero value turns it off.
 type Peering struct {

@@ -35,7 +35,7 @@ func (e *engine) watch(ctx context.Context, seen int64) {
 		var err error
 		if seen, err = e.publish(ctx, seen); errors.Is(err, rpctypes.ErrCompacted) {
 			if resp, err := e.read(ctx, state.Reserved); err == nil {
-				e.log.Warn("the watch of the control state fell behind; all readers read again")
+				e.log.Warn("the watch of the control state fell behind; resynchronizing")
 				seen = resp.Header.Revision
 				e.feed.Resync()
 			}

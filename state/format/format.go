@@ -27,8 +27,8 @@ const file = "format"
 
 // Newer returns an error that wraps ErrNewer and says what to do.
 func Newer(store, dir string, has, known int) error {
-	return fmt.Errorf("%s is %w: it has format %d of the %s, and this version reads up to %d. Nothing was changed. "+
-		"Start the newer version again, or move that folder away and begin without it", dir, ErrNewer, has, store, known)
+	return fmt.Errorf("%s is %w: it has format %d of the %s, and this version reads up to %d. Nothing was changed. Start the newer version "+
+		"again, or move that folder away to start without its data", dir, ErrNewer, has, store, known)
 }
 
 // Check returns an error that wraps ErrNewer if the store in dir has a version above

@@ -62,7 +62,7 @@ func Open(o Options) (*Aggregator, error) {
 	a.self = newCounters(o.Metrics, a)
 	if o.Dir != "" {
 		if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-			return nil, fmt.Errorf("make the activity directory: %w", err)
+			return nil, fmt.Errorf("create the activity directory: %w", err)
 		}
 		if err := a.restore(); err != nil {
 			return nil, err
@@ -131,7 +131,7 @@ func (a *Aggregator) Run(ctx context.Context) error {
 func (a *Aggregator) refillOnce(ctx context.Context) {
 	a.refilled.Do(func() {
 		if err := a.refill(ctx); err != nil {
-			a.log.Warn("windows could not be refilled from the store: they fill up again as telemetry comes in", "err", err)
+			a.log.Warn("could not restore live activity from the store; it will fill up as telemetry arrives", "err", err)
 		}
 	})
 }

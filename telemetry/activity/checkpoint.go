@@ -69,10 +69,10 @@ func (a *Aggregator) restore() error {
 	if err != nil {
 		aside := path + ".damaged-" + a.started.UTC().Format("20060102T150405Z")
 		if rerr := os.Rename(path, aside); rerr != nil {
-			return fmt.Errorf("put the damaged activity checkpoint aside: %w", rerr)
+			return fmt.Errorf("move the damaged activity checkpoint aside: %w", rerr)
 		}
 		a.o.Damaged.Report(a.log, damage.Report{
-			Store: "activity", File: checkpointFile, KeptAt: aside, Lost: "requests_total counts from what nodes report now", Err: err,
+			Store: "activity", File: checkpointFile, KeptAt: aside, Lost: "requests_total restarts from the values that nodes report now", Err: err,
 		})
 		return nil
 	}
@@ -87,7 +87,7 @@ func (a *Aggregator) restore() error {
 // readCheckpoint reads a file. If it is damaged, the error wraps errCheckpoint.
 func readCheckpoint(path string) (*checkpoint, error) {
 	if info, err := os.Stat(path); err == nil && info.Size() > maxCheckpoint {
-		return nil, fmt.Errorf("%w: it has %d bytes, more than any checkpoint", errCheckpoint, info.Size())
+		return nil, fmt.Errorf("%w: it has %d bytes, which is too large for a checkpoint", errCheckpoint, info.Size())
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -122,7 +122,7 @@ func (a *Aggregator) adopt(c *checkpoint) {
 // save replaces a checkpoint by b, durably.
 func (a *Aggregator) save(name string, b []byte) error {
 	if err := atomicfile.Write(filepath.Join(a.o.Dir, name), b, 0o600); err != nil {
-		return fmt.Errorf("keep the activity checkpoint: %w", err)
+		return fmt.Errorf("write the activity checkpoint: %w", err)
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func decodeBody(version int, b []byte) (*checkpoint, error) {
 		k := &key{}
 		k.id.kind = kind(r.byte())
 		if k.id.kind >= numKinds {
-			r.fail("a key is of no kind")
+			r.fail("a key has an unknown kind")
 		}
 		k.id.node = binnacle.NodeID(r.str())
 		k.id.backend = binnacle.BackendID(r.str())
@@ -76,7 +76,7 @@ func decodeBody(version int, b []byte) (*checkpoint, error) {
 		c.rollups = append(c.rollups, r.rollup())
 	}
 	if r.err == nil && len(r.b) > 0 {
-		r.fail("there is more than belongs to it")
+		r.fail("it has trailing data")
 	}
 	if r.err != nil {
 		return nil, r.err
@@ -113,7 +113,7 @@ func (r *reader) sender(layouts []*bounds) *sender {
 			}
 			st.exp, st.offset = int8(exp), int32(offset)
 		case layout > uint64(len(layouts)):
-			r.fail("a layout is not there")
+			r.fail("a layout is missing")
 		default:
 			st.bounds = layouts[layout-1]
 		}
@@ -149,7 +149,7 @@ func (r *reader) rollup() *rollup {
 	p := &rollup{}
 	p.id.kind, p.id.outcome = rollupKind(r.byte()), binnacle.Outcome(r.byte())
 	if p.id.kind >= numRollups || p.id.outcome >= binnacle.NumOutcomes {
-		r.fail("a roll-up is of no kind")
+		r.fail("a roll-up has an unknown kind")
 	}
 	p.id.managed = r.bool()
 	p.id.group = binnacle.Group(r.str())

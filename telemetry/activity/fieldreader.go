@@ -23,7 +23,7 @@ func (r *reader) fail(what string) {
 func (r *reader) uint() uint64 {
 	v, n := binary.Uvarint(r.b)
 	if n <= 0 {
-		r.fail("it ends within a number")
+		r.fail("it is truncated within a number")
 		return 0
 	}
 	r.b = r.b[n:]
@@ -33,7 +33,7 @@ func (r *reader) uint() uint64 {
 func (r *reader) int() int64 {
 	v, n := binary.Varint(r.b)
 	if n <= 0 {
-		r.fail("it ends within a number")
+		r.fail("it is truncated within a number")
 		return 0
 	}
 	r.b = r.b[n:]
@@ -42,7 +42,7 @@ func (r *reader) int() int64 {
 
 func (r *reader) next(n uint64) []byte {
 	if uint64(len(r.b)) < n {
-		r.fail("it ends within a field")
+		r.fail("it is truncated within a field")
 		return nil
 	}
 	b := r.b[:n]
@@ -80,7 +80,7 @@ func (r *reader) bool() bool { return r.byte() == 1 }
 func (r *reader) str() string {
 	n := r.uint()
 	if n > 1<<16 {
-		r.fail("a text is too long")
+		r.fail("a string is too long")
 		return ""
 	}
 	return string(r.next(n))

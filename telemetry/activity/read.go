@@ -104,7 +104,7 @@ func (a *Aggregator) BackendEndpoints(id binnacle.BackendID) []string {
 func (a *Aggregator) List(by api.ActivityBy, w time.Duration) (api.ActivityList, error) {
 	i := windowOf(w)
 	if i < 0 {
-		return api.ActivityList{}, badRequest("there is no window of %g s: ask for 30, 60, 300 or 3600, or query the roll-ups by PromQL for longer ones", w.Seconds())
+		return api.ActivityList{}, badRequest("there is no window of %g s: use 30, 60, 300 or 3600, or query the roll-ups by PromQL for longer ones", w.Seconds())
 	}
 	kd, ok := map[api.ActivityBy]kind{
 		api.ByCluster:     kindCluster,
@@ -116,7 +116,7 @@ func (a *Aggregator) List(by api.ActivityBy, w time.Duration) (api.ActivityList,
 		api.ByRevision:    kindRevision,
 	}[by]
 	if !ok {
-		return api.ActivityList{}, badRequest("activity is not kept by %q: ask by cluster, group, node, backend, node,backend, endpoint or revision", string(by))
+		return api.ActivityList{}, badRequest("activity cannot be grouped by %q: use cluster, group, node, backend, node,backend, endpoint or revision", string(by))
 	}
 	list := api.ActivityList{By: by, Window: w.Seconds()}
 	if kd == kindNodeBackend {

@@ -108,14 +108,14 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	a.mu.Unlock()
 	if err != nil {
 		a.self.refused.Inc()
-		a.log.Warn("roll-ups were not stored: the next tick tries again", "samples", len(samples), "err", err)
+		a.log.Warn("could not store roll-ups; will retry", "samples", len(samples), "err", err)
 	} else {
 		a.self.written.Add(len(samples))
 	}
 	if what.checkpoint {
 		if err := errors.Join(a.save(checkpointFile, buf), a.save(pairsFile, pairs)); err != nil {
 			a.self.failed.Inc()
-			a.log.Error("a crash now would cost live windows", "err", err)
+			a.log.Error("could not write the activity checkpoint", "err", err)
 		} else {
 			a.self.checkpoints.Inc()
 			a.checkpointed.Store(at.UnixNano())

@@ -106,7 +106,7 @@ func (b *bucketRows) read(it chunkenc.Iterator, cells *int) error {
 			b.exponential(h)
 		}
 		if *cells -= len(b.lastRows) + 1; *cells < 0 {
-			return fmt.Errorf("query loads too many histogram buckets at once: ask for fewer series or a shorter range, or use the native histogram")
+			return fmt.Errorf("query loads too many histogram buckets at once: select fewer series or a shorter range, or use the native histogram")
 		}
 	}
 	return it.Err()

@@ -33,7 +33,7 @@ func newBounds(sent wire.Fixed64s) (*bounds, error) {
 			break // the data model has no use for it, but senders send it
 		}
 		if math.IsNaN(v) || i > 0 && v <= b.upper[i-1] {
-			return nil, fmt.Errorf("histogram bounds do not rise at %g", v)
+			return nil, fmt.Errorf("histogram bounds are not increasing at %g", v)
 		}
 		b.upper = append(b.upper, v)
 	}
@@ -95,7 +95,7 @@ type explicit struct {
 func (e *explicit) load(p *wire.Point, known *bounds, table *boundsTable) error {
 	n, buckets := p.Bounds.Len(), p.Counts.Len()
 	if buckets != n+1 && !(buckets == 0 && n == 0) {
-		return fmt.Errorf("histogram has %d bounds and %d buckets: want one bucket more than bounds, or none of both", n, buckets)
+		return fmt.Errorf("histogram has %d bounds and %d buckets: want one bucket more than bounds, or neither", n, buckets)
 	}
 	if known == nil || known.raw != string(p.Bounds) {
 		var err error

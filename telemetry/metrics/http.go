@@ -69,11 +69,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	call, below := strings.CutPrefix(r.URL.Path, h.prefix)
 	if below && r.Method == http.MethodPost && !served(r.Method, call) && served(http.MethodGet, call) {
 		w.Header().Set("Allow", "GET, HEAD") // Grafana tries POST first, and GET after a 405
-		writeError(w, http.StatusMethodNotAllowed, "bad_data", fmt.Sprintf("%s is served for GET only", r.URL.Path))
+		writeError(w, http.StatusMethodNotAllowed, "bad_data", fmt.Sprintf("%s supports only GET", r.URL.Path))
 		return
 	}
 	if !below || !served(r.Method, call) {
-		writeError(w, http.StatusNotFound, "not_found", fmt.Sprintf("%s %s is not served: this is a Prometheus query API without scraping or writes", r.Method, r.URL.Path))
+		writeError(w, http.StatusNotFound, "not_found", fmt.Sprintf("%s %s is not supported: this is a Prometheus query API without scraping or writes", r.Method, r.URL.Path))
 		return
 	}
 	h.s.self.queries.Inc()

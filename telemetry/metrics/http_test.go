@@ -229,7 +229,7 @@ func TestQueryHelpers(t *testing.T) {
 	if v, err := s.Query(t.Context(), "1+1", now); err != nil || len(v) != 1 || v[0].F != 2 {
 		t.Errorf("Query of a scalar: %v, %v; want 2", v, err)
 	}
-	if _, err := s.Query(t.Context(), "m[1m]", now); err == nil || !strings.Contains(err.Error(), "want a vector or a number") {
+	if _, err := s.Query(t.Context(), "m[1m]", now); err == nil || !strings.Contains(err.Error(), "want a vector or a scalar") {
 		t.Errorf("Query of a matrix: error %v", err)
 	}
 	if _, err := s.Query(t.Context(), "sum(", now); err == nil || !strings.Contains(err.Error(), `query "sum("`) {

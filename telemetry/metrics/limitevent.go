@@ -61,7 +61,7 @@ func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
 			e.Node = binnacle.NodeID(o.instance)
 		}
 		if _, err := s.opts.Events.Append(ctx, e); err != nil {
-			s.log.Error("record an event", "kind", e.Kind, "err", err)
+			s.log.Error("could not record an event", "kind", e.Kind, "err", err)
 		}
 	}
 }
@@ -76,9 +76,9 @@ func (s *Store) explainLimit(o *owner) (limitEvent, string) {
 	of := ""
 	largest := s.table.largest(o)
 	if largest != o && largest != nil {
-		of = ", most of them by " + largest.name
+		of = ", most of them from " + largest.name
 	}
-	message := fmt.Sprintf("%s: %d series in memory, at most %d are allowed%s; points that need more are refused", o.name, d.Series, d.Limit, of)
+	message := fmt.Sprintf("%s: %d series in memory, at most %d are allowed%s; points of new series are rejected", o.name, d.Series, d.Limit, of)
 	if largest == nil {
 		return d, message
 	}

@@ -136,7 +136,7 @@ func (s *Store) syncLogs(l *logSyncer) {
 	s.self.syncSeconds.UpdateDuration(start)
 	if err != nil {
 		s.self.syncErrors.Inc()
-		s.log.Error("metrics log could not be synced to disk: a power failure would lose it", "dir", s.opts.Dir, "err", err)
+		s.log.Error("could not sync the metrics log to disk; a power failure would lose recent samples", "dir", s.opts.Dir, "err", err)
 		return
 	}
 	s.self.lastSync.Set(float64(start.UnixMilli()) / 1000)

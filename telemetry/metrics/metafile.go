@@ -57,7 +57,7 @@ func (m *metaStore) save(dir string) error {
 	}
 	if err != nil {
 		m.changed.Store(true)
-		return fmt.Errorf("keep the metadata of metrics: %w", err)
+		return fmt.Errorf("save the metadata of metrics: %w", err)
 	}
 	return nil
 }
@@ -104,6 +104,6 @@ func (s *Store) saveMeta() {
 		return // the space is others'
 	}
 	if err := s.meta.save(s.opts.Dir); err != nil {
-		s.log.Warn("metadata not kept: metrics without a living sender will have no type after a restart", "err", err)
+		s.log.Warn("could not save metric metadata; metrics without an active sender will have no type after a restart", "err", err)
 	}
 }

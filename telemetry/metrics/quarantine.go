@@ -63,10 +63,10 @@ func (s *Store) repairFolders() error {
 		lost := "nothing is missing, because its contents could be rebuilt"
 		if err := errors.Join(repairFiles(dir), checkBlock(dir)); err != nil {
 			if damage.Environmental(err) {
-				return fmt.Errorf("mend the block %s: %w", dir, err)
+				return fmt.Errorf("repair the block %s: %w", dir, err)
 			}
 			if err := os.RemoveAll(dir); err != nil {
-				return fmt.Errorf("put aside the unreadable block %s: %w", dir, err)
+				return fmt.Errorf("move aside the unreadable block %s: %w", dir, err)
 			}
 			lost = "all samples of that block are missing from queries"
 		}

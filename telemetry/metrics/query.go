@@ -59,7 +59,7 @@ func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Ve
 	case promql.Scalar:
 		return promql.Vector{{T: v.T, F: v.V}}, nil
 	}
-	return nil, fmt.Errorf("query %q: gives a %s: want a vector or a number", expr, res.Value.Type())
+	return nil, fmt.Errorf("query %q returns a %s: want a vector or a scalar", expr, res.Value.Type())
 }
 
 // QueryRange evaluates expr from start to end, both included, every step. The

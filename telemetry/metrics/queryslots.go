@@ -70,7 +70,7 @@ func (p *querySlots) acquire(ctx context.Context, caller string) (leave func(), 
 	}
 	if waiting >= p.size || len(p.queue) >= maxWaiting*p.size {
 		defer p.mu.Unlock()
-		return nil, fmt.Errorf("%d queries are running, %d of them yours, and %d of yours wait: try again later", p.taken, p.running[caller], waiting)
+		return nil, fmt.Errorf("%d queries are running, %d of them yours, and %d of yours are queued: try again later", p.taken, p.running[caller], waiting)
 	}
 	v := &waiter{caller, make(chan struct{})}
 	p.queue = append(p.queue, v)
@@ -89,7 +89,7 @@ func (p *querySlots) acquire(ctx context.Context, caller string) (leave func(), 
 	if i < 0 { // it got a slot at the same moment
 		leave()
 	}
-	return nil, fmt.Errorf("other queries were running for %s: try again later", p.timeout)
+	return nil, fmt.Errorf("timed out after waiting %s for other queries: try again later", p.timeout)
 }
 
 func (p *querySlots) release(caller string) {

@@ -196,7 +196,7 @@ func (s *Store) repairBlock(ctx context.Context, b *tsdb.Block, found error) boo
 		return false // replaced or dropped meanwhile
 	}
 	if err := damage.Keep(b.Dir(), aside); err != nil {
-		s.log.Error("a damaged block of metrics could not be put aside, and queries over its time fail", "block", meta.ULID, "damage", found, "err", err)
+		s.log.Error("could not move a damaged metrics block aside; queries for its time range will fail", "block", meta.ULID, "damage", found, "err", err)
 		return false
 	}
 	v := &sieve{BlockReader: b}
@@ -213,12 +213,12 @@ func (s *Store) repairBlock(ctx context.Context, b *tsdb.Block, found error) boo
 	}
 	if err != nil || made == 0 {
 		if damage.Environmental(err) || ctx.Err() != nil {
-			s.log.Error("a damaged block of metrics could not be repaired, and queries over its time fail", "block", meta.ULID, "damage", found, "err", err)
+			s.log.Error("could not repair a damaged metrics block; queries for its time range will fail", "block", meta.ULID, "damage", found, "err", err)
 			return false
 		}
 		gone := b.Dir() + ".tmp-for-deletion" // which the TSDB removes at its next start
 		if err := errors.Join(os.Rename(b.Dir(), gone), os.RemoveAll(gone)); err != nil {
-			s.log.Error("a damaged block of metrics could not be put aside, and queries over its time fail", "block", meta.ULID, "damage", found, "err", err)
+			s.log.Error("could not move a damaged metrics block aside; queries for its time range will fail", "block", meta.ULID, "damage", found, "err", err)
 			return false
 		}
 		lost = "all samples " + span + " are missing from queries"
@@ -235,7 +235,7 @@ func (s *Store) reloadBlocks(ctx context.Context, changed bool) {
 	// This is the most harmless call that reloads. It only writes late samples to a
 	// block a little earlier.
 	if err := s.db.CompactOOOHead(ctx); err != nil {
-		s.log.Warn("the repaired blocks of metrics are read in a minute", "err", err)
+		s.log.Warn("the repaired metrics blocks will be loaded within a minute", "err", err)
 	}
 }
 

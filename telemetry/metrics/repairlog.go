@@ -75,7 +75,7 @@ func (s *Store) repairLog(dir string, first int) (repaired int, _ error) {
 			if err := os.WriteFile(path, nil, 0o600); err != nil {
 				return repaired, err
 			}
-			s.damaged(path, "", "the samples in it, unless blocks have them, are missing from queries", errors.New("the file is gone"))
+			s.damaged(path, "", "its samples are missing from queries, unless they are also in a block", errors.New("the file is missing"))
 			repaired++
 			continue
 		}
@@ -136,7 +136,7 @@ func (s *Store) repairSegment(path string) error {
 	if err := damage.Move(wlog.SegmentName(tmp, 0), path); err != nil {
 		return err
 	}
-	s.damaged(path, aside, fmt.Sprintf("the samples of the damaged records are missing from queries, %d records are whole", kept),
+	s.damaged(path, aside, fmt.Sprintf("the samples of the damaged records are missing from queries, %d records are intact", kept),
 		fmt.Errorf("checksums are wrong; %d records could not be unpacked", unreadable))
 	return nil
 }

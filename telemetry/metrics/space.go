@@ -63,16 +63,16 @@ func (sp *space) refresh() {
 	free, err := diskspace.Free(sp.dir)
 	if err != nil {
 		if !errors.Is(err, errors.ErrUnsupported) {
-			sp.log.Warn("free space unknown", "dir", sp.dir, "err", err)
+			sp.log.Warn("could not determine the free disk space", "dir", sp.dir, "err", err)
 		}
 		return
 	}
 	full := free < uint64(sp.minFree)
 	switch was := sp.full.Swap(full); {
 	case full && !was:
-		sp.log.Error("disk is full: metrics are refused until space returns", "dir", sp.dir, "free", free, "need", sp.minFree)
+		sp.log.Error("disk is full: metrics are refused until space is freed", "dir", sp.dir, "free", free, "need", sp.minFree)
 	case was && !full:
-		sp.log.Info("space has returned: metrics are taken again", "dir", sp.dir, "free", free)
+		sp.log.Info("disk space is available; accepting metrics again", "dir", sp.dir, "free", free)
 	}
 }
 

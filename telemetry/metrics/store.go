@@ -107,7 +107,7 @@ func Open(o Options) (*Store, error) {
 	if err := s.meta.load(o.Dir); err != nil {
 		aside := filepath.Join(o.Dir, corruptDir, fmt.Sprintf("%s-%d", metaFile, time.Now().UnixNano()))
 		if moveErr := damage.Move(filepath.Join(o.Dir, metaFile), aside); moveErr != nil {
-			s.log.Warn("damaged metadata of metrics could not be put aside", "err", moveErr)
+			s.log.Warn("could not move damaged metric metadata aside", "err", moveErr)
 		}
 		s.damaged(filepath.Join(o.Dir, metaFile), aside, "metric types are unknown until their senders export again", err)
 	}
@@ -155,7 +155,7 @@ func (s *Store) openDB() (err error) {
 		if err == nil || damage.Environmental(err) {
 			return err
 		}
-		s.log.Error("the metrics store does not open", "dir", s.opts.Dir, "err", err)
+		s.log.Error("could not open the metrics store", "dir", s.opts.Dir, "err", err)
 	}
 	return err
 }

@@ -49,7 +49,7 @@ func (t *table) checkLimit(o *owner) error {
 		if most = min(most, shareOfLeft*left); n >= most {
 			o.parent.limited.Store(true)
 			t.limited.Store(true)
-			return fmt.Errorf("%w: %s has %d series, and %s have %d of at most %d; some are left for others", errSeriesLimit, o.name, n, o.parent.name, o.parent.series.Load(), o.parent.max)
+			return fmt.Errorf("%w: %s has %d series, and %s have %d of at most %d; the rest is reserved for other senders", errSeriesLimit, o.name, n, o.parent.name, o.parent.series.Load(), o.parent.max)
 		}
 	}
 	if n >= most {

@@ -25,7 +25,7 @@ func (w *writer) targetInfo(res *resource, t int64) {
 		if res.infoTo, err = w.s.table.intern(&Series{}, lbls, res.owner); err != nil {
 			return
 		}
-		w.s.meta.add(targetInfoNamed, "What a sender says of itself.")
+		w.s.meta.add(targetInfoNamed, "The resource attributes of a sender.")
 	}
 	if err := res.infoTo.appendFloat(w.app, t, 1, storage.AppendV2Options{}); err == nil {
 		res.infoAt = t

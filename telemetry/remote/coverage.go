@@ -32,7 +32,7 @@ func openCoverage(path string, keeps bool, oldest time.Time, log *slog.Logger) c
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			log.Warn("the file is unreadable and is made anew", "file", path, "err", err)
+			log.Warn("the file is unreadable and will be recreated", "file", path, "err", err)
 		}
 		c = coverage{Local: oldest, Remote: now}
 	}
@@ -46,7 +46,7 @@ func openCoverage(path string, keeps bool, oldest time.Time, log *slog.Logger) c
 		err = atomicfile.Write(path, text, 0o600)
 	}
 	if err != nil {
-		log.Warn("the file was not written", "file", path, "err", err)
+		log.Warn("could not write the file", "file", path, "err", err)
 	}
 	return c
 }

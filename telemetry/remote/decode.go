@@ -25,7 +25,7 @@ func decodeAnswer[T any](body []byte) (data T, warnings annotations.Annotations,
 		Warnings []string
 	}
 	if err := jsoniter.Unmarshal(body, &answer); err != nil || answer.Status != "success" {
-		return data, nil, fmt.Errorf("its answer is not that of a Prometheus API: %.100q", body)
+		return data, nil, fmt.Errorf("its response is not from a Prometheus API: %.100q", body)
 	}
 	for _, w := range answer.Warnings {
 		warnings.Add(errors.New(w))

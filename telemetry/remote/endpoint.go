@@ -19,7 +19,7 @@ import (
 )
 
 // ErrUnavailable is wrapped by errors that are the engine's fault, not the query's.
-var ErrUnavailable = errors.New("the remote engine does not answer")
+var ErrUnavailable = errors.New("the remote engine is not responding")
 
 const (
 	// maxAnswer bounds one answer, uncompressed. It holds some two million points.
@@ -96,7 +96,7 @@ func statusOf(err error) int {
 	return 0
 }
 
-var errTooLarge = fmt.Errorf("the answer of the remote engine is larger than %d MiB: ask for less", maxAnswer>>20)
+var errTooLarge = fmt.Errorf("the response of the remote engine is larger than %d MiB: narrow the query", maxAnswer>>20)
 
 // call makes one request and returns the body of its answer.
 func (c *client) call(ctx context.Context, method, path string, form url.Values) ([]byte, error) {
@@ -187,13 +187,13 @@ func (c *client) watch(ctx context.Context, probe func(context.Context) error) {
 			if old != nil {
 				since = old.since
 			} else {
-				c.Log.Warn("the remote engine answers no queries", "err", err)
+				c.Log.Warn("the remote engine is not responding to queries", "err", err)
 			}
 			c.outage.Store(&outage{since, err.Error()})
 			pause = probeAway
 		case old != nil:
 			c.outage.Store(nil)
-			c.Log.Info("the remote engine answers queries again")
+			c.Log.Info("the remote engine responds to queries again")
 		}
 		select {
 		case <-time.After(pause):

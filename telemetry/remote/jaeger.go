@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
-var errNotJaeger = errors.New("the answer is not that of Jaeger's query API")
+var errNotJaeger = errors.New("the response is not from a Jaeger query API")
 
 // jaegerAPI is one version of Jaeger's query API.
 type jaegerAPI interface {

@@ -214,7 +214,7 @@ func (q *query) there(ctx context.Context, s steps) *promql.Result {
 		res.Value = scalarOf(v, s.start) // MetricsQL has no scalars
 	}
 	if got := res.Value.Type(); got != want {
-		return &promql.Result{Err: fmt.Errorf("the remote engine answered with a %s instead of a %s", got, want)}
+		return &promql.Result{Err: fmt.Errorf("the remote engine returned a %s instead of a %s", got, want)}
 	}
 	if inParts {
 		res.Value = assemble(res.Value)

@@ -39,7 +39,7 @@ type tempoAnswer struct {
 // decodeTempo takes the results of a call.
 func decodeTempo(body []byte, err error) (a tempoAnswer, _ error) {
 	if err == nil && json.Unmarshal(body, &a) != nil {
-		return tempoAnswer{}, fmt.Errorf("the answer is not that of Tempo's API: %.100q", body)
+		return tempoAnswer{}, fmt.Errorf("the response is not from a Tempo API: %.100q", body)
 	}
 	return a, err
 }

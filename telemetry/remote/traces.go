@@ -187,7 +187,7 @@ func gather[K any](ctx context.Context, keys []K, get func(context.Context, K) (
 	for i, key := range keys {
 		g.Go(func() (err error) {
 			if spans.Load() > maxSpans {
-				return fmt.Errorf("the traces have more than %d spans: ask for fewer", maxSpans)
+				return fmt.Errorf("the traces have more than %d spans: request fewer traces", maxSpans)
 			}
 			found[i], err = get(ctx, key)
 			for _, td := range found[i] {

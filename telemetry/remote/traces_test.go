@@ -102,7 +102,7 @@ func TestTempo(t *testing.T) {
 		"services": `["shop"]`, "services/shop/operations": `["GET /a"]`,
 		"traces?minDuration=100ms&tag=error:true": `0abc","spanID":"0000000000000007"`,
 		"traces/abc": `"duration":250000,"tags":[{"key":"span.kind","type":"string","value":"server"},{"key":"error"`,
-		"traces/1":   `"code":404`, "traces/2": `"code":404`, "traces/3": "not that of Tempo",
+		"traces/1":   `"code":404`, "traces/2": `"code":404`, "traces/3": "not from a Tempo API",
 	})
 }
 

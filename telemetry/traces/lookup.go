@@ -216,5 +216,5 @@ func (s *Store) readBlock(id blockID) (*block.Stored, error) {
 // reportMalformed counts and logs an unreadable block.
 func (s *Store) reportMalformed(id blockID, err error) {
 	s.meters.corrupt.Inc()
-	s.log.Error("block left out of a query", "block", id.seq, "hour", id.p.time(), "err", err)
+	s.log.Error("skipped a block in a query", "block", id.seq, "hour", id.p.time(), "err", err)
 }

@@ -89,7 +89,7 @@ func (s *Store) restore(kind byte, found func(hour partition, seq uint32, b *blo
 			b, err := block.Decode(v)
 			if err != nil {
 				s.meters.corrupt.Inc()
-				s.log.Error("a block that waits cannot be read and is given up", "kind", string(kind), "block", seq, "hour", p.time(), "err", err)
+				s.log.Error("dropping a pending block that cannot be read", "kind", string(kind), "block", seq, "hour", p.time(), "err", err)
 				bad = append(bad, slices.Clone(it.Key()))
 				continue
 			}

@@ -120,7 +120,7 @@ func (s *Store) applyRetention() {
 	for _, p := range all {
 		n, err := s.db.EstimateDiskUsage(key(p, 0), key(p, kindAfterAll))
 		if err != nil {
-			s.log.Warn("size of an hour unknown", "hour", p.time(), "err", err)
+			s.log.Warn("could not determine the size of a trace partition", "hour", p.time(), "err", err)
 			return
 		}
 		size[p] = n
@@ -132,7 +132,7 @@ func (s *Store) dropAll(ps []partition, why string) {
 	for _, p := range ps {
 		// No sync is needed: after a crash the hour is dropped again.
 		if err := s.db.DeleteRange(key(p, 0), key(p+1, 0), pebble.NoSync); err != nil {
-			s.log.Error("hour not dropped, will try again", "hour", p.time(), "err", err)
+			s.log.Error("could not delete a trace partition; will retry", "hour", p.time(), "err", err)
 			return
 		}
 		s.partitions.drop(p)

@@ -26,7 +26,7 @@ func (s *Store) openRepaired() (*pebble.DB, error) {
 	}
 	there, err := pebble.Peek(s.o.Dir, s.o.fs)
 	if err != nil && strings.Contains(err.Error(), "unknown format major version") {
-		return nil, fmt.Errorf("%w: %w. Nothing was changed. Start the newer version again, or move that folder away and begin without it", format.ErrNewer, err)
+		return nil, fmt.Errorf("%w: %w. Nothing was changed. Start the newer version again, or move that folder away to start without its data", format.ErrNewer, err)
 	}
 	if _, err := s.repairLogs(false); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (s *Store) openRepaired() (*pebble.DB, error) {
 		return db, err
 	}
 	if missing, unlisted, _ := s.compareFiles(); missing > 0 && unlisted > 0 {
-		return s.rebuild(fmt.Errorf("its list of files is an old one: %w", err))
+		return s.rebuild(fmt.Errorf("its manifest is outdated: %w", err))
 	}
 	// Truncated or missing tables are repaired when they are read; see repair.go.
 	if db, err := s.openDB(lenient); err == nil {
@@ -62,12 +62,12 @@ func (s *Store) openRepaired() (*pebble.DB, error) {
 func (s *Store) checkManifest(there *pebble.DBDesc) error {
 	if !there.Exists {
 		if s.hasFiles() {
-			return errors.New("the list of its files is gone")
+			return errors.New("its manifest is missing")
 		}
 		return nil
 	}
 	if there.FormatMajorVersion < pebble.FormatMinSupported {
-		return errors.New("the name of its format is gone")
+		return errors.New("its format marker is missing")
 	}
 	found, err := readLog(s.o.fs, there.ManifestFilename, 0, func([]byte) error { return nil })
 	if err != nil || found.Places > 0 {
@@ -136,9 +136,9 @@ func (s *Store) filesIn(dir string) (tables, logs []string, err error) {
 // everything readable from its tables and logs into a new one, which can take long.
 func (s *Store) rebuild(cause error) (*pebble.DB, error) {
 	aside := fmt.Sprintf("%s.corrupt-%d", filepath.Clean(s.o.Dir), s.o.now().Unix())
-	s.log.Error("the trace store does not open: a new one is made of its files", "dir", s.o.Dir, "err", cause)
+	s.log.Error("could not open the trace store; rebuilding it from its files", "dir", s.o.Dir, "err", cause)
 	if err := s.o.fs.Rename(s.o.Dir, aside); err != nil {
-		return nil, fmt.Errorf("put the damaged trace store %s aside: %w", s.o.Dir, err)
+		return nil, fmt.Errorf("move the damaged trace store %s aside: %w", s.o.Dir, err)
 	}
 	if err := s.o.fs.MkdirAll(s.o.Dir, 0o700); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (s *Store) rebuild(cause error) (*pebble.DB, error) {
 	}
 	lost, err := s.copyAll(aside, db)
 	if err != nil {
-		lost = fmt.Sprintf("its spans are missing from queries, for they could not be copied: %v", err)
+		lost = fmt.Sprintf("its spans are missing from queries, because they could not be copied: %v", err)
 	}
 	s.reportDamage(s.o.Dir, aside, lost, cause)
 	return db, nil
@@ -198,7 +198,7 @@ func (s *Store) copyAll(dir string, db *pebble.DB) (lost string, err error) {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("a new store has the spans of %d whole files; those in the damaged parts of %d others are missing from queries", len(tables)-n, n), nil
+	return fmt.Sprintf("the store was rebuilt from %d intact files; the spans in the damaged parts of %d others are missing from queries", len(tables)-n, n), nil
 }
 
 // checkRoom returns an error where the disk has no room for a copy of the tables.

@@ -54,7 +54,7 @@ func (s *Store) repairTables() (healed int) {
 	defer s.life.Unlock()
 	s.sealers.Wait()
 	if err := s.closeDB(); err != nil {
-		s.log.Warn("the trace store did not close well before it is repaired", "err", err)
+		s.log.Warn("the trace store did not close cleanly before its repair", "err", err)
 	}
 	for path, info := range files {
 		aside, err := s.quarantine(path)
@@ -63,12 +63,12 @@ func (s *Store) repairTables() (healed int) {
 			kept, err = s.repairTable(path)
 		}
 		if err != nil {
-			s.log.Error("a corrupt file of the trace store could not be put aside, will try again", "file", path, "err", err)
+			s.log.Error("could not move a corrupt file of the trace store aside; will retry", "file", path, "err", err)
 			s.nextRepair = time.Now().Add(repairPause)
 			continue
 		}
 		healed++
-		s.reportDamage(path, aside, fmt.Sprintf("the spans in its damaged parts are missing from queries, %d entries are whole", kept), info.Details)
+		s.reportDamage(path, aside, fmt.Sprintf("the spans in its damaged parts are missing from queries, %d entries are intact", kept), info.Details)
 	}
 	s.corruptions.drain() // stale reports of the files just repaired
 	for {
@@ -77,7 +77,7 @@ func (s *Store) repairTables() (healed int) {
 			s.setDB(db)
 			return healed
 		}
-		s.log.Error("the trace store does not open after it was repaired, will try again", "err", err)
+		s.log.Error("could not open the trace store after its repair; will retry", "err", err)
 		select {
 		case <-s.closing:
 			return healed

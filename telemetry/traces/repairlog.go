@@ -45,7 +45,7 @@ func (s *Store) repairLogs(torn bool) (repaired int, _ error) {
 			return repaired, fmt.Errorf("rewrite %s: %w", path, err)
 		}
 		repaired++
-		s.reportDamage(path, aside, fmt.Sprintf("the spans of the damaged records are missing from queries, %d records are whole", kept), errors.New("checksums are wrong"))
+		s.reportDamage(path, aside, fmt.Sprintf("the spans of the damaged records are missing from queries, %d records are intact", kept), errors.New("checksums are wrong"))
 	}
 	return repaired, nil
 }

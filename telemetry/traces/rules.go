@@ -68,7 +68,7 @@ func ParseRules(texts ...string) (Rules, error) {
 				return nil, fmt.Errorf("rule %q: %w", strings.TrimSpace(line), err)
 			}
 			if slices.ContainsFunc(rules, func(o Rule) bool { return o.Name == r.Name }) {
-				return nil, fmt.Errorf("rule %q: there is a rule named %q already", strings.TrimSpace(line), r.Name)
+				return nil, fmt.Errorf("rule %q: a rule named %q already exists", strings.TrimSpace(line), r.Name)
 			}
 			rules = append(rules, r)
 		}
@@ -88,7 +88,7 @@ func parseRule(line string) (r Rule, err error) {
 	name, rest, ok := strings.Cut(line, ":")
 	r.Name = strings.TrimSpace(name)
 	if !ok || !ruleName.MatchString(r.Name) || r.Name == unmatched {
-		return r, errors.New(`want "NAME: CONDITIONS keep=PERCENT%", the name of lower-case letters, digits, "-" and "_"`)
+		return r, errors.New(`want "NAME: CONDITIONS keep=PERCENT%", where NAME consists of lower-case letters, digits, "-" and "_"`)
 	}
 	kept := false
 	for _, word := range splitOutside(rest, " \t\r") {
@@ -113,7 +113,7 @@ func parseRule(line string) (r Rule, err error) {
 		r.explicit = r.explicit || explicitForm.MatchString(word)
 	}
 	if !kept {
-		return r, errors.New("keep= is missing: say which share is kept, such as keep=10%")
+		return r, errors.New("keep= is missing: specify the percentage to keep, such as keep=10%")
 	}
 	return r, nil
 }
@@ -156,7 +156,7 @@ func parseCondition(word string) (condition, error) {
 		return durationCondition(op, value)
 	}
 	if op != "=" && op != "!=" {
-		return nil, fmt.Errorf("%s: only duration is compared by %s", word, op)
+		return nil, fmt.Errorf("%s: only duration can be compared with %s", word, op)
 	}
 	c, err := textCondition(key, value)
 	if err != nil {
@@ -180,7 +180,7 @@ func durationCondition(op, value string) (condition, error) {
 		"<":  func(d time.Duration) bool { return d < want },
 	}[op]
 	if cmp == nil {
-		return nil, fmt.Errorf("duration%s%s: compare it by >=, >, <= or <", op, value)
+		return nil, fmt.Errorf("duration%s%s: compare it with >=, >, <= or <", op, value)
 	}
 	return func(s block.Span) bool { return cmp(s.Duration()) }, nil
 }
@@ -197,7 +197,7 @@ func textCondition(key, value string) (condition, error) {
 	case key == "route":
 		key = "http.route"
 	case !strings.Contains(key, "."):
-		return nil, fmt.Errorf("%s: want service, operation, route, status, duration or the name of an attribute, which has a dot in it", key)
+		return nil, fmt.Errorf("%s: want service, operation, route, status, duration or the name of an attribute, which must contain a dot", key)
 	}
 	return func(s block.Span) bool {
 		v, ok := s.Attr(key)

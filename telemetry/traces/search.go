@@ -42,10 +42,10 @@ type truncation struct {
 // warnings explains the truncation to the user.
 func (c truncation) warnings(o Options) (out []string) {
 	if c.scan {
-		out = append(out, fmt.Sprintf("the search stopped after %d spans: older traces may be missing; ask for less time", maxScan))
+		out = append(out, fmt.Sprintf("the search stopped after %d spans: older traces may be missing; use a shorter range", maxScan))
 	}
 	if c.spans {
-		out = append(out, fmt.Sprintf("the answer is full with %d spans: older traces are missing; ask for fewer", o.maxAnswerSpans))
+		out = append(out, fmt.Sprintf("the response reached its limit of %d spans: older traces are missing; request fewer traces", o.maxAnswerSpans))
 	}
 	return out
 }

@@ -113,7 +113,7 @@ func (x *hourIndex) candidates(seq uint32, summary []byte) (block.RowSet, error)
 		}
 		if err := rows.FilterTerm(page, term); err != nil {
 			x.s.meters.corrupt.Inc()
-			x.s.log.Error("page of the index left out of a query", "block", seq, "hour", x.p.time(), "err", err)
+			x.s.log.Error("skipped an index page in a query", "block", seq, "hour", x.p.time(), "err", err)
 		}
 	}
 	if rows.Empty() || !x.m.LimitsDuration() {

@@ -16,7 +16,7 @@ func (s *Store) checkSpace() {
 	u, err := s.o.fs.GetDiskUsage(s.o.Dir)
 	if err != nil {
 		if !errors.Is(err, vfs.ErrUnsupported) && !errors.Is(err, os.ErrNotExist) {
-			s.log.Warn("free space unknown", "dir", s.o.Dir, "err", err)
+			s.log.Warn("could not determine the free disk space", "dir", s.o.Dir, "err", err)
 		}
 		return
 	}
@@ -36,9 +36,9 @@ func (s *Store) setFull(full bool, free uint64) {
 	s.mu.Unlock()
 	switch {
 	case full && !was:
-		s.log.Error("disk is full: spans are refused until space returns", "dir", s.o.Dir, "free", free, "need", s.o.MinFreeBytes)
+		s.log.Error("disk is full: spans are refused until space is freed", "dir", s.o.Dir, "free", free, "need", s.o.MinFreeBytes)
 	case was && !full:
-		s.log.Info("space has returned: spans are taken again", "dir", s.o.Dir, "free", free)
+		s.log.Info("disk space is available; accepting spans again", "dir", s.o.Dir, "free", free)
 	}
 }
 

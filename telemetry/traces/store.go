@@ -128,7 +128,7 @@ func (s *Store) Run(ctx context.Context) error {
 			return s.flush()
 		case <-flush.C:
 			if err := errors.Join(s.flush(), s.decide()); err != nil {
-				s.log.Error("spans not written, will try again", "err", err)
+				s.log.Error("could not write spans; will retry", "err", err)
 			}
 			s.checkSpace()
 			s.repairTables()

@@ -71,7 +71,7 @@ func (s *Store) sealFor(ctx context.Context, full *sealingBlock) {
 	s.sealers.Go(func() {
 		defer close(done)
 		if err := s.seal(full); err != nil {
-			s.log.Error("spans not written, will try again", "err", err)
+			s.log.Error("could not write spans; will retry", "err", err)
 		}
 	})
 	select {
@@ -92,9 +92,9 @@ func (s *Store) append(t *wire.Traces) (full *sealingBlock, invalid int, err err
 	case s.full:
 		return nil, 0, retryable{fmt.Errorf("%w: less than %d bytes are free in %s", ErrReadOnly, s.o.MinFreeBytes, s.o.Dir)}
 	case len(s.sealing) >= maxSealing:
-		return nil, 0, retryable{fmt.Errorf("%w: %d blocks wait for the disk", ErrReadOnly, len(s.sealing))}
+		return nil, 0, retryable{fmt.Errorf("%w: %d blocks are waiting to be written", ErrReadOnly, len(s.sealing))}
 	case s.undecidedBytes > 2*s.o.Sampling.MaxBytes:
-		return nil, 0, retryable{fmt.Errorf("%w: %d bytes of spans wait for the disk to take their verdict", ErrReadOnly, s.undecidedBytes)}
+		return nil, 0, retryable{fmt.Errorf("%w: %d bytes of sampled spans are waiting to be written", ErrReadOnly, s.undecidedBytes)}
 	}
 	from := s.open.Len()
 	invalid = s.open.Append(t)

@@ -155,7 +155,7 @@ func (p *Process) Stop(limit time.Duration) error {
 	if p.cmd != nil {
 		<-p.exited
 	}
-	return errors.Join(err, fmt.Errorf("worker %d did not end within %v and was killed", p.PID, limit+6*time.Second))
+	return errors.Join(err, fmt.Errorf("worker %d did not exit within %v and was killed", p.PID, limit+6*time.Second))
 }
 
 // Kill ends the process at once, and all of its group if it leads one.
@@ -188,7 +188,7 @@ func StartTime(pid int) (string, error) {
 	// The name, in parentheses, may hold anything.
 	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
 	if len(fields) < 20 || fields[0] == "Z" {
-		return "", fmt.Errorf("process %d has ended", pid)
+		return "", fmt.Errorf("process %d has exited", pid)
 	}
 	return fields[19], nil
 }

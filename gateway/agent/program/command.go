@@ -15,7 +15,7 @@ import (
 func (pr *Program) runCheck(ctx context.Context, candidate string) error {
 	cmd := strings.ReplaceAll(pr.Options.Check, "{}", shellQuote(candidate))
 	if err := pr.shell(ctx, cmd, "BINNACLE_CONFIG_FILE="+candidate); err != nil {
-		return fmt.Errorf("the check refuses this configuration: %w", err)
+		return fmt.Errorf("the check command rejected this configuration: %w", err)
 	}
 	return nil
 }

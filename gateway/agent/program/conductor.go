@@ -84,7 +84,7 @@ func (c *conductor) recordApplied(ref api.RevisionRef, effective []byte) {
 	saved := savedProgram{PID: c.p.PID, Start: start, Instance: c.p.Instance, Revision: ref.Number, SHA256: hashOf(effective),
 		Relay: strings.TrimPrefix(port.URL, "http://")}
 	if err := c.pr.saveJSON(fileProgram, saved); err != nil {
-		c.pr.log.Warn("should this agent die, the next one will not know the program that runs", "err", err)
+		c.pr.log.Warn("could not record the running program; if this agent crashes, the next one cannot take it over", "err", err)
 	}
 }
 

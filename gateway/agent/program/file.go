@@ -73,7 +73,7 @@ func (pr *Program) writeBeside(path string, b []byte) error {
 	}
 	mode := fi.Mode().Perm()
 	if pr.secret && mode&0o007 != 0 {
-		pr.log.Info("the configuration holds values of this node, so that only its user can read it from now on; if the program runs as another one, give the file a group and mode 0640", "file", pr.file)
+		pr.log.Info("the configuration contains values from this node, so the file is now readable only by its owner; if the program runs as another user, give the file a group and mode 0640", "file", pr.file)
 		mode &= 0o700
 	}
 	if err := os.Chmod(path, mode); err != nil {
@@ -101,7 +101,7 @@ func (pr *Program) Fill(raw []byte, lookup func(kind, name string) (string, erro
 		case bytes.HasPrefix(ref, []byte("$$")):
 			return ref[1:]
 		case bytes.HasPrefix(ref, []byte("${relay:")):
-			errs = append(errs, fmt.Errorf("%s: want %s, the port on this machine that takes the program's telemetry", ref, relayPort))
+			errs = append(errs, fmt.Errorf("%s: want %s, the port on this machine that receives the program's telemetry", ref, relayPort))
 			return ref
 		}
 		secret = true

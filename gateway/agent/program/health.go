@@ -38,13 +38,13 @@ func (c *conductor) settle(ctx context.Context) error {
 		case <-c.p.Exited():
 			return c.ended()
 		case <-ctx.Done():
-			return fmt.Errorf("it does not answer at its health address within %v: %w", c.pr.Settle, reason)
+			return fmt.Errorf("it did not pass its health check within %v: %w", c.pr.Settle, reason)
 		}
 	}
 }
 
 func (c *conductor) ended() error {
-	return fmt.Errorf("it ended at once: %w", c.p.Cause())
+	return fmt.Errorf("it exited immediately: %w", c.p.Cause())
 }
 
 // healthClient keeps no connection: a program that is to end shall not wait.

@@ -57,10 +57,10 @@ func (o *Options) Validate() error {
 	}
 	var errs []error
 	if len(o.Command) == 0 {
-		errs = append(errs, errors.New("supervise: name the command to run after --"))
+		errs = append(errs, errors.New("supervise: specify the command to run after --"))
 	}
 	if o.Check != "" && !strings.Contains(o.Check, "{}") && !strings.Contains(o.Check, "BINNACLE_CONFIG_FILE") {
-		errs = append(errs, fmt.Errorf(`check %q: write {} where the file to check belongs, as in "nginx -t -c {}"`, o.Check))
+		errs = append(errs, fmt.Errorf(`check %q: use {} as a placeholder for the file, as in "nginx -t -c {}"`, o.Check))
 	}
 	if o.OTLPPort < 0 || o.OTLPPort > 65535 {
 		errs = append(errs, fmt.Errorf("otlp-port %d: want a port from 1 to 65535", o.OTLPPort))

@@ -31,14 +31,14 @@ func (pr *Program) outputFile(instance string) string {
 func (pr *Program) startOutput(instance string) (*output, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, fmt.Errorf("take the program's output: %w", err)
+		return nil, fmt.Errorf("capture the program's output: %w", err)
 	}
 	defer r.Close()
 	o := &output{in: w, file: pr.outputFile(instance), ended: make(chan struct{})}
 	launch, err := json.Marshal(control.Launch{Output: o.file, Socket: filepath.Join(pr.host.Dir, control.OutputSocket(instance))})
 	if err != nil {
 		w.Close()
-		return nil, fmt.Errorf("take the program's output: %w", err)
+		return nil, fmt.Errorf("capture the program's output: %w", err)
 	}
 	cmd := exec.Command(pr.host.Output[0], pr.host.Output[1:]...)
 	cmd.Env = append(os.Environ(), control.WorkerEnv+"="+string(launch))
@@ -46,7 +46,7 @@ func (pr *Program) startOutput(instance string) (*output, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // what ends the program's group leaves it alone
 	if err := cmd.Start(); err != nil {
 		w.Close()
-		return nil, fmt.Errorf("take the program's output: %w", err)
+		return nil, fmt.Errorf("capture the program's output: %w", err)
 	}
 	go func() {
 		defer close(o.ended)

@@ -75,7 +75,7 @@ type Program struct {
 func New(o Options, host Host) (*Program, []byte, error) {
 	pr := &Program{Options: o, host: host, log: host.Log.With("part", "program"), file: host.ConfigFile}
 	if err := pr.loadJSON(fileWritten, &pr.written); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		pr.log.Warn("what was written to the configuration file before is not known", "err", err)
+		pr.log.Warn("could not read the record of earlier writes to the configuration file", "err", err)
 	}
 	own, err := pr.findOwn()
 	if err != nil {
@@ -113,7 +113,7 @@ func (pr *Program) openRelayPort() (err error) {
 	pr.relayPort, err = pr.host.Relay.Open(want, pr.revision)
 	if err != nil && want != relay.AnyPort {
 		if pr.OTLPPort != 0 {
-			pr.log.Error("the port for telemetry is another program's: another one is used, and what names this one sends its telemetry elsewhere", "err", err)
+			pr.log.Error("the telemetry port is in use by another program; using a different port, so telemetry sent to the old one is lost", "err", err)
 		}
 		pr.relayPort, err = pr.host.Relay.Open(relay.AnyPort, pr.revision)
 	}
@@ -147,7 +147,7 @@ func (pr *Program) Reread(runs []byte) (b []byte, changed bool, err error) {
 		return nil, false, err
 	}
 	if err := pr.install(runs); err != nil {
-		return nil, false, fmt.Errorf("put the file back as it was: %w", err)
+		return nil, false, fmt.Errorf("restore the previous file: %w", err)
 	}
 	return b, true, nil
 }
@@ -157,9 +157,9 @@ func (pr *Program) Reread(runs []byte) (b []byte, changed bool, err error) {
 // one, until then. On error nothing runs.
 func (pr *Program) Launch(effective []byte, old *process.Process, limit time.Duration) (*process.Process, error) {
 	if old != nil {
-		pr.log.Info("the program is restarted; it does not serve meanwhile")
+		pr.log.Info("restarting the program; it does not serve traffic until it is back")
 		if err := old.Stop(limit); err != nil {
-			pr.log.Warn("the program did not end in order", "err", err)
+			pr.log.Warn("the program did not exit cleanly", "err", err)
 		}
 	}
 	if err := pr.install(effective); err != nil {

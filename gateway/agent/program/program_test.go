@@ -24,7 +24,7 @@ func TestOptions(t *testing.T) {
 	}
 	cmd := []string{"x"}
 	f(Options{Command: cmd}, "")
-	f(Options{}, "name the command")
+	f(Options{}, "specify the command")
 	f(Options{Command: cmd, Check: "nginx -t"}, "{}")
 	f(Options{Command: cmd, Check: `nginx -t -c "$BINNACLE_CONFIG_FILE"`, Health: "http://h/x"}, "")
 	f(Options{Command: cmd, Health: "localhost:80"}, "health")

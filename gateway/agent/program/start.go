@@ -51,7 +51,7 @@ func (pr *Program) start(effective []byte) (*process.Process, error) {
 				return nil
 			}
 		case err == nil:
-			err = errors.New("exit status 0, though it must stay in the foreground")
+			err = errors.New("exit status 0, but it must run in the foreground")
 			fallthrough
 		default:
 			if last := out.last(); last != "" {
@@ -141,7 +141,7 @@ func (pr *Program) LeftBehind() *process.Process {
 			p.Relay.Close()
 		}
 		p.ClearGroup()
-		err := errors.New("it ended; its status only the agent that started it could have known")
+		err := errors.New("it exited with an unknown status, because an earlier agent started it")
 		time.Sleep(outputTimeout / 10) // for the process that has its output
 		if last := takeLastWords(pr.outputFile(s.Instance)); last != "" {
 			err = fmt.Errorf("%w: %s", err, last)
@@ -179,7 +179,7 @@ func (pr *Program) clearGroup(group int) {
 		if err != nil || !os.SameFile(own, exe) {
 			continue
 		}
-		pr.log.Warn("ending a process that the program of an earlier agent has left behind", "process_pid", pid)
+		pr.log.Warn("stopping a process left behind by an earlier agent's program", "process_pid", pid)
 		syscall.Kill(pid, syscall.SIGKILL) //nolint:errcheck // it has ended, then
 	}
 }

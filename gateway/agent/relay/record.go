@@ -33,7 +33,7 @@ func decodeRecord(b []byte) (spooled, error) {
 	for _, s := range []*string{&out.path, &out.contentType, &out.encoding, &out.revision, &node} {
 		n, k := binary.Uvarint(b)
 		if k <= 0 || n > uint64(len(b)-k) {
-			return spooled{}, fmt.Errorf("%w: a name of %d bytes", errRecord, n)
+			return spooled{}, fmt.Errorf("%w: the name has %d bytes", errRecord, n)
 		}
 		*s = string(b[k : k+int(n)])
 		b = b[k+int(n):]

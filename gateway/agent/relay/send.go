@@ -13,7 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/retry"
 )
 
-var errNotMember = errors.New("the node is no member of a cluster yet")
+var errNotMember = errors.New("the node is not a member of a cluster yet")
 
 // permanentError is the error for a response that must not be retried.
 type permanentError struct{ status int }

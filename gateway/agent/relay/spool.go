@@ -110,7 +110,7 @@ func (s *spool) oldest() (spooled, bool) {
 // skip gives up the damaged exports before next.
 func (s *spool) skip(next diskqueue.Position, exports int64, err error) {
 	s.m.damaged.AddInt64(exports)
-	s.log.Warn("a damaged part of the telemetry spool is skipped", "exports", exports, "err", err)
+	s.log.Warn("skipped a damaged part of the telemetry spool", "exports", exports, "err", err)
 	s.done(spooled{next: next})
 }
 
@@ -148,6 +148,6 @@ func (s *spool) close() { s.recordSync(s.queue.Close()) }
 func (s *spool) recordSync(err error) {
 	if err != nil {
 		s.m.errors.Inc()
-		s.log.Warn("the telemetry spool was not synced to disk", "err", err)
+		s.log.Warn("could not sync the telemetry spool to disk", "err", err)
 	}
 }

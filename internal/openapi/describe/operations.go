@@ -53,7 +53,7 @@ var (
 	form          = content{"application/x-www-form-urlencoded": document}
 
 	done       = []response{{status: 204, text: "Success."}}
-	redirected = []response{{status: 303, text: "The browser goes on to the address in Location."}}
+	redirected = []response{{status: 303, text: "The browser is redirected to the address in Location."}}
 	written    = []response{{200, "The text as it was written.", content{"application/json": anything, "text/plain": text}, true}}
 	edited     = []response{
 		{status: 200, text: "This was a dry run, or the edit changed nothing.", content: asJSON(api.Edited{})},
@@ -116,7 +116,7 @@ var operations = map[string]operation{
 	},
 	"POST /v1/nodes/{id}/restart": {
 		id: "restartNode", tag: "nodes", summary: "Restart a node's worker gracefully", command: "restart NODE",
-		responses: []response{{status: 202, text: "The restart is ordered.", content: asJSON(api.RestartOrder{})}},
+		responses: []response{{status: 202, text: "The restart was requested.", content: asJSON(api.RestartOrder{})}},
 	},
 	"POST /v1/nodes/{id}/revoke": {
 		id: "revokeNode", tag: "nodes", summary: "Permanently revoke a node's identity and its join token", command: "nodes revoke NODE",
@@ -131,7 +131,7 @@ var operations = map[string]operation{
 	"GET /v1/activity": {
 		id: "getActivity", tag: "traffic", summary: "Get current requests, errors and latency", command: "activity",
 		params: []param{
-			query("by", oneOf("cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"), "What the rows stand for."),
+			query("by", oneOf("cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"), "The dimension to group by."),
 			window, node, backend,
 		},
 		responses: ok(api.ActivityList{}),
@@ -145,7 +145,7 @@ var operations = map[string]operation{
 		id: "getTraffic", tag: "traffic", summary: "Get requests, latency, status codes and failure reasons for a time range", command: "traffic",
 		details: "The default range is the last five minutes.",
 		params: []param{
-			query("by", oneOf("cluster", "group", "node", "backend", "node,backend", "endpoint"), "What the rows stand for."),
+			query("by", oneOf("cluster", "group", "node", "backend", "node,backend", "endpoint"), "The dimension to group by."),
 			since, until, group, node, backend, method, route,
 		},
 		responses: ok(api.TrafficList{}),

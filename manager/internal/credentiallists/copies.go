@@ -52,7 +52,7 @@ func (s *Lists) Recover(ctx context.Context) (recovered int, err error) {
 		journal := credentials.Journal{Path: filepath.Join(s.o.Dir, f.Name())}
 		at, err := journal.Read(func(entries []api.Credential) { copied.Update(entries) })
 		if err != nil {
-			s.o.Log.Error("could not read all of the copy of a credential list", "group", g, "err", err)
+			s.o.Log.Error("could not fully read the copy of a credential list", "group", g, "err", err)
 		}
 		if !strings.HasPrefix(at.List, fmt.Sprintf("%s/%s/", s.o.Cluster, g)) {
 			continue

@@ -76,7 +76,7 @@ func (l *list) keysNamed(name string, now time.Time) (found []*entry) {
 func checkNewKey(k api.NewAPIKey) error {
 	switch {
 	case !isText(k.Name, credentials.MaxName):
-		return invalid("name: want 1 to %d bytes of printable text, without space at either end", credentials.MaxName)
+		return invalid("name: want 1 to %d bytes of printable text, without leading or trailing spaces", credentials.MaxName)
 	case len(k.Roles) > maxRoles || slices.ContainsFunc(k.Roles, func(r string) bool { return !isText(r, credentials.MaxName) }):
 		return invalid("roles: want at most %d roles of 1 to %d bytes of printable text", maxRoles, credentials.MaxName)
 	case k.ExpiresIn < 0 || k.ExpiresIn > maxSeconds:

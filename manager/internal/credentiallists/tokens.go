@@ -53,7 +53,7 @@ func checkRevocations(r api.NewRevocations, now time.Time) (expires int64, err e
 			return 0, invalid("value %d is a whole token: give the value of its claim %s", i+1, r.Claim)
 		}
 		if !isText(value, maxText) {
-			return 0, invalid("value %d: want 1 to %d bytes of printable text, without space at either end", i+1, maxText)
+			return 0, invalid("value %d: want 1 to %d bytes of printable text, without leading or trailing spaces", i+1, maxText)
 		}
 	}
 	return unixAfter(r.Expires), nil

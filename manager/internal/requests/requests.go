@@ -134,7 +134,7 @@ func (f *finder) search(ctx context.Context, t tags) error {
 		}
 		a, err := f.store.Find(ctx, q)
 		if errors.Is(err, jaegerapi.ErrTooMuch) {
-			f.warn("The search stopped early, so older requests may be missing. Ask for a shorter range.")
+			f.warn("The search stopped early, so older requests may be missing. Use a shorter range.")
 			return nil
 		} else if err != nil {
 			return err
@@ -146,7 +146,7 @@ func (f *finder) search(ctx context.Context, t tags) error {
 		q.End, q.Limit = readDownTo(a.Traces, q.End).Add(-time.Nanosecond), laterPage
 	}
 	if q.End.After(f.oldestWanted()) {
-		f.warn("The search stopped early, so older requests may be missing. Add conditions, or ask for an earlier range.")
+		f.warn("The search stopped early, so older requests may be missing. Add conditions, or use an earlier range.")
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func (a *api) adapt(failure func(status int, message string) any, f apiCall) htt
 		} else {
 			a.refused.Inc()
 			w.Header().Set("Retry-After", "1")
-			err = &queryError{http.StatusServiceUnavailable, fmt.Errorf("%d queries are running and as many waiting: try again later", cap(a.slots.running))}
+			err = &queryError{http.StatusServiceUnavailable, fmt.Errorf("%d queries are running and the queue is full: try again later", cap(a.slots.running))}
 		}
 		status := http.StatusOK
 		if err != nil {
@@ -151,8 +151,8 @@ func (a *api) statusOf(r *http.Request, err error) (status int, message string) 
 	case errors.Is(err, ErrTooMuch):
 		return http.StatusUnprocessableEntity, err.Error()
 	case errors.Is(err, context.DeadlineExceeded):
-		return http.StatusServiceUnavailable, fmt.Sprintf("the query took longer than %v: ask for less time or fewer traces", queryTimeout)
+		return http.StatusServiceUnavailable, fmt.Sprintf("the query took longer than %v: use a shorter range or request fewer traces", queryTimeout)
 	}
 	a.log.Error("query failed", "path", r.URL.Path, "err", err)
-	return http.StatusInternalServerError, "the trace store failed; the manager's log says why"
+	return http.StatusInternalServerError, "the trace store failed; see the manager's log"
 }

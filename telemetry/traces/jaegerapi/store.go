@@ -26,7 +26,7 @@ type Store interface {
 }
 
 // ErrTooMuch says that a query asks for more than the store reads for one.
-var ErrTooMuch = errors.New("ask for less time or name the service")
+var ErrTooMuch = errors.New("use a shorter range or specify the service")
 
 // NotKept explains why a request may have no trace.
 const NotKept = "Gateways keep only a sample of successful requests (10 % by default), and failed or slow ones up to a rate. " +
