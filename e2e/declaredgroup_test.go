@@ -138,7 +138,7 @@ func TestDeclaredGroup(t *testing.T) {
 	a.must("backup", filepath.Join(backup, "state.snapshot"))
 	g.stop("abc")
 	g.run("c", "abc", "--recover-once", "first")
-	g.await("1 of 3 managers answers", "c")
+	g.await("1 of 3 managers is reachable", "c")
 	g.stop("c")
 
 	// All are lost. The flag stays set, and does not undo later changes.

@@ -125,11 +125,11 @@ func TestManagerGroup(t *testing.T) {
 	next = g.await("one more failure", g.except(leader)...)
 	last := g.except(leader, next)[0]
 	push(g.by[last])
-	g.by[last].refuses("remove the silent ones first", "managers", "remove", last)
+	g.by[last].refuses("remove the unreachable ones first", "managers", "remove", last)
 
 	t.Log("lose the quorum, and restart without it")
 	g.by[next].manager.kill(t)
-	const noQuorum = "Nothing can be changed: 1 of 3 managers answers, 2 are needed"
+	const noQuorum = "Nothing can be changed: only 1 of 3 managers is reachable, and 2 are needed"
 	g.await(noQuorum, last)
 	checkLastSurvivor(t, g.by[last], leader)
 	g.by[last].manager.stop(t)
@@ -227,8 +227,8 @@ func TestManagerGroupRefuses(t *testing.T) {
 	}{
 		{"no invitation", "needs --invitation-file", nil},
 		{"expired", "the invitation expired at", invitation(a.must("managers", "invite", "--expires-in", "1ms"))},
-		{"used", "was used already", invitation(used)},
-		{"a node's token", "holds no invitation", invitation(a.token("join.token"))},
+		{"used", "was already used", invitation(used)},
+		{"a node's token", "contains no invitation", invitation(a.token("join.token"))},
 		{"invitation of another cluster", "of another cluster", invitation(foreign)},
 		{"manager of another cluster", "of another cluster", []string{"--data-dir", stranger.dataDir()}},
 		{"another secret", "the same --join-secret-file", []string{"--join-secret-file", textFile(t, secret+"x")}},
@@ -280,7 +280,7 @@ func TestManagerGroupOnExternalEtcd(t *testing.T) {
 	a.must("backup", snapshot)
 	a.manager.stop(t)
 	a.args = append(a.args, flags...)
-	start(t, "manager", "binnacle-manager", a.args...).endsWith(t, "has a control state of its own")
+	start(t, "manager", "binnacle-manager", a.args...).endsWith(t, "already has an embedded control state")
 	if err := os.RemoveAll(filepath.Join(a.dataDir(), "state")); err != nil {
 		t.Fatal(err)
 	}
@@ -300,8 +300,8 @@ func TestManagerGroupOnExternalEtcd(t *testing.T) {
 	b.must("token", "create")
 
 	server.kill(t)
-	g.await("the external etcd does not answer", "b")
-	b.refuses("the external etcd does not answer", "token", "create")
+	g.await("the external etcd is not responding", "b")
+	b.refuses("the external etcd is not responding", "token", "create")
 	startCommand(t, "etcd", server.cmd.Path, server.cmd.Args[1:]...)
 	g.await("one more failure", "b")
 	b.must("token", "create")

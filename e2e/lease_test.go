@@ -270,7 +270,7 @@ func (l *licensed) entriesSayLeft() error {
 	}
 	for _, n := range nodes {
 		ended := slices.ContainsFunc(n.Conditions, func(c api.Condition) bool { return c.Kind == api.CondLeaseEnded })
-		if n.State != api.Left || n.StateCause != "its lease ended" || !ended || n.Lease == nil || n.Lease.State != licensing.LeaseFallen {
+		if n.State != api.Left || n.StateCause != "its lease expired" || !ended || n.Lease == nil || n.Lease.State != licensing.LeaseFallen {
 			return fmt.Errorf("%s is %s (%s) with %+v, lease %+v", n.Name, n.State, n.StateCause, n.Conditions, n.Lease)
 		}
 	}

@@ -22,7 +22,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 	if cs == nil || len(cs.PeerCertificates) == 0 {
 		r.count.refused("no_certificate").Inc()
 		return Record{}, problem(http.StatusUnauthorized, "A node certificate is required",
-			"the connection shows no client certificate: enroll with POST /v1/enroll and use the certificate it answers")
+			"the connection has no client certificate: enroll with POST /v1/enroll and use the certificate that it returns")
 	}
 	cert := cs.PeerCertificates[0]
 	fp := pki.Fingerprint(cert.RawSubjectPublicKeyInfo)
@@ -37,7 +37,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 	case n == nil || err != nil || id != rec.ID:
 		r.count.refused("unknown").Inc()
 		return Record{}, problem(http.StatusUnauthorized, "The node is not registered",
-			"this manager does not know the node %.60q by its key: it was forgotten; enroll it again with a join token", cert.Subject.CommonName)
+			"this manager does not know the key of node %.60q, because the node was forgotten; enroll it again with a join token", cert.Subject.CommonName)
 	case !rec.Revoked.IsZero():
 		r.count.refused("revoked").Inc()
 		return Record{}, errRevoked(rec)
@@ -55,7 +55,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 
 func errRevoked(rec Record) error {
 	return problem(http.StatusForbidden, "The node was revoked",
-		"node %s was revoked at %s by %s: its key is barred for good; to run this machine again, remove its state folder and enroll it again", rec.ID, rec.Revoked.Format(time.RFC3339), rec.RevokedBy)
+		"node %s was revoked at %s by %s: its key is permanently banned; to run this machine again, remove its state folder and enroll it again", rec.ID, rec.Revoked.Format(time.RFC3339), rec.RevokedBy)
 }
 
 // GossipAllow refuses gossip of nodes that are not registered or were revoked,

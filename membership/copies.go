@@ -69,6 +69,6 @@ func (n *node) copyCause(a, b netip.Addr) string {
 	if n.addressBefore != "" && n.addressBefore != n.address {
 		where += fmt.Sprintf(", serving on %s and on %s", n.addressBefore, n.address)
 	}
-	return fmt.Sprintf("two gateways run with the identity of this node, %s, and only one of them is given traffic: "+
-		"its state folder was copied. Stop the copy, empty its state folder, and start it again: it enrolls as a node of its own", where)
+	return fmt.Sprintf("two gateways run with the identity of this node, %s, and only one of them receives traffic: its state folder was copied."+
+		" Stop the copy, empty its state folder, and start it again: it enrolls as a new node", where)
 }

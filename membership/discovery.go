@@ -35,11 +35,11 @@ func ServesRight(n api.Node, now time.Time) (bool, string) {
 		return true, ""
 	}
 	if (l.Applied == nil || l.Applied.Number == 0) && n.Enrolled.After(want.Time) {
-		return false, fmt.Sprintf("it runs its own file and has not run any revision of group %s yet; revision %d is wanted", n.Group, want.Number)
+		return false, fmt.Sprintf("it runs its own file and has not run any revision of group %s yet; it should run revision %d", n.Group, want.Number)
 	}
 	refused := l.Attempted != nil && l.Attempted.SHA256 == want.SHA256 && l.Attempted.Error != ""
 	if n.State == api.Alive && n.StateSince.After(want.Time) && !refused && now.Sub(n.StateSince) < settleFor {
-		return false, fmt.Sprintf("it came back and has not taken revision %d yet", want.Number)
+		return false, fmt.Sprintf("it has returned but has not applied revision %d yet", want.Number)
 	}
 	return true, ""
 }

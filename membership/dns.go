@@ -195,7 +195,7 @@ func (d *DNS) serve(w dns.ResponseWriter, q *dns.Msg) {
 	a.Truncate(size)
 	d.set.GetOrCreateCounter(`binnacle_dns_answers_total{rcode="` + dns.RcodeToString[a.Rcode] + `"}`).Inc()
 	if err := w.WriteMsg(a); err != nil {
-		d.o.Log.Debug("DNS answer not sent", "peer", w.RemoteAddr(), "err", err)
+		d.o.Log.Debug("could not send a DNS response", "peer", w.RemoteAddr(), "err", err)
 	}
 }
 

@@ -247,7 +247,7 @@ func chooseGroup(requested, token, old binnacle.Group) (binnacle.Group, error) {
 	switch {
 	case token != "" && requested != "" && token != requested:
 		return "", problem(http.StatusForbidden, "The join token is for another group",
-			"the token is for group %q and the node asks for %q: use a token of that group, or leave the group out", token, requested)
+			"the token is for group %q but the node requested %q: use a token of that group, or omit the group", token, requested)
 	case token != "":
 		return token, nil
 	case requested != "":
@@ -302,7 +302,7 @@ func (r *Registry) Renew(_ context.Context, cs *tls.ConnectionState, csrPEM []by
 	}
 	if keyFP != rec.KeyFP {
 		return Record{}, nil, problem(http.StatusBadRequest, "The renewal is not valid",
-			"csr: it is for another key than that of node %s: a new key needs a new enrollment", rec.ID)
+			"csr: its key is not the key of node %s: a new key needs a new enrollment", rec.ID)
 	}
 	certPEM, _, err := r.o.Authority.IssueNode(csrPEM, rec.ID)
 	if err != nil {

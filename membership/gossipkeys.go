@@ -137,7 +137,7 @@ func (g *GossipKeys) Rotate(ctx context.Context) error {
 	if _, err := g.change(ctx, func(r ring) (ring, bool) { return r.rotate(gossip.NewKey()), true }); err != nil {
 		return fmt.Errorf("rotate the gossip key: %w", err)
 	}
-	g.o.Log.Info("gossip key begins to change", "keys", gossip.KeyID(g.Keys()))
+	g.o.Log.Info("starting to rotate the gossip key", "keys", gossip.KeyID(g.Keys()))
 	return nil
 }
 
@@ -157,7 +157,7 @@ func (g *GossipKeys) Run(ctx context.Context, reports func() []string, changed f
 	err := g.reload(ctx) // catches writes from before the watch
 	for {
 		if err != nil && ctx.Err() == nil {
-			g.o.Log.Warn("gossip key does not change; trying on", "err", err)
+			g.o.Log.Warn("could not rotate the gossip key; will retry", "err", err)
 		}
 		if id := gossip.KeyID(g.Keys()); id != announced {
 			announced = id
@@ -201,10 +201,10 @@ func (g *GossipKeys) step(ctx context.Context, reports func() []string) error {
 		return err
 	}
 	keys := g.Keys()
-	g.o.Log.Info("gossip key changes", "from", gossip.KeyID(before), "to", gossip.KeyID(keys))
+	g.o.Log.Info("rotating the gossip key", "from", gossip.KeyID(before), "to", gossip.KeyID(keys))
 	if g.o.Events != nil && len(keys) == 1 {
 		_, err = g.o.Events.Append(ctx, api.Event{Kind: events.GossipKeyRotated, Actor: "manager",
-			Message: "the gossip key is now " + keys[0].ID + "; nodes that were away get it with their next plan"})
+			Message: "the gossip key is now " + keys[0].ID + "; offline nodes get it with their next plan"})
 	}
 	return err
 }

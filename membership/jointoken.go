@@ -25,7 +25,7 @@ func (t JoinToken) String() string { return t.ID + "." + t.Secret + "." + t.Fing
 // secretLen is the length of a secret: 32 bytes in base64url without padding.
 const secretLen = 43
 
-var errTokenForm = errors.New("want id.secret.fingerprint, as `binnacle token create` prints it or the manager's tokens folder holds it")
+var errTokenForm = errors.New("want id.secret.fingerprint, from `binnacle token create` or from the manager's tokens folder")
 
 // ParseJoinToken reads a join token, with white space around it as files have
 // it. Its errors never repeat the token.
@@ -46,9 +46,9 @@ func ParseJoinToken(s string) (JoinToken, error) {
 	case !isTokenID(t.ID):
 		return JoinToken{}, fmt.Errorf("join token: the id is not valid: %w", errTokenForm)
 	case len(t.Secret) != secretLen || !only(t.Secret, isBase64URL):
-		return JoinToken{}, fmt.Errorf("join token: the secret is not %d characters of base64url, was it cut off?: %w", secretLen, errTokenForm)
+		return JoinToken{}, fmt.Errorf("join token: the secret is not %d characters of base64url (it may be truncated): %w", secretLen, errTokenForm)
 	case !pki.IsFingerprint(t.Fingerprint):
-		return JoinToken{}, fmt.Errorf("join token: the fingerprint is not 64 hex digits, was it cut off?: %w", errTokenForm)
+		return JoinToken{}, fmt.Errorf("join token: the fingerprint is not 64 hex digits (it may be truncated): %w", errTokenForm)
 	}
 	return t, nil
 }

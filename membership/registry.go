@@ -162,6 +162,6 @@ func (r eventRecorder) record(ctx context.Context, e api.Event) {
 		return
 	}
 	if _, err := r.events.Append(ctx, e); err != nil {
-		r.log.Error("event not kept", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
+		r.log.Error("could not store an event", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
 	}
 }

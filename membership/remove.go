@@ -74,11 +74,11 @@ func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeO
 	done.Detail = aboutToken(done)
 	if name := r.DeclaredName(rec.Token); name != "" {
 		done.Token, done.TokenNodes = rec.Token, r.enrolledBy(rec.Token)
-		done.Detail = "its join secret is still valid, so whoever has the machine can enroll it again under another id: replace the file " + name + " in --credentials-dir"
+		done.Detail = "its join secret is still valid, so anyone with the machine can enroll it again under another id: replace the file " + name + " in --credentials-dir"
 	}
 	r.announceChange()
 	r.log.Info("node revoked", "node", id, "name", rec.Name, "actor", o.Actor, "token", done.Token, "token_revoked", done.TokenRevoked)
-	message := rec.Name + " was revoked: its key is barred"
+	message := rec.Name + " was revoked: its key is banned"
 	if done.Detail != "" {
 		message += "; " + done.Detail
 	}
@@ -170,9 +170,9 @@ func aboutToken(n api.RevokedNode) string {
 	case n.Token == "":
 		return ""
 	case !n.TokenRevoked:
-		return fmt.Sprintf("its join token %s is still good, so whoever has the machine can enroll it again under another id: `binnacle token revoke %s` ends that", n.Token, n.Token)
+		return fmt.Sprintf("its join token %s is still valid, so anyone with the machine can enroll it again under another id: revoke it with `binnacle token revoke %s`", n.Token, n.Token)
 	case n.TokenNodes > 0:
-		return fmt.Sprintf("its join token %s was revoked, too; %s enrolled by it and can stay, but new ones need another token", n.Token, others)
+		return fmt.Sprintf("its join token %s was revoked, too; %s enrolled with it and can stay, but new ones need another token", n.Token, others)
 	}
 	return fmt.Sprintf("its join token %s was revoked, too", n.Token)
 }

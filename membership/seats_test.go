@@ -133,7 +133,7 @@ func TestLeaseEnded(t *testing.T) {
 		c.announced(events.NodeLeft)
 		c.poll(time.Hour, rec.ID)
 		n, _ := c.reg.Get(rec.ID, time.Now())
-		if n.State != api.Left || n.StateCause != "its lease ended" || len(n.Conditions) != 1 || n.Conditions[0].Kind != api.CondLeaseEnded {
+		if n.State != api.Left || n.StateCause != "its lease expired" || len(n.Conditions) != 1 || n.Conditions[0].Kind != api.CondLeaseEnded {
 			t.Errorf("got %s (%s), %+v; want left, its lease ended, with that condition", n.State, n.StateCause, n.Conditions)
 		}
 		c.ready("gw-1")

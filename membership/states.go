@@ -144,11 +144,11 @@ func StateOf(s Signs, now time.Time, p Periods) Verdict {
 // lifeOf decides a node's verdict, except for its conditions.
 func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 	if !s.LeftAt.IsZero() {
-		return Verdict{State: api.Left, Since: s.LeftAt, Cause: "it said that it stops"}
+		return Verdict{State: api.Left, Since: s.LeftAt, Cause: "it announced its shutdown"}
 	}
 	if !s.LeaseEnded.IsZero() {
 		return Verdict{
-			State: api.Left, Since: s.LeaseEnded, Cause: "its lease ended",
+			State: api.Left, Since: s.LeaseEnded, Cause: "its lease expired",
 			ServesOn: s.PollBroken.IsZero() && now.Sub(latest(s.LastPoll, s.Resumed)) < p.PollWithin,
 		}
 	}
@@ -165,18 +165,18 @@ func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 	}
 	broken := !s.PollBroken.IsZero()
 	if broken && refuses(s) && now.Sub(s.PollBroken) >= p.BrokenSuspect {
-		return Verdict{State: api.Suspect, Since: s.PollBroken.Add(p.BrokenSuspect), Cause: "the connection of its poll broke, and it refuses others", Doubted: true}
+		return Verdict{State: api.Suspect, Since: s.PollBroken.Add(p.BrokenSuspect), Cause: "its poll was disconnected, and it refuses new connections", Doubted: true}
 	}
 	if s.Gossip == gossip.Suspect && !hintsWrong(s, now, p) {
-		return Verdict{State: api.Suspect, Since: s.GossipAt, Cause: "gossip: it answered no probe", Doubted: broken}
+		return Verdict{State: api.Suspect, Since: s.GossipAt, Cause: "gossip: it did not respond to probes", Doubted: broken}
 	}
 	if calledDead(s, now, p) {
-		return Verdict{State: api.Suspect, Since: s.GossipAt, Cause: "gossip: no member reaches it", Doubted: broken}
+		return Verdict{State: api.Suspect, Since: s.GossipAt, Cause: "gossip: no member can reach it", Doubted: broken}
 	}
 	return Verdict{State: api.Alive, Since: s.AliveSince}
 }
 
-const causeLostBefore = "it was lost before the manager started, and did not come back"
+const causeLostBefore = "it was lost before the manager started, and has not returned"
 
 // lostAt returns when the node was lost and why, or the zero time.
 func lostAt(s Signs, now time.Time, p Periods) (time.Time, string) {
@@ -185,7 +185,7 @@ func lostAt(s Signs, now time.Time, p Periods) (time.Time, string) {
 	}
 	if calledDead(s, now, p) {
 		if at := s.GossipAt.Add(p.GossipLost); !now.Before(at) {
-			return at, "gossip: no member reaches it, and it has not polled since"
+			return at, "gossip: no member can reach it, and it has not polled since"
 		}
 	}
 	if !s.PollBroken.IsZero() {
@@ -207,11 +207,11 @@ func brokenUntil(s Signs, p Periods) (time.Time, string) {
 	silent := s.PollBroken.Add(p.BrokenSilent)
 	switch {
 	case refuses(s):
-		return s.PollBroken.Add(p.BrokenLost), "the connection of its poll broke, and it refuses others"
+		return s.PollBroken.Add(p.BrokenLost), "its poll was disconnected, and it refuses new connections"
 	case s.Answered.After(s.PollBroken):
-		return latest(silent, s.LastPoll.Add(p.PollWithin)), "the connection of its poll broke, and it has not polled since, though it takes connections"
+		return latest(silent, s.LastPoll.Add(p.PollWithin)), "its poll was disconnected and it has not polled since, although it accepts connections"
 	}
-	return silent, "the connection of its poll broke, and it has not polled since"
+	return silent, "its poll was disconnected, and it has not polled since"
 }
 
 // refuses reports whether a node whose poll is broken refuses connections.
@@ -240,15 +240,15 @@ func conditionsOf(s Signs, v Verdict, now time.Time, p Periods) []api.Condition 
 		add(api.CondFlapping, s.Losses[len(s.Losses)-n+p.FlapCount-1], fmt.Sprintf("lost %d times within %v", n, p.FlapWindow))
 	}
 	if v.State == api.Left && s.LeftAt.IsZero() {
-		cause := "it serves under its fallback rate and asks for a lease"
+		cause := "it is limited to its fallback rate and is requesting a lease"
 		if !v.ServesOn {
-			cause = "it served under its fallback rate and is not heard of any more"
+			cause = "it was limited to its fallback rate and has stopped reporting"
 		}
 		add(api.CondLeaseEnded, s.LeaseEnded, cause)
 	}
 	if v.State == api.Alive || v.State == api.Suspect {
 		if !s.DrainingSince.IsZero() {
-			add(api.CondDraining, s.DrainingSince, "it takes no new traffic")
+			add(api.CondDraining, s.DrainingSince, "it receives no new traffic")
 		}
 		if since, cause := gossipConflict(s, now, p); cause != "" {
 			add(api.CondGossipConflict, since, cause)
@@ -257,7 +257,7 @@ func conditionsOf(s Signs, v Verdict, now time.Time, p Periods) []api.Condition 
 			add(api.CondIdentityConflict, s.CopiedSince, s.CopyCause)
 		}
 		if !s.UDPBlocked.IsZero() && now.Sub(s.UDPBlocked) < p.UDPBlockedFor {
-			add(api.CondUDPBlocked, s.UDPBlockedSince, "gossip reaches it over TCP but not over UDP: open UDP on the gossip port both ways")
+			add(api.CondUDPBlocked, s.UDPBlockedSince, "gossip reaches it over TCP but not over UDP: allow UDP on the gossip port in both directions")
 		}
 	}
 	slices.SortFunc(conds, func(a, b api.Condition) int { return strings.Compare(a.Kind, b.Kind) })
@@ -270,10 +270,10 @@ func gossipConflict(s Signs, now time.Time, p Periods) (time.Time, string) {
 	case !s.Conflict.IsZero() && now.Sub(s.Conflict) < p.HintsWrong:
 		return s.Conflict, s.ConflictCause
 	case s.Gossip == gossip.Dead && hintsWrong(s, now, p):
-		return s.GossipWrongSince, "gossip calls it dead while it polls: its gossip port, UDP and TCP, cannot be reached"
+		return s.GossipWrongSince, "it polls, but gossip reports it as dead: its gossip port (UDP and TCP) is unreachable"
 	case s.GossipExpected && s.Gossip != gossip.Alive && s.Gossip != gossip.Suspect:
 		if at := latest(latest(s.AliveSince, s.GossipAt), s.Resumed).Add(p.GossipGrace); !now.Before(at) {
-			return at, "it polls but gossip does not hear of it: its gossip port or the manager's, UDP and TCP, cannot be reached"
+			return at, "it polls but is not seen in gossip: its gossip port or the manager's (UDP and TCP) is unreachable"
 		}
 	}
 	return time.Time{}, ""

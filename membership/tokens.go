@@ -103,7 +103,7 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 		tok.Expires = now.Add(time.Duration(n.ExpiresIn * float64(time.Second)))
 	}
 	if err := state.CreateJSON(ctx, t.store, PrefixTokens+jt.ID, tok); err != nil {
-		return api.CreatedToken{}, fmt.Errorf("keep join token: %w", err)
+		return api.CreatedToken{}, fmt.Errorf("save join token: %w", err)
 	}
 	expires := "never"
 	if !tok.Expires.IsZero() {
@@ -173,7 +173,7 @@ func (t *Tokens) madeFirst(ctx context.Context, path string) (bool, error) {
 // that to the next start.
 func (t *Tokens) markFirstWritten(ctx context.Context) error {
 	if _, err := state.PutJSON(ctx, t.store, keyFirstToken, true); err != nil && !errors.Is(err, state.ErrReadOnly) {
-		return fmt.Errorf("note the first join token: %w", err)
+		return fmt.Errorf("record the first join token: %w", err)
 	}
 	return nil
 }
@@ -183,11 +183,11 @@ const maxTokenLife = 100 * 365 * 24 * time.Hour
 
 func checkNewToken(n api.NewToken) error {
 	bad := func(format string, args ...any) error {
-		return problem(http.StatusBadRequest, "The token cannot be made", format, args...)
+		return problem(http.StatusBadRequest, "The token cannot be created", format, args...)
 	}
 	switch {
 	case n.Kind != KindJoin:
-		return bad("kind %q is not a join token's; use %q", n.Kind, KindJoin)
+		return bad("kind %q is not valid for a join token; use %q", n.Kind, KindJoin)
 	case n.Role != "" || len(n.Rights) > 0:
 		return bad("a join token has no role and no rights; leave them out")
 	case len(n.Name) > 100:
@@ -292,7 +292,7 @@ func (u use) expired(now time.Time) error {
 func (u use) allowsUse() error {
 	if u.token.UsesMax > 0 && u.token.Uses >= u.token.UsesMax {
 		return problem(http.StatusUnauthorized, "The join token is used up",
-			"join token %s allowed %d enrollments, and they are used; create one with `binnacle token create`", u.token.ID, u.token.UsesMax)
+			"join token %s has reached its limit of %d enrollments; create a new one with `binnacle token create`", u.token.ID, u.token.UsesMax)
 	}
 	return nil
 }

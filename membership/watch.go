@@ -58,7 +58,7 @@ func (r *reconciler) run(ctx context.Context) {
 			err = r.reconcileAll(ctx, time.Now())
 		}
 		if err != nil && ctx.Err() == nil && !failing {
-			r.log.Warn("node states are not kept; trying on", "err", err)
+			r.log.Warn("could not save node states; will retry", "err", err)
 		}
 		failing = err != nil
 		select {
@@ -109,7 +109,7 @@ func (r *reconciler) reconcileNodes(ctx context.Context, now time.Time, nodes it
 		r.recordTransition(ctx, t)
 	}
 	for _, e := range f.copied {
-		r.log.Warn("two machines run as one node", "node", e.Node, "cause", e.Message)
+		r.log.Warn("two machines have the same node identity", "node", e.Node, "cause", e.Message)
 		r.events.record(ctx, e)
 	}
 	return err
@@ -228,7 +228,7 @@ func (r *reconciler) storeLives(ctx context.Context, lives map[binnacle.NodeID]l
 				}
 			}
 			r.table.mu.Unlock()
-			return fmt.Errorf("keep node states: %w", err)
+			return fmt.Errorf("save node states: %w", err)
 		}
 	}
 	return nil
@@ -266,7 +266,7 @@ func (r *reconciler) recordTransition(ctx context.Context, t transition) {
 	}
 	if t.flapped {
 		f := e
-		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s comes and goes (%s); its changes are not recorded until it is stable", n.Name, n.StateCause)
+		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s is flapping (%s); its changes are not recorded until it is stable", n.Name, n.StateCause)
 		r.events.record(ctx, f)
 	}
 	// While a node flaps, only a change that ends the flapping gets an event.
@@ -275,7 +275,7 @@ func (r *reconciler) recordTransition(ctx context.Context, t transition) {
 	}
 	switch n.State {
 	case api.Alive:
-		e.Kind, e.Message = events.NodeAlive, fmt.Sprintf("%s is alive again, it was %s", n.Name, t.from)
+		e.Kind, e.Message = events.NodeAlive, fmt.Sprintf("%s is alive again after being %s", n.Name, t.from)
 		if t.from == api.Left {
 			e.Kind, e.Message = events.NodeJoined, n.Name+" joined again"
 		}

@@ -136,12 +136,12 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 	group("see", "Inspect the cluster:",
 		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
 		newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
-	group("steer", "Steer it:",
+	group("steer", "Change the cluster:",
 		newConfig(&conn), newEndpoint(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
-		newDrain(&conn, "drain", "Keep a node up but let its traffic move to the others"),
-		newDrain(&conn, "undrain", "Let a drained node take traffic again"))
-	group("clients", "Admit and refuse its clients:", newRevocation(&conn), newAPIKey(&conn))
-	group("admin", "Look after it:",
+		newDrain(&conn, "drain", "Move traffic away from a node without stopping it"),
+		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
+	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn))
+	group("admin", "Administer the cluster:",
 		newManagers(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",

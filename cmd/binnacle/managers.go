@@ -33,7 +33,7 @@ func newManagers(conn *connection) *cobra.Command {
 	cmd.AddCommand(newInvite(conn), &cobra.Command{
 		Use: "lead NAME", Short: "Transfer leadership to another manager", Args: exactArgs(1), RunE: show((*api.Client).MoveLead),
 	}, &cobra.Command{
-		Use: "remove NAME", Short: "Take a manager out of the group", Args: exactArgs(1), RunE: show((*api.Client).RemoveManager),
+		Use: "remove NAME", Short: "Remove a manager from the group", Args: exactArgs(1), RunE: show((*api.Client).RemoveManager),
 		Long: "Remove takes a manager out of the group. If it still runs, it stops. Its disk keeps the cluster key, so erase it, or run `binnacle cluster-key rotate`.",
 	})
 	return cmd

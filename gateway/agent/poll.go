@@ -217,7 +217,7 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 		}
 		p.leftBehind, cause = true, fmt.Errorf("%s: %w", leftBehindAdvice, cause)
 	} else if p.failures == 0 {
-		a.log.Warn("the manager does not answer polls; keeping the current plan", "manager", l.addr, "err", cause)
+		a.log.Warn("the manager does not respond to polls; keeping the current plan", "manager", l.addr, "err", cause)
 	}
 	a.credentials.settle()
 	a.setJoin(joinAway, cause.Error())

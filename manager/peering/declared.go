@@ -38,10 +38,10 @@ const (
 var (
 	// ErrNoMember says that this manager was removed from its group, or that the group was
 	// replaced. After SetAside it can join again.
-	ErrNoMember = errors.New("this manager is no member")
+	ErrNoMember = errors.New("this manager is not a member")
 	// ErrShrunk says that the declared members cannot reach a quorum, because the others
 	// have left. This manager is the first of them, and is to run Recover.
-	ErrShrunk = errors.New("the members that are no longer declared have left, and the quorum with them")
+	ErrShrunk = errors.New("the quorum was lost when the members that are no longer declared left")
 )
 
 // noMemberError is an ErrNoMember with advice for a person.
@@ -111,7 +111,7 @@ func (d *declaration) step(ctx context.Context) error {
 			return d.MoveLead(ctx, v.ID)
 		}
 	}
-	return errors.New("this manager leads and is not among --members, but no declared member can lead")
+	return errors.New("this manager is the leader and is not in --members, but no declared member can lead")
 }
 
 // surplus returns the members that no answering manager declares, the silent ones first. While
@@ -183,7 +183,7 @@ func (g *Group) checkStanding(ctx context.Context) error {
 		case s.Cluster == "": // it is silent or empty
 		case s.Cluster != g.o.Authority.Cluster():
 			if addr == g.o.Join.Members[0] && g.local.Load() == nil {
-				return fmt.Errorf("the first of --members, %s, is of cluster %s, and this manager of %s: empty the data directories of the cluster that you do not want",
+				return fmt.Errorf("the first of --members, %s, belongs to cluster %s, but this manager belongs to %s: empty the data directories of the cluster that you do not want",
 					addr, s.Cluster, g.o.Authority.Cluster())
 			}
 		case s.Removed:

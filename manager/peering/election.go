@@ -114,7 +114,7 @@ func (g *Group) keepLead(ctx context.Context, ranking []view, rank int) error {
 	if rank <= 0 || worseThan(ranking[rank], ranking[0]) == "" {
 		e.best = time.Now()
 	} else if time.Since(e.best) > yieldAfter {
-		g.log.Info("handing over the lead", "to", ranking[0].Name, "because", "this manager "+worseThan(ranking[rank], ranking[0]))
+		g.log.Info("transferring leadership", "to", ranking[0].Name, "because", "this manager "+worseThan(ranking[rank], ranking[0]))
 		return g.handOver(ctx, ranking[0].ID, 0)
 	}
 	if time.Since(e.since) < renewEvery-HeartbeatEvery && g.store.Leads() {
@@ -204,7 +204,7 @@ func (v view) ineligible() string {
 	case !v.answers:
 		return "is not responding"
 	case !v.voter:
-		return "is a copy, and gets a vote when the number of managers is odd"
+		return "is a non-voting copy, and gets a vote when the number of managers is odd"
 	case !v.beat.Ready:
 		return "is starting or stopping"
 	case !v.beat.Quorum:
@@ -224,7 +224,7 @@ func worseThan(a, b view) string {
 	case newer < 0:
 	case a.clockIsOff() != b.clockIsOff():
 		if a.clockIsOff() {
-			return "has a wrong clock"
+			return "has a skewed clock"
 		}
 	case a.lacksHistory() && !b.lacksHistory():
 		return "lacks telemetry of the last 15 minutes, which gates need"

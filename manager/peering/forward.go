@@ -116,8 +116,8 @@ func (g *Group) forward(w http.ResponseWriter, r *http.Request, leader Peer, pre
 			return nil
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-			g.log.Debug("the leader did not answer a change", "leader", leader.Name, "path", r.URL.Path, "err", err)
-			failed = httpkit.Fail(http.StatusServiceUnavailable, "the leading manager %s went silent during this call, which may have taken effect: look before you repeat it", leader.Name)
+			g.log.Debug("the leader did not respond to a forwarded change", "leader", leader.Name, "path", r.URL.Path, "err", err)
+			failed = httpkit.Fail(http.StatusServiceUnavailable, "the leader %s stopped responding during this request: check whether it took effect before you retry", leader.Name)
 		},
 	}
 	proxy.ServeHTTP(w, r.WithContext(ctx))

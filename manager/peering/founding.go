@@ -76,7 +76,7 @@ func wasMember(dataDir string) bool {
 func (j Join) AwaitGroup(ctx context.Context, dataDir, self string, ln net.Listener, log *slog.Logger) (Join, error) {
 	defer ln.Close()
 	if !slices.Contains(j.Members, self) {
-		return j, fmt.Errorf("--members does not name this manager's --advertise-addr %s: add it at all managers, or stop this one", self)
+		return j, fmt.Errorf("--members does not include this manager's --advertise-addr %s: add it on all managers, or stop this one", self)
 	}
 	if len(j.Addrs) == 0 {
 		return j, nil
@@ -91,7 +91,7 @@ func (j Join) AwaitGroup(ctx context.Context, dataDir, self string, ln net.Liste
 		if found, err := j.othersAreEmpty(ctx, newClient(config), log); err != nil {
 			return j, err
 		} else if found {
-			log.Info("all other members are empty: this manager founds the cluster")
+			log.Info("no other member has data; this manager is creating the cluster")
 			j.Addrs = nil
 			return j, nil
 		}

@@ -174,8 +174,8 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "the choice of a leader", g.elect) })
-	wg.Go(func() { g.repeat(ctx, time.Second, "the upkeep of members", g.reconcileMembers) })
+	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "leader election", g.elect) })
+	wg.Go(func() { g.repeat(ctx, time.Second, "member maintenance", g.reconcileMembers) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the search for moved members", g.findMoved) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the rotation of the cluster key", g.tendRotation) })
 	ended := make(chan error, 2)
@@ -229,7 +229,7 @@ func (g *Group) repeat(ctx context.Context, every time.Duration, what string, st
 		err := step(one)
 		cancel()
 		if err != nil && !failing && ctx.Err() == nil {
-			g.log.Warn("the manager group has a problem; trying again", "with", what, "err", err)
+			g.log.Warn("a task of the manager group failed; retrying", "with", what, "err", err)
 		}
 		failing = err != nil
 	}

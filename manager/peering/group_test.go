@@ -102,7 +102,7 @@ func TestWrongClockIsNamed(t *testing.T) {
 			g.members = append(g.members, member{Peer: p.Self()})
 			testkit.WaitFor(t, "a heartbeat", func() bool { return g.hear(t.Context(), p.Self()).beat.ID != "" })
 		}
-		if got := g.Status(nil).Attention; len(got) != 1 || got[0].Subject != want || !strings.Contains(got[0].Text, "clock that is wrong by") {
+		if got := g.Status(nil).Attention; len(got) != 1 || got[0].Subject != want || !strings.Contains(got[0].Text, "clock that is off by") {
 			t.Errorf("clocks ahead by %v: got %+v; want %s", offsets, got, want)
 		}
 	}
@@ -114,7 +114,7 @@ func TestInvitationEndsWithItsToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.redeem(t.Context(), inv.Token); err == nil || !strings.Contains(err.Error(), "ended with the token") {
+	if err := g.redeem(t.Context(), inv.Token); err == nil || !strings.Contains(err.Error(), "expired with the token") {
 		t.Errorf("got %v; want a refusal", err)
 	}
 }

@@ -114,9 +114,9 @@ func (g *Group) hear(ctx context.Context, p Peer) heard {
 	defer g.mu.Unlock()
 	h := g.heard[p.ID]
 	if err != nil && h.answers {
-		g.log.Warn("a manager does not answer", "name", p.Name, "addr", p.Addr, "err", err)
+		g.log.Warn("a manager is not responding", "name", p.Name, "addr", p.Addr, "err", err)
 	} else if err == nil && !h.answers {
-		g.log.Info("a manager answers", "name", p.Name, "addr", p.Addr)
+		g.log.Info("a manager is responding", "name", p.Name, "addr", p.Addr)
 	}
 	otherKey := errors.Is(err, pki.ErrOtherKey)
 	if otherKey && !h.otherKey {

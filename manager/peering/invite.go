@@ -122,7 +122,7 @@ func (g *Group) handleKey(w http.ResponseWriter, r *http.Request) error {
 // redeem uses an invitation up.
 func (g *Group) redeem(ctx context.Context, text string) error {
 	refuse := func(why string) error {
-		return httpkit.Fail(http.StatusForbidden, "the invitation %s: make another with `binnacle managers invite`", why)
+		return httpkit.Fail(http.StatusForbidden, "the invitation %s: create another with `binnacle managers invite`", why)
 	}
 	t, err := membership.ParseJoinToken(text)
 	if err != nil {
@@ -134,7 +134,7 @@ func (g *Group) redeem(ctx context.Context, text string) error {
 	case err != nil && !errors.Is(err, state.ErrNotFound):
 		return err
 	case subtle.ConstantTimeCompare(hash[:], inv.Hash) != 1 || inv.Epoch != g.store.Epoch():
-		return refuse("is unknown or was used already")
+		return refuse("is unknown or was already used")
 	case g.o.Authority.Rotated() && inv.Key != g.o.Authority.Newest().Fingerprint():
 		return refuse("is from before a rotation of the cluster key")
 	case time.Now().After(inv.Expires):
@@ -144,12 +144,12 @@ func (g *Group) redeem(ctx context.Context, text string) error {
 		if maker, err := access.HolderOf(ctx, g.store, inv.Token); err != nil {
 			return err
 		} else if maker.Role != access.Admin {
-			return refuse("ended with the token that made it")
+			return refuse("expired with the token that created it")
 		}
 	}
 	err = g.store.Unfenced().Txn(ctx, []state.Cond{state.IfVersion(key, version)}, []state.Op{state.OpDelete(key)})
 	if errors.Is(err, state.ErrConflict) {
-		return refuse("was used already")
+		return refuse("was already used")
 	}
 	return err
 }

@@ -48,7 +48,7 @@ type Join struct {
 }
 
 // errNobody says that no manager of Join.Addrs answered.
-var errNobody = errors.New("no manager answers")
+var errNobody = errors.New("no manager responds")
 
 // FetchKey brings the cluster key into a data directory that has none. It returns
 // the Join to go on with, which has no addresses if a new cluster is to be founded.
@@ -64,7 +64,7 @@ func (j Join) FetchKey(ctx context.Context, dataDir string, log *slog.Logger) (J
 	q.CanRotate = true
 	var key clusterKey
 	if err := j.ask(ctx, newClient(config), pathKey, q, &key, log); j.OrCreate && errors.Is(err, errNobody) {
-		log.Warn("no manager of --join answers: this one founds a new cluster", "err", err)
+		log.Warn("no manager in --join responds; creating a new cluster", "err", err)
 		j.Addrs = nil
 		return j, nil
 	} else if err != nil {
@@ -87,7 +87,7 @@ func (j Join) credentials() (*tls.Config, keyRequest, error) {
 	if j.InvitationFile == "" {
 		config, err := j.secretTLS()
 		if config == nil && err == nil {
-			err = errors.New("--join needs --invitation-file, which `binnacle managers invite` fills, or --join-secret-file")
+			err = errors.New("--join needs --invitation-file (from `binnacle managers invite`) or --join-secret-file")
 		}
 		return config, keyRequest{}, err
 	}
@@ -97,7 +97,7 @@ func (j Join) credentials() (*tls.Config, keyRequest, error) {
 	}
 	t, err := membership.ParseJoinToken(text)
 	if err != nil || !strings.HasPrefix(t.ID, "m-") {
-		return nil, keyRequest{}, fmt.Errorf("%s holds no invitation: `binnacle managers invite` prints one, and a node's join token is none", j.InvitationFile)
+		return nil, keyRequest{}, fmt.Errorf("%s contains no invitation: create one with `binnacle managers invite`; a node's join token does not work here", j.InvitationFile)
 	}
 	config := pki.EnrollTLS(t.Fingerprint)
 	config.ServerName = pki.PeerServerName
@@ -137,7 +137,7 @@ func (j Join) ask(ctx context.Context, c *http.Client, path string, in, out any,
 			case errors.Is(err, pki.ErrOtherSecret):
 				return fmt.Errorf("--join %s: %w", addr, err)
 			case errors.Is(err, http.ErrSchemeMismatch):
-				return fmt.Errorf("--join %s speaks plain HTTP: name the port of the nodes, %d by default", addr, binnacle.PortNode)
+				return fmt.Errorf("--join %s speaks plain HTTP: use the port of the node API, %d by default", addr, binnacle.PortNode)
 			case isAnswer && p.Status < http.StatusInternalServerError:
 				return fmt.Errorf("--join %s: %s", addr, p.Detail)
 			}

@@ -95,7 +95,7 @@ func (g *Group) loadMembers(ctx context.Context) error {
 	g.members = all
 	g.mu.Unlock()
 	if err := g.rememberPeers(); err != nil {
-		g.log.Warn("the addresses of the other managers were not saved", "err", err)
+		g.log.Warn("could not save the addresses of the other managers", "err", err)
 	}
 	if local := g.local.Load(); local != nil {
 		local.Changed()
@@ -147,7 +147,7 @@ func (g *Group) handleAdmit(w http.ResponseWriter, r *http.Request) error {
 	if h, err := g.fetchHeartbeat(r.Context(), q.Addr); err != nil {
 		return httpkit.Fail(http.StatusBadGateway, "the leader cannot reach this manager at %s (%v): open that port, or set --advertise-addr", q.Addr, err)
 	} else if h.ID != q.ID {
-		return httpkit.Fail(http.StatusConflict, "the leader finds another manager at %s: set --advertise-addr to an address of this one", q.Addr)
+		return httpkit.Fail(http.StatusConflict, "the leader reaches a different manager at %s: set --advertise-addr to an address of this one", q.Addr)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), joinTry)
 	defer cancel()
@@ -200,13 +200,13 @@ func (g *Group) Remove(ctx context.Context, name, actor string) error {
 	defer g.reconfigure.Unlock()
 	m, ok := g.member(name)
 	if m.ID == g.id.ID || name == g.Self().Name {
-		return httpkit.Fail(http.StatusConflict, "manager %s leads: move the lead first, with `binnacle managers lead NAME`", name)
+		return httpkit.Fail(http.StatusConflict, "manager %s is the leader: transfer leadership first with `binnacle managers lead NAME`", name)
 	} else if !ok {
 		return g.errUnknown(name)
 	}
 	rest := slices.DeleteFunc(g.view(), func(v view) bool { return v.ID == m.ID })
 	if q := quorumOf(rest); g.raft != nil && q.answering < q.needed() {
-		return httpkit.Fail(http.StatusConflict, "without %s only %d of %d voting managers would answer, and %d are needed: remove the silent ones first", m.Name, q.answering, q.voters, q.needed())
+		return httpkit.Fail(http.StatusConflict, "without %s only %d of %d voting managers would be reachable, and %d are needed: remove the unreachable ones first", m.Name, q.answering, q.voters, q.needed())
 	}
 	return g.remove(context.WithoutCancel(ctx), m.Peer, actor, false)
 }
@@ -271,7 +271,7 @@ func (g *Group) reconcileMembers(ctx context.Context) error {
 			if err := g.raft.Promote(ctx, m); err != nil {
 				return fmt.Errorf("give %s a vote: %w", p.Name, err)
 			}
-			g.log.Info("a copy became a voting manager", "name", p.Name)
+			g.log.Info("a non-voting manager became a voter", "name", p.Name)
 		}
 	}
 	return nil

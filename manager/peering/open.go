@@ -34,7 +34,7 @@ func (g *Group) OpenState(ctx context.Context) (_ *state.Store, err error) {
 	embedded := etcd.Exists(o.Dir)
 	switch external := o.External.Enabled(); {
 	case external && embedded:
-		return nil, fmt.Errorf("--state-endpoints: %s has a control state of its own: take a backup, move that folder away, and run `binnacle-manager restore --state-endpoints …`", o.Dir)
+		return nil, fmt.Errorf("--state-endpoints: %s already has an embedded control state: take a backup, move that folder away, and run `binnacle-manager restore --state-endpoints …`", o.Dir)
 	case !external && g.id.External:
 		return nil, errors.New("--state-endpoints is missing: this manager keeps its control state in an external etcd")
 	case embedded || g.id.External:

@@ -82,9 +82,9 @@ func tolerance(all []view, external bool) string {
 	copyAt := slices.IndexFunc(all, func(v view) bool { return !v.voter })
 	switch {
 	case len(all) == 1:
-		return "1 manager: nothing can be changed while it is away. `binnacle managers invite` adds another."
+		return "1 manager: no changes are possible while it is down. `binnacle managers invite` adds another."
 	case len(all) == 2 && copyAt >= 0:
-		return text + all[copyAt].Name + " is a copy. Add a third, and any one may fail."
+		return text + all[copyAt].Name + " is a non-voting copy. Add a third, and any one may fail."
 	case len(all) == 2 && !external:
 		return text + "both vote, so changes need both. Add a third, and any one may fail."
 	case q.voters == 1:
@@ -106,17 +106,17 @@ func (g *Group) obstacle(all []view) string {
 	q := quorumOf(all)
 	switch {
 	case g.raft == nil && !g.store.HasQuorum():
-		return "the external etcd does not answer"
+		return "the external etcd is not responding"
 	case g.raft != nil && q.voters == 1 && q.answering == 0:
-		return "the leader does not answer, and this manager is only its copy; start the leader, or run `binnacle-manager recover` here"
+		return "the leader is not responding, and this manager is a non-voting copy; start the leader, or run `binnacle-manager recover` here"
 	case g.raft != nil && q.answering == 1 && q.needed() > 1:
-		return fmt.Sprintf("1 of %d managers answers, %d are needed", q.voters, q.needed())
+		return fmt.Sprintf("only 1 of %d managers is reachable, and %d are needed", q.voters, q.needed())
 	case g.raft != nil && q.answering < q.needed():
-		return fmt.Sprintf("%d of %d managers answer, %d are needed", q.answering, q.voters, q.needed())
+		return fmt.Sprintf("only %d of %d managers are reachable, and %d are needed", q.answering, q.voters, q.needed())
 	case len(candidates(all)) == 0 && slices.ContainsFunc(all, func(v view) bool { return v.beat.DiskFull }):
 		return "every manager that could lead has a full disk"
 	}
-	return "this manager reaches no leader at the moment"
+	return "this manager cannot reach a leader"
 }
 
 // troubles lists what is wrong with one manager. self has the settings to compare.
@@ -132,21 +132,21 @@ func troubles(v view, silentSince time.Time, writable bool, self string, setting
 		return out
 	}
 	if !v.answers {
-		add("silent", "does not answer at %s", v.Addr)
+		add("silent", "is not responding at %s", v.Addr)
 		return out
 	}
 	if writable && v.beat.Ready && !v.beat.Quorum {
-		add("quorum", "answers, but does not reach the quorum: check its outgoing connections")
+		add("quorum", "responds, but cannot reach a quorum: check its outgoing connections")
 	}
 	if v.beat.DiskFull {
 		add("disk", "has a nearly full disk and cannot lead")
 	}
 	if v.clockIsOff() {
-		add("clock", "has a clock that is wrong by %v: synchronize it", v.clock.Abs().Round(time.Second))
+		add("clock", "has a clock that is off by %v: synchronize it", v.clock.Abs().Round(time.Second))
 	}
 	for _, flag := range slices.Sorted(maps.Keys(settings)) {
 		if theirs, ok := v.beat.Settings[flag]; ok && theirs != settings[flag] {
-			add(flag, "has --%s=%s, and %s has --%[1]s=%[4]s: give all managers the same", flag, theirs, self, settings[flag])
+			add(flag, "has --%s=%s, and %s has --%[1]s=%[4]s: use the same value on all managers", flag, theirs, self, settings[flag])
 		}
 	}
 	return out

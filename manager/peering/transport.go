@@ -174,13 +174,13 @@ func call(ctx context.Context, c *http.Client, method, addr, path string, in, ou
 	if p := new(api.Problem); json.Unmarshal(b, p) == nil && p.Status != 0 {
 		return p
 	}
-	return httpkit.Fail(http.StatusServiceUnavailable, "the manager at %s answers %s: it may still be starting", addr, resp.Status)
+	return httpkit.Fail(http.StatusServiceUnavailable, "the manager at %s returned %s: it may still be starting", addr, resp.Status)
 }
 
 // readRequest decodes the small JSON body of a request.
 func readRequest[T any](w http.ResponseWriter, r *http.Request) (v T, err error) {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&v); err != nil {
-		return v, httpkit.Fail(http.StatusBadRequest, "the body is not the JSON that %s takes", r.URL.Path)
+		return v, httpkit.Fail(http.StatusBadRequest, "invalid JSON body for %s", r.URL.Path)
 	}
 	return v, nil
 }

@@ -96,7 +96,7 @@ func Fetch(ctx context.Context, q Request) (*Result, error) {
 // choose resolves peers and picks at most maxPeers addresses at random.
 func choose(ctx context.Context, peers []string) (addrs []string, unresolved error) {
 	if len(peers) == 0 {
-		return nil, errors.New("no peer is named")
+		return nil, errors.New("no peer is configured")
 	}
 	for _, peer := range peers {
 		var ips []string
@@ -122,7 +122,7 @@ func (q Request) transport() (*http.Transport, error) {
 	key, blank := TokenKey(q.Secret), &x509.Certificate{}
 	der, err := x509.CreateCertificate(rand.Reader, blank, blank, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate for the join token: %w", err)
+		return nil, fmt.Errorf("create a certificate for the join token: %w", err)
 	}
 	return &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
@@ -169,7 +169,7 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	}
 	var o offer
 	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("decode its answer: %w", err)
+		return nil, fmt.Errorf("decode its response: %w", err)
 	}
 	b, err := o.open(clusterKey, chain[0].PublicKey, time.Now())
 	if err != nil {
@@ -182,7 +182,7 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 	case q.Fingerprint == "" && !claim.Verify(token.Voucher, q.Secret):
 		return nil, errors.New("its bundle is not from a manager that knows the join secret")
 	case q.Group != "" && q.Group != b.Group:
-		return nil, fmt.Errorf("the join token is for group %s, and this node asks for %s", b.Group, q.Group)
+		return nil, fmt.Errorf("the join token is for group %s, but this node requested %s", b.Group, q.Group)
 	case b.Revision.Number == 0 || fmt.Sprintf("%x", sha256.Sum256(o.Config)) != b.Revision.SHA256:
 		return nil, errors.New("the configuration is not the one that its bundle names")
 	}
@@ -190,7 +190,7 @@ func (q Request) verify(body []byte, chain []*x509.Certificate) (*Result, error)
 }
 
 // ErrDenied says that a manager answered and gives this node no bundle.
-var ErrDenied = errors.New("the manager gives this node no bootstrap bundle")
+var ErrDenied = errors.New("the manager sent this node no bootstrap bundle")
 
 // Renew gets a peer's bundle from the manager at addr; rt carries the node's
 // certificate. Any error but ErrDenied means that no manager with quorum answered.

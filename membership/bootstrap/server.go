@@ -103,19 +103,19 @@ func (s *Server) offerTo(r *http.Request) (offer, error) {
 	token, ok := b.token(r.TLS.PeerCertificates[0].PublicKey, time.Now())
 	switch {
 	case !ok:
-		return offer{}, errors.New("the join token is not valid here: it must name this peer's group, have no limit of uses, and be neither expired nor revoked")
+		return offer{}, errors.New("the join token is not valid here: it must name this peer's group, have no use limit, and be neither expired nor revoked")
 	// A caller that hangs up halfway must not make the manager look absent.
 	case s.ManagerAnswers(context.WithoutCancel(r.Context())):
-		return offer{}, errors.New("a manager answers this peer: check the new node's way to the managers")
+		return offer{}, errors.New("this peer can reach a manager: check the new node's connection to the managers")
 	case b.Revision.Number == 0:
 		return offer{}, fmt.Errorf("group %s has no revision", b.Group)
 	}
 	config, err := s.Config(b.Revision)
 	if err != nil {
-		s.Log.Warn("a new node asked for a revision that this node cannot hand out", "revision", b.Revision.Number, "err", err)
+		s.Log.Warn("a new node requested a revision that this node cannot provide", "revision", b.Revision.Number, "err", err)
 		return offer{}, fmt.Errorf("this peer has no working copy of revision %d", b.Revision.Number)
 	}
-	s.Log.Info("handed the group's configuration to a new node", "revision", b.Revision.Number, "token", token.ID, "from", r.RemoteAddr)
+	s.Log.Info("sent the group's configuration to a new node", "revision", b.Revision.Number, "token", token.ID, "from", r.RemoteAddr)
 	o := offer{Signed: c.Bundle, Config: config}
 	if s.CredentialList != nil {
 		o.Credentials = slices.DeleteFunc(s.CredentialList(), func(c api.Credential) bool { return c.Kind == api.CredentialLocal })

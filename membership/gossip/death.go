@@ -40,7 +40,7 @@ func (g *Gossip) onLeave(id binnacle.NodeID) {
 			}
 		}
 		return m.State
-	}, "others call it dead")
+	}, "other members report it as dead")
 }
 
 // confirmDeaths contacts members that were declared dead, so that they can refute it.

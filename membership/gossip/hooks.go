@@ -40,7 +40,7 @@ func (h *hooks) NotifyAlive(n *memberlist.Node) error {
 	switch seen := netip.AddrPortFrom(addr.Unmap(), n.Port); {
 	case string(rec.id) != n.Name:
 		g.count.refused("name").Inc()
-		return fmt.Errorf("it shows the metadata of %s", rec.id)
+		return fmt.Errorf("it presents the metadata of %s", rec.id)
 	case rec.gossip != seen:
 		g.count.refused("address").Inc()
 		return fmt.Errorf("its key signed the address %s, the record says %s", rec.gossip, seen)

@@ -93,7 +93,7 @@ func (g *Gossip) onProbeFailed(id binnacle.NodeID) {
 			m.State, m.Since = Suspect, time.Now()
 		}
 		return m.State
-	}, "it answered no probe")
+	}, "it did not respond to probes")
 }
 
 // clearSuspicion ends the suspicion of a member that answered.

@@ -69,7 +69,7 @@ func openPeerBook(path string, log *slog.Logger) *peerBook {
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("the remembered gossip peers are lost; seeds will do", "file", path, "err", err)
+		log.Warn("could not read the saved gossip peers; using the seeds", "file", path, "err", err)
 	}
 	return b
 }
@@ -139,7 +139,7 @@ func (b *peerBook) saveIfDue(now time.Time) {
 		return
 	}
 	if err := b.save(); err != nil {
-		b.log.Warn("gossip peers are not kept", "file", b.path, "err", err)
+		b.log.Warn("could not save the gossip peers", "file", b.path, "err", err)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // this member blames its own UDP.
 const udpStreak = 3
 
-const causeUDPBlocked = "it answers over TCP but not over UDP: open UDP on the gossip port both ways"
+const causeUDPBlocked = "it responds over TCP but not over UDP: allow UDP on the gossip port in both directions"
 
 // udpBlocked is called when a member answered over TCP but not over UDP.
 func (g *Gossip) udpBlocked(id binnacle.NodeID) {
@@ -76,9 +76,9 @@ func (g *Gossip) setOwnUDP(blocked bool) {
 	}
 	g.mu.Unlock()
 	if blocked {
-		g.log.Warn("gossip gets through over TCP but not over UDP; it works, slowly: open UDP on the gossip port both ways", "address", g.self)
+		g.log.Warn("gossip works over TCP but not over UDP, which slows it down: allow UDP on the gossip port in both directions", "address", g.self)
 	} else {
-		g.log.Info("gossip gets through over UDP again", "address", g.self)
+		g.log.Info("gossip works over UDP again", "address", g.self)
 	}
 	for _, id := range blamed {
 		g.change(id, func(m *Member) Kind { m.UDPBlocked = time.Time{}; return UDPOpen }, "")

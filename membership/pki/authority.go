@@ -83,7 +83,7 @@ func OpenAuthority(dir string) (*Authority, error) {
 	case errors.Is(keyErr, fs.ErrNotExist) && errors.Is(certErr, fs.ErrNotExist):
 		return createAuthority(dir)
 	case keyErr != nil || certErr != nil:
-		return nil, fmt.Errorf("open cluster key in %s: %w; restore both %s and %s from a backup, or move the folder away to begin a new cluster",
+		return nil, fmt.Errorf("open cluster key in %s: %w; restore both %s and %s from a backup, or move the folder away to create a new cluster",
 			dir, errors.Join(keyErr, certErr), caKeyFile, caCertFile)
 	}
 	a, err := parseAuthority(keyPEM, certPEM)
@@ -100,7 +100,7 @@ func OpenAuthority(dir string) (*Authority, error) {
 func createAuthority(dir string) (*Authority, error) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
-		return nil, fmt.Errorf("make cluster key: %w", err)
+		return nil, fmt.Errorf("create cluster key: %w", err)
 	}
 	a, err := NewAuthority(key)
 	if err != nil {
@@ -108,10 +108,10 @@ func createAuthority(dir string) (*Authority, error) {
 	}
 	keyPEM, err := KeyPEM(key)
 	if err != nil {
-		return nil, fmt.Errorf("make cluster key: %w", err)
+		return nil, fmt.Errorf("create cluster key: %w", err)
 	}
 	if err := atomicfile.WriteFolder(dir, map[string][]byte{caKeyFile: keyPEM, caCertFile: a.CAPEM()}); err != nil {
-		return nil, fmt.Errorf("keep cluster key: %w", err)
+		return nil, fmt.Errorf("save cluster key: %w", err)
 	}
 	a.dir = dir
 	return a, nil
@@ -209,7 +209,7 @@ func (a *Authority) verifyNode(cert *x509.Certificate, now time.Time) error {
 		CurrentTime: now,
 		KeyUsages:   []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}); err != nil {
-		return fmt.Errorf("client certificate %q is not of cluster %s: %w", cert.Subject.CommonName, a.cluster, err)
+		return fmt.Errorf("client certificate %q does not belong to cluster %s: %w", cert.Subject.CommonName, a.cluster, err)
 	}
 	if _, err := NodeOf(cert, a.cluster); err != nil {
 		return err

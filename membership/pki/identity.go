@@ -22,7 +22,7 @@ const maxPEM = 16 << 10
 func NewNodeKey() (ed25519.PrivateKey, error) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
-		return nil, fmt.Errorf("make node key: %w", err)
+		return nil, fmt.Errorf("create node key: %w", err)
 	}
 	return key, nil
 }
@@ -56,7 +56,7 @@ func NewCSR(key ed25519.PrivateKey) ([]byte, error) {
 		Subject: pkix.Name{CommonName: "binnacle node"},
 	}, key)
 	if err != nil {
-		return nil, fmt.Errorf("make certificate request: %w", err)
+		return nil, fmt.Errorf("create certificate request: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), nil
 }
@@ -77,7 +77,7 @@ func ParseCSR(csrPEM []byte) (pub ed25519.PublicKey, keyFP string, err error) {
 		return nil, "", fmt.Errorf("certificate request: the key is %v; use Ed25519", csr.PublicKeyAlgorithm)
 	}
 	if err := csr.CheckSignature(); err != nil {
-		return nil, "", fmt.Errorf("certificate request: it does not prove its key: %w", err)
+		return nil, "", fmt.Errorf("certificate request: its signature is invalid: %w", err)
 	}
 	return pub, Fingerprint(csr.RawSubjectPublicKeyInfo), nil
 }

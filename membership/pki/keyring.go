@@ -53,11 +53,11 @@ func newClusterKey(private ed25519.PrivateKey, old *clusterKey) (*clusterKey, er
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, parent, pub, signer)
 	if err != nil {
-		return nil, fmt.Errorf("make cluster certificate: %w", err)
+		return nil, fmt.Errorf("create cluster certificate: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("make cluster certificate: %w", err)
+		return nil, fmt.Errorf("create cluster certificate: %w", err)
 	}
 	return clusterKeyOf(private, cert)
 }

@@ -44,7 +44,7 @@ func (o *ownCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 func (a *Authority) issueManager(hosts []string, now time.Time) (*tls.Certificate, error) {
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
-		return nil, fmt.Errorf("make the manager's key: %w", err)
+		return nil, fmt.Errorf("create the manager's key: %w", err)
 	}
 	tmpl := x509.Certificate{
 		Subject:     pkix.Name{CommonName: "Binnacle manager of " + string(a.cluster)},

@@ -72,7 +72,7 @@ func (a *Authority) NextKeyring() (encoded []byte, fingerprint string, err error
 	}
 	_, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
-		return nil, "", fmt.Errorf("make cluster key: %w", err)
+		return nil, "", fmt.Errorf("create cluster key: %w", err)
 	}
 	next, err := newClusterKey(private, r.signing())
 	if err != nil {
