@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Me answers GET /v1/me: who the caller is to the manager.
+// Me answers GET /v1/me: the caller's identity and role.
 type Me struct {
 	Name   string   `json:"name"`
 	Role   string   `json:"role"`
@@ -34,7 +34,7 @@ type Session struct {
 	Address string    `json:"address,omitempty"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires"`
-	// Current marks the session of who asks.
+	// Current marks the caller's own session.
 	Current bool `json:"current,omitempty"`
 }
 

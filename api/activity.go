@@ -6,9 +6,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// Activity is the one form in which live aggregates are shown, everywhere. A
-// nil *Activity means that there are no data; zero requests are an Activity
-// with null ratio and latency.
+// Activity holds live request rates, errors and latency. A nil *Activity means
+// that there is no data. With zero requests, its ratio and latency
+// are null.
 type Activity struct {
 	// Window is the length of the sliding window in seconds.
 	Window            float64 `json:"window"`
@@ -46,8 +46,7 @@ const (
 	ByRevision    ActivityBy = "revision"
 )
 
-// ActivityRow is one row of GET /v1/activity. Only the keys that the listing is
-// by are set.
+// ActivityRow is one row of GET /v1/activity. Only the keys that the list is grouped by are set.
 type ActivityRow struct {
 	Node     binnacle.NodeID    `json:"node,omitempty"`
 	Backend  binnacle.BackendID `json:"backend,omitempty"`
@@ -62,8 +61,8 @@ type ActivityRow struct {
 type ActivityList struct {
 	By     ActivityBy `json:"by"`
 	Window float64    `json:"window"`
-	// Time is where the window ends. It moves on every two seconds; by node and
-	// backend every ten over five minutes, and every minute over an hour.
+	// Time is where the window ends. It advances every two seconds. By node and backend, it advances every
+	// ten seconds for a five-minute window, and every minute for a one-hour window.
 	Time time.Time     `json:"time"`
 	Rows []ActivityRow `json:"rows"`
 }

@@ -41,7 +41,7 @@ type Backend struct {
 	Endpoints []string `json:"endpoints,omitempty"`
 }
 
-// Group is a configuration line.
+// Group is a set of nodes that share a configuration.
 type Group struct {
 	Name binnacle.Group `json:"name"`
 	// Format is "krakend" or "opaque".

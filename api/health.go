@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Health says in words how the cluster is. The page, `binnacle status` and whoever
-// else tells a person show the same.
+// Health says in words how the cluster is. The web UI and `binnacle status` both show it.
 type Health struct {
 	// Summary is what a person reads first: how many nodes serve, what fails and
 	// since when. Its phrases follow each other without anything between.
@@ -16,8 +15,7 @@ type Health struct {
 	Attention []Trouble `json:"attention"`
 }
 
-// Phrase is a piece of a text: words, or a moment that each reader writes in the
-// time of the place.
+// Phrase is a piece of a text: words, or a time that clients format in their own time zone.
 type Phrase struct {
 	Text string    `json:"text,omitempty"`
 	Time time.Time `json:"time,omitzero"`

@@ -40,7 +40,7 @@ type License struct {
 	OverSeats int `json:"over_seats,omitempty"`
 	// FallbackRate is in requests per second per node; null means no limit.
 	FallbackRate *float64 `json:"fallback_rate"`
-	// Problem says why the newest license file was not taken, if so.
+	// Problem says why the newest license file was rejected, if it was.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -52,7 +52,7 @@ type InstallLicense struct {
 // Simulation answers GET /v1/license/simulate: what would happen to each node.
 // Nothing is changed by asking.
 type Simulation struct {
-	// Scenario says in words what is played through, Summary what comes of it.
+	// Scenario describes what is simulated, and Summary the outcome.
 	Scenario string `json:"scenario"`
 	Summary  string `json:"summary"`
 	// Now is when it was asked; Until is the moment that the states are of.

@@ -29,7 +29,7 @@ type Manager struct {
 	Commit string `json:"commit,omitempty"`
 }
 
-// ManagerRole is a manager's part in deciding.
+// ManagerRole is a manager's role in its group.
 type ManagerRole string
 
 // The roles. A follower votes and can lead; a copy does neither.

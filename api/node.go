@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// NodeState says what the manager knows of a node's life.
+// NodeState says whether a node is alive, as the manager sees it.
 type NodeState string
 
 // The states of a node.
@@ -18,7 +18,7 @@ const (
 	Left        NodeState = "left"
 )
 
-// Condition is something true of a node beside its state.
+// Condition is a notable fact about a node, in addition to its state.
 type Condition struct {
 	// Kind is draining, flapping, gossip_conflict, identity_conflict, udp_blocked,
 	// lease_ended, over_seats, drifted, series_limit, not_ready or exempt.
@@ -80,8 +80,8 @@ type Node struct {
 type LeaseInfo struct {
 	Issued  time.Time `json:"issued"`
 	Expires time.Time `json:"expires"`
-	// State is valid, warning (half of its life is gone, or its last day runs)
-	// or fallen, by the manager's clock; empty where the node itself counts.
+	// State is valid, warning (half of its lifetime has passed, or less than a day is left) or fallen
+	// (expired), by the manager's clock; empty where the node itself counts.
 	State string `json:"state,omitempty"`
 }
 
@@ -167,9 +167,9 @@ type Status struct {
 // RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by
 // which the node enrolled, and which its machine may still hold.
 type RevokedNode struct {
-	// Token is the id of that token; empty when it was no longer good.
+	// Token is the id of that token; empty if it was no longer valid.
 	Token string `json:"token,omitempty"`
-	// TokenRevoked is false for a token that was kept and is still good.
+	// TokenRevoked is false for a token that was kept and is still valid.
 	TokenRevoked bool `json:"token_revoked"`
 	// TokenNodes is the number of other members that enrolled by the token.
 	TokenNodes int `json:"token_nodes"`

@@ -14,7 +14,7 @@ type Problem struct {
 	Detail string `json:"detail,omitempty"`
 	// Faults lists every reason a configuration was refused.
 	Faults []Fault `json:"faults,omitempty"`
-	// Warnings are what else is to be known of that configuration.
+	// Warnings are the warnings about that configuration.
 	Warnings []Fault `json:"warnings,omitempty"`
 }
 

@@ -95,7 +95,7 @@ func (f Fault) String() string {
 	return b.String()
 }
 
-// CreatedRevision answers it. Existing is true when the same bytes were a
+// CreatedRevision is the response to a push. Existing is true when the same bytes were a
 // revision already.
 type CreatedRevision struct {
 	Revision

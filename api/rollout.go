@@ -13,7 +13,7 @@ type NewRollout struct {
 	// Strategy is "all" or "steps"; empty means "all".
 	Strategy string `json:"strategy"`
 	// Steps of strategy "steps"; empty means the default: one node, 10 %, 50 %
-	// and all, each with a bake of two minutes, but for those that reach nobody new.
+	// and all, each with a bake of two minutes, except for steps that add no node.
 	Steps []NewStep `json:"steps,omitempty"`
 	// MaxUnavailable bounds the nodes that are applying the revision at the same
 	// time; 0 means a quarter of the group.
@@ -32,7 +32,7 @@ type NewStep struct {
 	// Nodes or Percent; a step has one of the two. Percent is rounded up.
 	Nodes   int     `json:"nodes,omitempty"`
 	Percent float64 `json:"percent,omitempty"`
-	// Bake is in seconds. 0 means that nobody looks: the step has no gate.
+	// Bake is in seconds. 0 means that the step has no gate.
 	Bake float64 `json:"bake"`
 }
 
@@ -83,14 +83,14 @@ type Rollout struct {
 	Confirmed []binnacle.NodeID          `json:"confirmed"`
 	Refused   map[binnacle.NodeID]string `json:"refused,omitempty"`
 	Pending   []binnacle.NodeID          `json:"pending"`
-	// Reason says why it stands where it stands.
+	// Reason explains the current state.
 	Reason string `json:"reason,omitempty"`
 
 	// Steps of strategy "steps"; Step is the index of the one under way.
 	Steps          []RolloutStep `json:"steps,omitempty"`
 	Step           int           `json:"step"`
 	MaxUnavailable int           `json:"max_unavailable,omitempty"`
-	// Returned lists the nodes that confirmed the way back after a failure.
+	// Returned lists the nodes that confirmed the rollback after a failure.
 	Returned []binnacle.NodeID `json:"returned,omitempty"`
 	// Expect is that of NewRollout.
 	Expect []string `json:"expect,omitempty"`
@@ -109,7 +109,7 @@ const (
 	StepWaiting StepState = "waiting"
 	// StepRolling: nodes are being told and confirm.
 	StepRolling StepState = "rolling"
-	// StepBaking: all have confirmed and are watched.
+	// StepBaking: all have applied the revision, and the bake time has begun.
 	StepBaking StepState = "baking"
 	// StepAsking: the evidence did not suffice in time. More of it, or an
 	// operator's promote or abort, ends this.
@@ -133,7 +133,7 @@ type RolloutStep struct {
 	PromotedBy string `json:"promoted_by,omitempty"`
 }
 
-// VerdictResult is one of three.
+// VerdictResult is the outcome of a gate.
 type VerdictResult string
 
 // The verdicts of a gate.
@@ -155,12 +155,12 @@ type Verdict struct {
 	// Canaries and Controls list the nodes; those of a large group are cut off.
 	Canaries []binnacle.NodeID `json:"canaries,omitempty"`
 	Controls []binnacle.NodeID `json:"controls,omitempty"`
-	// From is the begin of the window, At its end.
+	// From is the start of the window, At its end.
 	From time.Time `json:"from,omitzero"`
-	// BaselineFrom is the begin of the minutes before the step, which end with
+	// BaselineFrom is the start of the minutes before the step, which end with
 	// From.
 	BaselineFrom time.Time `json:"baseline_from,omitzero"`
-	// Looks counts how often the evidence was looked at.
+	// Looks counts how often the gate was evaluated.
 	Looks int `json:"looks"`
 	// Test names the statistical test, Budget is the probability that a canary
 	// as good as its control fails, over all comparisons and looks. Where History
@@ -176,12 +176,11 @@ type Verdict struct {
 	LeftOut     int          `json:"left_out,omitempty"`
 	// Untested lists up to 50 added or changed endpoints that no step has seen a request for.
 	Untested []string `json:"untested,omitempty"`
-	// Saturation has what answering costs the nodes; it fails by thresholds.
+	// Saturation compares the nodes' CPU and memory use against thresholds.
 	Saturation []Saturation `json:"saturation,omitempty"`
 }
 
-// Saturation is one measure of the gateway processes of both sides, of one node in
-// the mean.
+// Saturation compares the resource use of the canary and the control, as the mean per node.
 type Saturation struct {
 	// What is cpu, in cores, or memory, in bytes of resident memory.
 	What string `json:"what"`
@@ -189,7 +188,7 @@ type Saturation struct {
 	// where the minutes before the step are the control, of those.
 	Canary  float64 `json:"canary"`
 	Control float64 `json:"control"`
-	// Limit is what fails the canary above it.
+	// Limit is the value above which the canary fails.
 	Limit float64 `json:"limit"`
 	// CanaryQuery is PromQL to evaluate at the verdict's time, ControlQuery at
 	// ControlAt.
@@ -200,7 +199,7 @@ type Saturation struct {
 	Result VerdictResult `json:"result"`
 }
 
-// Comparison is one question asked of the evidence.
+// Comparison compares the canary with the control on one measure.
 type Comparison struct {
 	// What is compared: errors, client_errors_401, client_errors_403,
 	// client_errors_404, client_errors_other, slower_than_p50, slower_than_p99,
@@ -222,7 +221,7 @@ type Comparison struct {
 	// exceeds Needed with a probability of at most 1/Needed.
 	Evidence float64 `json:"evidence"`
 	Needed   float64 `json:"needed"`
-	// Upper bounds the canary's share minus the control's, in points of one.
+	// Upper bounds the canary's share minus the control's, as a fraction of 1.
 	Upper float64 `json:"upper,omitempty"`
 	// Result is fail, pass, or inconclusive for too few requests.
 	Result VerdictResult `json:"result"`
@@ -233,7 +232,7 @@ type Comparison struct {
 }
 
 // History is what a group served in the hours before a rollout with the revision it
-// then had, in spells of equal length.
+// then had, in windows (spells) of equal length.
 type History struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
@@ -256,16 +255,16 @@ type History struct {
 type ExactTest struct {
 	Canary  Sample `json:"canary"`
 	Control Sample `json:"control"`
-	// FailsFrom is the least number of bad requests of the canary that fails, given
-	// those of the control; more than all its requests if none does.
+	// FailsFrom is the smallest number of bad requests at which the canary fails, given those of the
+	// control. It exceeds the canary's requests if no number would fail it.
 	FailsFrom int  `json:"fails_from"`
 	Failed    bool `json:"failed,omitempty"`
-	// Alpha is the most of equally good canaries that fail in minutes like the hours
-	// before, Ceiling the most of them that fail whatever happens to both sides.
+	// Alpha is the highest probability that an equally good canary fails under traffic like that of the
+	// previous hours. Ceiling is that probability in the worst case.
 	Alpha   float64 `json:"alpha"`
 	Ceiling float64 `json:"ceiling"`
-	// Usual is the share of errors that the test was made for, Power the share of
-	// canaries with 2 points more that it finds; 0 where neither was needed.
+	// Usual is the share of errors that the test was made for, Power the probability that it detects an
+	// error rate 2 points higher; 0 where neither was needed.
 	Usual float64 `json:"usual,omitempty"`
 	Power float64 `json:"power,omitempty"`
 }
@@ -323,7 +322,7 @@ type Diff struct {
 	Service []FieldDiff `json:"service"`
 	// Lines is a unified diff where the format has no structure to compare.
 	Lines string `json:"lines,omitempty"`
-	// RemovesTraffic is true when an endpoint with traffic goes.
+	// RemovesTraffic is true when an endpoint with traffic is removed.
 	RemovesTraffic bool `json:"removes_traffic"`
 	// Note says what is missing, such as traffic that could not be read.
 	Note string `json:"note,omitempty"`

@@ -35,7 +35,7 @@ type TrafficList struct {
 	Rows []TrafficRow `json:"rows"`
 }
 
-// TrafficRow is the traffic of one key in a range. Only the keys that the list is by are set.
+// TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set.
 // An endpoint without a Route stands for the requests that matched none. In a row of a backend,
 // requests are the calls to it.
 type TrafficRow struct {

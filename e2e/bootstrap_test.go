@@ -70,7 +70,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	}
 
 	old := add("old", "listen", peerAddr)
-	refused("a good token while the manager is up", unfit["a revoked token"], "a manager answers")
+	refused("a good token while the manager is up", unfit["a revoked token"], "can reach a manager")
 	c.must("token", "revoke", "lost")
 	push("one")
 	serves(old, "/one/old")

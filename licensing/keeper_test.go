@@ -196,7 +196,7 @@ func TestInstallRefusesAndKeeps(t *testing.T) {
 		"expired":       issue(t, issuer, Claims{Expires: time.Now().Add(-time.Hour), Grace: day}),
 	} {
 		var p *api.Problem
-		if err := k.Install(t.Context(), token, "admin"); !errors.As(err, &p) || p.Status != 422 || !strings.Contains(p.Detail, "not taken") {
+		if err := k.Install(t.Context(), token, "admin"); !errors.As(err, &p) || p.Status != 422 || !strings.Contains(p.Detail, "was rejected") {
 			t.Errorf("%s: got %v; want a 422 that says why", name, err)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 func newClusterKey(conn *connection) *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
-		Use: "cluster-key", Short: "Show the cluster key, and who has not moved to a new one", Args: noArgs,
-		Long: `The cluster key proves managers to nodes and to each other. "rotate" adds a new key, to which
-managers and nodes move by themselves. Both keys are valid until "end-old". Gateways keep serving.
+		Use: "cluster-key", Short: "Show the cluster key and the progress of its rotation", Args: noArgs,
+		Long: `The cluster key authenticates managers to nodes and to each other. "rotate" adds a new key, to which
+managers and nodes move automatically. Both keys are valid until "end-old". Gateways keep serving.
 
 Exit codes: 0 done; 1 --wait ran out before all had moved; 3 the manager refused.`,
 		Example: "  binnacle cluster-key rotate\n  binnacle cluster-key --wait 10m && binnacle cluster-key end-old",
@@ -49,7 +49,7 @@ const pendingWait = 20 * time.Second
 func newRotateKey(conn *connection) *cobra.Command {
 	var change api.KeyChange
 	cmd := &cobra.Command{
-		Use: "rotate", Short: "Add a new cluster key, and name those that have not moved to it", Args: noArgs,
+		Use: "rotate", Short: "Add a new cluster key, and list the managers and nodes that have not moved to it", Args: noArgs,
 		Long: `Rotate adds a new cluster key. It waits briefly for the managers and nodes that are in contact,
 and names the others. These move when they return. The old key stays valid until "end-old".
 
@@ -76,8 +76,8 @@ func newEndOldKey(conn *connection) *cobra.Command {
 	var change api.KeyChange
 	cmd := &cobra.Command{
 		Use: "end-old", Short: "End the old cluster key, which completes a rotation", Args: noArgs,
-		Long: `End-old makes the old cluster key worthless. This cannot be undone. Join tokens and backups from
-before the rotation stop working, and people who use single sign-on log in again.
+		Long: `End-old invalidates the old cluster key. This cannot be undone. Join tokens and backups from before the
+rotation stop working, and people who use single sign-on log in again.
 
 It exits with 3 if no rotation is open, or if some managers or nodes have not moved.`,
 		Example: "  binnacle cluster-key end-old",
@@ -149,7 +149,7 @@ func whyNotMoved(n api.NotMoved) string {
 	case n.Reason == api.NotMovedPending:
 		return "it is about to move"
 	case n.Reason == api.NotMovedAway:
-		return "it is away, and moves when it returns"
+		return "it is offline, and moves when it returns"
 	case n.Reason == api.NotMovedTooOld:
 		return "its version cannot change keys: upgrade it"
 	case n.Reason == api.NotMovedLeftBehind && n.Node == "":

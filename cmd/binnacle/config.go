@@ -86,7 +86,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			}
 			for _, name := range []string{"preview-duration", "preview-samples", "live-calls", "accept"} {
 				if !preview && cmd.Flags().Changed(name) {
-					return usageError{fmt.Errorf("--%s goes with --preview", name)}
+					return usageError{fmt.Errorf("--%s requires --preview", name)}
 				}
 			}
 			if preview {

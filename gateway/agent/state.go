@@ -195,10 +195,10 @@ func (s *stateDir) saveConfig(sha string, raw []byte) error {
 	}
 	// Somebody may have emptied the folder meanwhile.
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("keep configuration %s: %w", sha, err)
+		return fmt.Errorf("save configuration %s: %w", sha, err)
 	}
 	if err := atomicfile.Write(path, raw, 0o600); err != nil {
-		return fmt.Errorf("keep configuration %s: %w", sha, err)
+		return fmt.Errorf("save configuration %s: %w", sha, err)
 	}
 	return nil
 }

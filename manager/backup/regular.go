@@ -72,7 +72,7 @@ func (r *Regular) Now(ctx context.Context) (Info, error) {
 	}
 	r.made.Inc()
 	r.last = b.Taken
-	r.log.Info("backup made", "path", b.Path, "keys", b.Keys)
+	r.log.Info("backup created", "path", b.Path, "keys", b.Keys)
 	if err := Prune(r.o.Dir, r.o.Keep); err != nil {
 		r.log.Warn("could not delete old backups", "err", err)
 	}

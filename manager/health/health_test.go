@@ -75,7 +75,7 @@ func TestSummary(t *testing.T) {
 		{"beside one that is down", nodes(node("a"), node("b", in(api.Down, "it has not polled for 1m0s", 9*time.Minute)), node("c", with(api.CondDraining))),
 			"1 of 2 nodes serve, 1 is drained. Node b is down since 02:41."},
 		{"all are drained", nodes(node("a", with(api.CondDraining)), node("b", with(api.CondDraining))), "No node serves, 2 are drained. Nothing needs attention."},
-		{"a cause that ends with since", nodes(node("a"), node("b", in(api.Unreachable, "gossip: no member can reach it, and it has not polled since", time.Minute))),
+		{"a cause that ends with since", nodes(node("a"), node("b", in(api.Unreachable, "gossip: no member reaches it, and it has not polled since", time.Minute))),
 			"1 of 2 nodes serve. Node b does not answer since 02:49."},
 		{"a node that left is not missed", nodes(node("a"), node("b", in(api.Left, "it said that it stops", time.Minute))), "The one node serves. Nothing needs attention."},
 		{"many are one piece of news", nodes(node("a"), node("b", in(api.Down, "", time.Minute)), node("c", in(api.Down, "", time.Hour))),

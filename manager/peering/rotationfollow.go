@@ -84,7 +84,7 @@ func (g *Group) applyRotation() error {
 			err = a.Adopt(keyring, r.New)
 		}
 		if err != nil {
-			return fmt.Errorf("take the new cluster key: %w", err)
+			return fmt.Errorf("install the new cluster key: %w", err)
 		}
 	}
 	if !r.Ended.IsZero() && a.Rotating() && a.Newest().Fingerprint() == r.New {

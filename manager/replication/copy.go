@@ -110,7 +110,7 @@ func (r *Replicator) snapshot(ctx context.Context, dir string) error {
 
 // copyFromAnyPeer fills copyDir.
 func (r *Replicator) copyFromAnyPeer(ctx context.Context) error {
-	err := errors.New("none answers")
+	err := errors.New("no manager responds")
 	for began := time.Now(); ; {
 		for _, p := range r.peersToCopy(ctx) {
 			if err = r.copyFrom(ctx, p); err == nil {

@@ -104,7 +104,7 @@ func TestEachSideChecks(t *testing.T) {
 		"another cluster":       {func(p *peer) { p.chain = newPeer("other", "").chain }, "not a node of", "not a node of"},
 		"borrowed CA":           {func(p *peer) { p.chain.Certificate[0] = newPeer("other", "").chain.Certificate[0] }, "not a node of", "not a node of"},
 		"no revision":           {func(p *peer) { p.bundle.Revision.Number = 0 }, "no revision", "not the one"},
-		"can reach a manager":     {func(p *peer) { p.managerUp = true }, "can reach a manager", ""},
+		"a manager answers":     {func(p *peer) { p.managerUp = true }, "can reach a manager", ""},
 		"join secret":           {func(p *peer) { p.declare() }, "", ""},
 		"no voucher":            {func(p *peer) { p.request.Fingerprint = "" }, "", "knows the join secret"},
 		"earlier voucher":       {func(p *peer) { p.declare().bundle.Expires = p.bundle.Expires.Add(time.Hour) }, "", "knows the join secret"},

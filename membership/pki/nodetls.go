@@ -31,7 +31,7 @@ func EnrollTLS(fingerprint string) *tls.Config {
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			ca := findCA(cs.PeerCertificates, fingerprint)
 			if ca == nil {
-				return fmt.Errorf("%w: its chain does not contain the authority %s… that the join token names; check the manager's address, or take a token of the cluster it serves, made since the last rotation of its key", ErrNotManager, short(fingerprint))
+				return fmt.Errorf("%w: its chain does not contain the authority %s… that the join token names; check the manager's address, or use a token of that manager's cluster, created since the last rotation of its key", ErrNotManager, short(fingerprint))
 			}
 			return verifyManager(cs.PeerCertificates, ca, time.Now())
 		},

@@ -91,7 +91,7 @@ func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.
 		l.status.answered(a)
 		l.meters.retries.Inc()
 		if failures == 0 {
-			l.log.Warn("forwarding fails, will try again", "err", a.err)
+			l.log.Warn("forwarding failed; will retry", "err", a.err)
 		}
 		select {
 		case <-time.After(max(a.wait, backoff.Delay(failures))):

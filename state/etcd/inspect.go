@@ -53,7 +53,7 @@ func inspect(dir string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		snapshots, globErr := filepath.Glob(filepath.Join(member, "snap", "*.snap"))
 		if len(snapshots) > 0 {
-			return fmt.Errorf("%s is gone", database)
+			return fmt.Errorf("%s is missing", database)
 		}
 		return globErr // the log alone is enough
 	} else if err != nil {

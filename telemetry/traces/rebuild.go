@@ -78,7 +78,7 @@ func (s *Store) checkManifest(there *pebble.DBDesc) error {
 	}
 	// A torn end is normal if the process was killed while writing.
 	if _, unlisted, err := s.compareFiles(); err != nil || unlisted > 0 {
-		return errors.Join(fmt.Errorf("%s is cut", filepath.Base(there.ManifestFilename)), err)
+		return errors.Join(fmt.Errorf("%s is truncated", filepath.Base(there.ManifestFilename)), err)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:
 		return 0, nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout, http.StatusUnauthorized:
-		return retry.After(resp.Header, time.Minute), fmt.Errorf("send telemetry to %s: answered %d", base, resp.StatusCode)
+		return retry.After(resp.Header, time.Minute), fmt.Errorf("send telemetry to %s: status %d", base, resp.StatusCode)
 	}
 	return 0, fmt.Errorf("send telemetry to %s: %w", base, &permanentError{resp.StatusCode})
 }
