@@ -49,7 +49,7 @@ with ` + "`binnacle config push --group G --format opaque FILE`" + `.
 	f.StringVar(&o.Block.Advertise, "advertise", "", "`HOST[:PORT]` at which clients reach the program")
 	f.StringVar(&o.Block.StateDir, "state-dir", "", "`FOLDER` for the node's identity, last good configurations and telemetry spool (default /var/lib/binnacle/NAME)")
 	f.StringVar(&o.Block.Gossip, "gossip", "", fmt.Sprintf("`ADDRESS` to listen on for gossip, or off (default :%d)", binnacle.PortGossip))
-	f.StringVar(&o.Block.Bootstrap.Listen, "bootstrap-listen", "", "`ADDRESS` on which to serve the group's configuration to new nodes while no manager is reachable (default off)")
+	f.StringVar(&o.Block.Bootstrap.Listen, "bootstrap-listen", "", "`ADDRESS` on which to serve the group's configuration to new nodes while no manager is reachable; off unless set")
 	f.StringSliceVar((*[]string)(&o.Block.Bootstrap.Peers), "bootstrap-peer", nil, "`HOST:PORT` of a node to get the first configuration from while no manager is reachable; repeatable")
 	f.Int64Var(&spool, "spool-bytes", 0, "maximum `BYTES` of telemetry to spool on disk while the manager is unreachable; 0 disables the spool (default 256 MiB)")
 	f.StringSliceVar(&o.Block.Allow.Env, "allow-env", nil, "environment variable `NAME`s that revisions may use as ${env:NAME}; a trailing * is a wildcard")

@@ -31,7 +31,7 @@ func groupFlags(f *pflag.FlagSet, o *manager.Options) {
 func stateFlags(f *pflag.FlagSet, x *etcd.External) {
 	f.StringSliceVar(&x.Endpoints, "state-endpoints", nil, "`URLS` of an external etcd for the control state, instead of the embedded one")
 	f.StringVar(&x.Prefix, "state-prefix", x.Prefix, "`PREFIX` of all keys in the external etcd")
-	f.StringVar(&x.CAFile, "state-ca-file", "", "PEM `FILE` with the CA certificate of the external etcd (default: the system's CAs)")
+	f.StringVar(&x.CAFile, "state-ca-file", "", "PEM `FILE` with the CA certificates for the external etcd (default those of the system)")
 	f.StringVar(&x.CertFile, "state-cert-file", "", "PEM `FILE` with a client certificate for the external etcd")
 	f.StringVar(&x.KeyFile, "state-key-file", "", "PEM `FILE` with the private key of the etcd client certificate")
 }

@@ -116,7 +116,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringArrayVar(&o.SSO.Rules, "oidc-role", o.SSO.Rules, "maps a claim to a role, as `CLAIM=VALUE:ROLE`; repeatable, e.g. groups=platform:admin, groups=shop:operator@edge for one group of nodes, email=*@example.org:viewer for a domain")
 	f.StringArrayVar(&o.SSO.Scopes, "oidc-scope", o.SSO.Scopes, "`SCOPE` to request in addition to openid; repeatable (default profile and email). Some providers need groups, or offline_access so that logins last longer than an hour")
 	f.StringArrayVar(&o.SSO.Params, "oidc-param", o.SSO.Params, "an additional parameter of the authorization request, as `NAME=VALUE`; repeatable. Some providers need prompt=consent or access_type=offline to issue refresh tokens")
-	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "external `URL` of this manager, if it is behind a proxy (default: taken from each request)")
+	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "external `URL` of this manager, if it is behind a proxy (default that of each request)")
 	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")
 	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the TLS certificate for the web UI and the API")
 	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with the private key of the TLS certificate")

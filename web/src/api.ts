@@ -26,7 +26,7 @@ export interface APIKeys {
   coverage: Coverage;
 }
 
-/** Activity is the one form in which live aggregates are shown, everywhere. A null *Activity means that there are no data; zero requests are an Activity with null ratio and latency. */
+/** Activity holds live request rates, errors and latency. A null *Activity means that there is no data. With zero requests, its ratio and latency are null. */
 export interface Activity {
   /** `window` is the length of the sliding window in seconds. */
   window: number;
@@ -50,12 +50,12 @@ export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backen
 export interface ActivityList {
   by: ActivityBy;
   window: number;
-  /** `time` is where the window ends. It moves on every two seconds; by node and backend every ten over five minutes, and every minute over an hour. */
+  /** `time` is where the window ends. It advances every two seconds. `by` node and backend, it advances every ten seconds for a five-minute window, and every minute for a one-hour window. */
   time: string;
   rows: ActivityRow[] | null;
 }
 
-/** ActivityRow is one row of GET /v1/activity. Only the keys that the listing is by are set. */
+/** ActivityRow is one row of GET /v1/activity. Only the keys that the list is grouped by are set. */
 export interface ActivityRow {
   node?: string;
   backend?: string;
@@ -271,7 +271,7 @@ export interface CollectLogin {
   verifier: string;
 }
 
-/** Comparison is one question asked of the evidence. */
+/** Comparison compares the canary with the control on one measure. */
 export interface Comparison {
   /** `what` is compared: errors, client_errors_401, client_errors_403, client_errors_404, client_errors_other, slower_than_p50, slower_than_p99, incomplete, empty, redirects, failed_calls, or harmed for all bad responses together. */
   what: string;
@@ -290,7 +290,7 @@ export interface Comparison {
   evidence: number;
   /** `evidence` that the canary is worse, as an e-value: under equal quality it exceeds `needed` with a probability of at most 1/`needed`. */
   needed: number;
-  /** `upper` bounds the canary's share minus the control's, in points of one. */
+  /** `upper` bounds the canary's share minus the control's, as a fraction of 1. */
   upper?: number;
   /** `result` is fail, pass, or inconclusive for too few requests. */
   result: VerdictResult;
@@ -299,7 +299,7 @@ export interface Comparison {
   exact?: ExactTest;
 }
 
-/** Condition is something true of a node beside its state. */
+/** Condition is a notable fact about a node, in addition to its state. */
 export interface Condition {
   /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready or exempt. */
   kind: string;
@@ -330,7 +330,7 @@ export interface CreatedAPIKey {
   coverage: Coverage;
 }
 
-/** CreatedRevision answers it. `existing` is true when the same bytes were a revision already. */
+/** CreatedRevision is the response to a push. `existing` is true when the same bytes were a revision already. */
 export interface CreatedRevision {
   number: number;
   sha256: string;
@@ -413,7 +413,7 @@ export interface Diff {
   service: FieldDiff[] | null;
   /** `lines` is a unified diff where the format has no structure to compare. */
   lines?: string;
-  /** `removes_traffic` is true when an endpoint with traffic goes. */
+  /** `removes_traffic` is true when an endpoint with traffic is removed. */
   removes_traffic: boolean;
   /** `note` says what is missing, such as traffic that could not be read. */
   note?: string;
@@ -531,16 +531,16 @@ export interface EventList {
 export interface ExactTest {
   canary: Sample;
   control: Sample;
-  /** `fails_from` is the least number of bad requests of the canary that fails, given those of the control; more than all its requests if none does. */
+  /** `fails_from` is the smallest number of bad requests at which the canary fails, given those of the control. It exceeds the canary's requests if no number would fail it. */
   fails_from: number;
   failed?: boolean;
-  /** `alpha` is the most of equally good canaries that fail in minutes like the hours before, `ceiling` the most of them that fail whatever happens to both sides. */
+  /** `alpha` is the highest probability that an equally good canary fails under traffic like that of the previous hours. `ceiling` is that probability in the worst case. */
   alpha: number;
-  /** `alpha` is the most of equally good canaries that fail in minutes like the hours before, `ceiling` the most of them that fail whatever happens to both sides. */
+  /** `alpha` is the highest probability that an equally good canary fails under traffic like that of the previous hours. `ceiling` is that probability in the worst case. */
   ceiling: number;
-  /** `usual` is the share of errors that the test was made for, `power` the share of canaries with 2 points more that it finds; 0 where neither was needed. */
+  /** `usual` is the share of errors that the test was made for, `power` the probability that it detects an error rate 2 points higher; 0 where neither was needed. */
   usual?: number;
-  /** `usual` is the share of errors that the test was made for, `power` the share of canaries with 2 points more that it finds; 0 where neither was needed. */
+  /** `usual` is the share of errors that the test was made for, `power` the probability that it detects an error rate 2 points higher; 0 where neither was needed. */
   power?: number;
 }
 
@@ -575,7 +575,7 @@ export interface GitLink {
   url: string;
 }
 
-/** Group is a configuration line. */
+/** Group is a set of nodes that share a configuration. */
 export interface Group {
   name: string;
   /** `format` is "krakend" or "opaque". */
@@ -606,7 +606,7 @@ export interface GroupShares {
   unreachable?: string[];
 }
 
-/** Health says in words how the cluster is. The page, `binnacle status` and whoever else tells a person show the same. */
+/** Health says in words how the cluster is. The web UI and `binnacle status` both show it. */
 export interface Health {
   /** `summary` is what a person reads first: how many nodes serve, what fails and since when. Its phrases follow each other without anything between. */
   summary: Phrase[];
@@ -614,7 +614,7 @@ export interface Health {
   attention: Trouble[];
 }
 
-/** History is what a group served in the hours before a rollout with the revision it then had, in spells of equal length. */
+/** History is what a group served in the hours before a rollout with the revision it then had, in windows (spells) of equal length. */
 export interface History {
   from: string;
   to: string;
@@ -761,7 +761,7 @@ export interface LatencySplit {
 export interface LeaseInfo {
   issued: string;
   expires: string;
-  /** `state` is valid, warning (half of its life is gone, or its last day runs) or fallen, by the manager's clock; empty where the node itself counts. */
+  /** `state` is valid, warning (half of its lifetime has passed, or less than a day is left) or fallen (expired), by the manager's clock; empty where the node itself counts. */
   state?: "valid" | "warning" | "fallen";
 }
 
@@ -812,7 +812,7 @@ export interface License {
   over_seats?: number;
   /** `fallback_rate` is in requests per second per node; null means no limit. */
   fallback_rate: number | null;
-  /** `problem` says why the newest license file was not taken, if so. */
+  /** `problem` says why the newest license file was rejected, if it was. */
   problem?: string;
 }
 
@@ -888,10 +888,10 @@ export interface ManagerHistory {
   holes?: TimeRange[];
 }
 
-/** ManagerRole is a manager's part in deciding. */
+/** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
 
-/** Me answers GET /v1/me: who the caller is to the manager. */
+/** Me answers GET /v1/me: the caller's identity and role. */
 export interface Me {
   name: string;
   role: "nobody" | "viewer" | "operator" | "admin";
@@ -936,7 +936,7 @@ export interface NewRollout {
   revision: number;
   /** `strategy` is "all" or "steps"; empty means "all". */
   strategy?: string;
-  /** `steps` of strategy "steps"; empty means the default: one node, 10 %, 50 % and all, each with a bake of two minutes, but for those that reach nobody new. */
+  /** `steps` of strategy "steps"; empty means the default: one node, 10 %, 50 % and all, each with a bake of two minutes, except for steps that add no node. */
   steps?: NewStep[];
   /** `max_unavailable` bounds the nodes that are applying the revision at the same time; 0 means a quarter of the group. */
   max_unavailable?: number;
@@ -952,7 +952,7 @@ export interface NewStep {
   nodes?: number;
   /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
   percent?: number;
-  /** `bake` is in seconds. 0 means that nobody looks: the step has no gate. */
+  /** `bake` is in seconds. 0 means that the step has no gate. */
   bake: number;
 }
 
@@ -1035,7 +1035,7 @@ export interface NodeShare {
   time: string;
 }
 
-/** NodeState says what the manager knows of a node's life. */
+/** NodeState says whether a node is alive, as the manager sees it. */
 export type NodeState = "alive" | "suspect" | "unreachable" | "down" | "left";
 
 /** NotMoved is a manager or a node that lacks the newest cluster key. */
@@ -1060,7 +1060,7 @@ export interface Overview {
   recent: Activity | null;
 }
 
-/** Phrase is a piece of a text: words, or a moment that each reader writes in the time of the place. */
+/** Phrase is a piece of a text: words, or a time that clients format in their own time zone. */
 export interface Phrase {
   text?: string;
   time?: string;
@@ -1171,7 +1171,7 @@ export interface Problem {
   detail?: string;
   /** `faults` lists every reason a configuration was refused. */
   faults?: Fault[];
-  /** `warnings` are what else is to be known of that configuration. */
+  /** `warnings` are the warnings about that configuration. */
   warnings?: Fault[];
 }
 
@@ -1337,9 +1337,9 @@ export interface Revocations {
 
 /** RevokedNode answers POST /v1/nodes/{id}/revoke: what became of the join token by which the node enrolled, and which its machine may still hold. */
 export interface RevokedNode {
-  /** `token` is the id of that token; empty when it was no longer good. */
+  /** `token` is the id of that token; empty if it was no longer valid. */
   token?: string;
-  /** `token_revoked` is false for a token that was kept and is still good. */
+  /** `token_revoked` is false for a token that was kept and is still valid. */
   token_revoked: boolean;
   /** `token_nodes` is the number of other members that enrolled by the token. */
   token_nodes: number;
@@ -1364,14 +1364,14 @@ export interface Rollout {
   refused?: Record<string, string>;
   /** `confirmed` and `refused` list nodes; `pending` those that were told and have not answered yet. A node of a later step is in none of them. */
   pending: string[] | null;
-  /** `reason` says why it stands where it stands. */
+  /** `reason` explains the current state. */
   reason?: string;
   /** `steps` of strategy "steps"; `step` is the index of the one under way. */
   steps?: RolloutStep[];
   /** `steps` of strategy "steps"; `step` is the index of the one under way. */
   step: number;
   max_unavailable?: number;
-  /** `returned` lists the nodes that confirmed the way back after a failure. */
+  /** `returned` lists the nodes that confirmed the rollback after a failure. */
   returned?: string[];
   /** `expect` is that of NewRollout. */
   expect?: string[];
@@ -1413,7 +1413,7 @@ export interface RolloutStep {
   nodes?: number;
   /** `nodes` or `percent`; a step has one of the two. `percent` is rounded up. */
   percent?: number;
-  /** `bake` is in seconds. 0 means that nobody looks: the step has no gate. */
+  /** `bake` is in seconds. 0 means that the step has no gate. */
   bake: number;
   state: StepState;
   /** `added` lists the nodes that got the revision in this step. */
@@ -1433,7 +1433,7 @@ export interface Sample {
   bad: number;
 }
 
-/** Saturation is one measure of the gateway processes of both sides, of one node in the mean. */
+/** Saturation compares the resource use of the canary and the control, as the mean per node. */
 export interface Saturation {
   /** `what` is cpu, in cores, or memory, in bytes of resident memory. */
   what: string;
@@ -1441,7 +1441,7 @@ export interface Saturation {
   canary: number;
   /** `canary` is the least of the last 30 s. `control` is the most of the same time, or, where the minutes before the step are the control, of those. */
   control: number;
-  /** `limit` is what fails the canary above it. */
+  /** `limit` is the value above which the canary fails. */
   limit: number;
   /** `canary_query` is PromQL to evaluate at the verdict's time, `control_query` at `control_at`. */
   canary_query: string;
@@ -1465,7 +1465,7 @@ export interface Session {
   address?: string;
   created: string;
   expires: string;
-  /** `current` marks the session of who asks. */
+  /** `current` marks the caller's own session. */
   current?: boolean;
 }
 
@@ -1512,9 +1512,9 @@ export interface SimulatedNode {
 
 /** Simulation answers GET /v1/license/simulate: what would happen to each node. Nothing is changed by asking. */
 export interface Simulation {
-  /** `scenario` says in words what is played through, `summary` what comes of it. */
+  /** `scenario` describes what is simulated, and `summary` the outcome. */
   scenario: string;
-  /** `scenario` says in words what is played through, `summary` what comes of it. */
+  /** `scenario` describes what is simulated, and `summary` the outcome. */
   summary: string;
   /** `now` is when it was asked; `until` is the moment that the states are of. */
   now: string;
@@ -1603,7 +1603,7 @@ export interface TrafficList {
   rows: TrafficRow[] | null;
 }
 
-/** TrafficRow is the traffic of one key in a range. Only the keys that the list is by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
+/** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
 export interface TrafficRow {
   group?: string;
   node?: string;
@@ -1656,11 +1656,11 @@ export interface Verdict {
   canaries?: string[];
   /** `canaries` and `controls` list the nodes; those of a large group are cut off. */
   controls?: string[];
-  /** `from` is the begin of the window, `at` its end. */
+  /** `from` is the start of the window, `at` its end. */
   from?: string;
-  /** `baseline_from` is the begin of the minutes before the step, which end with `from`. */
+  /** `baseline_from` is the start of the minutes before the step, which end with `from`. */
   baseline_from?: string;
-  /** `looks` counts how often the evidence was looked at. */
+  /** `looks` counts how often the gate was evaluated. */
   looks: number;
   /** `test` names the statistical test, `budget` is the probability that a canary as good as its control fails, over all comparisons and looks. Where `history` is used it holds in minutes like the hours before; the test's Ceiling is for all others. */
   test?: string;
@@ -1674,9 +1674,9 @@ export interface Verdict {
   left_out?: number;
   /** `untested` lists up to 50 added or changed endpoints that no step has seen a request for. */
   untested?: string[];
-  /** `saturation` has what answering costs the nodes; it fails by thresholds. */
+  /** `saturation` compares the nodes' CPU and memory use against thresholds. */
   saturation?: Saturation[];
 }
 
-/** VerdictResult is one of three. */
+/** VerdictResult is the outcome of a gate. */
 export type VerdictResult = "pass" | "fail" | "inconclusive";
