@@ -15,6 +15,24 @@ import (
 func Apply(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
 	apply(root)
+	refuseUnknownTopics(root)
+}
+
+// refuseUnknownTopics makes "help" fail for a mistyped command, for which cobra prints the usage and succeeds.
+func refuseUnknownTopics(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	for _, help := range root.Commands() {
+		if help.Name() != "help" {
+			continue
+		}
+		help.Args = func(_ *cobra.Command, args []string) error {
+			cmd, rest, err := root.Find(args)
+			if err == nil && cmd.HasSubCommands() {
+				return cmd.ValidateArgs(rest)
+			}
+			return err
+		}
+	}
 }
 
 func apply(cmd *cobra.Command) {

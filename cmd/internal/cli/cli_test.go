@@ -90,4 +90,8 @@ func TestMistypedCommands(t *testing.T) {
 	f("nodes shwo gw-1", "this?\n\tshow")
 	f("completion bsh", "bash")
 	f("confg push", "this?\n\tconfig")
+	f("help", "")
+	f("help config push", "")
+	f("help confg", "this?\n\tconfig")
+	f("help config psuh", "this?\n\tpush")
 }
