@@ -79,7 +79,7 @@ const firstNotice = 1 << 30
 // leaseExpiry returns when a lease that is given at time t ends; ok is false
 // when none can be given.
 //
-// Source: DESIGN "Lease": min(now + lease_life, license expiry + license_grace).
+// It is the earlier of t + life and the end of the license's grace period.
 func leaseExpiry(l *License, life time.Duration, t time.Time) (end time.Time, ok bool) {
 	if !l.gives(t) {
 		return time.Time{}, false
