@@ -92,6 +92,10 @@ func TestKeyRotation(t *testing.T) {
 	strictTraffic(t, steady)
 	restart := func() { c.manager.kill(t); c.runManager() }
 
+	early := t.TempDir()
+	c.must("backup", filepath.Join(early, "snapshot"))
+	mustRun(t, "cp", "-a", filepath.Join(c.dataDir(), "ca"), early)
+
 	t.Log("rotate while two nodes are away")
 	away.stop(t)
 	late.stop(t)
@@ -120,6 +124,8 @@ func TestKeyRotation(t *testing.T) {
 	}
 	restart()
 	c.awaitNotMoved("late left_behind")
+	start(t, "restore with the ended key", "binnacle-manager", "restore", "--data-dir", early, "--from", filepath.Join(early, "snapshot"), "--join", c.nodeAPI).
+		endsWith(t, "running with another cluster key")
 	c.runNode(away)
 
 	t.Log("the other was left behind: it serves, and enrolls with a new token")
@@ -215,9 +221,7 @@ func TestKeyRotationInGroup(t *testing.T) {
 	follower.must("cluster-key", "end-old")
 	g.by[leader].runManager()
 	g.await("any one may fail", "a", "b", "c")
-	if k := g.by[leader].awaitNotMoved(); k.Old != "" {
-		t.Errorf("the manager that was down at the end still has the old key: %+v", k)
-	}
+	testkit.WaitFor(t, "the manager that was down to end the old key", func() bool { return g.by[leader].awaitNotMoved().Old == "" })
 	follower.rollOut(backend, "after the rotation")
 
 	t.Log("a member is left behind by a second rotation, and joins again")

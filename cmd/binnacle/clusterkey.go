@@ -87,6 +87,7 @@ It exits with 3 if no rotation is open, or if some managers or nodes have not mo
 				if err != nil {
 					return err
 				}
+				defer printf(cmd.ErrOrStderr(), "Take a new backup with the key now: nodes refuse a manager that is restored with the old one.\n")
 				return printClusterKey(conn, cmd, k)
 			})
 		},

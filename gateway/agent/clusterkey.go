@@ -25,7 +25,8 @@ const (
 )
 
 const leftBehindAdvice = "the managers have another cluster key, so this node has probably missed a rotation. " +
-	"It keeps serving, and enrolls again by itself once its token file holds a new join token or a join secret"
+	"It keeps serving, and enrolls again by itself once its token file holds a new join token or a join secret. " +
+	"If the managers were restored with an ended key, restore them with the newest one instead"
 
 // knowsKey reports whether fingerprint names a present or former key of the node's cluster.
 func (id *identity) knowsKey(fingerprint string) bool {

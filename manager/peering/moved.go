@@ -13,7 +13,8 @@ func (g *Group) findMoved(ctx context.Context) (err error) {
 	if g.raft == nil || len(silent) == 0 {
 		return nil
 	}
-	for i, beat := range heartbeatsAt(ctx, g.client, g.o.Join.Addrs) {
+	beats, _ := heartbeatsAt(ctx, g.client, g.o.Join.Addrs)
+	for i, beat := range beats {
 		addr := g.o.Join.Addrs[i]
 		for _, p := range silent {
 			if m, ok := g.inRaft(p); ok && beat.ID == p.ID && addr != p.Addr {

@@ -79,7 +79,8 @@ func (g *Group) peerList() (list []byte) {
 }
 
 // FindQuorum returns the address of a manager of a's cluster that has a quorum, or "". It asks
-// at addrs, and at the members that dataDir last knew.
+// at addrs, and at the members that dataDir last knew. It fails if a manager of the cluster has
+// another key, because that manager cannot be asked.
 func FindQuorum(ctx context.Context, a *pki.Authority, dataDir string, addrs []string) (string, error) {
 	known, _ := os.ReadFile(filepath.Join(dataDir, memberFile)) // only a former member has it
 	addrs = append(strings.Fields(string(known)), addrs...)
@@ -93,22 +94,26 @@ func FindQuorum(ctx context.Context, a *pki.Authority, dataDir string, addrs []s
 	}
 	client := clientOver(newPeerConns(a, cert))
 	defer client.CloseIdleConnections()
-	beats := heartbeatsAt(ctx, client, addrs)
+	beats, errs := heartbeatsAt(ctx, client, addrs)
 	if i := slices.IndexFunc(beats, func(h heartbeat) bool { return h.Quorum }); i >= 0 {
 		return addrs[i], nil
+	}
+	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, pki.ErrOtherKey) }); i >= 0 {
+		return "", fmt.Errorf("the manager at %s is running with another cluster key, so this key has probably been ended by a rotation, and nodes would refuse it: "+
+			"join that manager with an empty data directory, or use a later backup. To restore anyway, add --force", addrs[i])
 	}
 	return "", ctx.Err()
 }
 
 // heartbeatsAt asks at all addrs at once. The heartbeat of an address that does not respond is zero.
-func heartbeatsAt(ctx context.Context, client *http.Client, addrs []string) []heartbeat {
+func heartbeatsAt(ctx context.Context, client *http.Client, addrs []string) ([]heartbeat, []error) {
 	ctx, cancel := context.WithTimeout(ctx, silentAfter)
 	defer cancel()
-	beats := make([]heartbeat, len(addrs))
+	beats, errs := make([]heartbeat, len(addrs)), make([]error, len(addrs))
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
-		wg.Go(func() { _ = call(ctx, client, http.MethodGet, addr, pathHeartbeat, nil, &beats[i]) })
+		wg.Go(func() { errs[i] = call(ctx, client, http.MethodGet, addr, pathHeartbeat, nil, &beats[i]) })
 	}
 	wg.Wait()
-	return beats
+	return beats, errs
 }
