@@ -64,7 +64,7 @@ func TestBackupWithKey(t *testing.T) {
 	t.Log("a member that lost its state knows its group, although the backup is older")
 	g := newManagerGroup(a)
 	b := g.invite("b", a)
-	g.await("b is a copy", "a", "b")
+	g.await("b is a non-voting copy", "a", "b")
 	b.manager.kill(t)
 	if err := os.RemoveAll(filepath.Join(b.dataDir(), "state")); err != nil {
 		t.Fatal(err)

@@ -251,12 +251,12 @@ func TestKeyRotationWithReleased(t *testing.T) {
 	g, b := newManagerGroup(a), prepareManager(t)
 	b.programs = old
 	g.add("b", b, "--join", a.nodeAPI, "--invitation-file", textFile(t, a.must("managers", "invite")))
-	g.await("b is a copy", "a", "b")
+	g.await("b is a non-voting copy", "a", "b")
 	a.refuses("too old to change keys: b", "cluster-key", "rotate")
 	b.manager.stop(t)
 	b.programs = ""
 	b.runManager()
-	g.await("b is a copy", "a", "b")
+	g.await("b is a non-voting copy", "a", "b")
 
 	a.programs = old
 	n := a.addNode("old", strictConfig(backend))

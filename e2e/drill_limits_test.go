@@ -238,7 +238,7 @@ func TestDrillServiceSharesInAManagerGroup(t *testing.T) {
 	s := startService(t, limitsConfig(t, nil, sharedKind), "--name", "a")
 	g := newManagerGroup(s.cluster)
 	g.invite("b", s.cluster)
-	g.await("b is a copy", "a", "b")
+	g.await("b is a non-voting copy", "a", "b")
 	g.invite("c", s.cluster)
 	leader := g.await("3 managers: any one may fail", "a", "b", "c")
 	l := startLimitLoad(s, sharedKind)

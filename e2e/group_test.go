@@ -70,8 +70,8 @@ func TestManagerGroup(t *testing.T) {
 
 	t.Log("grow to a leader and its copy, then to three")
 	b := g.invite("b", a)
-	g.await("b is a copy", "a", "b")
-	b.refuses("it is a copy", "managers", "lead", "b")
+	g.await("b is a non-voting copy", "a", "b")
+	b.refuses("it is a non-voting copy", "managers", "lead", "b")
 	c := g.invite("c", b, "--down-after", "7m")
 	g.await("3 managers: any one may fail", "a", "b", "c")
 	if out := a.must("managers"); !strings.Contains(out, "Manager c has --down-after=7m0s, and a has --down-after=5m0s") {

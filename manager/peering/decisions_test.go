@@ -72,7 +72,7 @@ func TestTolerance(t *testing.T) {
 			t.Errorf("tolerance(%q): got %q; want %q", each, got, want)
 		}
 	}
-	f("b is a copy", "", "copy")
+	f("b is a non-voting copy", "", "copy")
 	f("changes need both", "", "")
 	f("any one may fail", "", "", "", "copy")
 	f("one more failure", "", "", "silent", "copy")
