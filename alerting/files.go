@@ -49,7 +49,7 @@ func prometheusFile(rules []Rule) ([]byte, error) {
 		}
 		g.Rules = append(g.Rules, p)
 	}
-	return encode(`# Alerts of Binnacle, for Prometheus, vmalert and all that reads such files.
+	return encode(`# Alerts of Binnacle, for Prometheus, vmalert and compatible tools.
 # The first group needs the manager's /metrics, scraped with job="binnacle-manager".
 # The second one needs the fleet's telemetry: the manager's own PromQL, or an engine
 # to which it forwards.

@@ -45,11 +45,11 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	testkit.Eventually(t, testkit.Timeout, "gw-1 drains", func() error { return draining("gw-1") })
 	p.wait("the page shows it", shows("node-actions", "Draining"))
 	p.click("undrain")
-	p.confirm("turns ready")
+	p.confirm("becomes ready")
 	p.wait("it serves again", `document.querySelector('[data-testid="drain"]') !== null`)
 	p.click("restart")
-	p.confirm("takes over its sockets")
-	p.wait("the restart is reported", shows("node-actions", "reports the restart done"))
+	p.confirm("takes over the sockets")
+	p.wait("the restart is reported", shows("node-actions", "finished restarting"))
 	p.calm("actions of a node")
 
 	uploadAndRollOut(p, c, b)
@@ -58,11 +58,11 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	// Forgetting and barring end on the list of nodes.
 	nodePage("gw-3")
 	p.click("revoke")
-	p.confirm("for good")
+	p.confirm("permanently")
 	p.wait("the list is there", `location.pathname === '/nodes' && document.querySelectorAll('[data-testid^="node-row-n-"]').length === 2`)
 	nodePage("gw-2")
 	p.click("forget")
-	p.confirm("enrolls it anew")
+	p.confirm("can enroll again")
 	p.wait("the list is there", `location.pathname === '/nodes'`)
 	testkit.Eventually(t, testkit.Timeout, "gw-2 is forgotten", func() error {
 		for _, n := range must(c.client.Nodes(t.Context())) {
@@ -93,9 +93,9 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.typeInto("config-text", string(raw))
 	p.typeInto("config-message", hostile)
 	p.click("check")
-	p.wait("it is fine", shows("accepted", "It is fine"))
+	p.wait("it is fine", shows("accepted", "The configuration is valid"))
 	p.click("push")
-	p.wait("it is kept", shows("made", "Revision 3 is kept"))
+	p.wait("it is kept", shows("made", "Revision 3 is saved"))
 	p.calm("uploading")
 
 	rollout := func() api.Rollout {
@@ -125,12 +125,12 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.click("pause") // a brake asks nothing
 	state(api.RolloutPaused)
 	p.click("resume")
-	p.confirm("goes on from step 1")
+	p.confirm("continues from step 1")
 	state(api.RolloutRunning)
 	p.wait("the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
 	p.accessible("a rollout under way")
 	p.click("promote")
-	p.confirm("passes without its gate")
+	p.confirm("skips the step's gate")
 	p.wait("the step is promoted", shows("step-0", "promoted by"))
 	p.click("abort")
 	p.confirm("back to")
@@ -155,10 +155,10 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	}
 	p.open(c.base + "/config/default")
 	p.click("restart-group")
-	p.confirm("one after the other")
+	p.confirm("one at a time")
 	p.wait("the restart's page is there", `location.pathname.startsWith('/rollouts/') && document.querySelector('h1').textContent.includes('Restart')`)
 	p.click("abort") // it need not be waited for
-	p.confirm("stay as they are")
+	p.confirm("will not be restarted")
 	p.calm("rolling back")
 }
 
@@ -176,11 +176,11 @@ func tokensAndLicense(p *tab, c *cluster) {
 	}
 	p.typeInto("license-text", larger)
 	p.click("license-install")
-	p.confirm("takes the place")
+	p.confirm("replaces the current license")
 	p.wait("it is installed", shows("seats", "of 40"))
 	p.typeInto("license-text", "eyJhbGciOiJub25lIn0.e30.")
 	p.click("license-install")
-	p.confirm("takes the place")
+	p.confirm("replaces the current license")
 	p.wait("a forged one is refused", `document.querySelector('[data-testid="progress-license"]')?.textContent.startsWith('Not done')`)
 	p.forgive() // the refusal is an answer of 4xx
 

@@ -111,7 +111,7 @@ func editText(p *tab, c *cluster, b *backends) {
 	p.open(c.base + "/config/default/edit")
 	p.wait("the schema has arrived", editorShows("[aria-autocomplete]", "shop"))
 	p.overtype(`"timeout"`, "cache_")
-	p.wait("a key is offered, and the fault is told", editorShows(".cm-tooltip-autocomplete", "cache_ttl")+" && "+shows("edit-findings", "line 11 this is not JSON"))
+	p.wait("a key is offered, and the fault is told", editorShows(".cm-tooltip-autocomplete", "cache_ttl")+" && "+shows("edit-findings", "line 11 invalid JSON"))
 	p.inspect("editor")
 	// KeyEvent would type a line break too, although the page has handled the key.
 	eval[bool](p, inEditor(".cm-content")+`.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter', keyCode: 13 }))`)
@@ -126,7 +126,7 @@ func editText(p *tab, c *cluster, b *backends) {
 		data.setData('text/plain', 'x'.repeat(20 << 20));
 		return `+inEditor(".cm-content")+`.dispatchEvent(new ClipboardEvent('paste', { clipboardData: data, bubbles: true, cancelable: true }));
 	})(new DataTransfer())`)
-	p.wait("20 MB are refused", shows("refusal", "stays as it was"))
+	p.wait("20 MB are refused", shows("refusal", "was not changed"))
 	p.click("format")
 	p.wait("the text is formatted", editorShows(".cm-content", `"name": "shop"`))
 	p.click("undo")

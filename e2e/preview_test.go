@@ -166,8 +166,8 @@ func TestPreview(t *testing.T) {
 	}
 	expect(7, "inconclusive", "preview", "--duration=1s", l.file(`"url_pattern": "/idle"`, `"url_pattern": "/other"`))
 	expect(3, "line 3", "preview", l.file(`"30s"`, `"soon"`))
-	expect(6, "node gw-1: it refuses the candidate", "preview", l.file(`"/place"`, `"/${env:PLACE}"`))
-	expect(6, "does a script loop?", "preview", script("while true do end"))
+	expect(6, "node gw-1: the candidate was rejected", "preview", l.file(`"/place"`, `"/${env:PLACE}"`))
+	expect(6, "check scripts for endless loops", "preview", script("while true do end"))
 	expect(6, "the candidate was killed", "preview", script("local t = {} while true do t[#t+1] = string.rep('x', 1000000) end"))
 
 	t.Log("a candidate crashes")

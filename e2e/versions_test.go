@@ -202,7 +202,7 @@ func TestUpgradeWithExemptRevision(t *testing.T) {
 			return nil
 		})
 	}
-	awaitStatus("1 of 2 nodes serve", "1 running only by exemption")
+	awaitStatus("1 of 2 nodes serving", "1 running only by exemption")
 	if err := once(defaultClient, "http://"+added.addr+"/__health"); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("the health check of the added node: got %v; want 503", err)
 	}
@@ -217,7 +217,7 @@ func TestUpgradeWithExemptRevision(t *testing.T) {
 			return errors.Join(once(defaultClient, "http://"+n.addr+"/lua"), once(defaultClient, "http://"+n.addr+"/__health"))
 		})
 	}
-	awaitStatus("All 2 nodes serve", "Nothing needs attention")
+	awaitStatus("All 2 nodes are serving", "Nothing needs attention")
 }
 
 // TestBuildIdentity expects the same version and commit from all programs, the API and

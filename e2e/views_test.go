@@ -217,7 +217,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
 		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
-		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "ends in 4")},
+		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},
 		{"/backends", `document.querySelectorAll('[data-testid^="backend-row-"]').length >= 4`},
 		{at("backends", hostOf(b.failing.URL)), `document.querySelectorAll('[data-testid^="cell-row-"]').length === 3`},
@@ -276,7 +276,7 @@ func restartUnderPage(p *tab, c *cluster) {
 	p.open(c.base + "/")
 	p.wait("the overview says since when", settled+` && `+shows("sentence", " since "))
 	c.manager.stop(p.t)
-	p.wait("the page says that its data are old", shows("stale", "No longer live")+` && /data are \d+.s old/.test(document.querySelector('[data-testid="link"]').textContent)`)
+	p.wait("the page says that its data are old", shows("stale", "No longer live")+` && /data is \d+.s old/.test(document.querySelector('[data-testid="link"]').textContent)`)
 	if !eval[bool](p, `document.querySelector('main').classList.contains('stale') && getComputedStyle(document.querySelector('main')).filter.includes('grayscale')`) {
 		p.t.Error("the old data are not grey")
 	}

@@ -18,7 +18,7 @@ func Audit(file string) ([]advice.Recommendation, error) {
 		return nil, err
 	}
 	if len(f.Faults) > 0 {
-		return nil, fmt.Errorf("%s has faults; `binnacle-gateway check -c %s` lists them", file, file)
+		return nil, fmt.Errorf("%s has errors; run `binnacle-gateway check -c %s` to list them", file, file)
 	}
 	return advice.Of(f.Config), nil
 }

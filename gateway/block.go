@@ -160,7 +160,7 @@ func (b *Block) check() error {
 		errs = append(errs, fmt.Errorf("%q: %w", key, fmt.Errorf(format, args...)))
 	}
 	if len(b.Manager) == 0 {
-		fail("manager", `is missing: name the manager's node address, such as "10.0.0.5:%d"`, binnacle.PortNode)
+		fail("manager", `is missing: set it to the manager's node address, such as "10.0.0.5:%d"`, binnacle.PortNode)
 	}
 	for i, m := range b.Manager {
 		addr, err := withPort(m)
@@ -171,7 +171,7 @@ func (b *Block) check() error {
 		b.Manager[i] = addr
 	}
 	if b.TokenFile == "" {
-		fail("token_file", "is missing: name the file that holds the join token")
+		fail("token_file", "is missing: set it to the file that contains the join token")
 	}
 	if b.Name != "" {
 		if err := binnacle.CheckName("node", b.Name); err != nil {
@@ -202,7 +202,7 @@ func (b *Block) check() error {
 		}
 	}
 	if n := b.SpoolBytes; n != nil && *n != 0 && *n < minSpool {
-		fail("spool_bytes", "%d is too little; write at least %d, or 0 to keep no telemetry on disk", *n, minSpool)
+		fail("spool_bytes", "%d is too small; use at least %d, or 0 to keep no telemetry on disk", *n, minSpool)
 	}
 	if d := b.DrainDelay; d != nil && (*d < 0 || time.Duration(*d) > maxDrainDelay) {
 		fail("drain_delay", "%v is not between 0s and %v", time.Duration(*d), maxDrainDelay)

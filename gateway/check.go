@@ -28,7 +28,7 @@ func Check(ctx context.Context, file string) (faults, warnings []api.Fault, err 
 	if len(faults) == 0 || faults[0].Stage != krakendfile.StageParse {
 		if _, err := ParseBlock(s.JSON); err != nil {
 			r := krakendfile.NewReport(s)
-			r.Fault(krakendfile.StageInit, "/extra_config/"+binnacle.ConfigBlock, "the cluster block cannot be used: %v", err)
+			r.Fault(krakendfile.StageInit, "/extra_config/"+binnacle.ConfigBlock, "invalid cluster block: %v", err)
 			faults = append(faults, r.Faults...)
 		}
 	}

@@ -14,7 +14,7 @@ func notification(p agent.Phase) string {
 	case agent.PhaseReady:
 		return "READY=1\nSTATUS=serving"
 	case agent.PhaseReloading:
-		return "RELOADING=1\nSTATUS=reading its file again"
+		return "RELOADING=1\nSTATUS=reloading the configuration"
 	case agent.PhaseStopping:
 		return "STOPPING=1\nSTATUS=draining"
 	}

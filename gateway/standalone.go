@@ -138,10 +138,10 @@ func (s *standalone) reload(ctx context.Context) {
 		err = s.bring(ctx, raw)
 	}
 	if err != nil {
-		s.log.Error("the file cannot be taken; the one read before goes on", "file", s.opts.ConfigFile, "err", err)
+		s.log.Error("could not reload the configuration file; keeping the previous configuration", "file", s.opts.ConfigFile, "err", err)
 		return
 	}
-	s.log.Info("the file was read again", "file", s.opts.ConfigFile)
+	s.log.Info("reloaded the configuration file", "file", s.opts.ConfigFile)
 }
 
 // bring swaps to raw where a swap will do. With TLS it does not: the files that
@@ -152,7 +152,7 @@ func (s *standalone) bring(ctx context.Context, raw []byte) error {
 		if !control.HasCode(err, control.CodeRestart) {
 			return err
 		}
-		s.log.Info("the changed file takes another server", "why", err)
+		s.log.Info("the changed configuration requires a new server", "why", err)
 	}
 	return s.take(ctx, raw)
 }
@@ -170,7 +170,7 @@ func (s *standalone) end(t *worker.Traffic, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(s.drains, limit)
 	defer cancel()
 	if err := t.Stop(ctx); err != nil {
-		s.log.Warn("a server did not end cleanly", "err", err)
+		s.log.Warn("a server did not shut down cleanly", "err", err)
 	}
 }
 

@@ -35,7 +35,7 @@ func Supervise(ctx context.Context, o SuperviseOptions) error {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.ConfigFile == "" {
-		return fmt.Errorf("supervise: name the program's configuration file (--config-file)")
+		return fmt.Errorf("supervise: set --config-file to the program's configuration file")
 	}
 	file, err := filepath.Abs(o.ConfigFile)
 	if err != nil {
@@ -55,7 +55,7 @@ func Supervise(ctx context.Context, o SuperviseOptions) error {
 	}
 	ao := o.Block.Options(file)
 	if _, _, ok := strings.Cut(ao.Advertise, ":"); !ok && o.Program.Health == "" {
-		return fmt.Errorf("supervise: say where the program serves, by --advertise HOST:PORT or --health ADDRESS: others find the node there")
+		return fmt.Errorf("supervise: set --advertise HOST:PORT or --health ADDRESS to the address where the program serves, so that others can reach the node")
 	}
 	ao.Program = &o.Program
 	ao.DieWithParent = o.DieWithParent

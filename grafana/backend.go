@@ -18,23 +18,23 @@ func backend() Dashboard {
 		query(perSecond(binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
 	g.add(series("Error ratio", "Share of calls that failed, seen from all nodes.", "percentunit", false,
 		query(shareOf(binnacle.RollupBackend, failed, of, by), legend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
-	g.add(series("Latency p99", "99 of 100 calls are answered faster.", "s", false,
+	g.add(series("Latency p99", "99th percentile of call duration.", "s", false,
 		query(quantileOf("0.99", binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
-	g.add(heatmap("Latency as a whole", "How many calls to the chosen backends took how long.", "s",
+	g.add(heatmap("Latency distribution", "Distribution of call durations for the selected backends.", "s",
 		rates(binnacle.RollupBackend, of, ""), 0.0001, 10), 24, 8)
 	g.row("Why calls fail")
 	failedCalls.add(&g, ofBackend)
-	g.row("Node x backend: who fails from where")
+	g.row("Failures by node and backend")
 	const pair = "instance, server_address, server_port"
 	const pairLegend = "{{node}} → " + backendLegend
-	g.add(table("Node x backend now", "One row for each pair. A backend that is red from every node is broken; red from one node only, that node is cut off from it.",
+	g.add(table("Node x backend now", "One row per node and backend. Red on every node means that the backend is failing; red on one node means that the node cannot reach it.",
 		[]column{{"node", "Node", ""}, {"server_address", "Backend", ""}, {"server_port", "Port", ""}, {"Value #A", "Calls/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p99", "s"}},
 		query(named(pairCalls(of, inGroup, pair)), ""),
 		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), ""),
 		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), "")).hide("instance").opens("node", "instance"), 24, 10)
-	g.add(series("Error ratio by node", "All lines of a backend high: it is broken. One alone: that node is cut off.", "percentunit", false,
+	g.add(series("Error ratio by node", "If all lines of a backend are high, the backend is failing. If only one is, that node cannot reach it.", "percentunit", false,
 		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), pairLegend)).warn(errorLevels()...).opens("node", "instance"), 12, 10)
-	g.add(series("Latency p99 by node", "A node far from its backend shows here.", "s", false,
+	g.add(series("Latency p99 by node", "Shows nodes that have a slow connection to a backend.", "s", false,
 		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), pairLegend)).opens("node", "instance"), 12, 10)
 	g.fold("Latency in detail")
 	latencyDetails(&g, "Calls", native{binnacle.RollupBackend, of}, backendColumns, legend, toBackend)
@@ -58,11 +58,11 @@ func backendAnswers(g *grid) {
 	const of = `{` + calledByWorkers + `}`
 	calls := native{clientDuration, of}
 	g.fold("Status codes and connections, on managed nodes")
-	g.add(series("Answers by status code", "Answers per second of the chosen backends.", "reqps", true,
+	g.add(series("Responses by status code", "Responses per second of the selected backends.", "reqps", true,
 		query(calls.count("http_response_status_code", window), "{{status}}")).byStatus(), 16, 9)
 	g.add(statusShares("Status codes", calls), 8, 9)
 	orZero := " or " + calls.count("", window) + " * 0"
-	g.add(series("Calls without an answer", "The failed calls include those that timed out or broke off. A canceled call is not a failure.", "reqps", false,
+	g.add(series("Calls without a response", "The failed calls include those that timed out or were interrupted. A canceled call is not a failure.", "reqps", false,
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type!~"[0-9]*"}`, "")+orZero, "failed"),
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type="timeout"}`, "")+orZero, "timed out"),
 		query("sum(rate(binnacle_gateway_client_canceled_total"+of+window+"))"+orZero, "canceled")).byFailure(), 8, 9)
@@ -77,20 +77,20 @@ func backendBodies(g *grid) {
 	by := labelsOf(backendColumns)
 	read := native{"binnacle_gateway_client_body_size_bytes", `{` + calledByWorkers + `}`}
 	g.fold("Sizes, on managed nodes")
-	sizeDetails(g, "Read", "The bytes that were read from the bodies of the backends' answers.", read, by, backendLegend)
-	g.add(series("Answers without Content-Length", "Such answers come in chunks, or compressed.", "reqps", false,
+	sizeDetails(g, "Read", "The bytes that were read from the bodies of the backends' responses.", read, by, backendLegend)
+	g.add(series("Responses without Content-Length", "These responses are chunked or compressed.", "reqps", false,
 		query(perSecond(read.metric, `{`+calledByWorkers+`,content_length="false"}`, by)+" or "+read.count(by, window)+" * 0", backendLegend)), 12, 9)
-	g.add(heatmap("Sizes as a whole", "How many answers had which size.", "bytes", rates(read.metric, read.matchers, ""), 1, 64<<20), 12, 9)
+	g.add(heatmap("Size distribution", "Distribution of response sizes.", "bytes", rates(read.metric, read.matchers, ""), 1, 64<<20), 12, 9)
 }
 
 func backendHosts(g *grid) {
 	const of, by = `{` + calledByWorkers + `}`, "server_address, server_port"
 	rate := func(counter string) string { return "sum by (" + by + ") (rate(" + counter + of + window + "))" }
 	g.fold("Failing hosts, on managed nodes")
-	g.add(series("Ejected", "Nodes that have taken the host out of use.", "none", false,
+	g.add(series("Ejected", "Nodes that have ejected the host.", "none", false,
 		query("sum by ("+by+") (max by (instance, "+by+") (max_over_time("+reason.SeriesEjected+of+window+")))", backendLegend)).
 		optional("Needs a backend with several hosts."), 12, 9)
-	g.add(series("Failovers, retries and ejections", "Calls that were repeated after the host had failed them, and how often it was ejected.", "ops", false,
+	g.add(series("Failovers, retries and ejections", "Calls that were retried after failing on the host, and how often the host was ejected.", "ops", false,
 		query(rate(reason.SeriesFailovers), "failovers from "+backendLegend), query(rate(reason.SeriesRetries), "retries after "+backendLegend),
 		query(rate(reason.SeriesEjections), "ejections of "+backendLegend)).optional("No host has failed."), 12, 9)
 }

@@ -14,27 +14,27 @@ func endpoint() Dashboard {
 		query(perSecond(binnacle.RollupEndpoint, of, by), legend)).opens("endpoint", "http_route"), 12, 10)
 	g.add(series("Error ratio", "Share of requests that failed, by endpoint.", "percentunit", false,
 		query(shareOf(binnacle.RollupEndpoint, failed, of, by), legend)).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Client errors", "4xx answers per second by endpoint: a wrong client, or a broken login.", "reqps", false,
+	g.add(series("Client errors", "4xx responses per second by endpoint. A rise often means a faulty client or broken authentication.", "reqps", false,
 		query(perSecond(binnacle.RollupEndpoint, refused, by)+" or "+perSecond(binnacle.RollupEndpoint, of, by)+" * 0", legend)).opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Latency p99", "99 of 100 requests are answered faster.", "s", false,
+	g.add(series("Latency p99", "99th percentile of request duration.", "s", false,
 		query(quantileOf("0.99", binnacle.RollupEndpoint, of, by), legend)).opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Slow requests and their traces", "p99 by endpoint from what the nodes send; each dot is one request with its trace: click it.", "s", false,
+	g.add(series("Slow requests and their traces", "p99 by endpoint, from the nodes' raw metrics. Each dot is one request; click it to open its trace.", "s", false,
 		query(quantileOf("0.99", serverDuration, sent, by), legend)).logScale().exemplars(), 12, 10)
-	g.add(heatmap("Latency as a whole", "How many requests to the chosen endpoints took how long.", "s",
+	g.add(heatmap("Latency distribution", "Distribution of request durations for the selected endpoints.", "s",
 		rates(binnacle.RollupEndpoint, of, ""), 0.0001, 10), 12, 10)
-	g.add(series("Answers by status code", "Answers per second of the chosen endpoints, on managed nodes.", "reqps", true,
+	g.add(series("Responses by status code", "Responses per second of the selected endpoints, on managed nodes.", "reqps", true,
 		query(steadyAnswers(sent, "http_response_status_code"), "{{status}}")).byStatus(), 12, 10)
-	g.add(series("Mean size of answers", "Bytes in the body of an answer.", "bytes", false,
+	g.add(series("Mean response size", "Size of the response body in bytes.", "bytes", false,
 		query(meanSize(sent, by), legend)).opens("endpoint", "http_route"), 12, 10)
 	g.row("Why requests fail")
 	failedRequests.add(&g, `,http_route=~"$endpoint"`)
 	g.fold("Latency in detail")
 	latencyDetails(&g, "Requests", native{binnacle.RollupEndpoint, of}, endpointColumns, legend, toEndpoint)
-	g.fold("Answers and backends, on managed nodes")
+	g.fold("Responses and backends, on managed nodes")
 	g.add(statusShares("Status codes", native{serverDuration, sent}), 8, 9)
-	g.add(series("Incomplete answers", "Share of the answers that succeeded but lack the part of a backend.", "percentunit", false,
+	g.add(series("Incomplete responses", "Share of successful responses that lack data from a backend.", "percentunit", false,
 		query("(sum by ("+by+") (rate(binnacle_gateway_response_incomplete_total"+sent+window+")) or "+answers(sent, by)+" * 0) / "+answers(sent, by), legend)).warn(errorLevels()...), 8, 9)
-	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
+	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
 		query(steadyBytes(sent, by), legend)), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
 	endpointStages(&g)
@@ -54,6 +54,6 @@ func endpointStages(g *grid) {
 		g.add(table(s.title+" ranked", "Over the whole time range. "+s.needs,
 			[]column{{"span_name", "Stage", ""}, {"Value #A", "Mean", "s"}, {"Value #B", "p95", "s"}},
 			query(mean(m, "span_name", wholeRange)+" >= 0", ""), query(m.quantile("0.95", "span_name", wholeRange)+" >= 0", "")).sortedBy("p95"), 8, 11)
-		g.add(heatmap(s.title+" as a whole", "How many took how long. "+s.needs, "s", rates(m.metric, m.matchers, ""), 0.0001, 10), 8, 11)
+		g.add(heatmap(s.title+" distribution", "Distribution of durations. "+s.needs, "s", rates(m.metric, m.matchers, ""), 0.0001, 10), 8, 11)
 	}
 }

@@ -27,7 +27,7 @@ var requestParameters = map[string]string{
 // the table gets the extra columns.
 func (c failureCounter) add(g *grid, more string, extra ...column) {
 	const none = "No failures"
-	const description = "What managed nodes did not serve in full, also on purpose. Click to see the requests themselves."
+	const description = "Requests that managed nodes did not serve in full, including intentional rejections. Click to see the requests."
 	selector := c.metric + "{" + ofWorkers + more + "}"
 
 	rates := steady(reason.Label, func(by string) string { return "sum by (" + by + ") (rate(" + selector + window + "))" })
@@ -39,7 +39,7 @@ func (c failureCounter) add(g *grid, more string, extra ...column) {
 		increases = withBackendID(increases)
 	}
 	columns := slices.Concat([]column{{"group", "Group", ""}, {reason.Label, "Reason", ""}}, c.columns, extra)
-	list := table(c.title+" by "+c.subject+" and reason", "The fifty most frequent of the time range. "+description,
+	list := table(c.title+" by "+c.subject+" and reason", "The 50 most frequent in the time range. "+description,
 		append(columns[:len(columns):len(columns)], column{"Value", "Total", "short"}),
 		query("topk(50, round(sum by ("+labelsOf(columns)+") ("+increases+")) > 0)", ""))
 	g.add(list.sortedBy("Total").optional(none).findsRequests(columns...), 16, 9)

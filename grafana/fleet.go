@@ -9,34 +9,34 @@ func fleet() Dashboard {
 	base := Threshold{Color: colorOK}
 
 	g.add(requestRate(perSecond(binnacle.RollupGroup, inGroup, "")), 4, 4)
-	g.add(stat("Errors", "Share of requests that ended in a 5xx answer, a time-out or a transport failure. 4xx are not errors.", "percentunit",
+	g.add(stat("Errors", "Share of requests that ended in a 5xx response, a timeout or a transport failure. 4xx are not errors.", "percentunit",
 		share(binnacle.RollupGroup, ""), base, above(0.01, colorWarning), above(0.05, colorError)), 4, 4)
-	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", quantile("0.99", binnacle.RollupGroup, "")), 4, 4)
-	g.add(stat("Nodes that serve", "Nodes whose telemetry shows traffic now.", "none",
+	g.add(stat("Latency p99", "99th percentile of request duration.", "s", quantile("0.99", binnacle.RollupGroup, "")), 4, 4)
+	g.add(stat("Serving nodes", "Nodes whose telemetry shows traffic now.", "none",
 		"count("+perSecond(binnacle.RollupNode, inGroup, "instance")+" > 0) or vector(0)", Threshold{Color: colorError}, above(1, colorOK)), 4, 4)
 	g.add(stat("Nodes lost", "Managed nodes of all groups that are unreachable or down.", "none",
 		`max(sum by (instance) (binnacle_nodes{state=~"unreachable|down"}))`, base, above(1, colorError)), 4, 4)
-	g.add(stat("Alerts", "Alerts that fire, in all groups. The manager's page lists them.", "none", "max(binnacle_alerts_firing)", base, above(1, colorError)).
+	g.add(stat("Alerts", "Firing alerts in all groups. The manager's page lists them.", "none", "max(binnacle_alerts_firing)", base, above(1, colorError)).
 		link("Show the alerts", pageURL+"/alerts"), 4, 4)
 
 	g.row("Traffic")
-	g.add(series("Requests by outcome", "ok, client errors (4xx), errors (5xx, time-outs, transport failures) and requests over the fallback rate.", "reqps", true,
+	g.add(series("Requests by outcome", "ok, client errors (4xx), errors (5xx, timeouts, transport failures) and requests over the fallback rate.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, inGroup, "outcome"), "{{outcome}}")).byOutcome(), 8, 9)
 	g.add(series("Error ratio", "Share of requests that failed.", "percentunit", false,
 		query(share(binnacle.RollupGroup, "group"), "{{group_name}}")).warn(errorLevels()...), 8, 9)
-	g.add(series("Latency", "Quantiles of the time from request to answer, over all nodes.", "s", false,
+	g.add(series("Latency", "Response time quantiles across all nodes.", "s", false,
 		query(quantile("0.5", binnacle.RollupGroup, ""), "p50"),
 		query(quantile("0.95", binnacle.RollupGroup, ""), "p95"),
 		query(quantile("0.99", binnacle.RollupGroup, ""), "p99")).logScale(), 8, 9)
-	g.add(heatmap("Latency as a whole", "How many requests took how long: two bands are two kinds of requests, or one slow backend.", "s",
+	g.add(heatmap("Latency distribution", "Distribution of request durations. Two bands suggest two kinds of requests, or one slow backend.", "s",
 		rates(binnacle.RollupGroup, inGroup, ""), 0.0001, 10), 24, 9)
 
-	g.add(series("Answers by status code", "Answers per second of the managed nodes. 499 is a client that left before its answer.", "reqps", true,
+	g.add(series("Responses by status code", "Responses per second on managed nodes. 499 means that the client disconnected before the response.", "reqps", true,
 		query(steadyAnswers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
 	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).
 		opens("revision", "revision").overrideBy("byRegexp", "/^unmanaged /", "links", []DataLink{}), 8, 9)
-	g.add(series("Data sent", "Bytes per second in the bodies of answers.", "Bps", false,
+	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
 		query(steadyBytes(inGroup, "group"), "{{group_name}}")), 8, 9)
 
 	g.row("Why requests fail")
@@ -50,19 +50,19 @@ func fleet() Dashboard {
 			sortedBy(name).opens("endpoint", "Endpoint")
 	}
 	g.add(top("Busiest", "The ten endpoints with the most requests.", "Requests/s", "reqps", perSecond(binnacle.RollupEndpoint, inGroup, route)), 8, 9)
-	g.add(top("Failing", "The ten endpoints with the highest share of failed requests; 0 % is well.", "Errors", "percentunit", share(binnacle.RollupEndpoint, route)), 8, 9)
+	g.add(top("Failing", "The ten endpoints with the highest share of failed requests.", "Errors", "percentunit", share(binnacle.RollupEndpoint, route)), 8, 9)
 	g.add(top("Slowest", "The ten endpoints with the highest p99.", "p99", "s", quantile("0.99", binnacle.RollupEndpoint, route)), 8, 9)
-	g.add(table("Answers by endpoint and status code", "The fifty most frequent answers of the managed nodes.",
-		[]column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}, {"http_response_status_code", "Status", ""}, {"Value", "Answers/s", "reqps"}},
-		query("topk(50, "+answers("{"+ofWorkers+"}", route+", http_response_status_code")+" > 0)", "")).sortedBy("Answers/s").opens("endpoint", "Endpoint"), 16, 9)
-	g.add(top("Largest", "The ten endpoints with the largest answers.", "Mean size", "bytes", meanSize("{"+ofWorkers+"}", route)), 8, 9)
+	g.add(table("Responses by endpoint and status code", "The fifty most frequent responses of the managed nodes.",
+		[]column{{"http_request_method", "Method", ""}, {"http_route", "Endpoint", ""}, {"http_response_status_code", "Status", ""}, {"Value", "Responses/s", "reqps"}},
+		query("topk(50, "+answers("{"+ofWorkers+"}", route+", http_response_status_code")+" > 0)", "")).sortedBy("Responses/s").opens("endpoint", "Endpoint"), 16, 9)
+	g.add(top("Largest", "The ten endpoints with the largest responses.", "Mean size", "bytes", meanSize("{"+ofWorkers+"}", route)), 8, 9)
 
 	g.row("Nodes")
-	g.add(series("Requests by node", "Even load shows as lines that lie on each other.", "reqps", false,
+	g.add(series("Requests by node", "The lines overlap when the load is balanced.", "reqps", false,
 		query(named(perSecond(binnacle.RollupNode, inGroup, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
-	g.add(series("Error ratio by node", "One node alone that fails is cut off from something.", "percentunit", false,
+	g.add(series("Error ratio by node", "If only one node has errors, check its network connections.", "percentunit", false,
 		query(named(share(binnacle.RollupNode, "instance")), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
-	g.add(series("Latency p99 by node", "99 of 100 requests of the node are answered faster.", "s", false,
+	g.add(series("Latency p99 by node", "99th percentile of request duration on each node.", "s", false,
 		query(named(quantile("0.99", binnacle.RollupNode, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
 
 	g.row("Backends")
@@ -71,7 +71,7 @@ func fleet() Dashboard {
 		query(perSecond(binnacle.RollupBackend, inGroup, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
 	g.add(series("Error ratio by backend", "Share of calls that failed, seen from all nodes.", "percentunit", false,
 		query(share(binnacle.RollupBackend, backend), backendLegend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 12)
-	g.add(series("Latency p99 by backend", "99 of 100 calls are answered faster.", "s", false,
+	g.add(series("Latency p99 by backend", "99th percentile of call duration.", "s", false,
 		query(quantile("0.99", binnacle.RollupBackend, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
 
 	d := dashboard("fleet", "Fleet", "All gateways of the cluster, from the roll-ups that the manager writes.", g)

@@ -21,7 +21,7 @@ var goRuntimePanels = []struct {
 	{"Pauses", "The mean pause, and the longest of the last 256 collections.", "s", []runtimeLine{
 		{"mean", rateOf("go_memory_gc_pause_time_seconds_total") + " / " + rateOf("go_memory_gc_cycles_total"), rateOf("go_gc_duration_seconds_sum") + " / " + rateOf("go_gc_duration_seconds_count")},
 		{"longest", "go_memory_gc_pause_max_seconds{}", "max without (quantile) (go_gc_duration_seconds{})"}}},
-	{"Heap", "Idle memory is free but kept. Released memory went back to the system.", "bytes", []runtimeLine{
+	{"Heap", "Idle memory is free but retained. Released memory was returned to the operating system.", "bytes", []runtimeLine{
 		{"objects", "go_memory_heap_occupied_bytes{}", "go_memstats_heap_alloc_bytes{}"},
 		{"idle", "go_memory_heap_idle_bytes{}", "go_memstats_heap_idle_bytes{} - go_memstats_heap_released_bytes{}"},
 		{"released", "go_memory_heap_released_bytes{}", "go_memstats_heap_released_bytes{}"}}},
@@ -62,7 +62,7 @@ func stockRuntime(g *grid) {
 	}
 	g.fold("Go runtime")
 	add("CPU", "Cores that the gateway uses.", "suffix:cores", runtimeLine{stock: rateOf("process_cpu_seconds_total")})
-	add("Goroutines", "A line that rises while traffic does not is a leak, or a backend that hangs.", "none", runtimeLine{stock: "go_goroutines{}"})
+	add("Goroutines", "A rise without more traffic suggests a leak or a hanging backend.", "none", runtimeLine{stock: "go_goroutines{}"})
 	add("Allocated", "Bytes allocated per second.", "Bps", runtimeLine{stock: rateOf("go_memstats_alloc_bytes_total")})
 	for _, p := range goRuntimePanels {
 		add(p.title, p.description, p.unit, p.lines...)

@@ -66,7 +66,7 @@ type grafanaError struct {
 }
 
 func (e *grafanaError) Error() string {
-	return fmt.Sprintf("%s %s: Grafana answers %d: %s", e.method, e.path, e.status, e.message)
+	return fmt.Sprintf("%s %s: Grafana responded with %d: %s", e.method, e.path, e.status, e.message)
 }
 
 // Install makes or renews everything and asks each data source whether it
@@ -127,15 +127,15 @@ func (in Installer) putSource(ctx context.Context, d dataSource) error {
 	case err == nil:
 		d.Name, d.IsDefault = have.Name, have.IsDefault // as their owner named them
 		if err := in.call(ctx, http.MethodPut, path, d, nil); err != nil {
-			return fmt.Errorf("renew the data source %s: %w", d.UID, err)
+			return fmt.Errorf("update the data source %s: %w", d.UID, err)
 		}
-		in.Say("data source %s is renewed: %s", d.Name, d.URL)
+		in.Say("data source %s updated: %s", d.Name, d.URL)
 		return nil
 	case errors.As(err, &refused) && refused.status == http.StatusNotFound:
 		if err := in.call(ctx, http.MethodPost, "/api/datasources", d, nil); err != nil {
-			return fmt.Errorf("make the data source %s: %w", d.UID, err)
+			return fmt.Errorf("create the data source %s: %w", d.UID, err)
 		}
-		in.Say("data source %s is made: %s", d.Name, d.URL)
+		in.Say("data source %s created: %s", d.Name, d.URL)
 		return nil
 	}
 	return fmt.Errorf("look for the data source %s: %w", d.UID, err)
@@ -147,11 +147,11 @@ func (in Installer) putFolder(ctx context.Context) error {
 	if errors.As(err, &refused) && refused.status == http.StatusNotFound {
 		err = in.call(ctx, http.MethodPost, "/api/folders", map[string]any{"uid": FolderUID, "title": "Binnacle"}, nil)
 		if err == nil {
-			in.Say("folder Binnacle is made")
+			in.Say("folder Binnacle created")
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("make the folder: %w", err)
+		return fmt.Errorf("create the folder: %w", err)
 	}
 	return nil
 }
@@ -180,9 +180,9 @@ func (in Installer) checkSources(ctx context.Context) error {
 		err = errors.New(out.Message)
 	}
 	if err != nil {
-		return fmt.Errorf("everything is installed, but Grafana cannot read from the manager at %s: is that an address that Grafana reaches, and is the reader token right? %w", in.ManagerURL, err)
+		return fmt.Errorf("everything is installed, but Grafana cannot read from the manager at %s: check that Grafana can reach this address and that the reader token is valid: %w", in.ManagerURL, err)
 	}
-	in.Say("Grafana reads from the manager")
+	in.Say("Grafana can query the manager")
 	return nil
 }
 
@@ -216,12 +216,12 @@ func (in Installer) call(ctx context.Context, method, path string, body, out any
 	}
 	resp, err := hc.Do(req)
 	if err != nil {
-		return fmt.Errorf("reach Grafana: %w", err)
+		return fmt.Errorf("connect to Grafana: %w", err)
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil {
-		return fmt.Errorf("read the answer of Grafana: %w", err)
+		return fmt.Errorf("read Grafana's response: %w", err)
 	}
 	if resp.StatusCode >= 300 {
 		return refusal(method, path, resp.StatusCode, b)
@@ -230,7 +230,7 @@ func (in Installer) call(ctx context.Context, method, path string, body, out any
 		return nil
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("decode the answer of %s %s (is %s a Grafana?): %w", method, path, in.URL, err)
+		return fmt.Errorf("decode the response to %s %s (check that %s is a Grafana server): %w", method, path, in.URL, err)
 	}
 	return nil
 }
@@ -246,9 +246,9 @@ func refusal(method, path string, status int, body []byte) error {
 	}
 	switch status {
 	case http.StatusUnauthorized:
-		said.Message += "; the token is not valid: make one in Grafana under Administration, Service accounts"
+		said.Message += "; the token is not valid: create one in Grafana under Administration, Service accounts"
 	case http.StatusForbidden:
-		said.Message += "; the service account needs the role Admin, for the data sources"
+		said.Message += "; the service account needs the Admin role to manage data sources"
 	}
 	return &grafanaError{method, path, status, said.Message}
 }

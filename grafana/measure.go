@@ -78,7 +78,7 @@ func percentiles(title string, m measure) Panel {
 		targets = append(targets, query(m.quantile("0."+p, "", window), "p"+p))
 	}
 	targets = append(targets, query(m.quantile("1", "", window), "worst"))
-	return series(title, "The worst is the upper bound of the slowest request's bucket.", "s", false, targets...).logScale()
+	return series(title, "The worst value is the upper bound of the slowest request's bucket.", "s", false, targets...).logScale()
 }
 
 // latencyDetails adds the same five panels for any duration. what begins their titles.
@@ -89,7 +89,7 @@ func latencyDetails(g *grid, what string, m measure, columns []column, legend st
 	g.add(link(summary(what+" ranked", m, columns...)), 24, 9)
 	g.add(percentiles(what+": percentiles", m), 8, 11)
 	g.add(series(what+": mean", "The mean duration.", "s", false, query(mean(m, by, window), legend)), 8, 11)
-	g.add(series(what+": p95", "95 of 100 are faster.", "s", false, query(m.quantile("0.95", by, window), legend)), 8, 11)
+	g.add(series(what+": p95", "The 95th percentile.", "s", false, query(m.quantile("0.95", by, window), legend)), 8, 11)
 }
 
 func toEndpoint(p Panel) Panel { return p.opens("endpoint", "Endpoint") }

@@ -68,7 +68,7 @@ func (w *week) checkDeadFleet(t *testing.T) {
 			{fleet(), "Requests", "0 " + colorLimited},
 			{fleet(), "Errors", "– " + colorLimited},
 			{fleet(), "Latency p99", "– " + colorLimited},
-			{fleet(), "Nodes that serve", "0 " + colorError},
+			{fleet(), "Serving nodes", "0 " + colorError},
 			{fleet(), "Nodes lost", "2 " + colorError},
 			{fleet(), "Alerts", "3 " + colorError},
 			{stock(), "Requests", "0 " + colorLimited},

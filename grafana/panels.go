@@ -67,7 +67,7 @@ func stat(title, description, unit, expr string, steps ...Threshold) Panel {
 
 // requestRate is a stat of requests per second. It is gray at 0.
 func requestRate(expr string) Panel {
-	return stat("Requests", "Requests per second that the gateways answer.", "reqps", expr+" or vector(0)", Threshold{Color: colorLimited}, above(1e-9, colorOK))
+	return stat("Requests", "Requests per second handled by the gateways.", "reqps", expr+" or vector(0)", Threshold{Color: colorLimited}, above(1e-9, colorOK))
 }
 
 // logScale draws values that span powers of ten.

@@ -9,9 +9,9 @@ func rollout() Dashboard {
 	const by, legend = "group, revision", "{{group_name}} {{revision_name}}"
 	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, of, by), legend)), 8, 10)
-	g.add(series("Error ratio by revision", "A new revision above the old one, under the same traffic, is the one to stop.", "percentunit", false,
+	g.add(series("Error ratio by revision", "Stop the rollout if the new revision's line is above the old one's under the same traffic.", "percentunit", false,
 		query(shareOf(binnacle.RollupGroup, `{group=~"$group",revision=~"$revision",outcome="error"}`, of, by), legend)).warn(errorLevels()...), 8, 10)
-	g.add(series("Latency p99 by revision", "99 of 100 requests are answered faster.", "s", false,
+	g.add(series("Latency p99 by revision", "99th percentile of request duration.", "s", false,
 		query(quantileOf("0.99", binnacle.RollupGroup, of, by), legend)), 8, 10)
 	g.row("Canary against control, endpoint by endpoint")
 	const route = "group, revision, http_request_method, http_route"
@@ -24,14 +24,14 @@ func rollout() Dashboard {
 		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), ""),
 		query(quantileOf("0.5", binnacle.RollupEndpoint, endpoints, route), ""),
 		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), "")).opens("endpoint", "Endpoint"), 24, 10)
-	g.add(series("Error ratio by endpoint and revision", "The lines of one endpoint part where a revision is worse.", "percentunit", false,
+	g.add(series("Error ratio by endpoint and revision", "The lines of an endpoint diverge when one revision has more errors.", "percentunit", false,
 		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), endpointLegend+", "+legend)).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Latency p99 by endpoint and revision", "The lines of one endpoint part where a revision is slower.", "s", false,
+	g.add(series("Latency p99 by endpoint and revision", "The lines of an endpoint diverge when one revision is slower.", "s", false,
 		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), endpointLegend+", "+legend)).logScale().opens("endpoint", "http_route"), 12, 10)
-	g.row("Where it stands")
-	g.add(series("Nodes by revision", "Nodes whose requests a revision answered.", "none", false,
+	g.row("Progress")
+	g.add(series("Nodes by revision", "Nodes that served requests with each revision.", "none", false,
 		query("count by (group, revision) (histogram_count(sum by (instance, group, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0)", legend)), 12, 9)
-	g.add(series("Rollouts under way", "Rollouts that run now.", "none", false,
+	g.add(series("Rollouts in progress", "Rollouts that are running now.", "none", false,
 		query("max(binnacle_rollouts_running)", "running")), 12, 9)
 	d := dashboard("rollout", "Rollout", "Revisions side by side, with a line where each rollout began and ended.", g)
 	d.Templating.List = []Variable{

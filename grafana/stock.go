@@ -22,7 +22,7 @@ func stock() Dashboard {
 	stockBackends(&g)
 	stockBackendBodies(&g)
 	stockRuntime(&g)
-	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, by krakend-otel's names.", g)
+	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, using krakend-otel's metric names.", g)
 	d.Refresh = stockInterval
 	for _, p := range d.AllPanels() {
 		for i := range p.Targets {
@@ -48,23 +48,23 @@ func stockOverview(g *grid) {
 	const status = "http_response_status_code"
 	m := stockRequests
 	g.add(requestRate(m.count("", window)), 5, 4)
-	g.add(stat("Errors", "Share of requests that got a 5xx answer.", "percentunit", m.share(status+`=~"5.."`, ""),
+	g.add(stat("Errors", "Share of requests that got a 5xx response.", "percentunit", m.share(status+`=~"5.."`, ""),
 		append([]Threshold{{Color: colorOK}}, errorLevels()...)...), 5, 4)
-	g.add(stat("Mean latency", "The mean time from request to answer.", "s", mean(m, "", window)), 5, 4)
-	g.add(stat("Latency p99", "99 of 100 requests are answered faster.", "s", m.quantile("0.99", "", window)), 5, 4)
-	g.add(stat("Data sent", "Bytes per second in the bodies of answers.", "Bps", stockSent.sum("", window)), 4, 4)
-	g.add(series("Requests by route", "Requests per second that the gateways answer.", "reqps", false,
+	g.add(stat("Mean latency", "The mean response time.", "s", mean(m, "", window)), 5, 4)
+	g.add(stat("Latency p99", "99th percentile of request duration.", "s", m.quantile("0.99", "", window)), 5, 4)
+	g.add(stat("Data sent", "Bytes per second in response bodies.", "Bps", stockSent.sum("", window)), 4, 4)
+	g.add(series("Requests by route", "Requests per second handled by the gateways.", "reqps", false,
 		query(m.count(labelsOf(endpointColumns), window), endpointLegend)).links("Show only this endpoint", "stock", "route", "http_route"), 8, 9)
-	g.add(series("Answers by status", "Answers per second by status code.", "reqps", true,
+	g.add(series("Responses by status", "Responses per second by status code.", "reqps", true,
 		query(m.count(status, window), "{{status}}")).byStatus(), 8, 9)
-	g.add(series("Requests by gateway", "Even load shows as lines that lie on each other.", "reqps", false,
+	g.add(series("Requests by gateway", "The lines overlap when the load is balanced.", "reqps", false,
 		query(named(m.count("instance", window)), "{{node}}")).opens("node", "instance"), 8, 9)
 	g.add(toStockEndpoint(stockTable("Routes now", column{"http_route", "Endpoint", ""}, m)), 12, 9)
 	g.add(toBackend(stockTable("Backends now", column{"server_address", "Backend", ""}, stockCalls)), 12, 9)
 }
 
 func stockTable(title string, by column, m stockMetric) Panel {
-	return table(title, "The slowest come first. Errors are 5xx answers and calls without an answer.",
+	return table(title, "The slowest come first. Errors are 5xx responses and calls without a response.",
 		[]column{by, {"Value #A", "Requests/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p95", "s"}},
 		query(m.count(by.key, window), ""),
 		query(m.share(`http_response_status_code=~"0|5.."`, by.key)+" >= 0", ""),
@@ -75,14 +75,14 @@ func stockEndpoints(g *grid) {
 	by := labelsOf(endpointColumns)
 	g.fold("Latency and status codes")
 	latencyDetails(g, "Requests", stockRequests, endpointColumns, endpointLegend, toStockEndpoint)
-	g.add(stockRequests.heatmap("Latency as a whole", "How many requests took how long. KrakenD's first bucket ends at 10 ms.", "s"), 16, 9)
+	g.add(stockRequests.heatmap("Latency distribution", "Distribution of request durations. KrakenD's first bucket ends at 10 ms.", "s"), 16, 9)
 	g.add(statusShares("Status codes", stockRequests), 8, 9)
-	g.fold("Sizes of answers")
-	sizeDetails(g, "Sent", "The bodies of the gateways' answers.", stockSent, by, endpointLegend)
+	g.fold("Response sizes")
+	sizeDetails(g, "Sent", "Response body sizes on the gateways.", stockSent, by, endpointLegend)
 	g.add(toStockEndpoint(table("Largest", "Over the whole time range.",
 		[]column{endpointColumns[0], endpointColumns[1], {"Value #A", "Mean size", "bytes"}, {"Value #B", "p95", "bytes"}},
 		query(mean(stockSent, by, wholeRange)+" >= 0", ""), query(stockSent.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")), 12, 9)
-	g.add(stockSent.heatmap("Sizes as a whole", "How many answers had which size.", "bytes"), 12, 9)
+	g.add(stockSent.heatmap("Size distribution", "Distribution of response sizes.", "bytes"), 12, 9)
 }
 
 func stockStages(g *grid) {
@@ -91,33 +91,33 @@ func stockStages(g *grid) {
 	latencyDetails(g, "Proxy runs", proxy, endpointColumns, endpointLegend, toStockEndpoint)
 	g.add(series("Proxy runs", "Requests per second that passed the router's checks and limits.", "reqps", false,
 		query(proxy.count(labelsOf(endpointColumns), window), endpointLegend)), 8, 9)
-	g.add(series("Failed and incomplete answers", "Share of an endpoint's answers that failed, or that lack the part of a backend.", "percentunit", false,
+	g.add(series("Failed and incomplete responses", "Share of an endpoint's responses that failed or lack data from a backend.", "percentunit", false,
 		query(proxy.share(`error="true"`, "http_route"), "{{route}} failed"),
 		query(proxy.share(`complete="false"`, "http_route"), "{{route}} incomplete")).warn(errorLevels()...), 8, 9)
-	g.add(proxy.heatmap("Proxy runs as a whole", "How many runs took how long.", "s"), 8, 9)
+	g.add(proxy.heatmap("Proxy duration distribution", "Distribution of proxy run durations.", "s"), 8, 9)
 	g.fold("Backend stage: one call, and its decoding")
 	latencyDetails(g, "Backend steps", step, []column{{"krakend_endpoint_route", "Endpoint", ""}, {"http_route", "Path", ""}},
 		"{{krakend_endpoint_route}} → {{http_route}}", toStockEndpoint)
-	g.add(series("Failed backend steps", "Share of the steps of an endpoint that KrakenD counts as failed, the conversion of answers included.", "percentunit", false,
+	g.add(series("Failed backend steps", "Share of an endpoint's backend steps that KrakenD counts as failed, including decoding errors.", "percentunit", false,
 		query(step.share(`error="true"`, "krakend_endpoint_route"), "{{krakend_endpoint_route}}")).warn(errorLevels()...), 24, 9)
 }
 
 func stockBackends(g *grid) {
 	m := stockCalls
-	g.fold("Calls of backends")
+	g.fold("Backend calls")
 	g.add(series("Calls by backend", "Calls per second that the gateways make.", "reqps", false,
 		query(m.count(stockCallLabels, window), stockCallLegend)).opens("backend", "server_address"), 8, 9)
-	g.add(series("Answers of backends by status", "A call has no answer when it is refused, times out or is canceled.", "reqps", true,
+	g.add(series("Backend responses by status", "A call has no response when it is refused, times out or is canceled.", "reqps", true,
 		query(m.count("http_response_status_code", window), "{{status}}")).byStatus(), 8, 9)
-	g.add(statusShares("Status codes of backends", m), 8, 9)
+	g.add(statusShares("Backend status codes", m), 8, 9)
 	latencyDetails(g, "Calls", m, []column{endpointColumns[0], backendColumns[0], {"http_route", "Path", ""}}, stockCallLegend, toBackend)
-	g.add(m.heatmap("Calls as a whole", "How many calls took how long.", "s"), 24, 9)
+	g.add(m.heatmap("Call duration distribution", "Distribution of call durations.", "s"), 24, 9)
 
 	g.fold("Connections")
 	ended := func(how, legend string) Target {
 		return query(stockCounter("http_client_request_"+how+"_count", ""), legend)
 	}
-	g.add(series("Calls without an answer", "The failed calls include those that timed out. A canceled call is not a failure.", "reqps", false,
+	g.add(series("Calls without a response", "The failed calls include those that timed out. A canceled call is not a failure.", "reqps", false,
 		ended("failed", "failed"), ended("timedout", "timed out"), ended("canceled", "canceled")).byFailure(), 8, 9)
 	var means, p95s []Target
 	for _, phase := range [][2]string{{"get_conn", "getting a connection"}, {"dns", "DNS"}, {"tls", "TLS"}} {
@@ -138,11 +138,11 @@ func stockCounter(name, by string) string {
 
 func stockBackendBodies(g *grid) {
 	declared := ofCalls("http_client_response_size")
-	g.fold("Sizes of the backends' answers")
-	sizeDetails(g, "Declared", "By Content-Length. Answers without that header are left out.", declared, stockCallLabels, stockCallLegend)
+	g.fold("Backend response sizes")
+	sizeDetails(g, "Declared", "By Content-Length. Responses without that header are left out.", declared, stockCallLabels, stockCallLegend)
 	sizeDetails(g, "Read", "The bytes that were read. Needs read_payload in layers.backend.metrics.",
 		ofCalls("http_client_response_read_size_hist_b"), "krakend_endpoint_route, http_route", "{{krakend_endpoint_route}} → {{http_route}}")
-	g.add(series("Answers without Content-Length", "Such answers come in chunks, or compressed.", "reqps", false,
+	g.add(series("Responses without Content-Length", "These responses are chunked or compressed.", "reqps", false,
 		query(stockCounter("http_client_response_no_content_length", stockCallLabels), stockCallLegend)), 12, 9)
-	g.add(declared.heatmap("Declared sizes as a whole", "How many answers had which Content-Length.", "bytes"), 12, 9)
+	g.add(declared.heatmap("Content-Length distribution", "Distribution of Content-Length values.", "bytes"), 12, 9)
 }

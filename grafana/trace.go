@@ -16,7 +16,7 @@ func trace() Dashboard {
 	var g grid
 	g.add(traceList(), 24, 8)
 	g.add(Panel{
-		Type: "traces", Title: "Trace", Description: "The trace whose ID is above. It needs Grafana 12.4 or later.",
+		Type: "traces", Title: "Trace", Description: "The trace with the ID entered above. Requires Grafana 12.4 or later.",
 		Datasource: &tracesSource, Targets: []Target{{RefID: "A", Datasource: tracesSource, Query: "$trace"}},
 	}, 24, 22)
 	d := traceDashboard("trace", "Trace", "One request, span by span.", g)

@@ -138,7 +138,7 @@ func (f *File) initialize() {
 			continue
 		}
 		if half := withinSegment.FindString(before.Endpoint); half != "" {
-			f.Warn(path+"/endpoint", "a parameter is filled in only where it ends its part of the path: found %q", half)
+			f.Warn(path+"/endpoint", "a parameter is only substituted at the end of a path segment: found %q", half)
 		}
 		cfg.Endpoints = append(cfg.Endpoints, e)
 		f.Endpoints = append(f.Endpoints, i)
@@ -191,10 +191,10 @@ func (f *File) hosts(path string, hosts []string) []string {
 		}
 		if _, err := config.NewSafeURIParser().SafeCleanHost(h); err != nil {
 			if strings.HasPrefix(h, "ws://") || strings.HasPrefix(h, "wss://") {
-				f.Fault(StageInit, at, "a WebSocket host belongs into a backend with \"disable_host_sanitize\": true: found %q", h)
+				f.Fault(StageInit, at, "a WebSocket host requires a backend with \"disable_host_sanitize\": true: found %q", h)
 				continue
 			}
-			f.Fault(StageInit, at, "want a host such as http://10.0.0.7:8080, without path, name and password, found %q", h)
+			f.Fault(StageInit, at, "want a host such as http://10.0.0.7:8080, without a path, user name or password, found %q", h)
 			continue
 		}
 		good = append(good, h)

@@ -30,11 +30,11 @@ func TestFaults(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{ // a line for each fault, without its stage
 		{"good", `{"version": 3, "endpoints": [{"endpoint": "/u/{id}", "backend": [{"host": ["users:8080"], "url_pattern": "/{id}"}]}]}`, ""},
 		{"empty", ``, "line 1, column 1: the file is empty"},
-		{"null", `null`, "line 1, column 1: a configuration is a JSON object"},
-		{"a list", "\n [1]", "line 1, column 1: a configuration is a JSON object"},
+		{"null", `null`, "line 1, column 1: a configuration must be a JSON object"},
+		{"a list", "\n [1]", "line 1, column 1: a configuration must be a JSON object"},
 		{"missing comma", "{\n  \"a\": 1\n  \"b\": 2\n}", "line 3, column 3: invalid character '\"' after object key:value pair"},
-		{"cut", "{\"a\": [1,\n 2", "line 2, column 3: the file ends in the middle"},
-		{"two documents", "{}\n{}", "line 2, column 1: invalid character '{' after top-level value: one file holds one"},
+		{"cut", "{\"a\": [1,\n 2", "line 2, column 3: unexpected end of file"},
+		{"two documents", "{}\n{}", "line 2, column 1: invalid character '{' after top-level value: remove the text after"},
 		{"template", `{"a": {{ .b }} }`, "line 1, column 8: invalid character '{' looking for beginning of object key string: a template has to be rendered"},
 		{"column in characters", `{"ä": tru}`, "line 1, column 10: invalid character '}'"},
 		{"version", "{\n\"version\": 2}", "line 2, column 12: /version: want \"version\": 3, found 2"},
@@ -47,7 +47,7 @@ func TestFaults(t *testing.T) {
  {"endpoint": "/__debug/x", "backend": [{"url_pattern": "/"}]},
  {"endpoint": "/d", "cache_ttl": "soon", "backend": {"url_pattern": ["/"]}}]}`,
 			`line 1, column 24: /port: want a whole number, found "80a"
-line 1, column 42: /timeout: want a time with its unit
+line 1, column 42: /timeout: want a duration with a unit
 line 1, column 67: /debug_endpoint: want true or false, found "maybe"
 line 1, column 89: /listen_ip: want an IP address, found "here"
 line 2, column 10: /host/0: want a host such as
@@ -58,11 +58,11 @@ line 6, column 53: /endpoints/3/backend/0/url_pattern: url_pattern uses a parame
 line 6, column 103: /endpoints/3/backend/2/url_pattern: url_pattern uses a parameter
 line 6, column 119: /endpoints/3/backend/2/host: want a host such as
 line 7, column 15: /endpoints/4/endpoint: this path is reserved
-line 8, column 34: /endpoints/5/cache_ttl: want a time with its unit
+line 8, column 34: /endpoints/5/cache_ttl: want a duration with a unit
 line 8, column 69: /endpoints/5/backend/url_pattern: want a string, found ["/"]`},
 		{"references", `{"version": 3, "port": "${env:PORT}", "debug_endpoint": "${env:D}", "timeout": "${env:T}", "host": ["http://${env:HOST}:${env:PORT}", "${env:}", "${file:x}"]}`,
-			`line 1, column 135: /host/1: a reference names no environment variable: found ${env:}
-line 1, column 146: /host/2: a reference names no absolute path: found ${file:x}`},
+			`line 1, column 135: /host/1: the reference is not a valid environment variable name: found ${env:}
+line 1, column 146: /host/2: the reference is not an absolute path: found ${file:x}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, _ := inspect(t, c.text)
@@ -83,11 +83,11 @@ line 1, column 146: /host/2: a reference names no absolute path: found ${file:x}
 func TestFileWarnings(t *testing.T) {
 	faults, got := inspect(t, `{"version": 3, "version": 3, "tiemout": "3s", "$schema": "x", "port": 8080, "listen_ip": "::1", "timeout": 3000,
 "endpoints": [{"endpoint": "/{lang}.json", "@comment": 1, "backend": [{"host": "${env:HOST}", "url_pattern": "/{lang}"}]}]}`)
-	want := `references to ${env:…} and ${file:…} are filled in by each node, and no such value was checked: found 1
+	want := `${env:…} and ${file:…} references are resolved on each node, so their values were not checked: found 1
 /version: the key "version" appears twice
 /tiemout: the key "tiemout" is not known here and is ignored
-/timeout: a time without a unit counts in nanoseconds
-/endpoints/0/endpoint: a parameter is filled in only where it ends its part of the path: found "{lang}.json"`
+/timeout: a duration without a unit is read as nanoseconds
+/endpoints/0/endpoint: a parameter is only substituted at the end of a path segment: found "{lang}.json"`
 	if faults != "" {
 		t.Errorf("faults: %s", faults)
 	}
@@ -130,7 +130,7 @@ func TestPublic(t *testing.T) {
 		got = append(got, f.String())
 	}
 	want := `build: line 1, column 28: /extra_config: alg … is not known: key is set
-build: line 1, column 1: /endpoints/12/backend/0/url_pattern: this cannot be used as it is
+build: line 1, column 1: /endpoints/12/backend/0/url_pattern: this value is invalid
 build: line 1, column 1: want a list`
 	if strings.Join(got, "\n") != want {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), want)

@@ -47,7 +47,7 @@ func (f Fit) Value(path string, v any, t reflect.Type) {
 			err = json.Unmarshal(raw, reflect.New(t).Interface())
 		}
 		if err != nil {
-			f.Report.Fault(f.Stage, path, "this value cannot be used: %v", err)
+			f.Report.Fault(f.Stage, path, "invalid value: %v", err)
 		}
 		return
 	}
@@ -151,7 +151,7 @@ func (f Fit) scalar(path string, v any, t reflect.Type) {
 		ok = true
 	case t == durationType:
 		if ok = isNumber; ok && n != 0 {
-			f.Report.Warn(path, "a time without a unit counts in nanoseconds: write \"3s\" or \"500ms\"")
+			f.Report.Warn(path, "a duration without a unit is read as nanoseconds: write \"3s\" or \"500ms\"")
 		}
 		if isText && s != "" {
 			_, err := time.ParseDuration(s)
@@ -221,7 +221,7 @@ func isUnsigned(t reflect.Type) bool {
 func KindName(t reflect.Type) string {
 	switch {
 	case t == durationType:
-		return "a time with its unit, such as \"3s\" or \"500ms\""
+		return "a duration with a unit, such as \"3s\" or \"500ms\""
 	case t.Kind() == reflect.String:
 		return "a string"
 	case t.Kind() == reflect.Bool:

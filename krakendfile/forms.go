@@ -25,7 +25,7 @@ func fromYAML(text []byte) ([]byte, *api.Fault) {
 			return nil, err
 		}
 		if err := d.Decode(&next); !errors.Is(err, io.EOF) {
-			return nil, errors.New("a second document follows: one file holds one configuration")
+			return nil, errors.New("the file has a second document; it must contain only one configuration")
 		}
 		return doc, nil
 	})
@@ -70,7 +70,7 @@ func convert(form string, text []byte, parse func() (any, error)) (out []byte, f
 	}
 	doc = clean(doc)
 	if _, ok := doc.(map[string]any); !ok {
-		return nil, &api.Fault{Stage: StageParse, Line: 1, Column: 1, Message: "a configuration has keys at its top, such as version and endpoints"}
+		return nil, &api.Fault{Stage: StageParse, Line: 1, Column: 1, Message: "a configuration must have top-level keys, such as version and endpoints"}
 	}
 	if out, err = json.MarshalIndent(doc, "", "  "); err != nil {
 		return nil, fault(err)

@@ -31,7 +31,7 @@ func CheckSyntax(raw []byte) *api.Fault {
 	case err == nil && doc != nil:
 		return nil
 	case !errors.As(err, &syntax):
-		return &api.Fault{Stage: StageParse, Line: 1, Column: 1, Message: "a configuration is a JSON object: it begins with {"}
+		return &api.Fault{Stage: StageParse, Line: 1, Column: 1, Message: "a configuration must be a JSON object, beginning with {"}
 	}
 	at := int(syntax.Offset) - 1 // it counts the offending byte too
 	message := syntax.Error()
@@ -40,9 +40,9 @@ func CheckSyntax(raw []byte) *api.Fault {
 		message = "the file is empty"
 	case message == "unexpected end of JSON input":
 		at = len(raw)
-		message = "the file ends in the middle: a bracket or a quote is not closed"
+		message = "unexpected end of file: a bracket or a quote is not closed"
 	case strings.Contains(message, "after top-level value"):
-		message += ": one file holds one configuration, and nothing follows it"
+		message += ": remove the text after the end of the configuration"
 	case at+1 < len(raw) && (raw[at] == '{' || raw[at] == '%') && raw[at+1] == raw[at],
 		at > 0 && raw[at] == '{' && raw[at-1] == '{':
 		message += ": a template has to be rendered first (FC_ENABLE=1)"

@@ -42,7 +42,7 @@ func (f *File) fillReferences() {
 	}
 	fill("", f.Document)
 	if count > 0 {
-		f.Warn("", "references to ${env:…} and ${file:…} are filled in by each node, and no such value was checked: found %d", count)
+		f.Warn("", "${env:…} and ${file:…} references are resolved on each node, so their values were not checked: found %d", count)
 	}
 }
 
@@ -60,9 +60,9 @@ func (f *File) fillText(path, text string, count *int) string {
 		kind, name := text[m[2]:m[3]], text[m[4]:m[5]]
 		switch {
 		case kind == "env" && !envName.MatchString(name):
-			f.Fault(StageSchema, path, "a reference names no environment variable: found ${env:%s}", name)
+			f.Fault(StageSchema, path, "the reference is not a valid environment variable name: found ${env:%s}", name)
 		case kind == "file" && !strings.HasPrefix(name, "/"):
-			f.Fault(StageSchema, path, "a reference names no absolute path: found ${file:%s}", name)
+			f.Fault(StageSchema, path, "the reference is not an absolute path: found ${file:%s}", name)
 		}
 		if m[0] > 0 && text[m[0]-1] == ':' {
 			out.WriteString(strconv.Itoa(placeholderPort))

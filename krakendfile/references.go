@@ -95,7 +95,7 @@ func ResolveBy(raw []byte, lookup func(kind, name string) (string, error)) ([]by
 }
 
 // ErrNotAllowed is wrapped by the errors for names that an AllowList does not cover.
-var ErrNotAllowed error = Known("not in this node's allow-list; its owner can add it there (env or files in the allow block)")
+var ErrNotAllowed error = Known("not in this node's allow-list; add it to allow.env or allow.files on the node")
 
 // Lookup returns the value of one reference; kind is env or file.
 func (a AllowList) Lookup(kind, name string) (string, error) {
@@ -107,7 +107,7 @@ func (a AllowList) Lookup(kind, name string) (string, error) {
 
 func (a AllowList) env(name string) (string, error) {
 	if !envName.MatchString(name) {
-		return "", errors.New("not a name of an environment variable")
+		return "", errors.New("not a valid environment variable name")
 	}
 	if !a.AllowsEnv(name) {
 		return "", ErrNotAllowed
@@ -173,7 +173,7 @@ func (a AllowList) FindFile(path string) (string, error) {
 		return "", err
 	}
 	if !a.resolved().allowsFile(real) {
-		return "", fmt.Errorf("leads to %s: %w", real, ErrNotAllowed)
+		return "", fmt.Errorf("resolves to %s: %w", real, ErrNotAllowed)
 	}
 	return real, nil
 }

@@ -51,7 +51,7 @@ func TestResolve(t *testing.T) {
 		{`{"a": "${env:OTHER}"}`, "allow-list"},
 		{`{"a": "${env:API_UNSET}"}`, "not set"},
 		{`{"a": "${env:BAD}"}`, "UTF-8"},
-		{`{"a": "${env:A B}"}`, "not a name"},
+		{`{"a": "${env:A B}"}`, "not a valid environment variable name"},
 		{`{"a": "${file:` + outside + `}"}`, "allow-list"},
 		{`{"a": "${file:` + dir + `/in/../outside}"}`, "allow-list"},
 		{`{"a": "${file:` + dir + `/in/link}"}`, "allow-list"},

@@ -51,7 +51,7 @@ func (r *Report) add(list []api.Fault, stage, path, format string, args []any) [
 	f := api.Fault{Stage: stage, Path: path}
 	f.Line, f.Column = r.source.Place(path)
 	if len(list) == MaxFaults {
-		f, format, args = api.Fault{Stage: stage}, "and more, which will show once these are fixed", nil
+		f, format, args = api.Fault{Stage: stage}, "more errors will be shown once these are fixed", nil
 	}
 	f.Message, f.Detail = describe(format, args)
 	return append(list, f)
@@ -98,7 +98,7 @@ func describe(format string, args []any) (message, detail string) {
 	})
 	message = cutOff.ReplaceAllString(message, "")
 	if !letter.MatchString(message) {
-		message = "this cannot be used as it is"
+		message = "this value is invalid"
 	}
 	if message == detail {
 		detail = ""

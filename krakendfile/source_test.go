@@ -66,7 +66,7 @@ func TestBrokenSources(t *testing.T) {
 	for _, c := range []struct{ name, file, text, want string }{
 		{"YAML", "", "version: 3\nendpoints: x: heron\n", "parse: line 2"},
 		{"two documents", "", "version: 3\n---\nversion: 3\n", "cannot be read as YAML"},
-		{"no keys", "a.yaml", "- heron\n", "keys at its top"},
+		{"no keys", "a.yaml", "- heron\n", "top-level keys"},
 		{"TOML", "", "version = 3\nport = heron\n", "parse: line 2"},
 		{"Latin 1", "", "{\n \"name\": \"caf\xe9\"}", "line 2, column 14: the bytes here are not valid UTF-8"},
 	} {

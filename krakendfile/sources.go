@@ -30,11 +30,11 @@ func CheckSources(s api.Sources) error {
 			return fmt.Errorf("the file %.100q must be in one of %s", name, strings.Join(folders, ", "))
 		}
 		if !utf8.ValidString(text) {
-			return fmt.Errorf("the file %.100q is not text in UTF-8", name)
+			return fmt.Errorf("the file %.100q is not UTF-8 text", name)
 		}
 	}
 	if b, _ := json.Marshal(s); len(b) > maxSourcesBytes { // strings always encode
-		return fmt.Errorf("they have %d bytes, and at most %d are taken", len(b), maxSourcesBytes)
+		return fmt.Errorf("they total %d bytes; the limit is %d", len(b), maxSourcesBytes)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (m *Manager) openAlerts() (err error) {
 		Labels: map[string]string{"cluster": cmp.Or(o.Cluster, string(m.authority.Cluster()))},
 		Leads:  m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name, Damaged: m.damaged, Log: m.opts.Log, Metrics: m.set,
 	}); err != nil {
-		return fmt.Errorf("open the receivers of alerts: %w", err)
+		return fmt.Errorf("set up the alert receivers: %w", err)
 	}
 	if m.alerts, err = evaluator.New(evaluator.Options{
 		RulesFile: o.RulesFile, Interval: cmp.Or(o.Interval, ownInterval), PageURL: o.PageURL,

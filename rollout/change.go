@@ -164,7 +164,7 @@ func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 		// may still go back later, when the rollout has failed already.
 		if goesBack := c.desired != nil && c.desired.Number != rec.To; goesBack && was != api.RolloutQueued {
 			set(cmp.Or(c.desired.Number, c.lastPush(rec.Group)))
-			reason := fmt.Sprintf("its edits were made on top of revision %d, which %s took back", rec.To, rec.ID)
+			reason := fmt.Sprintf("its edits are based on revision %d, which %s rolled back", rec.To, rec.ID)
 			c.endGathering(rec.Group, api.RolloutAborted, reason, func(binnacle.Revision) bool { return true })
 		}
 	}

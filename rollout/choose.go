@@ -156,19 +156,19 @@ func checkSteps(steps []api.NewStep) ([]api.NewStep, error) {
 		return defaultSteps(), nil
 	}
 	if len(steps) > maxSteps {
-		return nil, invalid("%d steps are too many: at most %d", len(steps), maxSteps)
+		return nil, invalid("too many steps: %d; the limit is %d", len(steps), maxSteps)
 	}
 	steps = slices.Clone(steps)
 	for i, s := range steps {
 		switch {
 		case (s.Nodes > 0) == (s.Percent > 0):
-			return nil, invalid("step %d: give it either nodes or percent", i+1)
+			return nil, invalid("step %d: set either nodes or percent", i+1)
 		case s.Nodes < 0 || s.Percent < 0 || s.Percent > 100 || s.Percent != s.Percent:
-			return nil, invalid("step %d: nodes is a number from 1, percent one up to 100", i+1)
+			return nil, invalid("step %d: nodes must be at least 1, and percent at most 100", i+1)
 		case !(s.Bake >= 0 && s.Bake <= maxBake):
-			return nil, invalid("step %d: bake is in seconds, from 0 to %d", i+1, maxBake)
+			return nil, invalid("step %d: bake must be between 0 and %d seconds", i+1, maxBake)
 		case i > 0 && s.Percent > 0 && steps[i-1].Percent >= s.Percent, i > 0 && s.Nodes > 0 && steps[i-1].Nodes >= s.Nodes:
-			return nil, invalid("step %d: it reaches no further than the one before", i+1)
+			return nil, invalid("step %d: it must include more nodes than the previous step", i+1)
 		}
 	}
 	if last := steps[len(steps)-1]; last.Percent != 100 {

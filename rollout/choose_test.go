@@ -68,9 +68,9 @@ func TestCheckSteps(t *testing.T) {
 	f([]api.NewStep{{Nodes: 1}, {Percent: 5}, {Nodes: 7}, {Percent: 100}}, 4, "")
 	f([]api.NewStep{{}}, 0, "either nodes or percent")
 	f([]api.NewStep{{Nodes: 1, Percent: 1}}, 0, "either nodes or percent")
-	f([]api.NewStep{{Percent: 101}}, 0, "up to 100")
+	f([]api.NewStep{{Percent: 101}}, 0, "at most 100")
 	f([]api.NewStep{{Nodes: 1, Bake: -1}}, 0, "bake")
-	f([]api.NewStep{{Percent: 50}, {Percent: 10}}, 0, "no further")
+	f([]api.NewStep{{Percent: 50}, {Percent: 10}}, 0, "more nodes than")
 	f(make([]api.NewStep, 21), 0, "too many")
 }
 

@@ -21,7 +21,7 @@ const (
 )
 
 // waitsForRequests is the reason of a rollout whose check is undecided.
-const waitsForRequests = "waits for more requests, to see whether they succeed with the revision"
+const waitsForRequests = "waiting for more requests to check that the revision works"
 
 // collapseChecker finds out whether success has collapsed during a rollout that has no gate.
 type collapseChecker struct {
@@ -112,7 +112,7 @@ func (v stepsView) guarded(m move, checked *trafficCheck) move {
 	case checked.Failing != "":
 		return move{Kind: moveRollBack, Reason: checked.Failing}
 	case first && v.Unproven > 0:
-		return move{Reason: "waits until the first node has served with the revision for 10 seconds"}
+		return move{Reason: "waiting until the first node has run the revision for 10 seconds"}
 	case first && checked.Undecided:
 		return move{Reason: waitsForRequests}
 	}

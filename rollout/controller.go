@@ -59,16 +59,16 @@ func (ct *controller) checkRollout(g binnacle.Group, r api.NewRollout, author st
 			steps = dropEmptySteps(steps, len(ct.fleet.alive(g)))
 		}
 	default:
-		return rolloutRecord{}, invalid(`strategy %.40q is none: use "all" or "steps"`, r.Strategy)
+		return rolloutRecord{}, invalid(`unknown strategy %.40q: use "all" or "steps"`, r.Strategy)
 	}
 	if r.Strategy != StrategySteps && len(r.Steps) > 0 {
-		return rolloutRecord{}, invalid(`steps go with the strategy "steps", not with %q`, r.Strategy)
+		return rolloutRecord{}, invalid(`steps require the strategy "steps", not %q`, r.Strategy)
 	}
 	if r.MaxUnavailable < 0 {
-		return rolloutRecord{}, invalid("max_unavailable is a number of nodes, not %d", r.MaxUnavailable)
+		return rolloutRecord{}, invalid("max_unavailable must be a number of nodes, not %d", r.MaxUnavailable)
 	}
 	if r.WhenBusy != "" && r.WhenBusy != WhenBusySupersede && r.WhenBusy != WhenBusyQueue {
-		return rolloutRecord{}, invalid(`when_busy %.40q is none: use "supersede" or "queue"`, r.WhenBusy)
+		return rolloutRecord{}, invalid(`unknown when_busy value %.40q: use "supersede" or "queue"`, r.WhenBusy)
 	}
 	if err := measure.Intent(r.Expect).Check(); err != nil {
 		return rolloutRecord{}, invalid("%v", err)
@@ -104,7 +104,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 		}
 		if queue && behind != nil {
 			out = c.editRollout(r, func(rec *rolloutRecord) {
-				rec.State, rec.Reason = api.RolloutQueued, "waits for the end of "+rolloutID(behind.number)
+				rec.State, rec.Reason = api.RolloutQueued, "queued behind "+rolloutID(behind.number)
 			})
 			c.record(events.RolloutQueued, out, out.Author, out.Reason)
 			return nil

@@ -84,7 +84,7 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 			return d, err
 		}
 	} else {
-		d.Note = "the group runs each node's own file, which the manager does not know: everything is shown as added"
+		d.Note = "the nodes run their own files, which the manager cannot read, so everything is shown as added"
 	}
 	var fault error
 	if d.Endpoints, d.Service, fault = configdiff.JSON(old, raw); fault != nil {
@@ -94,7 +94,7 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 		return d, nil
 	}
 	if df.telemetry == nil {
-		d.Note = strings.TrimPrefix(d.Note+"; the manager has no telemetry to read traffic from", "; ")
+		d.Note = strings.TrimPrefix(d.Note+"; traffic is not shown, because the manager has no telemetry", "; ")
 		return d, nil
 	}
 	traffic, err := measure.EndpointTraffic(ctx, df.telemetry, g, d.TrafficFrom, d.TrafficTo)

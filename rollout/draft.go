@@ -32,7 +32,7 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 		return nil, tooLarge(len(r.Config))
 	}
 	if len(r.Message) > maxErrorBytes {
-		return nil, invalid("the message has %d bytes, at most %d are taken", len(r.Message), maxErrorBytes)
+		return nil, invalid("the message is %d bytes long; the limit is %d", len(r.Message), maxErrorBytes)
 	}
 	if err := checkCommit(r.Commit, r.CommitURL); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 
 func checkSources(sources api.Sources) error {
 	if err := krakendfile.CheckSources(sources); err != nil {
-		return invalid("the sources cannot be kept: %v", err)
+		return invalid("the source files cannot be stored: %v", err)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func checkOpaque(raw []byte) (faults, warnings []api.Fault) {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return []api.Fault{{Stage: krakendfile.StageParse, Message: "the configuration is empty"}}, nil
 	}
-	return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the group is of format opaque: only the nodes' own check commands judge this configuration"}}
+	return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the group's format is opaque, so only the nodes' own check commands validate this configuration"}}
 }
 
 // commitName matches hashes, tags and what git describe prints.
@@ -84,9 +84,9 @@ var commitName = regexp.MustCompile(`^[\w.+/@-]{0,128}$`)
 func checkCommit(commit, address string) error {
 	switch {
 	case !commitName.MatchString(commit):
-		return invalid("a commit is a hash or a tag of at most 128 characters, without spaces")
+		return invalid("the commit must be a hash or tag of at most 128 characters, without spaces")
 	case commit == "" && address != "":
-		return invalid("the address of a commit needs the commit itself, too")
+		return invalid("a commit URL requires a commit")
 	}
 	return checkLink(address)
 }

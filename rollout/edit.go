@@ -194,9 +194,9 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	at := now()
 	desired := c.groupLocked(asked.Group).desired.Number
 	queue, last := c.queuedLocked(asked.Group), c.activeLocked(asked.Group)
-	reason := "waits until edits pause for 10 seconds"
+	reason := "waiting until there have been no edits for 10 seconds"
 	if last != nil {
-		reason = "waits for the end of " + last.rec.ID + "; in an emergency, edit with --skip-queue"
+		reason = "queued behind " + last.rec.ID + "; in an emergency, edit with --skip-queue"
 	}
 	if len(queue) > 0 {
 		last = queue[len(queue)-1]

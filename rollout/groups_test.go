@@ -148,7 +148,7 @@ func TestErrorsNameWhatThereIs(t *testing.T) {
 		}
 	}
 	_, err := b.Rollout(ctx, "r9")
-	f(err, "nor any other yet")
+	f(err, "no rollout has been started")
 	b.push(t, def, 1)
 	b.push(t, def, 2)
 	_, _, err = b.Revision(ctx, def, 9)

@@ -44,11 +44,11 @@ func newLedgerKeeper(db *store, f *fleet, pl *planner, set *metrics.Set) *ledger
 func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacle.Group, st api.Status) error {
 	for _, e := range []*api.LedgerEntry{st.Attempted, st.Applied, st.LastGood} {
 		if e != nil && len(e.SHA256) > 64 {
-			return invalid("status of node %s: sha256 %.80q is none", id, e.SHA256)
+			return invalid("status of node %s: invalid sha256 %.80q", id, e.SHA256)
 		}
 	}
 	if len(st.RestartDone) > 64 {
-		return invalid("status of node %s: restart_done %.80q is no restart order", id, st.RestartDone)
+		return invalid("status of node %s: invalid restart_done %.80q", id, st.RestartDone)
 	}
 	k.reports.Inc()
 	k.planner.register(id, g)
@@ -90,7 +90,7 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		k.db.recordEvent(ctx, api.Event{Kind: events.NodeOutOfMemory, Group: g, Node: id, Actor: string(id), Message: "the worker ran out of memory or was killed; check the node's memory limit"})
 	}
 	if newCut {
-		k.db.recordEvent(ctx, api.Event{Kind: events.NodeRequestsCut, Group: g, Node: id, Actor: string(id), Message: "a replaced worker aborted requests that outlasted its drain; check max_shutdown_wait_time"})
+		k.db.recordEvent(ctx, api.Event{Kind: events.NodeRequestsCut, Group: g, Node: id, Actor: string(id), Message: "a replaced worker aborted requests that were still running when its drain timed out; check max_shutdown_wait_time"})
 	}
 	if refused != "" {
 		k.db.recordEvent(ctx, refusalEvent(g, id, refused))

@@ -73,13 +73,13 @@ func (m *memory) noRevisionLocked(g binnacle.Group, n binnacle.Revision) *api.Pr
 	grp := m.groupLocked(g)
 	switch have := len(grp.revisions); {
 	case n == 0:
-		return notFound("revision 0 of group %s is each node's own file, which the manager does not know", g)
+		return notFound("revision 0 of group %s stands for each node's own file, which the manager does not store", g)
 	case have == 0:
-		return notFound("group %s has no revision %d, nor any other: `binnacle config push` makes the first", g, n)
+		return notFound("group %s has no revision %d; create its first revision with `binnacle config push`", g, n)
 	case have == 1:
-		return notFound("group %s has no revision %d: it has %d alone", g, n, grp.revisions[0].Number)
+		return notFound("group %s has no revision %d: its only revision is %d", g, n, grp.revisions[0].Number)
 	default:
-		return notFound("group %s has no revision %d: it has %d to %d", g, n, grp.revisions[0].Number, grp.revisions[have-1].Number)
+		return notFound("group %s has no revision %d: its revisions are %d to %d", g, n, grp.revisions[0].Number, grp.revisions[have-1].Number)
 	}
 }
 
@@ -102,7 +102,7 @@ func (m *memory) noRolloutLocked(id string) *api.Problem {
 		have = append(have, rolloutID(r.number))
 	}
 	if len(have) == 0 {
-		return notFound("there is no rollout %.40q, nor any other yet", id)
+		return notFound("there is no rollout %.40q: no rollout has been started yet", id)
 	}
 	return notFound("there is no rollout %.40q: the newest %s %s", id, isOrAre(len(have)), listOf(have))
 }

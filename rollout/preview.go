@@ -127,15 +127,15 @@ func (pv *previewer) start(ctx context.Context, d *draft, o api.PreviewOptions) 
 	o.Duration, o.Samples = cmp.Or(o.Duration, defaultPreviewTime), cmp.Or(o.Samples, defaultPreviewSamples)
 	switch {
 	case o.Duration < time.Second || o.Duration > maxPreviewTime:
-		return api.Preview{}, invalid("a preview takes from 1s to %v, not %v", maxPreviewTime, o.Duration)
+		return api.Preview{}, invalid("the preview duration must be between 1s and %v, not %v", maxPreviewTime, o.Duration)
 	case o.Samples < 1 || o.Samples > maxPreviewSamples:
-		return api.Preview{}, invalid("a preview takes from 1 to %d samples of an endpoint, not %d", maxPreviewSamples, o.Samples)
+		return api.Preview{}, invalid("the number of samples per endpoint must be between 1 and %d, not %d", maxPreviewSamples, o.Samples)
 	}
 	pv.mu.Lock()
 	defer pv.mu.Unlock()
 	last := pv.record(d.Group)
 	if last.running() {
-		return api.Preview{}, conflict("group %s runs the preview %s by %s for at most %v more: try again when it has ended",
+		return api.Preview{}, conflict("group %s is already running preview %s, started by %s, for up to %v more: try again when it has finished",
 			d.Group, last.ID, last.Author, max(time.Until(last.Deadline), time.Second).Round(time.Second))
 	}
 	rec := previewRecord{Preview: api.Preview{

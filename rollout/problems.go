@@ -27,7 +27,7 @@ func invalid(detail string, args ...any) *api.Problem {
 
 func tooLarge(bytes int) error {
 	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
-		"the configuration has %d bytes, at most %d are taken: move large parts, such as static answers, into backends", bytes, blob.MaxBytes)
+		"the configuration is %d bytes, and the limit is %d: move large parts, such as static responses, into backends", bytes, blob.MaxBytes)
 }
 
 // faultsProblem is the problem of a configuration with faults.
@@ -36,13 +36,13 @@ func faultsProblem(faults []api.Fault) *api.Problem {
 	if faults[0].Line > 0 {
 		first = fmt.Sprintf("line %d, column %d: %s", faults[0].Line, faults[0].Column, first)
 	}
-	detail := "the configuration has a fault: " + first
+	detail := "the configuration has an error: " + first
 	if len(faults) > 1 {
-		detail = fmt.Sprintf("the configuration has %s, the first: %s", count(len(faults), "fault"), first)
+		detail = fmt.Sprintf("the configuration has %s; the first is: %s", count(len(faults), "error"), first)
 	}
 	return &api.Problem{Title: "Configuration refused", Status: http.StatusUnprocessableEntity, Detail: detail, Faults: faults}
 }
 
 // ErrForgotten is returned instead of a plan if the node was forgotten during the
 // watch. It can be given to the node as it is.
-var ErrForgotten error = problem(http.StatusUnauthorized, "Unknown node", "the node was forgotten while it waited: enroll it again with a valid token")
+var ErrForgotten error = problem(http.StatusUnauthorized, "Unknown node", "the node was removed while it was polling: enroll it again with a valid token")

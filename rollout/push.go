@@ -54,7 +54,7 @@ func (rs *revisionStore) formatFor(g binnacle.Group, asked string) (string, erro
 	switch asked {
 	case "", formatKrakenD, formatOpaque:
 	default:
-		return "", invalid("format %.40q is none: want %s, or %s for supervised programs", asked, formatKrakenD, formatOpaque)
+		return "", invalid("unknown format %.40q: use %s, or %s for supervised programs", asked, formatKrakenD, formatOpaque)
 	}
 	rs.db.mu.Lock()
 	defer rs.db.mu.Unlock()
@@ -66,7 +66,7 @@ func (rs *revisionStore) formatFor(g binnacle.Group, asked string) (string, erro
 		}
 		return asked, nil
 	case asked != "" && asked != grp.rec.Format:
-		return "", conflict("group %s is of format %s since its first revision, not %s: use another group", g, grp.rec.Format, asked)
+		return "", conflict("group %s has the format %s, which cannot be changed to %s: use another group", g, grp.rec.Format, asked)
 	}
 	return grp.rec.Format, nil
 }
@@ -185,7 +185,7 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		grp := c.groupLocked(g)
 		group := grp.rec
 		if group.Last > 0 && group.Format != d.format {
-			return conflict("group %s got its first revision at the same time, of format %s: push again", g, group.Format)
+			return conflict("another push just created group %s with the format %s: push again", g, group.Format)
 		}
 		group.Format = d.format
 		group.Last++

@@ -96,7 +96,7 @@ func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 			switch d := n.drift; {
 			case runsRevision(n.ledger, want):
 				if d.reported {
-					all = append(all, found{id: id, group: g, settled: true, message: fmt.Sprintf("runs revision %d again, as it should", want.Number)})
+					all = append(all, found{id: id, group: g, settled: true, message: fmt.Sprintf("is running revision %d again, as desired", want.Number)})
 				}
 				n.drift = drift{}
 			case isBusy, rp.db.gaveUpLocked(grp, id, n):
@@ -127,7 +127,7 @@ func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 		}
 		if f.retry {
 			if err := rp.db.commitOrder(ctx, f.id, func(o *orderRecord) { o.Retries++ }); err != nil && ctx.Err() == nil {
-				rp.log.Warn("a node that drifted could not be asked to try again", "node", f.id, "err", err)
+				rp.log.Warn("could not ask a drifted node to retry", "node", f.id, "err", err)
 			}
 		}
 	}
@@ -152,7 +152,7 @@ func (rp *repairer) anyDrifted(g binnacle.Group) bool {
 }
 
 func driftMessage(l ledgerRecord, want desiredRecord) string {
-	m := fmt.Sprintf("should run revision %d, runs ", want.Number)
+	m := fmt.Sprintf("should run revision %d but runs ", want.Number)
 	switch {
 	case l.Applied == nil || l.Applied.Number == 0:
 		m += "its own file"
@@ -162,7 +162,7 @@ func driftMessage(l ledgerRecord, want desiredRecord) string {
 	if l.Attempted != nil && l.Attempted.SHA256 == want.SHA256 && l.Attempted.Error != "" {
 		m += "; its last attempt failed: " + l.Attempted.Summary()
 	}
-	return m + "; it is asked to try again"
+	return m + "; it has been asked to retry"
 }
 
 // A node gives up a revision that repeatedly crashes its worker, and falls back on its
@@ -265,5 +265,5 @@ func (c *change) pinToFallback(id binnacle.NodeID, grp *groupState, before desir
 	}
 	c.editOrder(id, func(o *orderRecord) { o.GivenUp = &givenUp{grp.desired.Order, grp.desired.SHA256, instead} })
 	c.events = append(c.events, api.Event{Kind: events.NodeDrifted, Group: n.group, Node: id, Actor: "manager",
-		Message: fmt.Sprintf("gave revision %d up, for its worker crashed with it; it gets it again when somebody orders it", grp.desired.Number)})
+		Message: fmt.Sprintf("abandoned revision %d because it crashed the worker; the node will not retry it until it is rolled out again", grp.desired.Number)})
 }

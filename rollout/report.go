@@ -40,7 +40,7 @@ func (rp *reporter) writeDue(ctx context.Context) {
 	rp.db.mu.Unlock()
 	for _, r := range due {
 		if err := rp.writeReport(ctx, r); err != nil && ctx.Err() == nil {
-			rp.log.Warn("the report of a rollout could not be written yet", "rollout", rolloutID(r.number), "err", err)
+			rp.log.Warn("could not write the rollout report yet", "rollout", rolloutID(r.number), "err", err)
 			return // again with the next tick
 		}
 	}

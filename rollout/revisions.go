@@ -118,7 +118,7 @@ type Document struct {
 // document implements [Service.Document].
 func (rs *revisionStore) document(ctx context.Context, g binnacle.Group, n binnacle.Revision) (Document, error) {
 	if n = cmp.Or(n, rs.currentNumber(g)); n == 0 {
-		return Document{}, cmp.Or(rs.fleet.checkGroup(g), error(notFound("group %s has no revision yet: its nodes run their own files; `binnacle config push` makes the first", g)))
+		return Document{}, cmp.Or(rs.fleet.checkGroup(g), error(notFound("group %s has no revision yet, and its nodes run their own files; create one with `binnacle config push`", g)))
 	}
 	r, err := rs.byNumber(g, n)
 	if err != nil {

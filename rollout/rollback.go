@@ -71,7 +71,7 @@ func (m *memory) originLocked(r *rollout) (desiredRecord, error) {
 	if r.rec.From > 0 {
 		rev := m.revisionLocked(r.rec.Group, r.rec.From)
 		if rev == nil {
-			return desired, conflict("rollout %s came from revision %d, which is not kept any more: start a rollout to another one", rolloutID(r.number), r.rec.From)
+			return desired, conflict("rollout %s started from revision %d, which is no longer stored: roll out another revision instead", rolloutID(r.number), r.rec.From)
 		}
 		desired.RevisionRef, desired.Signature = rev.RevisionRef, rev.Signature
 	}

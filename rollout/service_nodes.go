@@ -88,9 +88,9 @@ func (s *Service) Drain(ctx context.Context, id binnacle.NodeID, on bool, actor 
 	if err := s.db.commitOrder(ctx, id, func(o *orderRecord) { o.Drain = on }); err != nil {
 		return fmt.Errorf("drain node %s: %w", id, err)
 	}
-	e := api.Event{Kind: events.NodeDrained, Group: group, Node: id, Actor: actor, Message: string(id) + " was drained: its traffic moves to the others"}
+	e := api.Event{Kind: events.NodeDrained, Group: group, Node: id, Actor: actor, Message: string(id) + " was drained: its traffic moves to the other nodes"}
 	if !on {
-		e.Kind, e.Message = events.NodeUndrained, string(id)+" takes traffic again"
+		e.Kind, e.Message = events.NodeUndrained, string(id)+" is accepting traffic again"
 	}
 	s.db.recordEvent(ctx, e)
 	return nil

@@ -27,7 +27,7 @@ func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edite
 		return api.Edited{}, invalid("an edit that skips the queue needs a rollout")
 	}
 	if e.Preview != nil && !e.DryRun {
-		return api.Edited{}, invalid("only a dry run of an edit can start a preview")
+		return api.Edited{}, invalid("a preview can only be started by a dry run of an edit")
 	}
 	var asked *rolloutRecord
 	if e.Rollout != nil {

@@ -105,7 +105,7 @@ func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout,
 		c.endNodeRestart(r.rec.Restart)
 		out = c.editRollout(r, func(rec *rolloutRecord) {
 			rec.State, rec.Ended, rec.Gate = api.RolloutAborted, desired.Since, nil
-			rec.Reason = fmt.Sprintf("aborted by %s; the group goes back to revision %d", actor, rec.From)
+			rec.Reason = fmt.Sprintf("aborted by %s; the group rolls back to revision %d", actor, rec.From)
 			if rec.Strategy == StrategyRestart {
 				rec.Reason = "aborted by " + actor
 			}
@@ -121,7 +121,7 @@ func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout,
 func (s *Service) Pause(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "paused", events.RolloutPaused, actor, func(rec *rolloutRecord) error {
 		if rec.State != api.RolloutRunning || rec.Strategy == StrategyAll {
-			return conflict("rollout %s is %s, with strategy %q: only a running one in steps, or a restart, can be paused", id, rec.State, rec.Strategy)
+			return conflict("rollout %s is %s, with strategy %q: only a running stepped rollout or a restart can be paused", id, rec.State, rec.Strategy)
 		}
 		rec.State, rec.Reason = api.RolloutPaused, "paused by "+actor
 		return nil
@@ -132,7 +132,7 @@ func (s *Service) Pause(ctx context.Context, id, actor string) (api.Rollout, err
 func (s *Service) Resume(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "resumed", events.RolloutResumed, actor, func(rec *rolloutRecord) error {
 		if rec.State != api.RolloutPaused {
-			return conflict("rollout %s is %s, and not paused", id, rec.State)
+			return conflict("rollout %s is %s, not paused", id, rec.State)
 		}
 		rec.State, rec.Reason = api.RolloutRunning, ""
 		return nil
@@ -144,7 +144,7 @@ func (s *Service) Resume(ctx context.Context, id, actor string) (api.Rollout, er
 func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "promoted", events.RolloutPromoted, actor, func(rec *rolloutRecord) error {
 		if rec.Strategy != StrategySteps || rec.State != api.RolloutRunning && rec.State != api.RolloutPaused {
-			return conflict("rollout %s is %s, with strategy %q: only one in steps that is under way can be promoted", id, rec.State, rec.Strategy)
+			return conflict("rollout %s is %s, with strategy %q: only a stepped rollout in progress can be promoted", id, rec.State, rec.Strategy)
 		}
 		rec.Steps[rec.Step].PromotedBy = actor
 		if rec.State == api.RolloutPaused {

@@ -260,7 +260,7 @@ func TestRevisions(t *testing.T) {
 	if first.Number != 1 || first.Existing || first.Author != "ann" || first.Bytes != len(config(1)) || first.Created.IsZero() {
 		t.Errorf("first revision: %+v", first)
 	}
-	if len(first.Warnings) != 1 || !strings.Contains(first.Warnings[0].Message, "build was not tried") {
+	if len(first.Warnings) != 1 || !strings.Contains(first.Warnings[0].Message, "build was skipped") {
 		t.Errorf("warnings without a binary: %+v", first.Warnings)
 	}
 	if again := b.push(t, def, 1); again.Number != 1 || !again.Existing {

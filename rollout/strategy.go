@@ -79,7 +79,7 @@ func (m *memory) anyRestartsLocked(ids []binnacle.NodeID) bool {
 
 // waitsForProof is the reason of a rollout that waits until its nodes have served. It
 // counts no nodes, because each change of a reason is a write.
-const waitsForProof = "the nodes have the revision; the rollout completes when they have served with it for 10 seconds"
+const waitsForProof = "the nodes have applied the revision; the rollout completes once they have run it for 10 seconds"
 
 // unprovenLocked returns the confirmed nodes on which the revision is not yet the last
 // good one. That takes ten seconds of good probes, with or without traffic.

@@ -24,14 +24,14 @@ type allStrategy struct {
 func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
 	message := describeStart(r.rec, len(alive))
 	if c.anyRestartsLocked(alive) {
-		pace := "one after the other"
+		pace := "one at a time"
 		r.rec.Strategy, r.rec.MaxUnavailable, r.rec.Guarded = StrategySteps, 1, s.checker.telemetry != nil && !r.rec.Rollback
 		if r.rec.Rollback { // faster, because the running revision is bad
 			pace, r.rec.MaxUnavailable = "a quarter at a time", 0
 		}
 		r.rec.Steps = []api.RolloutStep{{NewStep: api.NewStep{Percent: 100}, State: api.StepWaiting}}
 		_, err := s.steps.begin(c, r, alive)
-		return message + ", " + pace + ": they restart for it", err
+		return message + ", " + pace + ", because they must restart to apply it", err
 	}
 	target, err := c.targetLocked(r, alive)
 	if err != nil {
@@ -86,11 +86,11 @@ func (v allView) next() decision {
 	}
 	left := ""
 	if away > 0 {
-		left = fmt.Sprintf("%d of the nodes that had to confirm %s away: the revision waits for the return", away, isOrAre(away))
+		left = fmt.Sprintf("%d of the nodes %s unreachable and will get the revision after reconnecting", away, isOrAre(away))
 	}
 	switch {
 	case len(v.Refused) > 0:
-		reason := fmt.Sprintf("%d of %s refused, the first, %s: %s", len(v.Refused), count(v.Confirmed+len(v.Refused)+away, "node"), firstKey(v.Refused), v.Refused[firstKey(v.Refused)])
+		reason := fmt.Sprintf("%d of %s refused; the first was %s: %s", len(v.Refused), count(v.Confirmed+len(v.Refused)+away, "node"), firstKey(v.Refused), v.Refused[firstKey(v.Refused)])
 		if left != "" {
 			reason += "; " + left
 		}

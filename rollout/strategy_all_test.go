@@ -27,7 +27,7 @@ func TestNextOfAll(t *testing.T) {
 		{"one away", allView{Confirmed: 1, Pending: ids{"d"}, Away: away{"d": true}}, api.RolloutCompleted, "1 of the nodes"},
 		{"not away for long", allView{Confirmed: 1, Pending: ids{"d"}, Away: away{"d": false}}, api.RolloutRunning, ""},
 		{"refused and away", allView{Refused: refused, Pending: ids{"d"}, Away: away{"d": true}}, api.RolloutFailed, "2 of 3 nodes refused"},
-		{"all have it, none has served", allView{Confirmed: 2, Unproven: 2}, api.RolloutRunning, "have served"},
+		{"all have it, none has served", allView{Confirmed: 2, Unproven: 2}, api.RolloutRunning, "once they have run it"},
 		{"one gave it up", allView{Confirmed: 1, Unproven: 1, Lost: map[binnacle.NodeID]string{"a": "it died"}, Pending: ids{"d"}}, api.RolloutFailed, "node a: it died"},
 		{"most requests fail", allView{Confirmed: 2, trafficCheck: trafficCheck{Failing: "9 of 9 requests failed"}}, api.RolloutFailed, "9 of 9"},
 		{"all away", allView{Pending: ids{"d"}, Away: away{"d": true}}, api.RolloutRunning, "1 of the nodes"},

@@ -60,7 +60,7 @@ type restartView struct {
 func (v restartView) next() (next stage, done bool, failed string) {
 	t := v.Restart
 	if v.Now.Sub(t.Since) > stageWithin {
-		return t.Stage, false, fmt.Sprintf("it is at the stage %q for more than %v", t.Stage, stageWithin)
+		return t.Stage, false, fmt.Sprintf("it has been in the stage %q for more than %v", t.Stage, stageWithin)
 	}
 	switch t.Stage {
 	case stageDrain:
@@ -256,7 +256,7 @@ func (s *restartStrategy) applyVerdictLocked(r *rollout, q measure.Experiment, v
 		r.rec.Lost = make(map[binnacle.NodeID]string)
 	}
 	for _, id := range q.Canary.Nodes {
-		r.rec.Lost[id] = "after its restart it is worse than the rest: " + v.Reason
+		r.rec.Lost[id] = "since its restart, it performs worse than the other nodes: " + v.Reason
 	}
 	return true
 }

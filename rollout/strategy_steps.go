@@ -141,7 +141,7 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 		return move{}
 	case confirmed == 0:
 		// Wait until a live node has shown that the revision works.
-		return move{Reason: "no node that has the revision is alive: waiting for one"}
+		return move{Reason: "no node with the revision is alive; waiting for one to return"}
 	case s.Bake == 0 || s.PromotedBy != "":
 		return v.passed()
 	case len(s.Added) == 0:
@@ -154,7 +154,7 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 // baking waits for the verdict and the end of the bake.
 func (v stepsView) baking(s api.RolloutStep) move {
 	bake := seconds(s.Bake)
-	verdict := api.Verdict{Result: api.VerdictInconclusive, Reason: "nobody has looked yet"}
+	verdict := api.Verdict{Result: api.VerdictInconclusive, Reason: "the gate has not been evaluated yet"}
 	if s.Verdict != nil {
 		verdict = *s.Verdict
 	}
@@ -172,7 +172,7 @@ func (v stepsView) baking(s api.RolloutStep) move {
 	case verdict.Result == api.VerdictPass:
 		return v.passed()
 	case v.Now.Sub(s.BakeStarted) < bake*(1+maxExtension):
-		return move{Reason: "the bake goes on: " + verdict.Reason}
+		return move{Reason: "still baking: " + verdict.Reason}
 	case s.State != api.StepAsking:
 		return move{Kind: moveAsk, Reason: "promote or abort? " + verdict.Reason}
 	}
@@ -330,7 +330,7 @@ func (s *stepsStrategy) release(c *change, r *rollout, ids []binnacle.NodeID) {
 	})
 	c.setAhead(r.rec.Group, ahead)
 	c.done = append(c.done, func(int64) { c.wakeGroupLocked(r.rec.Group) })
-	c.record(events.RolloutStep, out, "manager", fmt.Sprintf("step %d of %d goes on without %s, which left", out.Step+1, len(out.Steps), listOf(ids)))
+	c.record(events.RolloutStep, out, "manager", fmt.Sprintf("step %d of %d continues without %s, which left", out.Step+1, len(out.Steps), listOf(ids)))
 }
 
 // carryEvidence keeps what the current gate has seen for the next one.
@@ -350,7 +350,7 @@ func (s *stepsStrategy) bake(c *change, r *rollout, alive []candidate, at time.T
 	})
 	control := "the other nodes"
 	if before {
-		control = "the same nodes before the step, for there are no others"
+		control = "the same nodes before the step (there are no other nodes)"
 	}
 	n := len(out.Confirmed)
 	c.record(events.RolloutBake, out, "manager", fmt.Sprintf("step %d of %d: %s %s confirmed and %s compared with %s for %v",
@@ -419,7 +419,7 @@ func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.T
 		rec.Carried = nil
 	})
 	s.recordVerdict(c, out, out.Step)
-	c.record(events.RolloutRollingBack, out, "manager", fmt.Sprintf("back to revision %d: %s", out.From, reason))
+	c.record(events.RolloutRollingBack, out, "manager", fmt.Sprintf("rolling back to revision %d: %s", out.From, reason))
 	return nil
 }
 
@@ -479,7 +479,7 @@ func (s *stepsStrategy) advanceRollback(c *change, r *rollout, at time.Time) {
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Returned, rec.State, rec.Ended = back, api.RolloutFailed, at
 		if len(missing) > 0 {
-			rec.Reason += c.withNamesLocked("; not back yet: " + listOf(missing))
+			rec.Reason += c.withNamesLocked("; not yet rolled back: " + listOf(missing))
 		}
 	})
 	c.record(events.RolloutFailed, out, "manager", fmt.Sprintf("%s; %s %s back on revision %d", out.Reason, count(len(back), "node"), isOrAre(len(back)), out.From))

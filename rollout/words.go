@@ -73,9 +73,9 @@ func describeCrashes(ids []binnacle.NodeID, rev binnacle.Revision) string {
 // describeRollback describes the rollback target after a failure.
 func describeRollback(to binnacle.Revision) string {
 	if to == 0 {
-		return "the nodes go back to their own files"
+		return "the nodes roll back to their own files"
 	}
-	return fmt.Sprintf("the group goes back to revision %d", to)
+	return fmt.Sprintf("the group rolls back to revision %d", to)
 }
 
 // describeUnreadable words an error of the telemetry. It has one line for each failed query, and

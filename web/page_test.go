@@ -189,7 +189,7 @@ func fleet() api.Overview {
 			ID: "c-1", Version: binnacle.Version, Nodes: map[api.NodeState]int{api.Alive: 1, api.Down: 1},
 			Activity: activityOf(600, 6, 1234567), License: api.LicenseSummary{Plan: "community", State: "valid", SeatsUsed: 2}, Rollouts: []api.Rollout{},
 			Health: &api.Health{
-				Summary:   []api.Phrase{{Text: "1 of 2 nodes", Severity: api.Critical, Link: "/nodes"}, {Text: " serve. Node gw-2 is down since "}, {Time: nodes[1].StateSince}, {Text: "."}},
+				Summary:   []api.Phrase{{Text: "1 of 2 nodes", Severity: api.Critical, Link: "/nodes"}, {Text: " serving. Node gw-2 is down since "}, {Time: nodes[1].StateSince}, {Text: "."}},
 				Attention: []api.Trouble{{Key: "a", Severity: api.Critical, Subject: "gw-2", Text: "is down", Link: "/nodes/n-2"}, {Key: "b", Severity: api.Warning, Subject: hostile, Text: hostile, Link: "/nodes/n-1"}},
 			},
 		},
@@ -304,7 +304,7 @@ func TestOverviewInBrowser(t *testing.T) {
 		{"requests of the node", value("node-row-n-1", "requests_total"), "1234567"},
 		{"errors of the backend", value("backend-row-billing.internal:8080", "errors"), "321"},
 		{"requests of the cluster", eval[string](p, `document.querySelector('[data-testid="cluster-requests-total"]').dataset.value`), "1234567"},
-		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "1 of 2 nodes serve"},
+		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "1 of 2 nodes serving"},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("%s: got %s; want %s", tt.what, tt.got, tt.want)

@@ -92,7 +92,7 @@ func New(o Options) (*Evaluator, error) {
 	}
 	page, err := url.Parse(o.PageURL)
 	if err != nil {
-		return nil, fmt.Errorf("the address of the page: %w", err)
+		return nil, fmt.Errorf("parse the page URL: %w", err)
 	}
 	o.Log = o.Log.With("component", "alerts")
 	ctx, cancel := context.WithCancel(context.Background())

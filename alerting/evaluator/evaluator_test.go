@@ -81,7 +81,7 @@ func TestOwnMetricsNeedNoStore(t *testing.T) {
 		const nodes = "not a sample\nunused 1\nbinnacle_nodes{state=\"down\"} 1\nbinnacle_backups_failed_total "
 		w.own.Store(nodes + "0\nbinnacle_metrics_read_only 1\n" + `binnacle_node_down{group="edge",node="gw-2"} 1`)
 		w.want(t, 15*time.Second, "Node gw-2 of edge is down")
-		w.want(t, time.Minute, "Node gw-2 of edge is down", "The manager m1 writes nothing any more")
+		w.want(t, time.Minute, "Node gw-2 of edge is down", "The manager m1 has stopped writing to disk")
 		w.own.Store(nodes + "1")
 		w.want(t, 15*time.Second, "The manager m1 could not back up its control state")
 		w.want(t, 2*time.Hour)

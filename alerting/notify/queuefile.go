@@ -39,7 +39,7 @@ func (r *receiver) load() error {
 	if err != nil {
 		aside := path + ".damaged"
 		r.opts.Damaged.Report(r.log, damage.Report{
-			Store: "alerts", File: filepath.Base(path), KeptAt: aside, Lost: r.name + " gets the firing alerts once more", Err: err,
+			Store: "alerts", File: filepath.Base(path), KeptAt: aside, Lost: r.name + " will receive the firing alerts again", Err: err,
 		})
 		return os.Rename(path, aside)
 	}
@@ -59,7 +59,7 @@ func (r *receiver) save() {
 	if err == nil {
 		r.saved = b
 	} else if !r.unsaved {
-		r.log.Warn("the queue of alerts cannot be saved; a restart would repeat them", "err", err)
+		r.log.Warn("could not save the alert queue; a restart may send alerts again", "err", err)
 	}
 	r.unsaved = err != nil
 }

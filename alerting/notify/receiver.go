@@ -167,7 +167,7 @@ func (r *receiver) deliver(ctx context.Context, batch []entry) error {
 	case err != nil && r.lastErr == nil:
 		r.log.Warn("alerts cannot be delivered", "err", err)
 	case err == nil && r.lastErr != nil:
-		r.log.Info("alerts are delivered again")
+		r.log.Info("alert delivery has recovered")
 	}
 	if r.lastErr = err; err != nil {
 		r.failures.Inc()
@@ -237,5 +237,5 @@ type refusal struct {
 }
 
 func (r *refusal) Error() string {
-	return fmt.Sprintf("the answer was %d %s", r.status, http.StatusText(r.status))
+	return fmt.Sprintf("the response was %d %s", r.status, http.StatusText(r.status))
 }

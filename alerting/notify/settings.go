@@ -125,7 +125,7 @@ const maxSecretBytes = 16 << 10
 // readSecret returns the one line of a file in UTF-8 or UTF-16.
 func readSecret(path string) (string, error) {
 	if strings.Contains(path, "://") {
-		return "", errors.New("want the name of a file, not a URL")
+		return "", errors.New("want a file name, not a URL")
 	}
 	f, err := os.Open(path)
 	if err != nil {

@@ -59,7 +59,7 @@ func (o *Options) stateName() string { return "binnacle-" + o.name() }
 // the original service.
 func Adopt(ctx context.Context, o Options) error {
 	if _, err := os.Stat(o.dropIn()); err == nil {
-		return fmt.Errorf("%s is a node already (%s); `binnacle-gateway release %s` restores the original service", o.name(), o.dropIn(), o.name())
+		return fmt.Errorf("%s is already a node (%s); `binnacle-gateway release %s` restores the original service", o.name(), o.dropIn(), o.name())
 	}
 	text, err := systemctl(ctx, "cat", o.name()+".service")
 	if err != nil {
@@ -86,7 +86,7 @@ func Adopt(ctx context.Context, o Options) error {
 		return fmt.Errorf("adopt %s: %w", o.name(), err)
 	}
 	if err := o.restart(ctx); err != nil {
-		return errors.Join(fmt.Errorf("%s did not start as a node, and runs as before; `journalctl -u %s` says why: %w", o.name(), o.name(), err), Release(context.WithoutCancel(ctx), o))
+		return errors.Join(fmt.Errorf("%s failed to start as a node and was restored; see `journalctl -u %s` for the reason: %w", o.name(), o.name(), err), Release(context.WithoutCancel(ctx), o))
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func TestAdoptAndRelease(t *testing.T) {
 	if token, err := os.ReadFile(filepath.Join(o.State, "binnacle-krakend", "join.token")); err != nil || string(token) != "secret" {
 		t.Errorf("the node's token: %q, %v", token, err)
 	}
-	if err := Adopt(t.Context(), o); err == nil || !strings.Contains(err.Error(), "node already") {
+	if err := Adopt(t.Context(), o); err == nil || !strings.Contains(err.Error(), "already a node") {
 		t.Errorf("adopted again: %v", err)
 	}
 
@@ -108,7 +108,7 @@ func TestAdoptFails(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(filepath.Dir(o.TokenFile), "broken"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Adopt(t.Context(), o); err == nil || !strings.Contains(err.Error(), "runs as before") || !strings.Contains(err.Error(), "it failed") {
+	if err := Adopt(t.Context(), o); err == nil || !strings.Contains(err.Error(), "was restored") || !strings.Contains(err.Error(), "it failed") {
 		t.Errorf("got %v", err)
 	}
 	if got := asked(); !strings.HasSuffix(got, "restart krakend.service; daemon-reload; restart krakend.service") {

@@ -86,7 +86,7 @@ type command struct {
 func (u unit) command() (command, error) {
 	lines := u.values("ExecStart")
 	if len(lines) != 1 {
-		return command{}, fmt.Errorf("it has %d lines with ExecStart=; want one that starts KrakenD", len(lines))
+		return command{}, fmt.Errorf("it has %d ExecStart= lines; want exactly one, which starts KrakenD", len(lines))
 	}
 	c := command{line: strings.TrimLeft(lines[0], "@-:+!")}
 	args := words(c.line)

@@ -54,7 +54,7 @@ var rules = []rule{
 	{Recommendation{"1.2.1", High, "no endpoint requires a JWT (auth/validator)"}, not(onEndpoints("auth/validator"))},
 	{Recommendation{"2.1.1", High, "backend certificates are not verified (allow_insecure_connections)"}, insecure},
 	{Recommendation{"2.1.2", High, "clients connect without TLS, which is safe only behind a proxy that terminates it"}, func(c *config.ServiceConfig) bool { return c.TLS == nil }},
-	{Recommendation{"2.1.3", Critical, "there is a tls block, and it is disabled"}, func(c *config.ServiceConfig) bool { return c.TLS != nil && c.TLS.IsDisabled }},
+	{Recommendation{"2.1.3", Critical, "the tls block is disabled"}, func(c *config.ServiceConfig) bool { return c.TLS != nil && c.TLS.IsDisabled }},
 	{Recommendation{"2.1.7", High, "responses have no security headers (security/http)"}, not(onService("security/http"))},
 	{Recommendation{"2.1.8", High, "HTTP/2 without TLS is on (use_h2c)"}, func(c *config.ServiceConfig) bool { return c.UseH2C }},
 	{Recommendation{"2.2.1", Medium, "responses reveal the gateway's version (hide_version_header of router)"}, func(c *config.ServiceConfig) bool { return !flag(c, "router", "hide_version_header") }},
@@ -70,11 +70,11 @@ var rules = []rule{
 	{Recommendation{"3.3.2", Medium, "an endpoint may take more than 5 seconds"}, slower(5 * time.Second)},
 	{Recommendation{"3.3.3", High, "an endpoint may take more than 30 seconds"}, slower(30 * time.Second)},
 	{Recommendation{"3.3.4", Critical, "an endpoint may take more than a minute"}, slower(time.Minute)},
-	{Recommendation{"4.1.1", Medium, "no metrics leave this gateway: make it a node of a cluster, or name an exporter (telemetry/opentelemetry)"}, not(onService(binnacle.ConfigBlock, "telemetry/opentelemetry"))},
+	{Recommendation{"4.1.1", Medium, "this gateway exports no metrics: join it to a cluster, or configure an exporter (telemetry/opentelemetry)"}, not(onService(binnacle.ConfigBlock, "telemetry/opentelemetry"))},
 	{Recommendation{"5.1.1", Low, "paths are not required to be RESTful (disable_rest)"}, func(c *config.ServiceConfig) bool { return c.DisableStrictREST }},
 	{Recommendation{"5.1.2", Low, "/__debug/ is open to everyone (debug_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Debug }},
 	{Recommendation{"5.1.3", Low, "/__echo/ is open to everyone (echo_endpoint)"}, func(c *config.ServiceConfig) bool { return c.Echo }},
-	{Recommendation{"5.1.7", Medium, "an endpoint calls its backends one after the other (sequential)"}, anyEndpoint(func(e *config.EndpointConfig) bool {
+	{Recommendation{"5.1.7", Medium, "an endpoint calls its backends one at a time (sequential)"}, anyEndpoint(func(e *config.EndpointConfig) bool {
 		block, _ := e.ExtraConfig["proxy"].(map[string]any)
 		return block["sequential"] == true
 	})},

@@ -35,7 +35,7 @@ func TestLeaveOfRevisions(t *testing.T) {
 		})
 	}
 	refused(1, "lua_libs", scripted("one"))
-	refused(2, "files in the allow block", []byte(strings.Replace(string(scripted("two")), `"pre": "io.open('/nowhere')"`, `"sources": ["/etc/hostname"]`, 1)))
+	refused(2, "allow.files", []byte(strings.Replace(string(scripted("two")), `"pre": "io.open('/nowhere')"`, `"sources": ["/etc/hostname"]`, 1)))
 
 	n.stop()
 	n.luaLibs = true

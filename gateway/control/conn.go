@@ -111,7 +111,7 @@ func (s *server) recreateSocket(ctx context.Context, path string) {
 		if err != nil {
 			continue // the folder is gone as well, and may come back
 		}
-		s.log.Warn("the control socket was removed; it is there again", "socket", path)
+		s.log.Warn("the control socket was deleted and has been recreated", "socket", path)
 		s.wg.Go(func() {
 			if err := s.accept(ctx, ln); err != nil {
 				s.log.Warn("the new control socket failed", "err", err)
@@ -229,7 +229,7 @@ func answer(ctx context.Context, m *message, h Handler) *message {
 		a.Body, err = json.Marshal(out)
 	}
 	if err == nil && (len(a.Body) > MaxFrame-1024 || len(files) > maxFiles) {
-		err = fmt.Errorf("the answer to %s has %d bytes and %d files: too large", m.Method, len(a.Body), len(files))
+		err = fmt.Errorf("the response to %s is too large: %d bytes and %d files", m.Method, len(a.Body), len(files))
 	}
 	if err != nil {
 		for _, f := range files {
@@ -357,7 +357,7 @@ func (cl *Client) CallFiles(ctx context.Context, method string, in, out any) ([]
 		}
 		if out != nil {
 			if err := json.Unmarshal(m.Body, out); err != nil {
-				return m.files, fmt.Errorf("control call %s: decode the answer: %w", method, err)
+				return m.files, fmt.Errorf("control call %s: decode the response: %w", method, err)
 			}
 		}
 		return m.files, nil

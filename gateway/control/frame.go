@@ -63,7 +63,7 @@ func parseHeader(b []byte) (header, error) {
 		return header{}, fmt.Errorf("begins with %x: %w", b, ErrFrame)
 	}
 	if b[2] != frameVersion {
-		return header{}, fmt.Errorf("version %d of the control protocol, this is version %d; use one binary for agent and worker: %w", b[2], frameVersion, ErrFrame)
+		return header{}, fmt.Errorf("got version %d of the control protocol, want version %d; use the same binary for the agent and the worker: %w", b[2], frameVersion, ErrFrame)
 	}
 	h := header{files: int(b[3]), length: int(binary.BigEndian.Uint32(b[4:]))}
 	if h.length > MaxFrame || h.files > maxFiles {
@@ -96,7 +96,7 @@ func decodeBody(r io.Reader, h header) (*message, error) {
 	}
 	m := new(message)
 	if err := json.Unmarshal(body, m); err != nil {
-		return nil, fmt.Errorf("a control message that is no JSON: %w", errors.Join(ErrFrame, err))
+		return nil, fmt.Errorf("the control message is not valid JSON: %w", errors.Join(ErrFrame, err))
 	}
 	return m, nil
 }
@@ -123,7 +123,7 @@ func readMessage(c *net.UnixConn) (*message, error) {
 		return nil, err
 	}
 	if flags&syscall.MSG_CTRUNC != 0 {
-		return fail(fmt.Errorf("descriptors were cut off: %w", ErrFrame))
+		return fail(fmt.Errorf("file descriptors were truncated: %w", ErrFrame))
 	}
 	if _, err := io.ReadFull(c, hb[n:]); err != nil {
 		return fail(err)
@@ -133,7 +133,7 @@ func readMessage(c *net.UnixConn) (*message, error) {
 		return fail(err)
 	}
 	if h.files != len(files) {
-		return fail(fmt.Errorf("the header tells of %d files, %d came: %w", h.files, len(files), ErrFrame))
+		return fail(fmt.Errorf("the header announces %d files, but %d arrived: %w", h.files, len(files), ErrFrame))
 	}
 	m, err := decodeBody(c, h)
 	if err != nil {

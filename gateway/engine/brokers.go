@@ -131,10 +131,10 @@ func (b *builder) agents(proxies proxy.Factory) {
 		block, ok := e.ExtraConfig[n.key()]
 		switch {
 		case !ok:
-			b.fault(path, "the agent has no extra_config %q: nothing would be consumed", krakendfile.Known(n.name))
+			b.fault(path, "the agent has no extra_config %q, so it would consume nothing", krakendfile.Known(n.name))
 			continue
 		case len(e.Backend) == 0:
-			b.fault(path, "the agent has no backend: messages would go nowhere")
+			b.fault(path, "the agent has no backend to send messages to")
 			continue
 		case remarshal(block, &c) != nil: // noted with its shape
 			continue

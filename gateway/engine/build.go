@@ -168,7 +168,7 @@ func build(ctx context.Context, o buildOptions) (*generation, error) {
 				r.g.release()
 			}
 		}()
-		return nil, fmt.Errorf("the build did not end in time: %w", ctx.Err())
+		return nil, fmt.Errorf("the build did not finish in time: %w", ctx.Err())
 	}
 }
 

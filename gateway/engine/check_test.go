@@ -63,7 +63,7 @@ func TestCheckPositions(t *testing.T) {
 		message      string
 	}{
 		{"syntax", "{\n  \"version\": 3,\n  \"endpoints\": [}\n}", "parse", 3, 17, "", "invalid character '}'"},
-		{"cut", "{\n  \"version\": 3", "parse", 2, 15, "", "the file ends in the middle"},
+		{"cut", "{\n  \"version\": 3", "parse", 2, 15, "", "unexpected end of file"},
 		{"type", "{\n  \"version\": 3,\n  \"port\": \"80a\"\n}", "parse", 3, 11, "/port", "want a whole number, found"},
 		{"version", "{\n  \"version\": 2\n}", "init", 2, 14, "/version", "found 2"},
 		{"init", "{\"version\": 3, \"endpoints\": [\n{\"endpoint\": \"/a\", " + okBackend + "},\n  {\"endpoint\": \"/b\"}]}", "init", 3, 3, "/endpoints/1", "has no backend"},

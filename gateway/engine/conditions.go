@@ -38,9 +38,9 @@ func (b *builder) conditionsAt(at string, e config.ExtraConfig) *condition.Set {
 		case c.Expression == "":
 			b.fault(path, "check_expr is missing")
 		case err != nil:
-			b.fault(path+"/check_expr", "the condition cannot be used: %v", err)
+			b.fault(path+"/check_expr", "invalid condition: %v", err)
 		case s.Len() == before:
-			b.file.Warn(path+"/check_expr", "the condition has no effect: it names nothing of the request, the answer or the token")
+			b.file.Warn(path+"/check_expr", "the condition has no effect: it does not refer to the request, the response or the token")
 		}
 	}
 	return s
@@ -75,7 +75,7 @@ func (b *builder) conditionedBackend(next proxy.BackendFactory) proxy.BackendFac
 // be evaluated.
 func (b *builder) noToken(at string, s *condition.Set) {
 	if s.AsksToken() {
-		b.fault(b.blockPath(at, byName[nsConditions]), "a condition names JWT, which is known at endpoints with auth/validator only")
+		b.fault(b.blockPath(at, byName[nsConditions]), "a condition refers to JWT, which is only available on endpoints with auth/validator")
 	}
 }
 

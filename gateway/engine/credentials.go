@@ -60,7 +60,7 @@ func destinationOf(name string, e config.ExtraConfig, hosts []string) node.Desti
 // mayAuthenticate reports whether a block may use the node's credentials, and records a
 // fault at path if not. A check for other machines only warns, because their owners decide.
 func (b *builder) mayAuthenticate(path string, d node.Destination) bool {
-	const text = "the block sends the node's credentials to an address of its choice; a node permits that with %s in allow.env of its cluster block"
+	const text = "this block sends the node's credentials to an address set by the revision; to permit that, add %s to allow.env in the node's cluster block"
 	if needed := new(node.Access).Missing(d); len(needed) > 0 && b.dry && !b.here {
 		b.file.Warn(path, text, krakendfile.Known(strings.Join(needed, ", ")))
 	}

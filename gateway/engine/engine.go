@@ -215,7 +215,7 @@ func (e *Engine) flush(ctx context.Context, when string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.flushTimeout)
 	defer cancel()
 	if err := e.opts.Telemetry.FlushAtSwap(ctx); err != nil {
-		e.log.Warn("telemetry was not exported at a swap", "when", when, "err", err)
+		e.log.Warn("could not export telemetry during a configuration swap", "when", when, "err", err)
 	}
 }
 

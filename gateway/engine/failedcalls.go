@@ -185,7 +185,7 @@ type backendStatusError int
 func (e backendStatusError) Error() string {
 	text := "the backend responded with status " + strconv.Itoa(int(e))
 	if e < http.StatusBadRequest {
-		text += "; only 200 and 201 are decoded, so use the encoding no-op for others"
+		text += "; only 200 and 201 are decoded, so use the no-op encoding for other statuses"
 	}
 	return text
 }

@@ -14,7 +14,7 @@ func (b *builder) checkQueryFile(at string, remote *config.Backend) {
 	}
 	path := b.blockPath(at, byName["backend/graphql"]) + "/query_path"
 	if b.dry && !b.here {
-		b.file.Warn(path, "nodes ignore the block unless they have this GraphQL file: found %q", o.QueryPath)
+		b.file.Warn(path, "nodes that do not have this GraphQL file ignore the block: found %q", o.QueryPath)
 	} else if text, err := b.leave.access().ReadQuery(o.QueryPath); err == nil {
 		o.Query, o.QueryPath = string(text), ""
 		remote.ExtraConfig[graphql.Namespace] = o

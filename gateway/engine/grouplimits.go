@@ -65,7 +65,7 @@ func isGroupLimit(block any) bool {
 // cost tokens.
 func groupBucket(b *builder, path string, id api.LimitID, rate float64, size uint64, cost int) *grouplimit.Bucket {
 	if len(b.gen.groupLimits) == api.MaxGroupLimits {
-		b.fault(path+"/"+keyScope, "more than %d limits are declared for the group; keep some per node, or use Redis", api.MaxGroupLimits)
+		b.fault(path+"/"+keyScope, "more than %d limits are declared for the group; make some of them per-node limits, or use Redis", api.MaxGroupLimits)
 	}
 	b.gen.groupLimits = append(b.gen.groupLimits, api.GroupLimit{LimitID: id, Rate: rate / float64(cost)})
 	table := new(grouplimit.Table)

@@ -150,7 +150,7 @@ func (o hostObserver) Ejected(host *url.URL, why reason.Reason) {
 
 // Returned implements hostpool.Observer.
 func (o hostObserver) Returned(host *url.URL) {
-	o.log.Info("a backend host is back", "host", telemetry.BackendName(host))
+	o.log.Info("a backend host has recovered", "host", telemetry.BackendName(host))
 }
 
 // Repeated implements hostpool.Observer.

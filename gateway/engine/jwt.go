@@ -44,7 +44,7 @@ func (b *builder) validator(at string, next luragin.HandlerFactory) luragin.Hand
 		keys, keysErr := b.keysOf(path, name, e)
 		c, err := jose.GetSignatureConfig(e)
 		if err = cmp.Or(keysErr, err); err != nil {
-			b.fault(path, "the tokens cannot be checked: %v", err)
+			b.fault(path, "invalid JWT validation settings: %v", err)
 		}
 		if err != nil || keys == nil {
 			return func(c *gin.Context) { c.AbortWithStatus(http.StatusUnauthorized) }

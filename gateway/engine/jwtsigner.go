@@ -41,7 +41,7 @@ func (b *builder) signed(at string, e *config.EndpointConfig, p proxy.Proxy) (h 
 		_, err = s.signFunc(b.ctx)
 	}
 	if err != nil {
-		b.fault(path, "the answers cannot be signed: %v", err)
+		b.fault(path, "responses cannot be signed: %v", err)
 	}
 	if err != nil || s.keys == nil {
 		return nil, false
@@ -105,7 +105,7 @@ func (s *signer) serve(c *gin.Context, e *config.EndpointConfig, p proxy.Proxy, 
 	}
 	resp, err := p(ctx, request(c, e.QueryString))
 	if err == nil && resp == nil {
-		err = errors.New("the backend gave no answer to sign")
+		err = errors.New("the backend returned no response to sign")
 	}
 	if err == nil {
 		err = jose.SignFields(s.conf.KeysToSign, sign, resp)

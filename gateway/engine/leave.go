@@ -45,11 +45,11 @@ func (l *Leave) access() *node.Access {
 // their owners decide.
 func (b *builder) mayName(path, file string) bool {
 	if b.dry && !b.here && file != "" {
-		b.file.Warn(path, "nodes run this only if they have the file, and name it in allow.files of their cluster block: found %q", file)
+		b.file.Warn(path, "each node must have this file and list it in allow.files of its cluster block: found %q", file)
 	}
 	err := b.leave.access().Check(file)
 	if err != nil {
-		b.fault(path, "a file is named that nodes do not open for revisions (allow.files of the cluster block): %s: %v", file, err)
+		b.fault(path, "add this file to allow.files in the node's cluster block: %s: %v", file, err)
 	}
 	return err == nil
 }

@@ -102,9 +102,9 @@ func (e *Engine) SetLimit(rate *float64) {
 		e.current.Store(&serving{s.generation, s.generation.handler(l)})
 	}
 	if l == nil {
-		e.log.Info("the fallback rate is off")
+		e.log.Info("the fallback rate limit is lifted")
 	} else {
-		e.log.Warn("the fallback rate is on", "requests_per_second", l.rate)
+		e.log.Warn("the fallback rate limit is in effect", "requests_per_second", l.rate)
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *survey) limitPitfalls(path, name string, block any) {
 	switch strategy := strings.ToLower(c.Strategy); {
 	case c.ClientMaxRate <= 0:
 	case strategy == "" && !onRedis: // where it is a fault
-		s.file.Warn(path+"/client_max_rate", "client_max_rate limits nobody without a strategy, as in KrakenD; set strategy to ip, header or param")
+		s.file.Warn(path+"/client_max_rate", "client_max_rate has no effect without a strategy, as in KrakenD; set strategy to ip, header or param")
 	case c.Key == "" && (strategy == "header" || strategy == "param"):
 		s.file.Warn(path+"/strategy", "this strategy cannot identify any client without a key; set key to the name of the header or parameter")
 	}
@@ -45,9 +45,9 @@ func (s *survey) scopePitfalls(path, name string, m map[string]any) {
 	case name != nsRouterLimit && name != nsProxyLimit:
 		s.file.Warn(path, "@scope is ignored here; it belongs to qos/ratelimit/router and qos/ratelimit/proxy")
 	case scope != scopeNode && scope != scopeGroup:
-		s.file.Warn(path, `@scope is ignored unless it is "node" or "group", so max_rate holds for each node`)
+		s.file.Warn(path, `@scope is ignored unless it is "node" or "group", so max_rate applies per node`)
 	case scope == scopeGroup && perClient > 0:
-		s.file.Warn(path, "@scope applies only to max_rate; client_max_rate holds for each node, unless it is moved to qos/ratelimit/router/redis")
+		s.file.Warn(path, "@scope applies only to max_rate; client_max_rate applies per node unless you move it to qos/ratelimit/router/redis")
 	}
 }
 

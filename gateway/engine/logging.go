@@ -84,7 +84,7 @@ func (e *Engine) openLog(g *generation) {
 	}
 	key, err := json.Marshal(g.logging)
 	if err != nil {
-		e.log.Error("the log of the configuration cannot be opened", "err", err)
+		e.log.Error("could not open the configured log output", "err", err)
 		return
 	}
 	sink, release := e.shared.logs.acquire(string(key), func() (*logSink, func()) {
@@ -112,7 +112,7 @@ func (s *logSink) put(l logLine) {
 func (s *logSink) run(blocks config.ExtraConfig, stop <-chan struct{}) {
 	access, err := openGELF(blocks)
 	if err != nil {
-		s.log.Error("the GELF receiver of the configuration cannot be reached", "err", err)
+		s.log.Error("the configured GELF receiver is unreachable", "err", err)
 	}
 	if access != nil {
 		defer closeGELF(access)
@@ -120,7 +120,7 @@ func (s *logSink) run(blocks config.ExtraConfig, stop <-chan struct{}) {
 	var logger logging.Logger
 	if _, ok := blocks[gologging.Namespace]; ok {
 		if logger, err = openLogger(blocks, access); err != nil {
-			s.log.Error("the log of the configuration cannot be opened; its lines are in this one", "err", err)
+			s.log.Error("could not open the configured log output; writing its lines to this log instead", "err", err)
 		}
 	}
 	s.failed.Store(logger == nil)

@@ -107,7 +107,7 @@ func (s *survey) payloadPitfalls(path string, l level, block any) {
 	case !valid:
 		s.faultUnlessStored(path, "max_payload must be a number of bytes, such as 1048576")
 	case l != atService && l != atEndpoint:
-		s.faultUnlessStored(path, "max_payload limits nothing here; move it to the proxy block of an endpoint or to the router block")
+		s.faultUnlessStored(path, "max_payload has no effect here; move it to the proxy block of an endpoint or to the router block")
 	case !s.stored && !slices.ContainsFunc(s.file.Warnings, func(w api.Fault) bool { return strings.HasSuffix(w.Path, keyMaxPayload) }): // once is enough
 		s.file.Warn(path, "max_payload is enforced by Binnacle's gateway, but a supervised KrakenD Community Edition ignores it")
 	}

@@ -18,7 +18,7 @@ func (b *builder) modified(remote *config.Backend, next client.HTTPRequestExecut
 	path := b.blockPath(b.backendPaths[remote], n)
 	m, faults := modifier.Parse(block)
 	for _, f := range faults {
-		b.fault(path+f.Path, "this modifier cannot be used: %v", f.Err)
+		b.fault(path+f.Path, "invalid modifier: %v", f.Err)
 	}
 	if len(faults) > 0 {
 		return next

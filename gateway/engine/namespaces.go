@@ -174,7 +174,7 @@ func (s *survey) ignore(path, name, format string, args ...any) {
 func (s *survey) all() {
 	doc := s.file.Document
 	if doc["plugin"] != nil {
-		s.file.Warn("/plugin", "plugins are not loaded, and the key is ignored: the gateway is built without support for them")
+		s.file.Warn("/plugin", "plugins are not supported, so this key is ignored")
 	}
 	s.extra("", atService, doc)
 	s.routes("endpoints", atEndpoint)
@@ -274,7 +274,7 @@ func (s *survey) faultUnlessStored(path, format string, args ...any) {
 
 func (s *survey) unknown(path, name string) {
 	if slices.ContainsFunc(families, func(f string) bool { return strings.HasPrefix(name, f) }) {
-		s.faultUnlessStored(path, "this extra_config is not supported, and its name says that it limits, checks or changes traffic; correct or remove it, or %s: found %q", krakendfile.Supervise, name)
+		s.faultUnlessStored(path, "this extra_config is not supported, and its name suggests that it limits, checks or changes traffic; correct or remove it, or %s: found %q", krakendfile.Supervise, name)
 		return
 	}
 	// The names of KrakenD 1 begin with github.com or github_com, and files often mix them up.

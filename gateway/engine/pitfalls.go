@@ -32,14 +32,14 @@ func (s *survey) pitfalls(path string, l level, n *namespace, block any) {
 	case "backend/graphql":
 		var c graphql.Options
 		if remarshal(block, &c) != nil {
-			s.file.Warn(path, "the whole block is ignored while a value has the wrong type, as in KrakenD")
+			s.file.Warn(path, "the whole block is ignored because a value has the wrong type, as in KrakenD")
 		} else if !strings.EqualFold(string(c.Type), "query") && !strings.EqualFold(string(c.Type), "mutation") {
 			s.file.Warn(path, "the block is ignored unless its type is query or mutation")
 		}
 	case nsTelemetry:
 		var c telemetryBlock
 		if l == atService && remarshal(block, &c) == nil && c.SampleRate != nil && *c.SampleRate > 1 {
-			s.file.Warn(path+"/trace_sample_rate", "the rate is a fraction from 0 to 1; a higher one samples every request")
+			s.file.Warn(path+"/trace_sample_rate", "the rate must be a fraction from 0 to 1; a higher value samples every request")
 		}
 	}
 }
@@ -51,7 +51,7 @@ func (s *survey) validatorPitfalls(path string, l level, block any) {
 	}
 	if l == atService {
 		if c.Alg != "" {
-			s.file.Warn(path, "at the service level this block checks no tokens, and only shared_cache_duration counts; put it into each endpoint to protect")
+			s.file.Warn(path, "at the service level, this block validates no tokens and only shared_cache_duration applies; add it to each endpoint that you want to protect")
 		}
 		return
 	}
@@ -59,7 +59,7 @@ func (s *survey) validatorPitfalls(path string, l level, block any) {
 		s.file.Warn(path+"/scopes", "scopes are not checked without scopes_key, as in KrakenD; set it to the claim that holds them")
 	}
 	if leeway, _ := time.ParseDuration(c.Leeway); leeway > credentials.Retention {
-		s.file.Warn(path+"/leeway", "with a leeway over 15 minutes, a revoked token can pass after its exp; let revocations last longer by the leeway")
+		s.file.Warn(path+"/leeway", "with a leeway over 15 minutes, a revoked token can be accepted after its exp; extend revocations by the leeway")
 	}
 	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
 		s.file.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")

@@ -163,7 +163,7 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []ap
 	o := buildOptions{candidate: true, shared: &e.shared, memory: e.memory}
 	var err error
 	if c.Running, err = buildForPreview(ctx, running, was, o); err != nil {
-		return nil, errors.New("the running configuration cannot be built again: " + err.Error())
+		return nil, errors.New("the running configuration cannot be rebuilt: " + err.Error())
 	}
 	if c.Candidate, err = buildForPreview(ctx, candidate, is, o); err != nil {
 		return nil, err

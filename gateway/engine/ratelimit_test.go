@@ -180,7 +180,7 @@ func TestFindingsOfRateLimits(t *testing.T) {
 	f("", local(`"client_max_rate": -1`), "", "warning: negative client_max_rate")
 	f("", local(`"max_rate": "5"`), "", "fault: want a number")
 	f("", local(`"max_rate": 5, "every": "100ms"`), "", "warning: counts as a second")
-	f("", local(`"max_rate": 5, "@scope": ["cluster"]`), "", "warning: holds for each node")
+	f("", local(`"max_rate": 5, "@scope": ["cluster"]`), "", "warning: applies per node")
 	f("", local(`"client_max_rate": 5, "strategy": "ip", "@scope": "group"`), "", "warning: only to max_rate")
 	f("", "", `"qos/ratelimit/proxy": {"max_rate": -5}`, "warning: negative max_rate")
 	f("", "", `"qos/ratelimit/proxy": {"max_rate": 5, "every": "0s", "@scope": "group"}`, "fault: not a duration")
@@ -198,10 +198,10 @@ func TestFindingsOfRateLimits(t *testing.T) {
 	f(redis, onRedis(`"max_rate": -5`), "", "fault: must not be negative")
 	f(redis, onRedis(`"max_rate": "many"`), "", "fault: want a number")
 	f(redis, onRedis(`"max_rate": null`), "", "warning: max_rate is null")
-	f(redis, onRedis(`"max_rate": 5, "every": "soon"`), "", "fault: want a time with its unit")
+	f(redis, onRedis(`"max_rate": 5, "every": "soon"`), "", "fault: want a duration with a unit")
 	f(redis, onRedis(`"client_max_rate": 5`), "", "fault: needs a strategy")
 	f(redisAt("redis://u:s3cret@redis", ""), onRedis(`"max_rate": 5`), "", "fault: host:port")
-	f(redisAt("${env:REDIS}", `, "dial_timeout": "${env:WAIT}"`), onRedis(`"max_rate": 5`), "", "warning: filled in by each node")
+	f(redisAt("${env:REDIS}", `, "dial_timeout": "${env:WAIT}"`), onRedis(`"max_rate": 5`), "", "warning: resolved on each node")
 }
 
 func TestStoredRevisionWithAnUnusableRedisLimitKeepsRunning(t *testing.T) {

@@ -31,7 +31,7 @@ import (
 // (failedcalls.go), and the endpoint judges its result in the light of those notes.
 
 var (
-	errNothingSelected = errors.New("target or allow selects nothing of the backend's response")
+	errNothingSelected = errors.New("target or allow matches nothing in the backend's response")
 	errNoResponse      = errors.New("the proxy returned no response")
 )
 

@@ -75,9 +75,9 @@ func checkRevoker(c revokerconfig.Config) error {
 	case c.N == 0:
 		return krakendfile.Known("n, the number of tokens, is missing")
 	case !(c.P > 0 && c.P < 1):
-		return krakendfile.Known("p, the share of false positives, must lie between 0 and 1")
+		return krakendfile.Known("p, the false positive rate, must be between 0 and 1")
 	case c.TTL == 0:
-		return krakendfile.Known("ttl, the life of a token in seconds, is missing")
+		return krakendfile.Known("ttl, the token lifetime in seconds, is missing")
 	case bloomfilter.HashFactoryNames[c.HashName] == nil:
 		return krakendfile.Known("hash_name must be optimal or default")
 	case c.Port < 0 || c.Port > 65535:
@@ -121,7 +121,7 @@ func openRevoker(c bloomrpc.Config, listenIP string, kept *Credentials, log *slo
 	r := &revoker{log: log, filter: rotate.New(ctx, c.Config), stopServing: stopServing}
 	r.kept, r.life = kept, 2*time.Duration(min(c.TTL, math.MaxInt32))*time.Second // the least that the filter keeps it
 	r.warnFull = sync.OnceFunc(func() {
-		log.Warn("too many revocations have arrived at the port of auth/revoker; further ones will be lost with this worker", "limit", credentials.Limit)
+		log.Warn("the auth/revoker port has received too many revocations; further ones will be lost when this worker exits", "limit", credentials.Limit)
 	})
 	var done sync.WaitGroup
 	if c.Port != 0 {

@@ -76,7 +76,7 @@ func (b *builder) newRouter() *gin.Engine {
 		b.gen.health = append(b.gen.health, path)
 	}
 	for _, path := range b.gen.health {
-		b.register("/extra_config/router/health_path", "the health page", func() { r.GET(path, b.health) })
+		b.register("/extra_config/router/health_path", "the health endpoint", func() { r.GET(path, b.health) })
 	}
 	b.secure(r)
 	r.Use(receiving(b.uploadRules(nil, b.cfg.Timeout, budget.Text), false))
@@ -181,7 +181,7 @@ func (b *builder) register(path, what string, f func()) {
 		}
 		text := what + ": " + panicText(r)
 		if strings.Contains(text, "*rest") && strings.Contains(text, "conflicts with") {
-			b.fault(path, "a wildcard takes all paths below it, so no other endpoint with its method can be there: %s", strings.ReplaceAll(text, "*rest", "*"))
+			b.fault(path, "a wildcard matches all paths below it, so no other endpoint with the same method can be below it: %s", strings.ReplaceAll(text, "*rest", "*"))
 		} else if strings.Contains(text, "already registered") || strings.Contains(text, "conflicts with") { // gin's words
 			b.fault(path, "the route conflicts with another one: %s", text)
 		} else {
@@ -217,7 +217,7 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 	switch {
 	case len(remote.Host) > 0:
 	case proxyBlock["static"] != nil:
-		b.file.Warn(at, "the backend has no host and always fails; the endpoint has its static data to answer with")
+		b.file.Warn(at, "the backend has no host and always fails; the endpoint responds with its static data")
 	default:
 		b.fault(at, "the backend has no host; set host here or for the whole service")
 	}
@@ -234,7 +234,7 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 	case "yaml", "grpc", "protobuf", "sse": // reading these as JSON would fail every request
 		b.fault(at+"/encoding", "encoding %q is not supported; use no-op to pass responses through, or %s", krakendfile.Known(remote.Encoding), krakendfile.Supervise)
 	default: // a made-up name does no harm in front of a JSON backend
-		b.file.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; answers are read as json, as in KrakenD: found %q", remote.Encoding)
+		b.file.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; responses are read as json, as in KrakenD: found %q", remote.Encoding)
 	}
 	b.checkQueryFile(at, remote)
 }

@@ -58,8 +58,8 @@ func coreSchema() jsonObject {
 	}
 	service := jsonObject{
 		"$schema": str("Where this schema is found, for editors."), "version": jsonObject{"const": 3, "description": "The version of the format."},
-		"name": str("A name for people."), "port": num("The port; it belongs to each node."), "listen_ip": str("The address; it belongs to each node."),
-		"host": strs("Hosts of backends that name none."), "timeout": duration("The longest time of an endpoint that sets none, such as 2s."), "cache_ttl": duration("The Cache-Control of answers."),
+		"name": str("A name for people."), "port": num("The port to listen on. Each node sets its own."), "listen_ip": str("The address to listen on. Each node sets its own."),
+		"host": strs("The default hosts for backends."), "timeout": duration("The default timeout for endpoints, such as 2s."), "cache_ttl": duration("How long clients may cache responses (Cache-Control)."),
 		"read_timeout": duration(""), "write_timeout": duration(""), "idle_timeout": duration(""), "read_header_timeout": duration(""), "max_header_bytes": num(""),
 		"output_encoding": str("json, json-collection, xml, negotiate, string or no-op."), "endpoints": listOf(ref("endpoint"), "The routes."), "async_agent": listOf(jsonObject{"type": "object"}, ""),
 		"extra_config": ref("service_extra"), "debug_endpoint": flag(""), "echo_endpoint": flag(""), "disable_rest": flag("Allows paths that are not RESTful."), "sequential_start": flag(""),
@@ -69,16 +69,16 @@ func coreSchema() jsonObject {
 	maps.Copy(service, client)
 	return jsonObject{
 		"$schema": "https://json-schema.org/draft/2020-12/schema", "$id": "https://binnacle.invalid/schema/config/" + configschema.Version,
-		"title": "A gateway's configuration, as Binnacle's nodes take it", "type": "object", "properties": service, "required": []string{"version"},
+		"title": "The gateway configuration that Binnacle nodes accept", "type": "object", "properties": service, "required": []string{"version"},
 		"$defs": jsonObject{
 			"endpoint": must(of(jsonObject{
-				"endpoint": str("The path, such as /users/{id}."), "method": str("GET when not set."), "backend": listOf(ref("backend"), "What is asked for an answer."),
-				"concurrent_calls": num(""), "timeout": duration(""), "cache_ttl": duration(""), "input_query_strings": strs("Query parameters that go to the backends."),
-				"input_headers": strs("Headers that go to the backends."), "output_encoding": str(""), "extra_config": ref("endpoint_extra"),
+				"endpoint": str("The path, such as /users/{id}."), "method": str("GET when not set."), "backend": listOf(ref("backend"), "The backends that the endpoint calls."),
+				"concurrent_calls": num(""), "timeout": duration(""), "cache_ttl": duration(""), "input_query_strings": strs("Query parameters to forward to the backends."),
+				"input_headers": strs("Headers to forward to the backends."), "output_encoding": str(""), "extra_config": ref("endpoint_extra"),
 			}), "endpoint", "backend"),
 			"backend": of(jsonObject{
-				"url_pattern": str("The path at the backend."), "host": strs("Where it is, one or several."), "method": str(""), "encoding": str("json, safejson, xml, rss, string, no-op."),
-				"is_collection": flag("The answer is an array."), "target": str("The part of the answer that is kept."), "allow": strs(""), "deny": strs(""), "group": str("The key under which the answer stands."),
+				"url_pattern": str("The path at the backend."), "host": strs("One or more addresses of the backend."), "method": str(""), "encoding": str("json, safejson, xml, rss, string, no-op."),
+				"is_collection": flag("The response is an array."), "target": str("The part of the response that is kept."), "allow": strs(""), "deny": strs(""), "group": str("The key under which the response is nested."),
 				"mapping": typed("object", "New names of keys."), "sd": str("static or dns."), "sd_scheme": str(""), "disable_host_sanitize": flag(""),
 				"input_headers": strs(""), "input_query_strings": strs(""), "extra_config": ref("backend_extra"),
 			}),

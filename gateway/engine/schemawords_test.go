@@ -10,46 +10,46 @@ import (
 var keyWords = map[string]map[string]string{
 	"endpoint": {
 		"timeout":          "How long a request may take, with all its backend calls. The default is the service's timeout.",
-		"cache_ttl":        "How long clients may cache an answer. It sets Cache-Control, and caches nothing in the gateway.",
-		"concurrent_calls": "Sends each backend call this many times at once, and takes the first good answer.",
-		"output_encoding":  "json, json-collection, xml, negotiate or string; no-op passes the backend's answer on as it is.",
+		"cache_ttl":        "How long clients may cache a response. It sets Cache-Control, and caches nothing in the gateway.",
+		"concurrent_calls": "Sends each backend call this many times at once, and takes the first successful response.",
+		"output_encoding":  "json, json-collection, xml, negotiate or string; no-op passes the backend's response through unchanged.",
 	},
 	"backend": {
 		"method":                "The method of the call. The default is the endpoint's.",
-		"allow":                 "Only these keys of the answer are kept. Dots lead into objects.",
-		"deny":                  "These keys are removed from the answer. Dots lead into objects.",
-		"input_headers":         "Of the headers that the endpoint lets through, this backend gets only these.",
-		"input_query_strings":   "Of the query parameters that the endpoint lets through, this backend gets only these.",
-		"disable_host_sanitize": "Takes the hosts as they are written, such as names for DNS discovery.",
+		"allow":                 "Only these keys of the response are kept. Use dots for nested keys.",
+		"deny":                  "These keys are removed from the response. Use dots for nested keys.",
+		"input_headers":         "Limits the headers that the endpoint forwards to this backend.",
+		"input_query_strings":   "Limits the query parameters that the endpoint forwards to this backend.",
+		"disable_host_sanitize": "Uses the hosts exactly as written, for example as names for DNS discovery.",
 		"sd_scheme":             "The scheme of hosts that are found by DNS. The default is http.",
 	},
 	"endpoint_extra qos/ratelimit/router": {
-		"max_rate":        "Requests of all clients that one node takes in a period. Others get 503.",
-		"client_max_rate": "Requests of one client that one node takes in a period. Others get 429.",
+		"max_rate":        "Maximum requests per period on each node, for all clients together. Excess requests get 503.",
+		"client_max_rate": "Maximum requests per period on each node, for each client. Excess requests get 429.",
 		"every":           "The period of both rates, such as 1m. The default is a second.",
-		"capacity":        "How many requests of all clients may come at once.",
-		"client_capacity": "How many requests of one client may come at once.",
+		"capacity":        "The burst size for all clients together.",
+		"client_capacity": "The burst size for each client.",
 		"@scope":          scopeWords,
-		"strategy":        "What tells clients apart: ip, header or param.",
-		"key":             "The header or the parameter of the path that names the client.",
+		"strategy":        "How clients are identified: ip, header or param.",
+		"key":             "The header or path parameter that identifies the client.",
 	},
 	"endpoint_extra qos/ratelimit/router/redis": redisLimitWords,
 	"service_extra qos/ratelimit/service/redis": redisLimitWords,
 	"service_extra qos/ratelimit/service": {
-		"max_rate":        "Requests to all endpoints that one node takes in a period. Others get 503.",
-		"client_max_rate": "Requests of one client to all endpoints that one node takes in a period. Others get 429.",
+		"max_rate":        "Maximum requests per period on each node, across all endpoints. Excess requests get 503.",
+		"client_max_rate": "Maximum requests per period on each node, for each client across all endpoints. Excess requests get 429.",
 	},
 	"backend_extra qos/ratelimit/proxy": {
-		"max_rate": "Calls to this backend that one node makes in a period.",
+		"max_rate": "Maximum calls to this backend per period on each node.",
 		"@scope":   scopeWords,
 	},
 	"endpoint_extra auth/validator": {
 		"alg":                  "The algorithm that tokens are signed with, such as RS256.",
-		"jwk_url":              "The address of the keys that tokens are checked with.",
-		"jwk_local_path":       "A file on each node that has the keys.",
-		"cache":                "Keeps the keys, so that they are not fetched for each request.",
-		"issuer":               "The claim iss that a token must have.",
-		"audience":             "The values that the claim aud must have.",
+		"jwk_url":              "The URL of the key set that verifies tokens.",
+		"jwk_local_path":       "The path of a key set file on each node.",
+		"cache":                "Caches the keys, so that they are not fetched for each request.",
+		"issuer":               "The required value of the iss claim.",
+		"audience":             "The required values of the aud claim.",
 		"roles":                "A token needs one of these roles.",
 		"roles_key":            "The claim that lists the roles of a token.",
 		"scopes":               "A token needs one of these scopes, or all if scopes_matcher is all.",
@@ -58,18 +58,18 @@ var keyWords = map[string]map[string]string{
 		"disable_jwk_security": "Allows a jwk_url without HTTPS.",
 	},
 	"backend_extra qos/http-cache": {
-		"max_items": "The most answers that the cache holds.",
-		"max_size":  "The most bytes that the cache holds.",
+		"max_items": "The maximum number of cached responses.",
+		"max_size":  "The maximum size of the cache in bytes.",
 		"shared":    "Uses one cache with the other backends that set this.",
 	},
 }
 
-const scopeWords = `"group" makes max_rate and capacity those of the whole group, divided among its nodes by demand. The default is "node".`
+const scopeWords = `"group" applies max_rate and capacity to the whole group, divided among its nodes by demand. The default is "node".`
 
 var redisLimitWords = map[string]string{
 	"connection_name":  "The name of a pool or cluster in the service's redis block.",
-	"max_rate":         "Requests of all clients that all nodes together take in a period. Others get 503.",
-	"client_max_rate":  "Requests of one client that all nodes together take in a period. Others get 429.",
+	"max_rate":         "Maximum requests per period across all nodes, for all clients together. Excess requests get 503.",
+	"client_max_rate":  "Maximum requests per period across all nodes, for each client. Excess requests get 429.",
 	"on_failure_allow": "Lets requests pass while Redis fails. By default they get 503.",
 }
 

@@ -76,7 +76,7 @@ func (b *builder) readSources(path string, block map[string]any) (names []string
 	}
 	if len(b.faults) == faults { // the module runs them as one script
 		if _, err := luaparse.Parse(strings.NewReader(strings.Join(all, "\n")), "sources"); err != nil {
-			b.fault(path+"/sources", "the sources run as one script, and do not parse together; does one end with a return? %v", err)
+			b.fault(path+"/sources", "the sources are joined into one script, which does not parse; check whether one of them ends with a return: %v", err)
 		}
 	}
 	return names, texts
@@ -126,9 +126,9 @@ func (b *builder) luaParses(path, name, src string) {
 	if err != nil {
 		b.fault(path, "the script does not parse: %s", strings.Join(strings.Fields(err.Error()), " "))
 	} else if names := script.Reaches(chunk); len(names) > 0 && b.dry && !b.here {
-		b.file.Warn(path, "the script reaches files and processes: nodes take it only with \"lua_libs\": true in their own allow block: found %s", strings.Join(names, ", "))
+		b.file.Warn(path, "the script accesses files or processes, so each node needs \"lua_libs\": true in its allow block: found %s", strings.Join(names, ", "))
 	} else if len(names) > 0 && !b.scripts().Libs {
-		b.fault(path, "the script reaches files or processes with %s: on this node that takes \"lua_libs\": true in its own allow block", krakendfile.Known(strings.Join(names, ", ")))
+		b.fault(path, "the script accesses files or processes with %s; to permit that, set \"lua_libs\": true in this node's allow block", krakendfile.Known(strings.Join(names, ", ")))
 	}
 }
 

@@ -211,7 +211,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	// ended, Shutdown closes what is idle and Close the rest.
 	err := s.http.Shutdown(ctx)
 	if cut := s.conns.Load(); err != nil && cut > 0 {
-		return errors.Join(fmt.Errorf("drain: %d connections were cut: %w", cut, err), s.http.Close())
+		return errors.Join(fmt.Errorf("drain: %d connections were closed forcibly: %w", cut, err), s.http.Close())
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func (s ServerSettings) tlsConfig(store *certificateStore) (*tls.Config, certifi
 		certs = append(certs, pair)
 	}
 	if len(certs) == 0 {
-		return nil, nil, fmt.Errorf("tls: no certificate is named; set public_key and private_key, or disabled")
+		return nil, nil, fmt.Errorf("tls: no certificate is configured; set public_key and private_key, or disabled")
 	}
 	conf.GetCertificate = certs.forClient
 	return conf, certs, nil

@@ -132,7 +132,7 @@ func telemetrySettings(e config.ExtraConfig) (s TelemetrySettings, ignored []str
 	}
 	if r := v.KeepRate; r != nil {
 		if *r < 0 {
-			return fail("@keep_rate is %v, want requests a second, or 0 for none", *r)
+			return fail("@keep_rate is %v, want requests per second, or 0 for none", *r)
 		}
 		s.KeepRate = cmp.Or(*r, -1)
 	}
@@ -177,7 +177,7 @@ func (v telemetryBlock) exporters() ([]telemetry.Exporter, error) {
 			return nil, fmt.Errorf("%s: host %q and port %d are not an address; set host to a name or IP address, with https:// for TLS, and set port separately", at, x.Host, x.Port)
 		}
 		if x.ReportingPeriod < 0 || v.ReportingPeriod < 0 {
-			return nil, fmt.Errorf("%s: a reporting period below zero", at)
+			return nil, fmt.Errorf("%s: the reporting period must not be negative", at)
 		}
 		e := telemetry.Exporter{
 			Name: cmp.Or(x.Name, u.Host), Endpoint: u.String(), GRPC: !x.UseHTTP, Interval: period,

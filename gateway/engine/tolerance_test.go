@@ -38,8 +38,8 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 		{endpoint: plain + `, "endpoint": "/files*"`, fault: "whole last segment"},
 		{endpoint: plain + `, "endpoint": "/*"`, fault: "/__catchall"},
 		{endpoint: plain + `}, {"endpoint": "/*/a", ` + plain, fault: "* before its end"},
-		{endpoint: plain + `, "endpoint": "/a/*"}, {"endpoint": "/a/b", ` + plain, fault: "takes all paths below it"},
-		{endpoint: plain + `, "endpoint": "/a/b"}, {"endpoint": "/a/*", ` + plain, fault: "takes all paths below it"},
+		{endpoint: plain + `, "endpoint": "/a/*"}, {"endpoint": "/a/b", ` + plain, fault: "matches all paths below it"},
+		{endpoint: plain + `, "endpoint": "/a/b"}, {"endpoint": "/a/*", ` + plain, fault: "matches all paths below it"},
 		{endpoint: `"endpoint": "/__catchall", "backend": [{` + host + `}, {` + host + `}]`, warning: "exactly one backend"},
 		{endpoint: onEndpoint(`"auth/api-keys": {"role": ["admin"]}`), fault: "want roles"},
 		{endpoint: `"backend": [{"host": ["ws://chat:80"], "disable_host_sanitize": true}]`, warning: "websocket block"},
@@ -57,7 +57,7 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 		{endpoint: onEndpoint(`"qos/ratelimit/router": {"$ref": "limit.json"}`), fault: "$ref needs"},
 		{endpoint: onEndpoint(`"validation/json-schema": {"$ref": "#/$defs/a", "$defs": {"a": {}}}`)},
 		{endpoint: onEndpoint(`"qos/ratelimit/router": {"maxRate": 5}`), warning: `did you mean "max_rate"?`},
-		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5}`), warning: "limits nobody"},
+		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5}`), warning: "no effect without a strategy"},
 		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5, "strategy": "pi"}`), fault: "use ip"},
 		{endpoint: onEndpoint(`"qos/ratelimit/router": {"client_max_rate": 5, "strategy": "header"}`), warning: "without a key"},
 		{endpoint: onEndpoint(`"auth/validator": {"alg": "RS256", "jwk_url": "https://127.0.0.1:10", "scopes": ["a"]}`), warning: "scopes_key"},
@@ -73,7 +73,7 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 		{endpoint: plain, service: `"telemetry/opentelemetry": {"trace_sample_rate": 100}`, warning: "every request"},
 		{endpoint: plain, service: `"telemetry/opentelemetry": {"@note": "x", "exporters": {"otlp": [{"name": "local"}]}}`},
 		{endpoint: plain, service: `"telemetry/opentelemetry": {"exporters": {"otlp": [{"host": "127.0.0.1:10"}]}}`, fault: "port separately"},
-		{service: `"auth/validator": {"alg": "RS256"}`, endpoint: `"backend": [{` + host + `}]`, warning: "checks no tokens"},
+		{service: `"auth/validator": {"alg": "RS256"}`, endpoint: `"backend": [{` + host + `}]`, warning: "validates no tokens"},
 	} {
 		raw := fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "extra_config": {%s}, "endpoints": [{"endpoint": "/a", %s}]}`, c.service, c.endpoint)
 		faults, warnings := check(t.Context(), raw)
@@ -90,7 +90,7 @@ func TestVerdictsOnCommonSlips(t *testing.T) {
 func TestFaultsHaveAReasonWithoutTheirValues(t *testing.T) {
 	for name, raw := range badConfigs {
 		for _, f := range Check(t.Context(), []byte(raw)) {
-			if f.Message == "this cannot be used as it is" || strings.HasSuffix(strings.TrimRight(f.Message, " {…}"), "found") {
+			if f.Message == "this value is invalid" || strings.HasSuffix(strings.TrimRight(f.Message, " {…}"), "found") {
 				t.Errorf("%s: the log would say only %q", name, f.Message)
 			}
 		}

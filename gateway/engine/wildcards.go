@@ -49,22 +49,22 @@ func (b *builder) prepareWildcards() {
 	for _, e := range b.cfg.Endpoints {
 		path := b.endpointPaths[e] + "/endpoint"
 		if isWildcard(e.Endpoint) && slices.ContainsFunc(e.Backend, func(r *config.Backend) bool { return strings.HasSuffix(r.URLPattern, "*") }) {
-			b.file.Warn(b.endpointPaths[e]+"/backend", "a * in url_pattern is sent as it is; remove it, because the matched path is appended anyway")
+			b.file.Warn(b.endpointPaths[e]+"/backend", "a * in url_pattern is sent literally; remove it, because the matched path is appended anyway")
 		}
 		switch {
 		case e.Endpoint == "/*":
-			b.fault(path, "a wildcard needs a prefix, as in /v1/*; the endpoint /__catchall takes all requests that match no other")
+			b.fault(path, "a wildcard needs a prefix, as in /v1/*; the endpoint /__catchall handles requests that match no other endpoint")
 		case isWildcard(e.Endpoint) && !strings.HasSuffix(e.Endpoint, "/*"):
 			b.fault(path, "a wildcard must be the whole last segment, as in /files/*: found %q", template(e.Endpoint))
 		case e.Endpoint != catchAllPath:
 		case !isCatchAll(e):
-			b.file.Warn(path, "/__catchall takes unmatched requests only if it has exactly one backend")
+			b.file.Warn(path, "/__catchall handles unmatched requests only if it has exactly one backend")
 		case seen:
-			b.file.Warn(path, "this /__catchall is ignored, because the first one takes all methods")
+			b.file.Warn(path, "this /__catchall is ignored, because the first one handles all methods")
 		default:
 			seen = true
 			if r := e.Backend[0]; len(r.AllowList)+len(r.DenyList)+len(r.Mapping) > 0 || r.Target+r.Group != "" {
-				b.file.Warn(b.backendPaths[r], "/__catchall passes responses as they are, so allow, deny, mapping, target and group have no effect")
+				b.file.Warn(b.backendPaths[r], "/__catchall passes responses through unchanged, so allow, deny, mapping, target and group have no effect")
 			}
 			passAsIs(e)
 			if len(e.HeadersToPass) == 0 {

@@ -40,7 +40,7 @@ func runCandidate(ctx context.Context) int {
 	})
 	err := compareSamples(ctx, os.Stdin, os.NewFile(firstFile, "samples"), budget, reports)
 	if _, refused := errors.AsType[*engine.BuildError](err); refused {
-		reports.end(api.PreviewNodeFailed, "it refuses the candidate: "+err.Error())
+		reports.end(api.PreviewNodeFailed, "the candidate was rejected: "+err.Error())
 	} else if err != nil && reports.begun() {
 		reports.end(api.PreviewNodeDone, err.Error())
 	} else if err != nil {
@@ -117,7 +117,7 @@ func (t *Traffic) sample() (*os.File, error) {
 	eng := t.engine
 	t.mu.Unlock()
 	if eng == nil {
-		return nil, errors.New("no configuration serves yet")
+		return nil, errors.New("no configuration is loaded yet")
 	}
 	syscall.ForkLock.RLock()
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)

@@ -109,10 +109,10 @@ func (b *candidateBudget) watch(kill func(why string)) {
 		b.mu.Unlock()
 		switch {
 		case memory > b.maxMemory:
-			kill(fmt.Sprintf("the candidate was killed, because it took more than %d MiB of memory", b.maxMemory>>20))
+			kill(fmt.Sprintf("the candidate was killed, because it used more than %d MiB of memory", b.maxMemory>>20))
 			return
 		case loops:
-			kill("the candidate was killed, because a few requests took more than a second of CPU time; does a script loop?")
+			kill("the candidate was killed, because a few requests used more than a second of CPU time; check scripts for endless loops")
 			return
 		}
 	}

@@ -35,7 +35,7 @@ func TuneMemory(log *slog.Logger) {
 	if limit := availableMemory(); limit > 0 {
 		soft := int64(float64(limit) * memoryShare)
 		debug.SetMemoryLimit(soft)
-		log.Debug("memory is limited", "bytes", limit, "soft_limit_bytes", soft)
+		log.Debug("memory limit set", "bytes", limit, "soft_limit_bytes", soft)
 	}
 }
 

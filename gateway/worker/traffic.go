@@ -118,11 +118,11 @@ func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionR
 	}
 	if keys := have.Changed(conf.Server); len(keys) > 0 {
 		return &control.Error{Method: control.MethodApply, Code: control.CodeRestart,
-			Message: "changes " + strings.Join(keys, ", ") + ": that takes a new worker process"}
+			Message: "changes " + strings.Join(keys, ", ") + ": this requires a new worker process"}
 	}
 	if !conf.Telemetry.Same(haveResource) {
 		return &control.Error{Method: control.MethodApply, Code: control.CodeRestart,
-			Message: "changes where telemetry goes or what it says of the service: that takes a new worker process"}
+			Message: "changes the telemetry destination or service attributes: this requires a new worker process"}
 	}
 	if err := eng.ApplyConfig(ctx, conf, ref, leave); err != nil {
 		return refused(err)
@@ -215,7 +215,7 @@ func (t *Traffic) telemetryOptions(p engine.TelemetryProcess) (o telemetry.Optio
 
 func (t *Traffic) accept(srv *engine.Server, ln net.Listener) {
 	if err := srv.Serve(ln); err != nil {
-		t.opts.Log.Error("accepting connections ended", "address", ln.Addr().String(), "err", err)
+		t.opts.Log.Error("stopped accepting connections", "address", ln.Addr().String(), "err", err)
 		t.mu.Lock()
 		t.broken = errors.Join(t.broken, fmt.Errorf("accept on %s: %w", ln.Addr(), err))
 		t.mu.Unlock()
@@ -256,7 +256,7 @@ func (t *Traffic) Probe(ctx context.Context) error {
 	t.mu.Unlock()
 	switch {
 	case eng == nil:
-		return errors.New("no configuration serves yet")
+		return errors.New("no configuration is loaded yet")
 	case stopping:
 		return ErrStopping
 	case broken != nil:
@@ -272,7 +272,7 @@ func (t *Traffic) Probe(ctx context.Context) error {
 		return err
 	}
 	if w.status >= 500 && !(draining && w.status == http.StatusServiceUnavailable) {
-		return fmt.Errorf("the engine answers its health page with %d", w.status)
+		return fmt.Errorf("the engine's health endpoint responded with %d", w.status)
 	}
 	return nil
 }
@@ -286,7 +286,7 @@ type probeWriter struct {
 func (w *probeWriter) ask(h http.Handler, req *http.Request) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("the engine panics on its health page: %v", v)
+			err = fmt.Errorf("the engine's health endpoint panicked: %v", v)
 		}
 	}()
 	h.ServeHTTP(w, req)

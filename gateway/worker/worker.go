@@ -42,7 +42,7 @@ func LaunchFromEnv() (control.Launch, error) {
 	var l control.Launch
 	v, ok := os.LookupEnv(control.WorkerEnv)
 	if !ok {
-		return l, errors.New("the worker command is for the agent to run: use `binnacle-gateway run -c FILE`")
+		return l, errors.New("the worker command is only run by the agent: use `binnacle-gateway run -c FILE`")
 	}
 	if err := json.Unmarshal([]byte(v), &l); err != nil {
 		return l, fmt.Errorf("read %s: %w", control.WorkerEnv, err)
@@ -129,7 +129,7 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 	defer cancel()
 	wg.Go(func() {
 		if err := control.ServeAt(cctx, ctl, l.Socket, log, w.handle, w.agentGone); err != nil {
-			log.Error("the control socket failed; the worker serves on, but nobody can direct it", "err", err)
+			log.Error("the control socket failed; the worker keeps serving, but the agent cannot control it", "err", err)
 		}
 	})
 	if l.Socket != "" {
@@ -144,12 +144,12 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 		// about to say the same.
 		limit = w.serveOn(time.Duration(l.DrainDelaySeconds * float64(time.Second)))
 	}
-	log.Info("worker stops", "limit", limit)
+	log.Info("worker is stopping", "limit", limit)
 	sctx, scancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer scancel()
 	wg.Go(func() { w.shortenStop(sctx, scancel) })
 	if err = w.traffic.Stop(sctx); err != nil {
-		log.Warn("worker did not end cleanly", "err", err)
+		log.Warn("worker did not exit cleanly", "err", err)
 	}
 	return errors.As(err, new(drainError)), nil
 }
@@ -199,7 +199,7 @@ func inherit(l control.Launch) (ctl net.Listener, traffic []net.Listener, err er
 		}
 		if name == control.FileCrash {
 			if err := debug.SetCrashOutput(f, debug.CrashOptions{}); err != nil {
-				return ctl, traffic, fmt.Errorf("set the file for crashes: %w", err)
+				return ctl, traffic, fmt.Errorf("set the crash output file: %w", err)
 			}
 			f.Close() // the runtime keeps a copy
 			continue
@@ -235,7 +235,7 @@ func (w *worker) agentGone() {
 	if !w.launch.DieWithParent || w.traffic.Status().Stopping {
 		return
 	}
-	w.log.Info("the agent is gone; ending with it")
+	w.log.Info("the agent has exited; stopping the worker")
 	w.askStop(time.Second)
 }
 

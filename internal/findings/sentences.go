@@ -15,35 +15,35 @@ import (
 var predicates = map[string]string{
 	api.DiffFieldLost:       "lose NAME",
 	api.DiffFieldAdded:      "gain NAME",
-	api.DiffFieldType:       "have another type in NAME",
-	api.DiffFieldValue:      "have another value in NAME",
-	api.DiffBody:            "have another body",
+	api.DiffFieldType:       "have a different type in NAME",
+	api.DiffFieldValue:      "have a different value in NAME",
+	api.DiffBody:            "have a different body",
 	api.DiffHeaderLost:      "lose the header NAME",
 	api.DiffHeaderAdded:     "gain the header NAME",
-	api.DiffHeaderValue:     "have another value in the header NAME",
+	api.DiffHeaderValue:     "have a different value in the header NAME",
 	api.DiffCookieLost:      "no longer set the cookie NAME",
 	api.DiffCallOrderLost:   "no longer wait for the call to NAME",
 	api.DiffCallOrderAdded:  "now wait for the call to NAME",
 	api.DiffCallLost:        "are no longer made",
 	api.DiffCallAdded:       "are new",
 	api.DiffCallMethod:      "change their method to NAME",
-	api.DiffCallHost:        "go to another host",
-	api.DiffCallTLS:         "have other TLS settings",
-	api.DiffCallPath:        "have another path",
-	api.DiffCallBody:        "have another body",
+	api.DiffCallHost:        "go to a different host",
+	api.DiffCallTLS:         "have different TLS settings",
+	api.DiffCallPath:        "have a different path",
+	api.DiffCallBody:        "have a different body",
 	api.DiffCallQueryLost:   "lose the query parameter NAME",
 	api.DiffCallQueryAdded:  "gain the query parameter NAME",
-	api.DiffCallQueryValue:  "have another value in the query parameter NAME",
+	api.DiffCallQueryValue:  "have a different value in the query parameter NAME",
 	api.DiffCallHeaderLost:  "lose the header NAME",
 	api.DiffCallHeaderAdded: "gain the header NAME",
-	api.DiffCallHeaderValue: "have another value in the header NAME",
+	api.DiffCallHeaderValue: "have a different value in the header NAME",
 }
 
 // wholePredicates are used if the field is the whole response.
 var wholePredicates = map[string]string{
 	api.DiffFieldLost:  "become `null`",
-	api.DiffFieldType:  "change their type as a whole, such as from a list to an object",
-	api.DiffFieldValue: "have another value or length as a whole",
+	api.DiffFieldType:  "change their top-level type, such as from a list to an object",
+	api.DiffFieldValue: "have a different top-level value or length",
 }
 
 func describe(d api.PreviewDifference, compared int) string {
@@ -102,7 +102,7 @@ func notes(e api.PreviewEndpoint) (out []string) {
 		out = append(out, count(e.Skipped[cause], "request was", "requests were")+" not previewed: "+cause)
 	}
 	if len(e.Untested) > 0 {
-		out = append(out, "a preview cannot try the change of "+strings.Join(e.Untested, ", "))
+		out = append(out, "a preview cannot test the change to "+strings.Join(e.Untested, ", "))
 	}
 	if e.Outcome == api.OutcomeNoTraffic && e.Change != "" && e.Change != api.PreviewAffected {
 		out = append(out, e.Change+", and had no traffic")
@@ -119,7 +119,7 @@ func summary(p *api.Preview) string {
 	case len(p.Nodes) == 0:
 		sentences = append(sentences, "The group has no live node.")
 	case unable == len(p.Nodes):
-		sentences = append(sentences, "No node of the group can preview.")
+		sentences = append(sentences, "No node in the group can run a preview.")
 	}
 	if s := countOutcomes(p.Endpoints); s != "" {
 		sentences = append(sentences, s)
@@ -128,7 +128,7 @@ func summary(p *api.Preview) string {
 		sentences = append(sentences, count(p.Omitted, "more endpoint is", "more endpoints are")+" not listed.")
 	}
 	if len(p.Untested) > 0 {
-		sentences = append(sentences, "A preview cannot try the change of "+strings.Join(p.Untested, ", ")+".")
+		sentences = append(sentences, "A preview cannot test the change to "+strings.Join(p.Untested, ", ")+".")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -18,7 +18,7 @@ import (
 var (
 	ErrNotFound  = errors.New("there is no such endpoint")
 	ErrExists    = errors.New("another endpoint has this method and path")
-	ErrNotObject = errors.New("an endpoint is a JSON object")
+	ErrNotObject = errors.New("an endpoint must be a JSON object")
 )
 
 // Name identifies an endpoint within a configuration.

@@ -31,11 +31,11 @@ var (
 	// ErrMissing means that a pointer leads to no value.
 	ErrMissing = errors.New("the document has no such value")
 	// ErrTestFailed means that a "test" operation found another value.
-	ErrTestFailed = errors.New("the document has another value there")
+	ErrTestFailed = errors.New("the document has a different value at this path")
 	// ErrTooLarge means that the document, the patch or the result is over a limit.
 	ErrTooLarge = fmt.Errorf("a document may have at most %d MiB, %d values and %d levels", maxBytes>>20, maxValues, maxDepth)
 
-	errSyntax = errors.New("the text is not JSON in UTF-8")
+	errSyntax = errors.New("the text is not valid UTF-8 JSON")
 )
 
 const whitespace = " \t\r\n"

@@ -65,7 +65,7 @@ func TestRefusedPatches(t *testing.T) {
 		`[{"op":"move","from":"/l","path":"/l/0"}]`:                            "into itself",
 		`[{"op":"remove","path":"/l/0"},{"op":"test","path":"/l","value":[]}]`: "operation 2",
 		`[7]`: `"op" must be`,
-		`{`:   "not JSON",
+		`{`:   "not valid UTF-8 JSON",
 	} {
 		if _, err := patched(`{"l":[1,2]}`, patch); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v; want %q", patch, err, want)

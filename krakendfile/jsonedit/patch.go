@@ -45,7 +45,7 @@ func ParsePatch(patch []byte) ([]Operation, error) {
 		return nil, err
 	}
 	if v.text[0] != '[' {
-		return nil, errors.New("a JSON Patch is an array of operations")
+		return nil, errors.New("a JSON Patch must be an array of operations")
 	}
 	c := v.open()
 	if len(c.members) > maxOperations {

@@ -10,7 +10,7 @@ import (
 var (
 	pointerSyntax  = regexp.MustCompile(`^(/([^~/]|~[01])*)*$`)
 	pointerEscapes = strings.NewReplacer("~1", "/", "~0", "~")
-	errPointer     = errors.New("a path is a JSON pointer such as /endpoints/0/timeout, with ~1 for a / and ~0 for a ~ in a key")
+	errPointer     = errors.New("a path must be a JSON pointer such as /endpoints/0/timeout, with ~1 for a / and ~0 for a ~ in a key")
 )
 
 // tokens splits a JSON pointer into keys and indexes.

@@ -11,7 +11,7 @@ const (
 	decodeWork = 16  // to decode and encode one byte
 )
 
-var errWork = errors.New("the change is too much work for a document of this size and depth: split it, or send the whole text")
+var errWork = errors.New("the change is too complex for a document of this size and depth: split it, or send the whole document")
 
 // compared is canonical, counted as work.
 func (v value) compared(text string) string {

@@ -40,7 +40,7 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 	for _, r := range s.Alerts.Receivers {
 		if r.Error != "" && r.Waiting > 0 {
 			out = append(out, api.Trouble{
-				Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "does not take alerts: " + r.Error, Link: alertsLink,
+				Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "is not accepting alerts: " + r.Error, Link: alertsLink,
 			})
 		}
 	}

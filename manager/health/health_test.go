@@ -69,25 +69,25 @@ func TestSummary(t *testing.T) {
 		seen Seen
 		want string
 	}{
-		{"calm", nodes(node("a"), node("b")), "All 2 nodes serve. Nothing needs attention."},
-		{"one", nodes(node("a")), "The one node serves. Nothing needs attention."},
-		{"a drained node is counted apart", nodes(node("a"), node("b"), node("c", with(api.CondDraining))), "2 nodes serve, 1 is drained. Nothing needs attention."},
+		{"calm", nodes(node("a"), node("b")), "All 2 nodes are serving. Nothing needs attention."},
+		{"one", nodes(node("a")), "1 node is serving. Nothing needs attention."},
+		{"a drained node is counted apart", nodes(node("a"), node("b"), node("c", with(api.CondDraining))), "2 nodes are serving, 1 is drained. Nothing needs attention."},
 		{"beside one that is down", nodes(node("a"), node("b", in(api.Down, "it has not polled for 1m0s", 9*time.Minute)), node("c", with(api.CondDraining))),
-			"1 of 2 nodes serve, 1 is drained. Node b is down since 02:41."},
-		{"all are drained", nodes(node("a", with(api.CondDraining)), node("b", with(api.CondDraining))), "No node serves, 2 are drained. Nothing needs attention."},
+			"1 of 2 nodes serving, 1 is drained. Node b is down since 02:41."},
+		{"all are drained", nodes(node("a", with(api.CondDraining)), node("b", with(api.CondDraining))), "No nodes are serving, 2 are drained. Nothing needs attention."},
 		{"a cause that ends with since", nodes(node("a"), node("b", in(api.Unreachable, "gossip: no member reaches it, and it has not polled since", time.Minute))),
-			"1 of 2 nodes serve. Node b does not answer since 02:49."},
-		{"a node that left is not missed", nodes(node("a"), node("b", in(api.Left, "it said that it stops", time.Minute))), "The one node serves. Nothing needs attention."},
+			"1 of 2 nodes serving. Node b is not responding since 02:49."},
+		{"a node that left is not missed", nodes(node("a"), node("b", in(api.Left, "it said that it stops", time.Minute))), "1 node is serving. Nothing needs attention."},
 		{"many are one piece of news", nodes(node("a"), node("b", in(api.Down, "", time.Minute)), node("c", in(api.Down, "", time.Hour))),
-			"1 of 3 nodes serve. 2 do not answer, the first since 01:50."},
+			"1 of 3 nodes serving. 2 are not responding, the first since 01:50."},
 		{"no lease, and heard of", nodes(node("a", in(api.Left, "", 0), with(api.CondLeaseEnded), func(n *api.Node) { n.LastPoll = now.Add(-20 * time.Second) })),
-			"The one node serves. Node a has no valid lease and runs at the fallback rate since 02:50."},
-		{"unmanaged only", nodes(node("a", unmanaged)), "1 unmanaged gateway reports; no node is managed. Nothing needs attention."},
-		{"nothing", Seen{}, "No node serves. Nothing needs attention."},
+			"1 node is serving. Node a has no valid lease and is limited to the fallback rate since 02:50."},
+		{"unmanaged only", nodes(node("a", unmanaged)), "1 unmanaged gateway is reporting; there are no managed nodes. Nothing needs attention."},
+		{"nothing", Seen{}, "No nodes are serving. Nothing needs attention."},
 		{"a failing backend", Seen{Nodes: []api.Node{node("a"), node("b")}, Backends: []api.Backend{backend("billing:8080", 2, "a", "b")}},
-			"All 2 nodes serve. Backend billing:8080 fails 15 % of calls from all 2 nodes."},
+			"All 2 nodes are serving. Backend billing:8080 is failing 15 % of calls from all 2 nodes."},
 		{"the rest is in the list", Seen{Nodes: []api.Node{node("a")}, Backends: []api.Backend{backend("x", 3, "a"), backend("y", 3, "a"), backend("z", 3, "a")}},
-			"The one node serves. Backend x fails 15 % of calls from a. Backend y fails 15 % of calls from a. 1 more thing needs attention."},
+			"1 node is serving. Backend x is failing 15 % of calls from a. Backend y is failing 15 % of calls from a. 1 more thing needs attention."},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got, _ := say(tt.seen); got != tt.want {
@@ -114,7 +114,7 @@ func TestFailedRolloutComesFirst(t *testing.T) {
 	if len(list) != 3 || list[0] != first || strings.Contains(strings.Join(list, " "), "shop:80") {
 		t.Errorf("got %q", list)
 	}
-	if want := "1 of 2 nodes serve. Rollout of revision 2 to eu failed: the gate failed: too many errors. Node b is down since 01:50. 1 more thing needs attention."; summary != want {
+	if want := "1 of 2 nodes serving. Rollout of revision 2 to eu failed: the gate failed: too many errors. Node b is down since 01:50. 1 more thing needs attention."; summary != want {
 		t.Errorf("got  %s\nwant %s", summary, want)
 	}
 	// The next rollout of the group makes it history, and so does a day.
@@ -140,14 +140,14 @@ func TestTroubles(t *testing.T) {
 		want string
 	}{
 		{"a refused revision", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", 0, ""), Attempted: entry(8, "b", 0, "port in use"), Applied: entry(7, "a", 0, "")}))}}, "critical: a refused revision 8: port in use"},
-		{"a slow one", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", time.Minute, "")}))}}, "warning: a still runs its own file; revision 8 is wanted"},
+		{"a slow one", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", time.Minute, "")}))}}, "warning: a still runs its own file instead of revision 8"},
 		{"one that was just asked", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", time.Second, "")}))}}, ""},
 		{"a condition of a newer node", Seen{Nodes: []api.Node{node("a", with("on_fire"))}}, "warning: a on fire"},
-		{"a node that stands out", Seen{Nodes: []api.Node{node("a", func(n *api.Node) { n.Activity = act(6000, 1200) })}, Activity: act(60000, 1200)}, "critical: a answers 20 % of requests with errors"},
+		{"a node that stands out", Seen{Nodes: []api.Node{node("a", func(n *api.Node) { n.Activity = act(6000, 1200) })}, Activity: act(60000, 1200)}, "critical: a has an error rate of 20 %"},
 		{"errors that all share", Seen{Nodes: []api.Node{node("a", func(n *api.Node) { n.Activity = act(6000, 1200) })}, Activity: act(6000, 1200)}, ""},
-		{"an unmanaged one falls silent", Seen{Nodes: []api.Node{node("a", unmanaged, in(api.Down, "no telemetry since then", time.Minute))}}, "warning: a is unmanaged and sends nothing"},
+		{"an unmanaged one falls silent", Seen{Nodes: []api.Node{node("a", unmanaged, in(api.Down, "no telemetry since then", time.Minute))}}, "warning: a is unmanaged and has stopped sending telemetry"},
 		{"a rollout under way", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Confirmed: []binnacle.NodeID{"a"}, Pending: []binnacle.NodeID{"b", "c"}}}}, "info: Rollout of revision 2 to eu is running: 1 of 3 nodes confirmed"},
-		{"one that asks", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking, Verdict: &api.Verdict{Reason: "too few requests"}}, {}}}}}, "warning: Rollout of revision 2 to eu holds at step 1 of 2 and asks you: too few requests"},
+		{"one that asks", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking, Verdict: &api.Verdict{Reason: "too few requests"}}, {}}}}}, "warning: Rollout of revision 2 to eu is on hold at step 1 of 2 and needs your decision: too few requests"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, list := say(tt.seen); strings.Join(list, "; ") != tt.want {

@@ -37,7 +37,7 @@ func TestOneCauseIsOneLine(t *testing.T) {
 	}{
 		{"while it lasts", 0, []string{"critical: All requests to 4 endpoints have failed: connection refused"}},
 		{"while its errors are in the windows", time.Minute, nil},
-		{"errors long after it are news", 2 * time.Minute, []string{"critical: billing:80 fails 15 % of calls from a", "critical: a answers 15 % of requests with errors"}},
+		{"errors long after it are news", 2 * time.Minute, []string{"critical: billing:80 is failing 15 % of calls from a", "critical: a has an error rate of 15 %"}},
 	} {
 		if tt.ended > 0 {
 			in.Until = now.Add(-tt.ended)
@@ -53,7 +53,7 @@ func TestSummaryNamesAChangeOnce(t *testing.T) {
 	got, _ := say(Seen{Nodes: []api.Node{node("a")}, Incidents: []api.Incident{
 		failingIncident("All requests to GET /price", "script error"), failingIncident("All requests to GET /cart", "connection lost"),
 	}})
-	want := "The one node serves. All requests to GET /cart have failed since 02:49: connection lost. " +
+	want := "1 node is serving. All requests to GET /cart have failed since 02:49: connection lost. " +
 		"All requests to GET /price have failed since 02:49: script error. No rollout in the last hour."
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -93,7 +93,7 @@ func TestRunningRolloutNeedsNoAttention(t *testing.T) {
 		Now: now, Nodes: []api.Node{node("a"), node("b", with(api.CondDraining))},
 		Rollouts: []api.Rollout{{ID: "r2", Group: "eu", To: 2, State: api.RolloutRunning, Steps: make([]api.RolloutStep, 3)}},
 	})
-	want := "1 node serves, 1 is drained. Rollout of revision 2 to eu is running, step 1 of 3. Nothing needs attention."
+	want := "1 node is serving, 1 is drained. Rollout of revision 2 to eu is running, step 1 of 3. Nothing needs attention."
 	if got := h.Sentence(nil); err != nil || got != want || len(h.Attention) != 2 {
 		t.Errorf("got %q, %+v and %v; want %q and two lines for information", got, h, err, want)
 	}

@@ -23,14 +23,14 @@ func remoteTroubles(s *Seen) (out []api.Trouble) {
 			})
 		}
 		if r.Read != nil && !r.Read.AwaySince.IsZero() {
-			add("read", api.Warning, r.Read.AwaySince, "has not answered queries: "+r.Read.Problem)
+			add("read", api.Warning, r.Read.AwaySince, "is not responding to queries: "+r.Read.Problem)
 		}
 		w := r.Write
 		if w == nil {
 			continue
 		}
 		if w.Refusing {
-			add("refusing", api.Critical, w.BehindSince, "refuses what it is sent: "+w.Problem)
+			add("refusing", api.Critical, w.BehindSince, "is rejecting writes: "+w.Problem)
 		}
 		if !w.BehindSince.IsZero() {
 			add("behind", api.Warning, time.Time{}, backlog(w, s.Now))

@@ -36,7 +36,7 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 		return append(append(phrases, underWayPhrases(troubles)...), api.Phrase{Text: " Nothing needs attention."})
 	}
 	if len(gone) > 1 { // many nodes in trouble are one piece of news
-		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(len(gone)) + " do not answer"})
+		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(len(gone)) + " are not responding"})
 		if first := gone[0].Since; !first.IsZero() { // the oldest comes first
 			phrases = append(phrases, api.Phrase{Text: ", the first since "}, api.Phrase{Time: first})
 		}
@@ -68,7 +68,7 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 func underWayPhrases(troubles []api.Trouble) (phrases []api.Phrase) {
 	rollouts := slices.DeleteFunc(slices.Clone(troubles), func(t api.Trouble) bool { return !strings.HasPrefix(t.Key, rolloutKey) })
 	if len(rollouts) > named {
-		return []api.Phrase{{Text: " "}, {Text: words.Plural(len(rollouts), "rollout"), Link: "/config"}, {Text: " are under way."}}
+		return []api.Phrase{{Text: " "}, {Text: words.Plural(len(rollouts), "rollout"), Link: "/config"}, {Text: " are in progress."}}
 	}
 	for _, t := range rollouts {
 		state, _, _ := strings.Cut(t.Text, ": ")
@@ -148,19 +148,19 @@ func serving(s *Seen) []api.Phrase {
 	}
 	switch {
 	case want+drained == 0 && unmanaged == 1:
-		return []api.Phrase{{Text: "1 unmanaged gateway reports; no node is managed."}}
+		return []api.Phrase{{Text: "1 unmanaged gateway is reporting; there are no managed nodes."}}
 	case want+drained == 0 && unmanaged > 1:
-		return []api.Phrase{{Text: words.Exact(unmanaged) + " unmanaged gateways report; no node is managed."}}
+		return []api.Phrase{{Text: words.Exact(unmanaged) + " unmanaged gateways are reporting; there are no managed nodes."}}
 	case want == 0:
-		return []api.Phrase{{Text: "No node serves" + apart + "."}}
+		return []api.Phrase{{Text: "No nodes are serving" + apart + "."}}
 	case serve < want:
-		return []api.Phrase{{Text: words.Exact(serve) + " of " + words.Plural(want, "node"), Severity: api.Critical, Link: "/nodes"}, {Text: " serve" + apart + "."}}
+		return []api.Phrase{{Text: words.Exact(serve) + " of " + words.Plural(want, "node"), Severity: api.Critical, Link: "/nodes"}, {Text: " serving" + apart + "."}}
 	case drained > 0 && want == 1:
-		return []api.Phrase{{Text: "1 node serves" + apart + "."}}
+		return []api.Phrase{{Text: "1 node is serving" + apart + "."}}
 	case drained > 0:
-		return []api.Phrase{{Text: words.Exact(want) + " nodes serve" + apart + "."}}
+		return []api.Phrase{{Text: words.Exact(want) + " nodes are serving" + apart + "."}}
 	case want == 1:
-		return []api.Phrase{{Text: "The one node serves."}}
+		return []api.Phrase{{Text: "1 node is serving."}}
 	}
-	return []api.Phrase{{Text: "All " + words.Exact(want) + " nodes serve."}}
+	return []api.Phrase{{Text: "All " + words.Exact(want) + " nodes are serving."}}
 }

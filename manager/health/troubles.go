@@ -136,12 +136,12 @@ var conditionWords = map[string]struct {
 	words    string
 }{
 	api.CondDraining:         {api.Info, "is drained"},
-	api.CondFlapping:         {api.Warning, "comes and goes"},
+	api.CondFlapping:         {api.Warning, "is flapping"},
 	api.CondGossipConflict:   {api.Critical, "shares its identity with another process"},
 	api.CondIdentityConflict: {api.Critical, "runs on two machines with one identity"},
-	api.CondUDPBlocked:       {api.Warning, "gets no UDP gossip"},
-	api.CondLeaseEnded:       {api.Critical, "has no valid lease and runs at the fallback rate"},
-	api.CondOverSeats:        {api.Critical, "is over the license's seats"},
+	api.CondUDPBlocked:       {api.Warning, "receives no UDP gossip"},
+	api.CondLeaseEnded:       {api.Critical, "has no valid lease and is limited to the fallback rate"},
+	api.CondOverSeats:        {api.Critical, "exceeds the license's seat limit"},
 	api.CondNotReady:         {api.Warning, "is not ready"},
 	api.CondExempt:           {api.Warning, "runs its revision only by exemption"},
 }
@@ -161,15 +161,15 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 	}
 	switch {
 	case !n.Managed && n.State != api.Alive: // nothing else is expected of it, and it may be meant
-		add("state", api.Warning, n.StateSince, "is unmanaged and sends nothing", "")
+		add("state", api.Warning, n.StateSince, "is unmanaged and has stopped sending telemetry", "")
 	case n.ShortLived && (n.State == api.Suspect || n.State == api.Unreachable) && hasAliveNode(s, n.Group):
-		add("state", api.Info, n.StateSince, "is short-lived and does not respond", n.StateCause)
+		add("state", api.Info, n.StateSince, "is short-lived and is not responding", n.StateCause)
 	case n.State == api.Down:
 		add("state", api.Critical, n.StateSince, "is down", n.StateCause)
 	case n.State == api.Unreachable:
-		add("state", api.Critical, n.StateSince, "does not answer", n.StateCause)
+		add("state", api.Critical, n.StateSince, "is not responding", n.StateCause)
 	case n.State == api.Suspect:
-		add("state", api.Warning, n.StateSince, "is suspected to be gone", n.StateCause)
+		add("state", api.Warning, n.StateSince, "is suspected to be down", n.StateCause)
 	}
 	for _, c := range n.Conditions {
 		if c.Kind == api.CondDrifted {
@@ -197,12 +197,12 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 			if l.Applied != nil {
 				runs = fmt.Sprintf("revision %d", l.Applied.Number)
 			}
-			add("revision", api.Warning, l.Desired.Time, fmt.Sprintf("still runs %s; revision %d is wanted", runs, l.Desired.Number), "")
+			add("revision", api.Warning, l.Desired.Time, fmt.Sprintf("still runs %s instead of revision %d", runs, l.Desired.Number), "")
 		}
 	}
 	// A node is named when it stands out from its cluster, unless an incident says why.
 	if severity := level(n.Activity); severity != "" && errorRatio(n.Activity) > 2*errorRatio(s.Activity) && !s.explains(activityWindow, onNode(n)) {
-		add("errors", severity, time.Time{}, "answers "+roughly(errorRatio(n.Activity))+" of requests with errors", "")
+		add("errors", severity, time.Time{}, "has an error rate of "+roughly(errorRatio(n.Activity)), "")
 	}
 	return out
 }
@@ -219,7 +219,7 @@ func backendTroubles(b *api.Backend, names map[binnacle.NodeID]string) []api.Tro
 	if severity == "" {
 		return nil
 	}
-	text := "fails " + roughly(errorRatio(b.Activity)) + " of calls" + from(b, names)
+	text := "is failing " + roughly(errorRatio(b.Activity)) + " of calls" + from(b, names)
 	return []api.Trouble{{Key: backendKey + string(b.ID), Severity: severity, Subject: string(b.ID), Text: text, Link: link("backends", string(b.ID))}}
 }
 
@@ -343,7 +343,7 @@ func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
 		t.Severity = api.Info
 	}
 	if asks(r) {
-		t.Text = "holds at " + step + " and asks you" + reason
+		t.Text = "is on hold at " + step + " and needs your decision" + reason
 		return []api.Trouble{t}
 	}
 	if step != "" {
@@ -368,7 +368,7 @@ func licenseTroubles(l *api.LicenseSummary) []api.Trouble {
 	case l.State == "warning":
 		t.Text = l.Plan + " expires on " + l.Expires.UTC().Format(time.DateOnly)
 	case l.Seats > 0 && l.SeatsUsed >= l.Seats:
-		t.Key, t.Text = "license/seats", "has all "+words.Plural(l.Seats, "seat")+" taken: another node would be refused"
+		t.Key, t.Text = "license/seats", "has all "+words.Plural(l.Seats, "seat")+" in use: new nodes will be rejected"
 	default:
 		return nil
 	}

@@ -8,13 +8,9 @@ import (
 	"time"
 )
 
-// roughly is a share without digits that flicker: "3 %", "all".
+// roughly is a share without digits that flicker: "3 %", "100 %".
 func roughly(ratio float64) string {
-	percent := math.Round(ratio * 100)
-	if percent >= 100 {
-		return "all"
-	}
-	return fmt.Sprintf("%.0f %%", max(1, percent))
+	return fmt.Sprintf("%.0f %%", min(100, max(1, math.Round(ratio*100))))
 }
 
 // ended takes off a cause what the time that follows it says again.

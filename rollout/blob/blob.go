@@ -141,7 +141,7 @@ func (b *Store) read(ctx context.Context, ref Ref) ([]byte, error) {
 		data = append(data, kv.Value...)
 	}
 	if sum := sha256.Sum256(data); hex.EncodeToString(sum[:]) != ref.SHA256 {
-		return nil, fmt.Errorf("read the configuration: the %d stored bytes are not those of %s", len(data), ref.SHA256)
+		return nil, fmt.Errorf("read the configuration: the %d stored bytes do not match the hash %s", len(data), ref.SHA256)
 	}
 	return data, nil
 }
@@ -199,7 +199,7 @@ func decompress(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("decompress the configuration: %w", err)
 	}
 	if len(config) > MaxBytes {
-		return nil, errors.New("decompress the configuration: it is larger than any that was stored")
+		return nil, errors.New("decompress the configuration: it exceeds the maximum size")
 	}
 	return config, nil
 }

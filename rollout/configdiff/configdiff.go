@@ -208,7 +208,7 @@ func Lines(before, after string) string {
 	write(" ", a[len(a)-tail:min(len(a), len(a)-tail+around)])
 	const most = 64 << 10
 	if out.Len() > most {
-		return strings.ToValidUTF8(out.String()[:most], "") + "\n… (the rest is cut off)\n"
+		return strings.ToValidUTF8(out.String()[:most], "") + "\n… (truncated)\n"
 	}
 	return out.String()
 }

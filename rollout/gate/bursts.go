@@ -47,8 +47,8 @@ func withFloor(control Counts, share float64) Counts {
 // floorNote explains that earlier errors kept a comparison from failing.
 func floorNote(share float64, control Counts, before bool) string {
 	if !before {
-		return fmt.Sprintf("in the hours before the canary's own nodes had %s of errors, too, more than the control has", percent(Counts{1, share}))
+		return fmt.Sprintf("the canary nodes already had an error rate of %s before the rollout, which is higher than the control's", percent(Counts{1, share}))
 	}
-	return fmt.Sprintf("before the step a spell as long as the bake had up to %s of errors, too: the %s of ten minutes says little of it",
+	return fmt.Sprintf("the error rate already peaked at %s before the step, so the ten-minute average of %s is not a reliable baseline",
 		percent(Counts{1, share}), percent(control))
 }

@@ -173,7 +173,7 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 		c.Result = api.VerdictInconclusive // so small a control may never prove it worse
 	case worse && c.Evidence*suspicion >= c.Needed:
 		c.Result = api.VerdictInconclusive
-		c.Note = strings.TrimPrefix(c.Note+"; it looks worse, but not for certain", "; ")
+		c.Note = strings.TrimPrefix(c.Note+"; it looks worse, but the difference is not significant", "; ")
 	case g.enough(r.Endpoint, canary.Requests, control.Requests) && c.Upper > margin(lim, r.Endpoint, control.Share()):
 		c.Result = api.VerdictInconclusive
 	}

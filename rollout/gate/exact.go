@@ -150,12 +150,12 @@ func thresholdAt(from []int, y, n int) int {
 }
 
 func (r exactResult) note() string {
-	fails := fmt.Sprintf("%d of the canary fail", r.From)
+	limit := fmt.Sprintf("the gate fails at %d", r.From)
 	if float64(r.From) > r.Canary.Requests {
-		fails = "no number of the canary fails"
+		limit = "this is too few requests to fail the gate"
 	}
-	return fmt.Sprintf("at %.0f and %.0f requests, with %.0f bad ones of the control, %s: it had %.0f",
-		r.Canary.Requests, r.Control.Requests, r.Control.Bad, fails, r.Canary.Bad)
+	return fmt.Sprintf("errors: %.0f in %.0f canary requests, %.0f in %.0f control requests; %s",
+		r.Canary.Bad, r.Canary.Requests, r.Control.Bad, r.Control.Requests, limit)
 }
 
 func (r exactResult) evidence() *api.ExactTest {

@@ -149,7 +149,7 @@ func (g *State) Judge(l Look) api.Verdict {
 	all, v.Untested = append(all, watched...), untested
 	v.Result, v.Reason = g.conclude(all, l)
 	if g.Due != nil && v.Result == api.VerdictPass {
-		v.Result, v.Reason = api.VerdictInconclusive, "a test is due at the next look"
+		v.Result, v.Reason = api.VerdictInconclusive, "the next evaluation will test this"
 	}
 	v.History = l.History.Evidence(l.All.Baseline.of(whatErrors))
 	v.Comparisons, v.LeftOut = selectEvidence(all)

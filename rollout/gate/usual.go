@@ -72,7 +72,7 @@ func (h *History) Enough() bool {
 
 // shortfall explains why the history is too short.
 func (h *History) shortfall() string {
-	return fmt.Sprintf("the revision before served %.0f requests in %d spells of two minutes: at least %d in %d are needed, so only the requests of the bake count",
+	return fmt.Sprintf("too little history: the previous revision served %.0f requests in %d two-minute windows (%d requests in %d windows are needed), so only requests during the bake are used",
 		h.Sum().Requests, len(h.Spells), minHistoryRequests, minWindows)
 }
 
@@ -207,7 +207,7 @@ func (h *History) Evidence(recent Counts) *api.History {
 	case !h.Enough():
 		e.Note = h.shortfall()
 	default:
-		e.Note = fmt.Sprintf("the ten minutes before the rollout had %s of errors, more than was usual, so only the requests of the bake count", percent(recent))
+		e.Note = fmt.Sprintf("the error rate was unusually high (%s) in the ten minutes before the rollout, so only requests during the bake are used", percent(recent))
 	}
 	return e
 }

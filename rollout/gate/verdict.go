@@ -49,17 +49,17 @@ func (g *State) conclude(all []api.Comparison, l Look) (api.VerdictResult, strin
 		}
 		return api.VerdictFail, reason + advice(worst.What, l.sides(worst.Endpoint))
 	case g.onlyGross() && len(open) == 0:
-		return api.VerdictPass, fmt.Sprintf("earlier steps passed, and %.0f more requests show no gross harm", s.Canary.Requests)
+		return api.VerdictPass, fmt.Sprintf("earlier steps passed, and %.0f more requests show no major regression", s.Canary.Requests)
 	case !g.onlyGross() && g.Before && s.Canary.Requests < EnoughRequests:
-		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary; it needs %d", s.Canary.Requests, EnoughRequests)
+		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary; at least %d are needed", s.Canary.Requests, EnoughRequests)
 	case !g.onlyGross() && !g.enough("", s.Canary.Requests, control):
-		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary, %.0f on %s; %d on each side are the least", s.Canary.Requests, control, name, EnoughRequests)
+		return api.VerdictInconclusive, fmt.Sprintf("too few requests: %.0f on the canary, %.0f on %s; at least %d are needed on each side", s.Canary.Requests, control, name, EnoughRequests)
 	case len(open) > 0:
-		return api.VerdictInconclusive, "not shown to be as good: " + describe(strongest(open))
+		return api.VerdictInconclusive, "a regression cannot be ruled out yet: " + describe(strongest(open))
 	}
-	reason := fmt.Sprintf("%s over %.0f requests on the canary and %.0f on %s found nothing worse", comparisons(len(all), ""), s.Canary.Requests, control, name)
+	reason := fmt.Sprintf("no regression found in %s of %.0f requests on the canary and %.0f on %s", comparisons(len(all), ""), s.Canary.Requests, control, name)
 	if control < EnoughRequests {
-		reason += "; those are too few to compare latency"
+		reason += "; there are too few requests to compare latency"
 	}
 	return api.VerdictPass, reason
 }
@@ -75,7 +75,7 @@ func comparisons(n int, more string) string {
 // describe formats one comparison for people.
 func describe(c api.Comparison) string {
 	what := map[string]string{
-		whatErrors: "errors", what401: "answers 401", what403: "answers 403", what404: "answers 404",
+		whatErrors: "errors", what401: "401 responses", what403: "403 responses", what404: "404 responses",
 		whatClient: "other client errors", whatAnyClient: "client errors",
 		whatSlow50: "slow requests (over the p50)", whatSlow99: "slow requests (over the p99)",
 		whatIncomplete: "incomplete responses", whatEmpty: "empty responses", whatRedirects: "redirects",

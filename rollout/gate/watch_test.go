@@ -168,7 +168,7 @@ func TestLastStepStopsOnlyGrossHarm(t *testing.T) {
 	}
 	some := good(95).add(with(5, failing), 1)
 	wantVerdict(t, try(some, false), api.VerdictFail)
-	wantVerdict(t, try(some, true), api.VerdictPass, "no gross harm")
+	wantVerdict(t, try(some, true), api.VerdictPass, "no major regression")
 	wantVerdict(t, try(good(1), true), api.VerdictPass)
 	wantVerdict(t, try(good(70).add(with(30, failing), 1), true), api.VerdictFail)
 }
@@ -211,8 +211,8 @@ func TestLittleTrafficBeforeTheStep(t *testing.T) {
 		try := func(now Tally) api.Verdict {
 			return bakeOf{traffic{"GET /a": now}, nil, traffic{"GET /a": good(before)}, Changes{}}.bake(t, &State{Before: true}, 30)
 		}
-		wantVerdict(t, try(good(10)), api.VerdictPass, "too few to compare latency")
-		wantVerdict(t, try(good(5)), api.VerdictInconclusive, "it needs 200")
+		wantVerdict(t, try(good(10)), api.VerdictPass, "too few requests to compare latency")
+		wantVerdict(t, try(good(5)), api.VerdictInconclusive, "at least 200 are needed")
 		for _, harm := range []func(*Tally, float64){failing, rejected, incomplete, empty} {
 			if v := try(good(9).add(with(1, harm), 1)); v.Result == api.VerdictPass {
 				t.Errorf("%.0f requests before, and %+v in 10: got a pass: %s", 100*before, with(1, harm), v.Reason)

@@ -25,7 +25,7 @@ func (in Intent) Check() error {
 	}
 	for _, value := range in {
 		if !slices.Contains(known, value) {
-			return fmt.Errorf("cannot expect %.40q: use one of %s", value, strings.Join(known, ", "))
+			return fmt.Errorf("unknown expected effect %.40q: use one of %s", value, strings.Join(known, ", "))
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func Report(ctx context.Context, t Telemetry, ro api.Rollout, from, to time.Time
 		}
 	}
 	if rep.All.Before.Requests == 0 || rep.All.After.Requests == 0 {
-		rep.Note = "a window without requests compares nothing"
+		rep.Note = "nothing to compare: one of the two periods had no traffic"
 	}
 	return rep, nil
 }

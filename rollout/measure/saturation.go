@@ -63,9 +63,9 @@ func (s usage) judge(traffic float64) api.Saturation {
 // describeSaturation describes a failed check.
 func describeSaturation(s api.Saturation) string {
 	if s.What == whatCPU {
-		return fmt.Sprintf("a node of the canary uses %.2f cores at least, all the last %v; one of the control %.2f at most", s.Canary, saturatedFor, s.Control)
+		return fmt.Sprintf("a canary node used at least %.2f cores throughout the last %v; a control node used at most %.2f", s.Canary, saturatedFor, s.Control)
 	}
-	return fmt.Sprintf("a node of the canary takes %.0f MiB at least, all the last %v; one of the control %.0f at most", s.Canary/(1<<20), saturatedFor, s.Control/(1<<20))
+	return fmt.Sprintf("a canary node used at least %.0f MiB throughout the last %v; a control node used at most %.0f", s.Canary/(1<<20), saturatedFor, s.Control/(1<<20))
 }
 
 // processes selects a series of a cohort's gateway processes. In a large fleet it

@@ -54,7 +54,7 @@ type report struct {
 // run pipes text to the job. If the job is killed or crashes, that counts as a fault of
 // the text.
 func (j job) run(ctx context.Context, binary string, text []byte) (said report, err error) {
-	tooSlow := fmt.Errorf("the %s did not end within %v", j.name, buildWithin)
+	tooSlow := fmt.Errorf("the %s did not finish within %v", j.name, buildWithin)
 	ctx, cancel := context.WithTimeoutCause(ctx, buildWithin, tooSlow)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, j.args...)
@@ -67,7 +67,7 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	defer isolate(cmd)()
 	if err := cmd.Start(); err != nil {
-		return said, fmt.Errorf("start the %s: is --gateway-binary right? %w", j.name, err)
+		return said, fmt.Errorf("start the %s (check --gateway-binary): %w", j.name, err)
 	}
 	exceeded := limit(cmd.Process, maxBuildMemory)
 	waitErr := cmd.Wait()
@@ -75,7 +75,7 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 	var exit *exec.ExitError
 	switch {
 	case exceeded():
-		message := fmt.Sprintf("the %s ran out of memory: it may use %d MiB", j.name, maxBuildMemory>>20)
+		message := fmt.Sprintf("the %s ran out of memory: the limit is %d MiB", j.name, maxBuildMemory>>20)
 		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: message}}}, nil
 	case errors.Is(context.Cause(ctx), tooSlow):
 		return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: tooSlow.Error()}}}, nil
@@ -90,7 +90,7 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 		return said, nil
 	}
 	if strings.Contains(stderr.text(), "unknown flag") || strings.Contains(stderr.text(), "unknown command") {
-		return said, fmt.Errorf("run the %s: is --gateway-binary of this version? %s", j.name, stderr.text())
+		return said, fmt.Errorf("run the %s (check that --gateway-binary has the manager's version): %s", j.name, stderr.text())
 	}
 	message := fmt.Sprintf("the %s ended with %s", j.name, cmd.ProcessState)
 	return report{Faults: []api.Fault{{Stage: krakendfile.StageBuild, Message: message, Detail: message + ": " + stderr.text()}}}, nil
@@ -124,7 +124,7 @@ func (b *tailBuffer) Write(p []byte) (int, error) {
 func (b *tailBuffer) text() string {
 	s := strings.TrimSpace(strings.ToValidUTF8(string(b.buf), ""))
 	if s == "" {
-		return "it said nothing"
+		return "no output"
 	}
 	return s
 }

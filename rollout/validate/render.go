@@ -15,7 +15,7 @@ const renderOutput = 24 << 20
 // fault.
 func (v *Validator) Render(ctx context.Context, sources []byte) (config []byte, faults []api.Fault, err error) {
 	if v.gateway == "" {
-		return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the manager needs binnacle-gateway to render templates: give it one with --gateway-binary"}}, nil
+		return nil, []api.Fault{{Stage: krakendfile.StageBuild, Message: "the manager needs binnacle-gateway to render templates: set --gateway-binary"}}, nil
 	}
 	select {
 	case v.builds <- struct{}{}:

@@ -31,7 +31,7 @@ func (v *Validator) Check(ctx context.Context, text []byte) (faults, warnings []
 	if v.gateway == "" {
 		f := krakendfile.Read(source, krakendfile.ToCheck)
 		f.Sort()
-		return f.Faults, append(f.Warnings, api.Fault{Stage: krakendfile.StageBuild, Message: "the build was not tried: the manager has no binnacle-gateway beside it; give it one with --gateway-binary"}), nil
+		return f.Faults, append(f.Warnings, api.Fault{Stage: krakendfile.StageBuild, Message: "the trial build was skipped, because binnacle-gateway was not found next to the manager; set --gateway-binary"}), nil
 	}
 	select {
 	case v.builds <- struct{}{}:

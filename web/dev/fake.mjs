@@ -133,13 +133,13 @@ function makeBackends(sceneName, scene, nodes, now) {
 }
 
 function makeHealth(scene, nodes, now) {
-  const serve = { text: nodes.length === 0 ? "No node serves." : `All ${nodes.length} nodes serve.` };
+  const serve = { text: nodes.length === 0 ? "No nodes are serving." : `All ${nodes.length} nodes are serving.` };
   if (!scene.broken) return { summary: [serve, { text: " Nothing needs attention." }], attention: [] };
   const since = new Date(now - 540_000).toISOString();
   const failing = { severity: "critical", subject: "stock.internal:8080", link: "/backends/stock.internal%3A8080" };
   return {
-    summary: [serve, { text: " Backend " }, { text: failing.subject, severity: failing.severity, link: failing.link }, { text: " fails 16 % of calls from all 3 nodes since " }, { time: since }, { text: "." }],
-    attention: [{ key: "backend/stock", ...failing, text: "fails 16 % of calls from all 3 nodes", since }],
+    summary: [serve, { text: " Backend " }, { text: failing.subject, severity: failing.severity, link: failing.link }, { text: " is failing 16 % of calls from all 3 nodes since " }, { time: since }, { text: "." }],
+    attention: [{ key: "backend/stock", ...failing, text: "is failing 16 % of calls from all 3 nodes", since }],
   };
 }
 

@@ -67,7 +67,7 @@ function view(store: Store, route: Route) {
   if (need && me && tabOf(route.page)?.href === "/requests") {
     return (
       <section class="gone" data-testid="refused">
-        <h1>You may not read single requests</h1>
+        <h1>You do not have permission to view requests</h1>
         <NoRequests me={me} />
       </section>
     );
@@ -75,8 +75,8 @@ function view(store: Store, route: Route) {
   if (need) {
     return (
       <section class="gone" data-testid="refused">
-        <h1>{me ? `This view needs the role ${need}` : "One moment…"}</h1>
-        {me && <p>{anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`} <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has it.</p>}
+        <h1>{me ? `This view needs the role ${need}` : "Loading…"}</h1>
+        {me && <p>{anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`} <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has this access.</p>}
       </section>
     );
   }
@@ -137,8 +137,8 @@ function view(store: Store, route: Route) {
     case undefined:
       return (
         <section class="gone">
-          <h1>There is no such view</h1>
-          <p><a href="/">To the overview</a></p>
+          <h1>Page not found</h1>
+          <p><a href="/">Go to the overview</a></p>
         </section>
       );
   }
@@ -150,7 +150,7 @@ function Status({ store }: { store: Store }) {
   const cluster = useStore(store, (s) => s.overview?.cluster);
   const now = useNow();
   const stale = staleFor(store.state, now);
-  const words = stale > 0 ? `data are ${span(stale)} old` : link.state === "live" ? "live" : link.state === "lost" ? "not connected" : "connecting";
+  const words = stale > 0 ? `data is ${span(stale)} old` : link.state === "live" ? "live" : link.state === "lost" ? "not connected" : "connecting";
   return (
     <span class={`link link-${stale > 0 || link.state === "lost" ? "lost" : link.state}`} data-testid="link" title={cluster ? `cluster ${cluster.id}, manager ${cluster.version}` : undefined}>
       <span class="dot" aria-hidden="true" />
@@ -188,7 +188,7 @@ function Fresh({ store, children }: { store: Store; children: ComponentChildren 
     <>
       {stale > 0 && (
         <p class="stale-note" role="alert" data-testid="stale">
-          <strong>No longer live<span aria-hidden="true">: the data are {span(stale)} old</span>.</strong> {link.problem ? `${link.problem[0]?.toUpperCase()}${link.problem.slice(1)}` : "The manager is silent"}; the nodes go on serving without it. This page goes on trying.
+          <strong>No longer live<span aria-hidden="true">: the data is {span(stale)} old</span>.</strong> {link.problem ? `${link.problem[0]?.toUpperCase()}${link.problem.slice(1)}` : "The manager is not responding"}; the nodes keep serving without it. Reconnecting…
         </p>
       )}
       <main id="main" tabIndex={-1} class={stale > 0 ? "stale" : undefined}>{children}</main>

@@ -48,7 +48,7 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers
   } catch (err) {
     if (signal.aborted) throw err;
     const late = err instanceof DOMException && err.name === "TimeoutError";
-    throw new CallError(0, late ? `the manager did not answer within ${bound / 1000} s` : "the manager cannot be reached");
+    throw new CallError(0, late ? `the manager did not respond within ${bound / 1000} s` : "the manager cannot be reached");
   }
   const text = await answer.text();
   if (answer.ok && c.text) return { body: text as T, headers: answer.headers };
@@ -56,7 +56,7 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers
   try {
     body = text === "" ? undefined : JSON.parse(text);
   } catch {
-    if (answer.ok) throw new CallError(answer.status, "the manager answered with something that is not JSON");
+    if (answer.ok) throw new CallError(answer.status, "the manager's response is not valid JSON");
   }
   if (!answer.ok) throw new CallError(answer.status, problemText(answer.status, body), faultsOf(body));
   return { body: body as T, headers: answer.headers };
@@ -70,7 +70,7 @@ export function problemText(status: number, body: unknown): string {
   const first: unknown = Array.isArray(p.errors) ? (p.errors[0] as { msg?: unknown } | undefined)?.msg : undefined;
   if (typeof first === "string" && first !== "") return first;
   if (typeof p.title === "string" && p.title !== "") return p.title;
-  return status === 403 ? "this needs another role" : `the manager answered ${status}`;
+  return status === 403 ? "your role does not allow this" : `the manager responded with status ${status}`;
 }
 
 /** The reasons of a refusal and, after them, what is only to be known. */

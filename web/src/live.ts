@@ -168,7 +168,7 @@ export class Live {
       try {
         overview = JSON.parse(e.data) as Overview;
       } catch {
-        this.#lost("the manager sent something that is not JSON");
+        this.#lost("the manager sent invalid JSON");
         return;
       }
       this.#tries = 0;
@@ -197,7 +197,7 @@ export class Live {
 
   #watch(): void {
     clearTimeout(this.#watchdog);
-    this.#watchdog = window.setTimeout(() => this.#lost("the manager is silent"), SILENCE_MS);
+    this.#watchdog = window.setTimeout(() => this.#lost("the manager is not responding"), SILENCE_MS);
   }
 
   /** Closes the stream, learns why it ended, and opens another one after a while. */

@@ -14,16 +14,16 @@ const said = (bad: Record<string, number>, ratio = 0.2): string[] => matrixView(
 describe("what the matrix says", () => {
   test("nothing, when all is well", () => expect(said({})).toEqual([]));
   test("a full column is a failing backend", () => {
-    expect(said({ "a x:1": 0.2, "b x:1": 0.2, "c x:1": 0.3, "d x:1": 0.1 })).toEqual(["x:1 fails 20\u00a0% of calls from all 4 nodes."]);
+    expect(said({ "a x:1": 0.2, "b x:1": 0.2, "c x:1": 0.3, "d x:1": 0.1 })).toEqual(["x:1 is failing 20\u00a0% of calls from all 4 nodes."]);
   });
   test("a full row is a node that is cut off", () => {
-    expect(said({ "c x:1": 1, "c y:1": 1, "c z:1": 0.9 })).toEqual(["c is cut off: calls to all 3 backends fail, from other nodes they do not."]);
+    expect(said({ "c x:1": 1, "c y:1": 1, "c z:1": 0.9 })).toEqual(["c is cut off: calls to all 3 backends fail, but succeed from other nodes."]);
   });
   test("some nodes cannot reach one backend", () => {
     expect(said({ "a y:1": 1, "b y:1": 1 })).toEqual(["y:1 cannot be reached from a and b; other nodes can reach it."]);
   });
   test("a backend that fails from everywhere cuts nobody off", () => {
-    expect(said({ "a x:1": 1, "b x:1": 1, "c x:1": 1, "d x:1": 1 }, 1)).toEqual(["x:1 is failing: all calls, from all 4 nodes."]);
+    expect(said({ "a x:1": 1, "b x:1": 1, "c x:1": 1, "d x:1": 1 }, 1)).toEqual(["x:1 is failing all calls from all 4 nodes."]);
   });
   test("single failures are no finding", () => expect(said({ "a x:1": 0.02 })).toEqual([]));
 });

@@ -102,15 +102,15 @@ function findings(v: MatrixView, cut: ReadonlyMap<string, readonly string[]>): M
   for (const c of v.columns) {
     if (c.failing === 0 || c.callers === 0 || c.failing < EVERYWHERE * c.callers) continue;
     everywhere.add(c.id);
-    const what = c.ratio === null ? "fails" : c.ratio >= CUT ? `is failing: ${c.ratio >= 0.995 ? "all calls" : `${roughly(c.ratio)} of calls`},` : `fails ${roughly(c.ratio)} of calls`;
-    found.push({ text: `${what} from ${c.callers === 1 ? "the one node that calls it" : c.failing === c.callers ? `all ${exact(c.callers)} nodes` : `${exact(c.failing)} of ${exact(c.callers)} nodes`}.`, backend: c.id, bad: c.ratio === null || c.ratio >= 0.1 });
+    const what = c.ratio === null ? "is failing" : `is failing ${c.ratio >= 0.995 ? "all" : `${roughly(c.ratio)} of`} calls`;
+    found.push({ text: `${what} from ${c.callers === 1 ? "the only node that calls it" : c.failing === c.callers ? `all ${exact(c.callers)} nodes` : `${exact(c.failing)} of ${exact(c.callers)} nodes`}.`, backend: c.id, bad: c.ratio === null || c.ratio >= 0.1 });
   }
   // A node is cut off when what it cannot reach, others can.
   const partly = new Map<string, string[]>();
   for (const r of v.rows) {
     const own = (cut.get(r.id) ?? []).filter((b) => !everywhere.has(b));
     if (own.length === 0) continue;
-    if (own.length > 1 && own.length === r.calls) found.push({ text: `is cut off: calls to all ${exact(own.length)} backends fail, from other nodes they do not.`, node: r.id, bad: true });
+    if (own.length > 1 && own.length === r.calls) found.push({ text: `is cut off: calls to all ${exact(own.length)} backends fail, but succeed from other nodes.`, node: r.id, bad: true });
     else for (const b of own) partly.set(b, [...(partly.get(b) ?? []), r.name]);
   }
   for (const [backend, names] of partly) {

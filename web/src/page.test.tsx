@@ -18,7 +18,7 @@ describe("overview", () => {
     [backend("billing:8080", { activity: activity({ errors: 1234, requests: 50_000, error_ratio: 0.02468 }) })],
     {
       health: {
-        summary: [{ text: "1 of 2 nodes", severity: "critical", link: "/nodes" }, { text: " serve. Node gw-2 is down since " }, { time: iso(NOW) }, { text: "." }],
+        summary: [{ text: "1 of 2 nodes", severity: "critical", link: "/nodes" }, { text: " serving. Node gw-2 is down since " }, { time: iso(NOW) }, { text: "." }],
         attention: [
           { key: "node/n-2/state", severity: "critical", subject: "gw-2", text: "is down", link: "/nodes/n-2", since: iso(NOW) },
           { key: "node/n-1/draining", severity: "info", subject: "gw-1", text: "is drained", link: "/nodes/n-1" },
@@ -40,7 +40,7 @@ describe("overview", () => {
     expect(html).toContain('<a href="/nodes" class="tone-bad">1 of 2 nodes</a>');
     expect(html).toMatch(/is down since <\/span><span>\w+ 23 \d\d:\d\d<\/span>/);
     expect(html).toContain('<li class="item item-bad"><a href="/nodes/n-2">');
-    expect(html).toContain('<h3>Going on</h3><ul><li class="item item-info"><a href="/nodes/n-1">');
+    expect(html).toContain('<h3>In progress</h3><ul><li class="item item-info"><a href="/nodes/n-1">');
     expect(html).toContain("no data yet");
   });
   test("before the first answer there is a frame, later words", () => {
@@ -78,7 +78,7 @@ describe("states that are easily forgotten", () => {
   });
   test("gone", () => {
     expect(page("/nodes/n-9", overview([node("n-1")]))).toContain("There is no node n-9");
-    expect(page("/nope", overview([node("n-1")]))).toContain("There is no such view");
+    expect(page("/nope", overview([node("n-1")]))).toContain("Page not found");
   });
   test("lost before anything came", () => {
     const store = new Store("/", NOW);
@@ -209,10 +209,15 @@ describe("the evidence of a gate", () => {
   const html = (history: object) => page("/rollouts/r1", overview([node("n-1")]), NOW, { name: "a", role: "admin", rights: [] }, { "/v1/rollouts/r1": rollout(history), "/v1/groups/eu/revisions": { items: [] } }).replaceAll("\u00a0", " ");
   test("the hours before, and what the test is worth", () => {
     const text = html(hours);
-    expect(text).toContain("0.1 % (200 of 200,000) failed, 0.4 % in the worst of 180 spells");
-    expect(text).toContain("it fails 0.82 %, at most 4.1 % whatever happens to both sides; of those with 2 points more errors than the usual 0.1 % it finds 96.3 %");
+    expect(text).toContain("0.1 % (200 of 200,000) failed, 0.4 % in the worst of 180 windows");
+    expect(text).toContain("False alarm rate: 0.82 % (4.1 % in the worst case). Chance of detecting an error rate 2 points above the usual 0.1 %: 96.3 %");
     const start = NOW / 1000 - 21_600 + 120;
     expect(text).toContain(`start=${start}&amp;end=${NOW / 1000}&amp;step=120`);
+  });
+  test("the statistics are behind a click", () => {
+    const [shown, hidden] = html(hours).split('<details class="statistics" data-testid="statistics">');
+    expect(shown).not.toContain("False alarm rate");
+    expect(hidden).toContain("False alarm rate");
   });
   test("what answering costs a node of each side", () => {
     const text = html(hours);
@@ -221,7 +226,7 @@ describe("the evidence of a gate", () => {
     expect(text).toContain("456 MiB");
   });
   test("hours that did not count say why", () => {
-    expect(html({ ...hours, used: false, note: "too few spells" })).toContain("before did not count: too few spells");
+    expect(html({ ...hours, used: false, note: "too few spells" })).toContain("before the rollout were not used as a baseline: too few spells");
   });
 });
 

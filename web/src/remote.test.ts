@@ -11,6 +11,6 @@ test("charts mention the engine only when they lack its data", () => {
   expect(notice({ window: 0, away_since: since }, "traces")).toBe("");
   expect(notice({ window: 7200 })).toBe("");
   expect(notice({ window: 0 })).toMatch(/no data since \d.*gates wait/);
-  expect(notice({ window: 0, away_since: since })).toMatch(/not answered since \d.*no history/);
+  expect(notice({ window: 0, away_since: since })).toMatch(/not responded since \d.*no history/);
   expect(notice({ window: 7200, away_since: since })).toMatch(/only the last 2/);
 });

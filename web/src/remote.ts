@@ -7,9 +7,9 @@ import { when, windowName } from "./format";
 export function remoteNotice(remotes: readonly Remote[] | undefined, now: number): string {
   const { read, write } = remotes?.find((r) => r.signal === "metrics") ?? {};
   if (!read) return "";
-  const works = "Live numbers, rollouts to all nodes and traffic go on";
+  const works = "Traffic, live numbers and all-at-once rollouts are not affected";
   if (read.away_since) {
-    const away = `The metrics engine has not answered since ${when(Date.parse(read.away_since), now)}`;
+    const away = `The metrics engine has not responded since ${when(Date.parse(read.away_since), now)}`;
     if (read.window > 0) return `${away}, so charts show only the ${windowName(read.window)}. ${works}.`;
     return `${away}, so there is no history. ${works}; gates wait.`;
   }

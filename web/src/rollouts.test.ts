@@ -18,12 +18,12 @@ test("sizes of steps", () => {
 
 describe("what comes next", () => {
   test.each<[string, Rollout, string]>([
-    ["baking", rollout({}), "The gate decides in 1\u00a0min at the earliest; when it passes, it goes on to 50\u00a0%."],
-    ["asking", rollout({ steps: [step({ nodes: 1, state: "asking" }), step({ percent: 100 })] }), "More traffic, or your word, ends this: when promoted, it goes on to all nodes."],
-    ["the last step", rollout({ step: 2, steps: [step({}), step({}), step({ percent: 100, state: "baking", bake_started: iso(NOW - 200_000) })] }), "The gate waits for enough evidence; when it passes, it is complete."],
-    ["rolling", rollout({ steps: [step({ nodes: 1, state: "rolling", bake: 0 }), step({ percent: 100 })] }), "Nodes apply the revision; then it goes on to all nodes."],
-    ["rolling back", rollout({ state: "rolling_back" }), "The nodes that had the revision are on their way back to revision 41."],
-    ["all at once", rollout({ strategy: "all", steps: [], pending: ["b", "c"] }), "It ends when 2 more nodes have answered."],
+    ["baking", rollout({}), "The gate decides in 1\u00a0min at the earliest; when it passes, the rollout continues to 50\u00a0%."],
+    ["asking", rollout({ steps: [step({ nodes: 1, state: "asking" }), step({ percent: 100 })] }), "The gate needs more traffic or your decision. If you promote it, the rollout continues to all nodes."],
+    ["the last step", rollout({ step: 2, steps: [step({}), step({}), step({ percent: 100, state: "baking", bake_started: iso(NOW - 200_000) })] }), "The gate is waiting for more data; when it passes, the rollout is complete."],
+    ["rolling", rollout({ steps: [step({ nodes: 1, state: "rolling", bake: 0 }), step({ percent: 100 })] }), "Nodes apply the revision; then the rollout continues to all nodes."],
+    ["rolling back", rollout({ state: "rolling_back" }), "The updated nodes are rolling back to revision 41."],
+    ["all at once", rollout({ strategy: "all", steps: [], pending: ["b", "c"] }), "It completes when 2 more nodes have responded."],
     ["over", rollout({ state: "completed" }), ""],
   ])("%s", (_name, r, want) => expect(nextWords(r, NOW)).toBe(want));
   test("buttons say what they do", () => {
@@ -53,9 +53,9 @@ test("comparisons", () => {
 
 test("what is wrong with steps", () => {
   expect(stepsProblem([{ nodes: 1, bake: 60 }, { percent: 100, bake: 0 }])).toBe("");
-  expect(stepsProblem([])).toContain("needs one");
+  expect(stepsProblem([])).toContain("at least one");
   expect(stepsProblem([{ bake: 1 }])).toBe("Step 1 needs a number of nodes or a percentage.");
-  expect(stepsProblem([{ percent: 100, bake: Number.NaN }])).toContain("time to watch");
+  expect(stepsProblem([{ percent: 100, bake: Number.NaN }])).toContain("bake time");
   expect(stepsProblem([{ percent: 50, bake: 1 }])).toBe("The last step must be 100 %.");
 });
 

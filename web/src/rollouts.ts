@@ -43,15 +43,15 @@ export function stepWords(s: RolloutStep, now: number): string {
   const baked = parseTime(s.bake_started);
   switch (s.state) {
     case "waiting":
-      return s.bake > 0 ? `then watched for ${span(s.bake * 1000)}` : "no gate";
+      return s.bake > 0 ? `then bakes for ${span(s.bake * 1000)}` : "no gate";
     case "rolling":
-      return "nodes apply it";
+      return "updating nodes";
     case "baking": {
       const left = baked === undefined ? s.bake * 1000 : baked + s.bake * 1000 - now;
-      return left > 0 ? `watched, ${span(left)} left` : "watched, waiting for evidence";
+      return left > 0 ? `baking, ${span(left)} left` : "baking, waiting for more data";
     }
     case "asking":
-      return "holds: too little evidence";
+      return "on hold: not enough data";
     case "passed":
       return s.promoted_by ? `promoted by ${s.promoted_by}` : s.bake > 0 ? "passed its gate" : "confirmed";
     case "failed":
@@ -70,27 +70,27 @@ export function nextWords(r: Rollout, now: number): string {
   const after = r.steps?.[(r.step ?? 0) + 1];
   switch (r.state) {
     case "queued":
-      return "It waits for the end of the rollout before it.";
+      return "It starts when the previous rollout has finished.";
     case "paused":
-      return "It goes no further until it is resumed; a failing gate still rolls it back.";
+      return "It is paused until you resume it. A failing gate still rolls it back.";
     case "rolling_back":
-      return `The nodes that had the revision are on their way back to ${revisionName(r.from)}.`;
+      return `The updated nodes are rolling back to ${revisionName(r.from)}.`;
     case "running":
       break;
     default:
       return "";
   }
-  if (!step) return r.pending?.length ? `It ends when ${plural(r.pending.length, "more node has", "more nodes have")} answered.` : "";
-  const then = after ? `it goes on to ${stepSize(after)}` : "it is complete";
+  if (!step) return r.pending?.length ? `It completes when ${plural(r.pending.length, "more node has", "more nodes have")} responded.` : "";
+  const then = after ? `the rollout continues to ${stepSize(after)}` : "the rollout is complete";
   switch (step.state) {
     case "rolling":
-      return `Nodes apply the revision; ${step.bake > 0 ? `then they are watched for ${span(step.bake * 1000)}` : `then ${then}`}.`;
+      return `Nodes apply the revision; ${step.bake > 0 ? `then they are monitored for ${span(step.bake * 1000)}` : `then ${then}`}.`;
     case "baking": {
       const end = (parseTime(step.bake_started) ?? now) + step.bake * 1000;
-      return end > now ? `The gate decides in ${span(end - now)} at the earliest; when it passes, ${then}.` : `The gate waits for enough evidence; when it passes, ${then}.`;
+      return end > now ? `The gate decides in ${span(end - now)} at the earliest; when it passes, ${then}.` : `The gate is waiting for more data; when it passes, ${then}.`;
     }
     case "asking":
-      return `More traffic, or your word, ends this: when promoted, ${then}.`;
+      return `The gate needs more traffic or your decision. If you promote it, ${then}.`;
     default:
       return "";
   }
@@ -102,7 +102,7 @@ export const revisionName = (n: number): string => (n === 0 ? "the nodes' own fi
 /** What promoting does, as its button says it. */
 export function promoteLabel(r: Rollout): string {
   const after = r.steps?.[(r.step ?? 0) + 1];
-  return after ? `Promote to ${stepSize(after)}` : "Promote: complete it";
+  return after ? `Promote to ${stepSize(after)}` : "Promote and complete";
 }
 
 /** Nodes that have the revision, or are about to: those that a way back moves. */
@@ -113,10 +113,10 @@ const QUESTIONS: Record<string, string> = {
   client_errors_401: "401 answers",
   client_errors_403: "403 answers",
   client_errors_404: "404 answers",
-  client_errors_other: "other 4xx answers",
+  client_errors_other: "other 4xx responses",
   slower_than_p50: "slower than the control's median",
   slower_than_p99: "slower than the control's p99",
-  client_errors: "4xx answers",
+  client_errors: "4xx responses",
   incomplete: "incomplete responses",
   empty: "empty responses",
   redirects: "redirects",
@@ -175,11 +175,11 @@ export function reaching(steps: readonly NewStep[], size: number): NewStep[] {
 
 /** What is wrong with steps, in one sentence; empty when nothing is. */
 export function stepsProblem(steps: readonly NewStep[]): string {
-  if (steps.length === 0) return "A rollout in steps needs one at least.";
+  if (steps.length === 0) return "Add at least one step.";
   for (const [i, s] of steps.entries()) {
     if (!((s.nodes ?? 0) > 0 !== (s.percent ?? 0) > 0)) return `Step ${i + 1} needs a number of nodes or a percentage.`;
     if ((s.percent ?? 0) > 100) return `Step ${i + 1}: at most 100 %.`;
-    if (!(s.bake >= 0)) return `Step ${i + 1} needs a time to watch, 0 for none.`;
+    if (!(s.bake >= 0)) return `Step ${i + 1} needs a bake time; use 0 for none.`;
   }
   const last = steps[steps.length - 1];
   return last?.percent === 100 ? "" : "The last step must be 100 %.";

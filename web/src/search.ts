@@ -15,7 +15,7 @@ const KEYS = Object.keys(CONDITIONS) as Condition[];
 /** The conditions that a query sets. */
 export const searchOf = (query: URLSearchParams): Search => Object.fromEntries(KEYS.filter((k) => query.get(k)).map((k) => [k, query.get(k)]));
 
-/** Whether a search names one request. It then covers all that are kept, whatever the window. */
+/** Whether a search names one request. It then covers all stored requests, whatever the window. */
 export const byID = (s: Search): boolean => Boolean(s.trace_id || s.request_id);
 
 /** 32 hexadecimal digits are a trace id, but nginx makes its request ids in the same form. */

@@ -78,7 +78,7 @@ export interface ChartData {
   limited: (number | null)[];
   /** Errors among requests that were not limited; a gap without requests. */
   errorRatio: (number | null)[];
-  /** The share of all requests that was not served in full, whatever the status. It is at least the share of errors. */
+  /** The share of all requests that was not served in full, regardless of the status code. It is at least the share of errors. */
   failedRatio: (number | null)[];
   /** Seconds; a gap without requests. */
   p50: (number | null)[];

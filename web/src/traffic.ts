@@ -31,7 +31,7 @@ export function nodesIn(nodes: readonly Node[], list: TrafficList | undefined): 
   const rows = new Map((list?.rows ?? []).map((r) => [r.node ?? "", r]));
   const known = new Set(nodes.map((n) => n.id));
   const forgotten = [...rows].filter(([id]) => !known.has(id)).map(([id, r]): Node => ({
-    id, name: "", group: r.group ?? "", address: "", version: "", managed: true, state: "left", state_cause: "no longer known",
+    id, name: "", group: r.group ?? "", address: "", version: "", managed: true, state: "left", state_cause: "removed from the cluster",
     conditions: null, lease: null, ledger: null, activity: null,
   }));
   return [...nodes, ...forgotten].map((n) => ({ ...n, activity: activityOf(rows.get(n.id)) }));

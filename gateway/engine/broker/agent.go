@@ -120,7 +120,7 @@ func (a *Agent) work(ctx context.Context) {
 				return
 			}
 			if err := a.pass(m); err != nil {
-				a.log.Warn("the message broker was not told what became of a message", "err", err)
+				a.log.Warn("could not acknowledge or reject a message at the broker", "err", err)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (a *Agent) pass(m amqp.Delivery) error {
 	if err == nil {
 		return a.consumer.accept(m)
 	}
-	a.log.Warn("a message could not be passed on", "err", err)
+	a.log.Warn("could not deliver a message", "err", err)
 	if c := a.consumer.conf; c.AutoAck || c.NackDiscard {
 		return a.consumer.refuse(m, false)
 	}

@@ -101,10 +101,10 @@ func (l *link) run(ctx context.Context, use func(context.Context, *session) erro
 			return
 		}
 		if l.failures++; l.failures == 1 {
-			l.log.Warn("the message broker is away; trying again", "err", err)
+			l.log.Warn("the message broker is unreachable; retrying", "err", err)
 		}
 		if l.maxRetries > 0 && l.failures > l.maxRetries {
-			l.log.Error("gave up on the message broker; a backend tries again at its next request, an async agent at the next revision or restart",
+			l.log.Error("stopped reconnecting to the message broker; a backend retries at its next request, and an async agent at the next revision or restart",
 				"max_retries", l.maxRetries, "err", err)
 			l.failures = 0
 			select {
@@ -191,7 +191,7 @@ func (l *link) open(ch *session) {
 	l.markTried()
 	if l.failures > 0 {
 		l.failures = 0
-		l.log.Info("the message broker is back")
+		l.log.Info("reconnected to the message broker")
 	}
 }
 

@@ -85,7 +85,7 @@ func (s *Set) Add(text string) error {
 		return fmt.Errorf("line %d column %d of the expression: %s", at.Line(), at.Column()+1, strings.Join(strings.Fields(errs[0].Message), " "))
 	}
 	if t := ast.OutputType(); !t.IsExactType(cel.BoolType) && !t.IsExactType(cel.DynType) {
-		return krakendfile.Known(fmt.Sprintf("want a condition, which is true or false; this is of type %s", t))
+		return krakendfile.Known(fmt.Sprintf("the condition must be a boolean, but its type is %s", t))
 	}
 	program, err := env.Program(ast, cel.InterruptCheckFrequency(interruptEvery))
 	if err != nil {
@@ -128,7 +128,7 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 			return resp, err
 		}
 		if resp == nil {
-			return nil, errors.New("there is no answer to check")
+			return nil, errors.New("there is no response to check")
 		}
 		if err := pass(ctx, s.answer, map[string]any{
 			"resp_completed": resp.IsComplete, "resp_metadata_status": resp.Metadata.StatusCode,

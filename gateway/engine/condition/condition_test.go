@@ -14,7 +14,7 @@ func TestAddSaysWhatIsWrong(t *testing.T) {
 		`req_method == `:         "line 1 column 15 of the expression: Syntax error",
 		"true &&\n req_body":     "line 2 column 2 of the expression: undeclared reference to 'req_body'",
 		`req_method == 1`:        "found no matching overload",
-		`req_method`:             "this is of type string",
+		`req_method`:             "its type is string",
 		``:                       "Syntax error",
 		`resp_data.a`:            "",
 		`1 / size(req_params)>0`: "",

@@ -115,7 +115,7 @@ func readFolder(files map[string]string, dir, prefix, suffix string) error {
 // include returns a partial as it is. It stays inside the folder.
 func (f Flexible) include(name string) (string, error) {
 	if f.Partials == "" {
-		return "", errors.New("there is no folder of partials (FC_PARTIALS)")
+		return "", errors.New("no partials directory is set (FC_PARTIALS)")
 	}
 	root, err := os.OpenRoot(f.Partials)
 	if err != nil {

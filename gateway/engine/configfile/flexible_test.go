@@ -82,7 +82,7 @@ func TestFlexibleErrors(t *testing.T) {
 		"renders without end": {Flexible{}, `{{ range until 99999 }}{{ repeat 9999 "x" }}{{ end }}`, "exceeds"},
 		"counts too far":      {Flexible{}, `{{ seq 999999999 }}`, "too many steps"},
 		"looks up a host":     {Flexible{}, `{{ getHostByName "a.example" }}`, `"getHostByName"`},
-		"repeats too often":   {Flexible{}, `{{ repeat 99999999 "x" }}`, "too often"},
+		"repeats too often":   {Flexible{}, `{{ repeat 99999999 "x" }}`, "too large"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := c.f.Render(write(t, t.TempDir(), "f", c.text)); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -85,7 +85,7 @@ func boundLoops(m template.FuncMap) {
 	}
 	m["repeat"] = func(n int, s string) (string, error) {
 		if n < 0 || n > maxRepeat || n*len(s) > maxBytes {
-			return "", fmt.Errorf("repeat %d times: too often", n)
+			return "", fmt.Errorf("repeat %d times: the count is too large", n)
 		}
 		return strings.Repeat(s, n), nil
 	}

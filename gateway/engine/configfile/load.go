@@ -113,7 +113,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if len(raw) > maxBytes {
-		return nil, fmt.Errorf("%s has more than %d MiB", path, maxBytes>>20)
+		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxBytes>>20)
 	}
 	return raw, nil
 }
@@ -160,7 +160,7 @@ func override(raw []byte, env map[string]string) ([]byte, error) {
 	}
 	out, err := json.MarshalIndent(doc, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("override keys by the environment: %w", err)
+		return nil, fmt.Errorf("apply overrides from the environment: %w", err)
 	}
 	return out, nil
 }

@@ -24,13 +24,13 @@ func RenderSources(s api.Sources) ([]byte, *api.Fault) {
 		if text, ok := s.Files[partialName(name)]; ok {
 			return text, nil
 		}
-		return "", fmt.Errorf("the partial %q is not among the sources: a push keeps only those that it included", name)
+		return "", fmt.Errorf("the partial %q is not among the stored sources: a push stores only the partials that were included", name)
 	}
 	env := func(name string) (string, error) {
 		if value, ok := s.Env[name]; ok {
 			return value, nil
 		}
-		return "", fmt.Errorf("the variable %q is not among the sources: a push keeps only those that it read", name)
+		return "", fmt.Errorf("the variable %q is not among the stored sources: a push stores only the variables that were read", name)
 	}
 	out, err := render(s, functions(include, env))
 	if err != nil {

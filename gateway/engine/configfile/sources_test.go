@@ -17,7 +17,7 @@ func TestRenderSourcesReadsNothingElse(t *testing.T) {
 	}
 	for _, call := range []string{`env "OF_THE_MACHINE"`, `expandenv "$OF_THE_MACHINE"`, `include "` + file + `"`, `include "../main"`} {
 		out, fault := RenderSources(api.Sources{Main: "main", Files: map[string]string{"main": "{{ " + call + " }}"}})
-		if fault == nil || !strings.Contains(fault.Detail, "not among the sources") {
+		if fault == nil || !strings.Contains(fault.Detail, "not among the stored sources") {
 			t.Errorf("%s: got %q, %v; want a refusal", call, out, fault)
 		}
 	}

@@ -61,7 +61,7 @@ func New(ctx context.Context, c Config, format proxy.EntityFormatter) (*Function
 	}
 	settings, err := awsconfig.LoadDefaultConfig(ctx, o...)
 	if err != nil {
-		return nil, fmt.Errorf("read the settings for AWS: %w", err)
+		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
 	if settings.Region == "" {
 		return nil, krakendfile.Known("region is missing; set it in the block or in AWS_REGION")
@@ -94,10 +94,10 @@ func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response,
 		return nil, err
 	}
 	if result.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the function answered with status %d", result.StatusCode)
+		return nil, fmt.Errorf("the function responded with status %d", result.StatusCode)
 	}
 	if kind := aws.ToString(result.FunctionError); kind != "" { // the payload is a stack trace, which clients must not see
-		return nil, fmt.Errorf("the function failed (%s); its log has the cause", kind)
+		return nil, fmt.Errorf("the function failed (%s); see its log for the cause", kind)
 	}
 	if err := budget.Await(ctx, result.Payload); err != nil {
 		return nil, err

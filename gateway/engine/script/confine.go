@@ -48,7 +48,7 @@ func withhold(state *lua.LState, name string, keep []string, reached func()) {
 func missing(state *lua.LState, name string, reached func()) *lua.LFunction {
 	return state.NewFunction(func(state *lua.LState) int {
 		reached()
-		state.RaiseError("%s is not there for this configuration: the node's owner has not allowed scripts to reach files and processes (lua_libs in its allow block)", name)
+		state.RaiseError("%s is not available: to let scripts access files and processes, set lua_libs in the node's allow block", name)
 		return 0
 	})
 }

@@ -29,7 +29,7 @@ func TestConfine(t *testing.T) {
 	var found []string
 	works := func(f *lua.LFunction) bool {
 		err := state.CallByParam(lua.P{Fn: f, Protect: true})
-		return err == nil || !strings.Contains(err.Error(), "is not there for this configuration")
+		return err == nil || !strings.Contains(err.Error(), "is not available")
 	}
 	seen := map[*lua.LTable]bool{}
 	var walk func(at string, v lua.LValue)

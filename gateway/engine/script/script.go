@@ -144,7 +144,7 @@ func (u *unbound) Done() <-chan struct{} {
 	if !s.limits.Libs {
 		confine(u.state, func() {})
 	} else if s.limits.Preview {
-		confine(u.state, func() { preview.Skip(s, "a script reaches files or processes") })
+		confine(u.state, func() { preview.Skip(s, "a script accesses files or processes") })
 	}
 	return s.done
 }

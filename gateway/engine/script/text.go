@@ -19,7 +19,7 @@ const (
 
 var (
 	errTooLong = errors.New("the text is too long for this pattern")
-	errOver    = errors.New("the request has ended during a search")
+	errOver    = errors.New("the request ended during a pattern search")
 )
 
 // boundText holds the functions of the string library to the time of the

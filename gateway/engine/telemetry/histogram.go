@@ -77,11 +77,11 @@ func (in *instrument) of(set attribute.Set) *series {
 		if s, ok := in.series[set.Equivalent()]; ok {
 			return s
 		}
-		in.log.Error("there are too many different routes, backends and outcomes to count each; further ones are counted together, until the worker restarts",
+		in.log.Error("too many combinations of route, backend and outcome; new ones are counted together until the worker restarts",
 			"side", in.side, "limit", maxAttributeSets)
 	case n >= maxAttributeSets*8/10 && !in.warned:
 		in.warned = true
-		in.log.Warn("the limit of different routes, backends and outcomes is near; a restart of the worker forgets those of former configurations",
+		in.log.Warn("the number of route, backend and outcome combinations is near its limit; restart the worker to drop those of earlier configurations",
 			"side", in.side, "sets", n, "limit", maxAttributeSets)
 	}
 	s := newSeries(set)

@@ -33,8 +33,8 @@ type hostSource struct {
 func newHostMetrics() *hostMetrics {
 	return &hostMetrics{
 		ejections: newFailureCounter[callFailure](reason.MetricEjections, "Ejections of backend hosts, by reason."),
-		failovers: newFailureCounter[callFailure](reason.MetricFailovers, "Calls that went to another host because this one made no connection."),
-		retries:   newFailureCounter[callFailure](reason.MetricRetries, "Calls that were sent again after this host had failed them."),
+		failovers: newFailureCounter[callFailure](reason.MetricFailovers, "Calls that failed over to another host because the connection to this one failed."),
+		retries:   newFailureCounter[callFailure](reason.MetricRetries, "Calls that were retried after failing on this host."),
 	}
 }
 

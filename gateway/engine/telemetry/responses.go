@@ -56,12 +56,12 @@ func (s *endpointCounters) of(method, route string) *responseCounters {
 func (s *endpointCounters) register(m metric.Meter) error {
 	bytes, errBytes := m.Int64ObservableCounter(metricResponseSize, metric.WithUnit("By"), metric.WithDescription("Bytes of response bodies, by endpoint."))
 	incomplete, errIncomplete := m.Int64ObservableCounter(metricIncomplete, metric.WithUnit("{response}"),
-		metric.WithDescription("Successful responses that lack the part of a backend, by endpoint."))
+		metric.WithDescription("Successful responses that lack data from a backend, by endpoint."))
 	waited, errWaited := m.Float64ObservableCounter(metricBackendWait, metric.WithUnit("s"),
 		metric.WithDescription("Time in which requests waited for at least one backend, by merging endpoint."))
 	empty, errEmpty := m.Int64ObservableCounter(metricEmpty, metric.WithUnit("{response}"),
 		metric.WithDescription("Successful responses to GET with a body of at most two bytes, by endpoint."))
-	active, errActive := m.Int64ObservableUpDownCounter(metricActive, metric.WithUnit("{request}"), metric.WithDescription("Requests under way."))
+	active, errActive := m.Int64ObservableUpDownCounter(metricActive, metric.WithUnit("{request}"), metric.WithDescription("Requests in flight."))
 	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
 		o.ObserveInt64(active, s.active.Load())
 		for key, value := range s.byEndpoint.Range {

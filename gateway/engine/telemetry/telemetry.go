@@ -165,7 +165,7 @@ func New(o Options) (*Telemetry, error) {
 	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != "", countClient: o.CountClient, countKey: o.CountKey}
 	t.SetSampleRatio(-1)
 	t.server = newInstrument(binnacle.MetricServerDuration, "Duration of HTTP server requests.", "server", t.log)
-	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the answer's body.", "client", t.log)
+	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the response body.", "client", t.log)
 	t.sent = newInstrument(metricSentBody, "Size of the response bodies of all endpoints.", "server", t.log).coarse("By")
 	t.read = newInstrument(metricReadBody, "Bytes read from the body of a backend's response.", "client", t.log).coarse("By")
 	t.phases = newInstrument(metricPhase, "Duration of the phases of traced backend requests.", "client", t.log).coarse("s")
@@ -265,7 +265,7 @@ func newResource(o Options) *resource.Resource {
 func (t *Telemetry) newInstruments(m metric.Meter) error {
 	var errs [3]error
 	t.canceled, errs[0] = m.Int64Counter(metricClientCanceled,
-		metric.WithUnit("{request}"), metric.WithDescription("Backend requests that the gateway itself gave up, because its client left or another answer came first."))
+		metric.WithUnit("{request}"), metric.WithDescription("Backend requests canceled by the gateway, because the client disconnected or another response arrived first."))
 	_, errs[1] = m.Int64ObservableGauge(metricAttributeSets, metric.WithUnit("{set}"),
 		metric.WithDescription(fmt.Sprintf("Attribute sets in use by side; beyond %d further ones are counted together.", maxAttributeSets)),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {

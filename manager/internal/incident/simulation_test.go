@@ -163,7 +163,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 		{"traffic stops", 25 * time.Second, promise, func(f *fleet) func() {
 			r := f.route("/a", 10)
 			return func() { r.rate = 0 }
-		}, `^No requests to GET /a have arrived since 10:00: there were about [\d.]+ a second before, and the gateways still report\.`},
+		}, `^No requests to GET /a have arrived since 10:00: there were about [\d.]+ per second before, and the gateways are still reporting\.`},
 		{"only a probe is left", long, promise, func(f *fleet) func() {
 			routes := f.manyRoutes(3, 10)
 			return func() { routes[0].rate, routes[1].rate, routes[2].rate = 0.1, 0, 0 }

@@ -106,7 +106,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	wg.Go(func() {
 		w.every(ctx, recordEvery, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
 	})
-	w.every(ctx, tick, "the causes of incidents may be missing", func(now time.Time) error {
+	w.every(ctx, tick, "incidents may be missing their causes", func(now time.Time) error {
 		if now.Sub(started) < settleFor || !w.o.Ready() {
 			return nil
 		}

@@ -83,7 +83,7 @@ func describe(c cluster, n names) (api.Incident, wording) {
 		if stopped.trickles {
 			w.Subject = "Almost no requests " + target
 		}
-		in.Cause = "there were " + perSecond(stopped.rate) + " before, and the gateways still report"
+		in.Cause = "there were " + perSecond(stopped.rate) + " before, and the gateways are still reporting"
 	default:
 		w.Subject = quantity(c.failed().share()) + " " + target
 		w.Present, w.Past = c.verbs()
@@ -238,7 +238,7 @@ func duration(seconds float64) string {
 	return twoDigits(seconds) + " s"
 }
 
-func perSecond(rate float64) string { return "about " + twoDigits(rate) + " a second" }
+func perSecond(rate float64) string { return "about " + twoDigits(rate) + " per second" }
 
 // setLinks sets the paths on the page that show an incident and its requests.
 func setLinks(in *api.Incident, status int) {

@@ -78,8 +78,8 @@ export function Progress({ store, of, done }: { store: Store; of: string; done?:
   const d = useStore(store, (s) => s.doing.get(of));
   const now = useNow();
   if (!d || (d.state === "done" && now - d.at > SHOWN_MS)) return null;
-  if (d.state === "failed") return <p class="problem" role="alert" data-testid={`progress-${of}`}>Not done: {d.problem}</p>;
-  const words = d.state === "running" ? `asking the manager… ${now - d.at > 2000 ? `${Math.floor((now - d.at) / 1000)} s` : ""}` : (done?.(d) ?? `done at ${clock(d.at, true)}`);
+  if (d.state === "failed") return <p class="problem" role="alert" data-testid={`progress-${of}`}>Failed: {d.problem}</p>;
+  const words = d.state === "running" ? `waiting for the manager… ${now - d.at > 2000 ? `${Math.floor((now - d.at) / 1000)} s` : ""}` : (done?.(d) ?? `done at ${clock(d.at, true)}`);
   return <p class="going" role="status" data-testid={`progress-${of}`}>{words}</p>;
 }
 
@@ -89,7 +89,7 @@ const SHOWN_MS = 120_000;
 export function Pending({ what, state, problem, has, children }: { what: string; state: "loading" | "ready" | "failed"; problem: string; has: boolean; children: ComponentChildren }) {
   return (
     <>
-      {state === "failed" && <p class="problem" role="status">{what} cannot be read: {problem}.{has ? " What was read before is still shown." : ""}</p>}
+      {state === "failed" && <p class="problem" role="status">{what} could not be loaded: {problem}.{has ? " Showing the last loaded data." : ""}</p>}
       {has ? children : state === "loading" ? <p class="waiting">Reading {what.toLowerCase()}…</p> : null}
     </>
   );

@@ -60,7 +60,7 @@ export function Charts({ store }: { store: Store }) {
   const at = data && hover !== undefined ? data.time[hover] : undefined;
   const last = data && lastKnown(data);
   const newest = last === undefined ? undefined : data?.time[last];
-  const unread = `The history cannot be read: ${charts.problem}.${data ? " What this page has seen is still drawn." : ""}`;
+  const unread = `The history could not be loaded: ${charts.problem}.${data ? " Showing the data received so far." : ""}`;
   const state = charts.problem && { loading: "", ready: charts.problem, failed: unread }[charts.state];
 
   return (
@@ -79,7 +79,7 @@ export function Charts({ store }: { store: Store }) {
           now={managerNow(store.state, Date.now())}
         />
       ) : (
-        <p class="waiting">{charts.state === "failed" ? "Nothing to draw yet." : "Reading the history…"}</p>
+        <p class="waiting">{charts.state === "failed" ? "No data yet." : "Loading the history…"}</p>
       )}
     </section>
   );

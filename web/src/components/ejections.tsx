@@ -28,8 +28,8 @@ export function EjectionNote({ store, backend }: { store: Store; backend: string
   return (
     <p class="note" data-testid="ejection">
       {nodes && <strong class="tone-warn">This host {ejectedBy(nodes, nameOf, now)}. </strong>}
-      {failovers > 0 && `In this window, ${plural(failovers, "call")} got no connection and went to another host. `}
-      {retries > 0 && `${plural(retries, "failed call")} got a retry.`}
+      {failovers > 0 && `In this window, ${plural(failovers, "call")} could not connect and failed over to another host. `}
+      {retries > 0 && `${plural(retries, "failed call was", "failed calls were")} retried.`}
     </p>
   );
 }

@@ -39,7 +39,7 @@ export function EndpointsTable({ store, whole, node = "", group = "" }: { store:
     { key: "endpoint", label: "Endpoint", sort: (r) => r.route, cell: name },
     ...(grouped ? [{ key: "group", label: "Group", sort: (r: TrafficRow) => r.group, cell: (r: TrafficRow) => r.group }] : []),
     ...figures("requests_per_second"),
-    { key: "share", label: "Failed", title: "not served in full, whatever the status", num: true, sort: share, raw: share, cell: (r) => ratio(share(r)) },
+    { key: "share", label: "Failed", title: "not served in full, regardless of the status code", num: true, sort: share, raw: share, cell: (r) => ratio(share(r)) },
     { key: "reason", label: "Main reason", sort: (r) => reasonsOf(r)[0]?.text, cell: (r) => <TopReason row={r} search={searchOf(r)} /> },
     ...figures("errors", "client_errors", "p50", "p99"),
     { key: "requests", label: "Total", title: "in the window", num: true, minor: true, sort: (r) => r.requests, cell: (r) => exact(r.requests) },

@@ -38,11 +38,11 @@ export function ActivityFacts({ a, window, calls = false }: { a: Activity | null
 /** Says that a thing is not, or no longer, there. */
 export function Gone({ what, id, loading, href, all }: { what: string; id: string; loading: boolean; href: string; all: string }) {
   return loading ? (
-    <p class="waiting">Waiting for the manager's first answer…</p>
+    <p class="waiting">Connecting to the manager…</p>
   ) : (
     <section class="gone">
       <h1>There is no {what} {id}</h1>
-      <p>It may have been forgotten, or was never there. <a href={href}>{all}</a></p>
+      <p>It may have been removed, or the link may be wrong. <a href={href}>{all}</a></p>
     </section>
   );
 }

@@ -24,11 +24,11 @@ export function activityColumns<T>(activity: (row: T) => Activity | null, calls:
   const word = calls ? "calls" : "requests";
   return [
     { key: "requests_per_second", label: calls ? "Calls" : "Requests", title: `${word} per second`, num: true, sort: (r) => activity(r)?.requests_per_second, raw: (r) => activity(r)?.requests_per_second, cell: (r) => rate(activity(r)?.requests_per_second) },
-    { key: "error_ratio", label: "Error ratio", title: "5xx, time-outs and transport failures among all", num: true, sort: (r) => activity(r)?.error_ratio, raw: (r) => activity(r)?.error_ratio, cell: (r) => <Ratio activity={activity(r)} /> },
+    { key: "error_ratio", label: "Error ratio", title: "share of 5xx responses, timeouts and transport failures", num: true, sort: (r) => activity(r)?.error_ratio, raw: (r) => activity(r)?.error_ratio, cell: (r) => <Ratio activity={activity(r)} /> },
     { key: "errors", label: "Errors", title: "in the window", num: true, least: crowded, sort: (r) => activity(r)?.errors, raw: (r) => activity(r)?.errors, cell: (r) => count(activity(r)?.errors) },
     { key: "client_errors", label: "4xx", title: "client errors in the window", num: true, minor: true, least: crowded, sort: (r) => activity(r)?.client_errors, raw: (r) => activity(r)?.client_errors, cell: (r) => count(activity(r)?.client_errors) },
     ...(["p50", "p95", "p99"] as const).map((q): Column<T> => ({ key: q, label: q, num: true, minor: q === "p50", least: crowded && q === "p50", sort: (r) => activity(r)?.latency?.[q], raw: (r) => activity(r)?.latency?.[q], cell: (r) => seconds(activity(r)?.latency?.[q]) })),
-    { key: "requests_total", label: "Total", title: `${word} in the window; under Now, since enrollment`, num: true, sort: (r) => activity(r)?.requests_total, raw: (r) => activity(r)?.requests_total, cell: (r) => count(activity(r)?.requests_total) },
+    { key: "requests_total", label: "Total", title: `${word} in the window, or since enrollment if the window is Now`, num: true, sort: (r) => activity(r)?.requests_total, raw: (r) => activity(r)?.requests_total, cell: (r) => count(activity(r)?.requests_total) },
   ];
 }
 
@@ -109,8 +109,8 @@ function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: num
   const version: Column<Node> = { key: "version", label: "Version", minor: true, sort: (n) => n.version, cell: (n) => <span title={buildOf(n)}>{n.version || NONE}</span> };
   if (!nodes.some((n) => n.certificates?.length)) return [...columns, version];
   return [...columns.map((c) => (c.key === "address" ? { ...c, least: true } : c)), version, {
-    key: "certificate", label: "Certificate", title: "time left of the one that expires first", sort: (n) => parseTime(n.certificates?.[0]?.expires),
-    cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the node ignores the new content of its files">ignored</span>}</> : NONE),
+    key: "certificate", label: "Certificate", title: "time until the first certificate expires", sort: (n) => parseTime(n.certificates?.[0]?.expires),
+    cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the node could not reload its certificate files">ignored</span>}</> : NONE),
   }];
 }
 
@@ -119,7 +119,7 @@ function backendColumns(ejections: Ejections): Column<Backend>[] {
     { key: "id", label: "Backend", sort: (b) => b.id, cell: (b) => <>{b.id}{ejections.has(b.id) && <span class="tag" title={`by ${plural(ejections.get(b.id)?.size ?? 0, "node")}`}>ejected</span>}</> },
     ...activityColumns<Backend>((b) => b.activity, true),
     {
-      key: "nodes", label: "Failing from", title: "nodes that saw errors, of those that call it", num: true, sort: (b) => failingCells(b).length, raw: (b) => failingCells(b).length,
+      key: "nodes", label: "Failing from", title: "nodes with errors, out of the nodes that call it", num: true, sort: (b) => failingCells(b).length, raw: (b) => failingCells(b).length,
       cell: (b) => (b.callers > 0 ? `${failingCells(b).length} of ${b.callers}` : NONE),
     },
   ];
@@ -171,7 +171,7 @@ export function NodesTable({ store, whole }: { store: Store; whole: boolean }) {
       id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => nodeHref(n.id)}
       order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > 20 ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
-      empty="No node has enrolled and none sends telemetry."
+      empty="No nodes have enrolled or sent telemetry yet."
     />
   );
   return isNow(w) ? table : <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>{table}</Pending>;

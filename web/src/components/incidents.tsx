@@ -99,7 +99,7 @@ export function IncidentHistory({ store }: { store: Store }) {
     },
     {
       key: "since", label: "Start", sort: start,
-      cell: (i) => <a href={then(i)(i.link ?? "/")} title="Show that time"><Time at={start(i)} now={now} exact /></a>,
+      cell: (i) => <a href={then(i)(i.link ?? "/")} title="Show this time range"><Time at={start(i)} now={now} exact /></a>,
     },
     { key: "until", label: "End", sort: end, cell: (i) => (i.until ? <Time at={end(i)} now={now} exact /> : <strong>ongoing</strong>) },
     { key: "lasted", label: "Duration", num: true, sort: (i) => end(i) - start(i), cell: (i) => span(end(i) - start(i)) },

@@ -31,7 +31,7 @@ export function Shape({ tone }: { tone: Tone | "good" | "gone" }) {
   );
 }
 
-const WORDS: Record<Tone, string> = { bad: "failing", warn: "warning", info: "going on" };
+const WORDS: Record<Tone, string> = { bad: "failing", warn: "warning", info: "in progress" };
 
 /** The word of a tone, for those who do not see the shape. */
 export const toneWord = (tone: Tone): string => WORDS[tone];

@@ -72,7 +72,7 @@ export function Menu({ store }: { store: Store }) {
 /** Links to the forms of one view, such as table and matrix. */
 function Forms({ forms, here }: { forms: Record<string, string>; here: string }) {
   return (
-    <nav class="windows" aria-label="Forms of this view">
+    <nav class="windows" aria-label="Other formats of this view">
       {Object.entries(forms).map(([label, href]) => <a key={label} href={href} aria-current={label === here ? "page" : undefined}>{label}</a>)}
     </nav>
   );

@@ -14,10 +14,10 @@ import { type Column, Table } from "./table";
 export function NoRequests({ me }: { me: Me }) {
   return (
     <p data-testid="no-requests">
-      Single requests show paths and client addresses, so they need the role operator or the right <code>traces:read</code>.{" "}
+      Individual requests show paths and client addresses, so viewing them requires the operator role or the <code>traces:read</code> permission.{" "}
       {anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`}{" "}
-      <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has it.
-      Counts and reasons are open to you under <a href="/endpoints">Endpoints</a>.
+      <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has this access.
+      You can still see counts and reasons under <a href="/endpoints">Endpoints</a>.
     </p>
   );
 }

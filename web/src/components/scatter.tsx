@@ -18,7 +18,7 @@ export function Scatter({ traces }: { traces: readonly TraceView[] }) {
   const y = (s: number): number => 100 * (1 - (log ? Math.log(Math.max(s, low) / low) / Math.log(high / low) : s / high));
   const ticks = log ? logTicks(low, high, 5) : [0, high / 2, high * 0.95];
   return (
-    <figure class="scatter panel" aria-label={`${plural(traces.length, "trace")} by begin and duration`} data-testid="scatter">
+    <figure class="scatter panel" aria-label={`${plural(traces.length, "trace")} by start time and duration`} data-testid="scatter">
       <div class="field" style={{ height: `${BOX.h}px` }}>
         {ticks.map((t) => <span key={t} class="tickline" style={{ top: `${y(t)}%` }} aria-hidden="true"><span>{seconds(t)}</span></span>)}
         {traces.map((t) => (

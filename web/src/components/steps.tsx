@@ -16,7 +16,7 @@ export function RolloutMark({ r }: { r: Rollout }) {
   return (
     <span class={`state state-${tone}`} title={r.reason}>
       <Shape tone={tone} />
-      {asks ? "asks you" : r.state.replaceAll("_", " ")}
+      {asks ? "needs a decision" : r.state.replaceAll("_", " ")}
     </span>
   );
 }
@@ -78,8 +78,8 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
     return (
       <ol class="path">
         <li class={`step step-${r.state === "completed" ? "passed" : r.state === "failed" ? "failed" : underWay(r.state) ? "rolling" : "waiting"}`} aria-current={underWay(r.state) ? "step" : undefined}>
-          <p class="stepname">{r.strategy === "restart" ? "One after the other" : "All at once"}</p>
-          <p class="stepwords">{r.strategy === "restart" ? "each drains, restarts and is ready before the next" : "no gate: nobody compares"}</p>
+          <p class="stepname">{r.strategy === "restart" ? "One at a time" : "All at once"}</p>
+          <p class="stepwords">{r.strategy === "restart" ? "each node drains, restarts and becomes ready before the next" : "no gate and no comparison"}</p>
           <Dots dots={dotsOf(r)} nameOf={nameOf} />
         </li>
       </ol>

@@ -41,7 +41,7 @@ function LiveToggle({ store, w }: { store: Store; w: Window }) {
     navigate(store, live ? withWindow(route.query, { kind: "fixed", from: Math.floor(data?.from ?? to - w.seconds), to }) : withoutZoom(route.query));
   };
   return (
-    <button type="button" class="livetoggle" aria-pressed={live} onClick={turn} title={live ? "Hold this window still" : "Follow the time again; a double click on a chart does the same"} data-testid="live-toggle">
+    <button type="button" class="livetoggle" aria-pressed={live} onClick={turn} title={live ? "Pause live updates" : "Resume live updates (or double-click a chart)"} data-testid="live-toggle">
       <span class="dot" aria-hidden="true" />Live
     </button>
   );

@@ -76,7 +76,7 @@ export function Code(p: CodeProps) {
         EditorView.contentAttributes.of({ "aria-label": `Text of ${p.file}`, tabindex: "0" }),
         EditorState.transactionFilter.of((tr) => {
           if (tr.changes.newLength <= Math.max(MOST_BYTES, tr.changes.length)) return tr;
-          setRefusal(`That would make ${bytes(tr.changes.newLength)} of text, and a configuration may have ${bytes(MOST_BYTES)}. Your draft stays as it was.`);
+          setRefusal(`The text would be ${bytes(tr.changes.newLength)}, and the limit is ${bytes(MOST_BYTES)}. Your draft was not changed.`);
           return [];
         }),
         EditorView.updateListener.of((update) => {
@@ -109,7 +109,7 @@ export function Code(p: CodeProps) {
   }, [p.reveal]);
 
   const format = (v: EditorView): void => {
-    if (parsed(p.text) === undefined) setRefusal("The text can be formatted once it is JSON.");
+    if (parsed(p.text) === undefined) setRefusal("Fix the JSON syntax before formatting.");
     else v.dispatch({ changes: difference(p.text, formatted(p.text)), annotations: isolateHistory.of("full") });
   };
   const button = (label: string, run: (v: EditorView) => unknown) => <button type="button" class="button" onClick={() => view.current && run(view.current)} data-testid={label.toLowerCase()}>{label}</button>;

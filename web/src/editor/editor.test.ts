@@ -65,10 +65,10 @@ test("a field changes its own key", () => {
 
 test("findings have their line", () => {
   const find = (text: string): string[] => ownFindings(snapshot(""), { [CONFIG_FILE]: text }, schema).map((f) => `${f.at?.line} ${f.message}`);
-  expect(find('{\n"version": 3\n"a": 1}')).toEqual(["3 this is not JSON: comma expected"]);
-  expect(find("[".repeat(100_000))).toEqual(["1 this is not JSON"]);
+  expect(find('{\n"version": 3\n"a": 1}')).toEqual(["3 invalid JSON: comma expected"]);
+  expect(find("[".repeat(100_000))).toEqual(["1 invalid JSON"]);
   expect(find('{"version": 3, "@note": 1, "endpoints": [\n{"endpoint": "/a", "backend": []},\n{"endpoint": "a", "backend": [],\n"timeout": "3",\n"constructor": 1}]}'))
-    .toEqual(["3 GET /a stands twice", "4 want a duration such as 500ms or 3s", '5 the key "constructor" is not known here']);
+    .toEqual(["3 GET /a is defined twice", "4 want a duration such as 500ms or 3s", '5 the key "constructor" is not known here']);
 });
 
 test("completion offers the keys that are missing at the cursor", () => {

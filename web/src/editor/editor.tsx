@@ -45,14 +45,14 @@ export function Editor(p: EditorProps) {
     // A revision that came during a failed save is read afterwards.
     if (!saving && p.revision !== (newer ?? base)?.revision) void session.follow(p.revision);
   }, [p.revision, saving, (newer ?? base)?.revision]);
-  if (!base) return problem ? <p class="problem" role="alert">The configuration cannot be read: {problem}.</p> : <p class="waiting">Reading the configuration…</p>;
+  if (!base) return problem ? <p class="problem" role="alert">The configuration cannot be read: {problem}.</p> : <p class="waiting">Loading the configuration…</p>;
   if (p.endpoint?.path && !base.etag && changedFiles(session.state).length === 0) return <p class="note">Revision {base.revision} has no such endpoint. <a href={endpointsHref(name)}>See all endpoints</a></p>;
   const source = p.endpoint && base.about?.source;
   return (
     <>
-      {base.revision === 0 && <p class="note">The nodes of {name} run their own files, which the manager does not know. Paste one here: the first revision replaces all their endpoints.</p>}
-      {source && !p.readOnly && <p class="note">This configuration is made from {source === "template" ? "templates" : source.toUpperCase()}. <a href={editHref(name)}>Change it there</a>, so that nothing of what was written is lost.</p>}
-      {orphan && <div class="note" role="alert"><p>You left a draft whose revision is no longer kept. You had typed these lines. <button type="button" class="linkish" onClick={() => session.discardOrphan()}>Discard the draft</button></p><pre class="excerpt">{orphan}</pre></div>}
+      {base.revision === 0 && <p class="note">The nodes of {name} run their own files, which the manager cannot read. Paste one here. The first revision replaces all their endpoints.</p>}
+      {source && !p.readOnly && <p class="note">This configuration is generated from {source === "template" ? "templates" : source.toUpperCase()}. <a href={editHref(name)}>Edit the source</a> to keep its comments and structure.</p>}
+      {orphan && <div class="note" role="alert"><p>Your draft is based on a revision that is no longer stored. These were your changes. <button type="button" class="linkish" onClick={() => session.discardOrphan()}>Discard the draft</button></p><pre class="excerpt">{orphan}</pre></div>}
       {newer && <Newer session={session} base={base} newer={newer} />}
       <Workbench {...p} readOnly={p.readOnly || Boolean(source)} session={session} base={base} />
       {review && <Review store={p.store} group={name} session={session} base={base} />}
@@ -93,7 +93,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
           {s.verdict === "refused" && firstConflict(text) >= 0 && (
             <>
               <button type="button" class="button" onClick={() => edit(resolve(text, "mine"))} data-testid="keep-mine">Keep my lines</button>
-              <button type="button" class="button" onClick={() => edit(resolve(text, "theirs"))}>Take their lines</button>
+              <button type="button" class="button" onClick={() => edit(resolve(text, "theirs"))}>Use their lines</button>
             </>
           )}
           <span class={s.verdict === "refused" ? "tone-bad" : "aside"} role="status" data-testid="verdict">{changed.length === 0 ? "No changes." : verdictWords(s)}</span>
@@ -101,10 +101,10 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
         </div>
       )}
       {!endpoint && kind !== "text" && text.includes("ratelimit") && <LimitSums text={text} nodes={nodes} />}
-      {s.problem && <p class="problem" role="alert">Not done: {s.problem}. Your draft is kept.</p>}
-      {s.unstored && <p class="problem" role="alert">The browser has no room for this draft. It is lost if you leave this view before you keep it as a revision.</p>}
+      {s.problem && <p class="problem" role="alert">Failed: {s.problem}. Your draft is kept.</p>}
+      {s.unstored && <p class="problem" role="alert">Browser storage is full. This draft will be lost if you leave the page without saving it as a revision.</p>}
       {s.findings.length > 0 && (
-        <ul class="editfindings" aria-label="Faults and warnings" data-testid="edit-findings">
+        <ul class="editfindings" aria-label="Errors and warnings" data-testid="edit-findings">
           {s.findings.map(({ at, severity, message }, i) => (
             <li key={i}>
               <strong class={severity === "error" ? "tone-bad" : "tone-warn"}>{severity === "error" ? "Fault" : "Warning"}</strong>{" "}
@@ -123,7 +123,7 @@ function LimitSums({ text, nodes }: { text: string; nodes: number }) {
   const places = useMemo(() => (open ? configSums(parsed(text), nodes) : []), [open, text, nodes]);
   return (
     <details onToggle={(e) => setOpen(e.currentTarget.open)} data-testid="limit-sums">
-      <summary>What the rate limits add up to</summary>
+      <summary>Effective rate limits</summary>
       <ul class="editfindings">{places.map((p, i) => <li key={i}><strong>{p.place}</strong> {p.sums.join(" ")}</li>)}</ul>
     </details>
   );
@@ -131,7 +131,7 @@ function LimitSums({ text, nodes }: { text: string; nodes: number }) {
 
 function verdictWords(s: SessionState): string {
   if (s.newer) return `Merge revision ${s.newer.revision} first.`;
-  const faults = plural(s.findings.filter((f) => f.severity === "error").length, "fault");
+  const faults = plural(s.findings.filter((f) => f.severity === "error").length, "error");
   return { unknown: "Draft, not checked yet.", checking: "The manager is checking the draft…", valid: "The draft is valid.", refused: `The draft has ${faults}.` }[s.verdict];
 }
 
@@ -141,7 +141,7 @@ function Remove({ store, group, endpoint: { method, path }, etag }: { store: Sto
     <span class="apart">
       <Act
         store={store} action={action} label="Remove endpoint" danger testid="remove-endpoint"
-        effect={<p>This makes a revision without <strong>{method} {path}</strong>. You see its traffic before you roll that out.</p>}
+        effect={<p>This creates a revision without <strong>{method} {path}</strong>. You can review the endpoint's traffic before you roll it out.</p>}
         after={(d) => d.state === "done" && navigate(store, `${groupHref(group)}?rollout=${(d.body as Edited).number}`)}
       />
       <Progress store={store} of={action.key} done={() => ""} />

@@ -58,7 +58,7 @@ function doubledEndpoints(config: unknown): Fault[] {
     const name = Object.values(nameOf(e)).join(" ");
     const twice = seen.has(name);
     seen.add(name);
-    return twice ? [{ stage: "warning", path: `/endpoints/${i}/endpoint`, message: `${name} stands twice` }] : [];
+    return twice ? [{ stage: "warning", path: `/endpoints/${i}/endpoint`, message: `${name} is defined twice` }] : [];
   }).slice(0, MOST_DOUBLES);
 }
 

@@ -44,7 +44,7 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
   return (
     <fieldset class="panel endpointform" disabled={readOnly || !isObject(endpoint)}>
       <legend class="sr">Endpoint</legend>
-      {!isObject(endpoint) && <p class="note">The form works again once the text is a JSON object.</p>}
+      {!isObject(endpoint) && <p class="note">The form is disabled until the text is a valid JSON object.</p>}
       <Part name="Request">
         {choice("Method", ["method"], METHODS, nameOf(endpoint).method)}
         {field("Path", ["endpoint"], "/users/{id}")}
@@ -53,8 +53,8 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
       {backends.map((_, i) => (
         <Part key={i} name={backends.length > 1 ? `Backend ${i + 1}` : "Backend"}>
           {field("Hosts", ["backend", i, "host"], "http://users:8080", asList)}
-          {field("Path at the backend", ["backend", i, "url_pattern"], "/v1/users/{id}")}
-          {toggle("Cache answers for as long as the backend allows", blockPath(endpoint, "qos/http-cache", ["backend", i]), { max_items: 1000, max_size: 16 << 20 })}
+          {field("Backend path", ["backend", i, "url_pattern"], "/v1/users/{id}")}
+          {toggle("Cache responses for as long as the backend allows", blockPath(endpoint, "qos/http-cache", ["backend", i]), { max_items: 1000, max_size: 16 << 20 })}
           {backends.length > 1 && !readOnly && <button type="button" class="linkish" onClick={() => set(["backend", i], undefined)}>Remove backend {i + 1}</button>}
         </Part>
       ))}
@@ -62,29 +62,29 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
       <Part name="Rate limit">
         {field("All requests", [...limit, "max_rate"], "100", asNumber)}
         {field("For each client", [...limit, "client_max_rate"], "5", asNumber, { strategy: "ip" })}
-        {field("Period, a second unless set", [...limit, "every"], "1m")}
+        {field("Period (default 1s)", [...limit, "every"], "1m")}
         {get([...limit, "max_rate"]) !== undefined && (
           <label class="whole">
-            <input type="checkbox" checked={get(scope) === "group"} onChange={(e) => set(scope, e.currentTarget.checked ? "group" : undefined)} data-testid="toggle-scope" /> The limit on all requests is for the whole group
+            <input type="checkbox" checked={get(scope) === "group"} onChange={(e) => set(scope, e.currentTarget.checked ? "group" : undefined)} data-testid="toggle-scope" /> Apply the limit on all requests to the whole group
           </label>
         )}
         {endpointSums(endpoint, nodes).map((sum) => <p key={sum} class="aside whole" data-testid="limit-sum">{sum}</p>)}
       </Part>
-      <Part name="Who may call">
-        {toggle("Only with a valid token (JWT)", token, { alg: "RS256", cache: true })}
+      <Part name="Access">
+        {toggle("Require a valid token (JWT)", token, { alg: "RS256", cache: true })}
         {isObject(get(token)) && (
           <>
             {choice("Algorithm", [...token, "alg"], ALGORITHMS)}
-            {field("Address of the keys", [...token, "jwk_url"], "https://id.example.com/jwks")}
+            {field("Key set URL (JWKS)", [...token, "jwk_url"], "https://id.example.com/jwks")}
             {field("Issuer", [...token, "issuer"], "https://id.example.com")}
             {field("Audience", [...token, "audience"], "shop", asList)}
-            {field("Roles, any of", [...token, "roles"], "admin, staff", asList, { roles_key: "roles" })}
+            {field("Allowed roles", [...token, "roles"], "admin, staff", asList, { roles_key: "roles" })}
           </>
         )}
       </Part>
       <Part name="Headers and caching">
-        {field("Headers let through", ["input_headers"], "Accept, Cookie", asList)}
-        {field("Query strings let through", ["input_query_strings"], "page, limit", asList)}
+        {field("Forwarded headers", ["input_headers"], "Accept, Cookie", asList)}
+        {field("Forwarded query parameters", ["input_query_strings"], "page, limit", asList)}
         {field("Clients may cache for", ["cache_ttl"], "60s")}
       </Part>
     </fieldset>

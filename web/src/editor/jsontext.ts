@@ -27,11 +27,11 @@ export const pointerOf = (path: Path): string => path.map((key) => `/${String(ke
 
 /** The first place at which a text stops being JSON. */
 export function syntaxError(text: string): Span & { message: string } {
-  let first = { from: 0, to: 0, message: "this is not JSON" };
+  let first = { from: 0, to: 0, message: "invalid JSON" };
   try {
     visit(text, {
       onError(code, from, length) {
-        first = { from, to: from + length, message: `this is not JSON: ${printParseErrorCode(code).replaceAll(/\B[A-Z]/g, " $&").toLowerCase()}` };
+        first = { from, to: from + length, message: `invalid JSON: ${printParseErrorCode(code).replaceAll(/\B[A-Z]/g, " $&").toLowerCase()}` };
         throw first;
       },
     }, { disallowComments: true });

@@ -4,7 +4,7 @@ import { exact } from "../format";
 import { blockPath, nameOf } from "./endpoint";
 import { valueAt } from "./jsontext";
 
-const PERIODS: Record<string, string> = { "1s": "a second", "1m": "a minute", "1h": "an hour", "24h": "a day" };
+const PERIODS: Record<string, string> = { "1s": "per second", "1m": "per minute", "1h": "per hour", "24h": "per day" };
 
 const amount = (n: number): string => (Number.isInteger(n) ? exact(n) : String(Number(n.toPrecision(4))));
 
@@ -16,10 +16,10 @@ function sums(block: unknown, nodes: number, onRedis: boolean, all: string, each
     const rate = valueAt(block, [key]);
     if (typeof rate !== "number" || rate <= 0) return [];
     const who = key === "max_rate" ? all : each;
-    if (onRedis) return `${who}: ${per(rate)} in all, counted in Redis.`;
-    if (key === "max_rate" && valueAt(block, ["@scope"]) === "group") return `${who}: ${per(rate)} in all, divided among the nodes by their demand.`;
-    if (nodes <= 1) return `${who}: ${per(rate)} on each node. Each further node adds as much.`;
-    return `${who}: ${per(rate)} on each of ${exact(nodes)} nodes: ${key === "max_rate" ? "" : "up to "}${per(rate * nodes)} in all.`;
+    if (onRedis) return `${who}: ${per(rate)} in total, counted in Redis.`;
+    if (key === "max_rate" && valueAt(block, ["@scope"]) === "group") return `${who}: ${per(rate)} in total, divided among the nodes by demand.`;
+    if (nodes <= 1) return `${who}: ${per(rate)} on each node. Each additional node adds the same amount.`;
+    return `${who}: ${per(rate)} on each of ${exact(nodes)} nodes: ${key === "max_rate" ? "" : "up to "}${per(rate * nodes)} in total.`;
   });
 }
 

@@ -7,9 +7,9 @@ import type { Tone } from "../health";
 
 const VERDICTS: Record<PreviewVerdict, [Tone | "good", string]> = {
   identical: ["good", "No difference"],
-  compatible: ["info", "Nothing breaks"],
+  compatible: ["info", "No breaking differences"],
   partial: ["warn", "Partly tested"],
-  inconclusive: ["warn", "No evidence"],
+  inconclusive: ["warn", "Inconclusive"],
   breaking: ["bad", "Breaking differences"],
 };
 

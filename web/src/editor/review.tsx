@@ -34,31 +34,31 @@ export function Review({ store, group, session, base }: { store: Store; group: s
     title.current?.scrollIntoView();
   }, []);
   const save = async (rollOut: boolean): Promise<void> => {
-    if (rollOut && result?.verdict === "breaking" && !confirm("The preview found breaking differences. Accept them and go on?")) return;
+    if (rollOut && result?.verdict === "breaking" && !confirm("The preview found breaking differences. Continue anyway?")) return;
     const made = await session.save();
     if (made) navigate(store, rollOut ? `${groupHref(group)}?rollout=${made.number}` : store.state.route.page === "editEndpoint" ? endpointsHref(group) : groupHref(group));
     store.readAgain();
   };
   return (
     <section class="panel form review" aria-labelledby="review-title" data-testid="review-panel">
-      <h2 id="review-title" ref={title} tabIndex={-1}>What changes against {revisionName(review?.diff?.from ?? 0)}, which the group should run now</h2>
+      <h2 id="review-title" ref={title} tabIndex={-1}>Changes from {revisionName(review?.diff?.from ?? 0)}, which the group should be running now</h2>
       {review?.diff && <Structure d={review.diff} />}
       <FileChanges base={base} files={files} name="Your draft" />
       <div class="row">
         {result && !result.ended
           ? <button type="button" class="button" onClick={() => session.stopPreview()} data-testid="preview">Stop the preview</button>
           : <button type="button" class="button" disabled={saving || preview === "starting"} onClick={() => void session.preview(group)} data-testid="preview">{preview === "starting" ? "Starting the preview…" : "Preview on live traffic"}</button>}
-        <span class="aside">Nodes try the draft on copies of requests, for up to a minute. Clients notice nothing.</span>
+        <span class="aside">Nodes test the draft on copies of live requests for up to a minute. Clients are not affected.</span>
       </div>
-      {previewProblem && <p class="problem" role="alert">The preview has a problem: {previewProblem}.</p>}
+      {previewProblem && <p class="problem" role="alert">Preview error: {previewProblem}.</p>}
       {result && <PreviewResult preview={result} />}
-      <label class="field">What it changes, and why
+      <label class="field">Describe the change
         <input type="text" value={message} maxLength={200} placeholder={review?.message} disabled={saving} onInput={(e) => session.describe(e.currentTarget.value)} data-testid="edit-message" />
       </label>
       <div class="row">
-        <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Keep and roll out…</button>
-        <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Keep as a revision</button>
-        <span class="aside">Nodes get it with its own rollout, or with that of a later edit.</span>
+        <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Save and roll out…</button>
+        <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Save as a revision</button>
+        <span class="aside">Nodes receive it when you roll out this revision or a later edit.</span>
       </div>
     </section>
   );
@@ -69,7 +69,7 @@ export function Newer({ session, base, newer }: { session: Session; base: Snapsh
   return (
     <section class="panel form" aria-label="Another revision" data-testid="newer">
       <p class="note" role="alert">
-        <strong>Revision {newer.revision} by {newer.about?.author || "somebody else"} is the current one now</strong>{newer.about?.message && ` (${newer.about.message})`}. Your draft builds on {revisionName(base.revision)}. This is what changed:
+        <strong>Revision {newer.revision} by {newer.about?.author || "somebody else"} is now the current revision</strong>{newer.about?.message && ` (${newer.about.message})`}. Your draft is based on {revisionName(base.revision)}. This is what changed:
       </p>
       <FileChanges base={base} files={newer.files} name={`Revision ${newer.revision}`} />
       {gone.length > 0

@@ -21,7 +21,7 @@ export function AlertsPage({ store }: { store: Store }) {
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title">Alerts</h1><span class="aside">firing now</span><WindowPicker store={store} /></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          {firing.length === 0 ? <p class="calm">No alert fires.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
+          {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
         </Pending>
       </section>
       <IncidentHistory store={store} />
@@ -58,13 +58,13 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       <header class="bar">
         <h2 id="receivers-title">Receivers</h2>
         {receivers.length > 0 && (
-          <Act store={store} action={sendTestAlert} label="Send a test alert" effect={`It goes to ${plural(receivers.length, "receiver")} and may wake somebody.`} testid="test-alert" />
+          <Act store={store} action={sendTestAlert} label="Send a test alert" effect={`It goes to ${plural(receivers.length, "receiver")} and may page someone.`} testid="test-alert" />
         )}
       </header>
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
         caption="Receivers of alerts" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
-        empty="Nobody is told. Start the manager with --alertmanager-url or --alert-webhook-file."
+        empty="No receivers are configured. Start the manager with --alertmanager-url or --alert-webhook-file."
       />
     </section>
   );
@@ -72,5 +72,5 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
 
 function outcome(d: Doing): string {
   const all = (d.body as AlertReceiverList).items ?? [];
-  return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} took the test alert.`;
+  return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} accepted the test alert.`;
 }

@@ -36,12 +36,12 @@ export function AuditPage({ store }: { store: Store }) {
         <a class="button button-plain" href="/v1/audit/export" download>Export</a>
       </header>
       {verdict.body && <Verdict of={verdict.body} />}
-      {verdict.body?.other_logs && <p class="note">This list lacks the records of {verdict.body.other_logs}. Read them on that manager's page.</p>}
+      {verdict.body?.other_logs && <p class="note">This list does not include the records of {verdict.body.other_logs}. Read them on that manager's page.</p>}
       <Pending what="The audit log" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
           caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => r.hash} testid={(r) => `audit-row-${r.seq}`} sort={sort} onSort={setSort}
           fields={(r) => ({ who: r.actor, what: r.action, about: r.target ?? "", from: r.from ?? "", status: String(r.status) })} fieldNames={FIELDS} hint="who:ci status:403"
-          filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)} empty="Nothing was changed, and no call refused."
+          filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)} empty="No changes or denied requests have been recorded."
         />
       </Pending>
     </section>
@@ -57,7 +57,7 @@ function Change({ of: r }: { of: AuditRecord }) {
 }
 
 function Verdict({ of: v }: { of: AuditVerdict }) {
-  if (!v.ok) return <p class="problem" role="alert" data-testid="audit-fault">The log is not as it was written: {v.fault}.</p>;
+  if (!v.ok) return <p class="problem" role="alert" data-testid="audit-fault">The log failed its integrity check: {v.fault}.</p>;
   if (v.records === 0) return null;
-  return <p class="aside" data-testid="audit-verdict">All {exact(v.records)} records are as they were written. The newest has the hash <code>{v.head?.slice(0, 16)}</code>.</p>;
+  return <p class="aside" data-testid="audit-verdict">All {exact(v.records)} records passed the integrity check. The newest has the hash <code>{v.head?.slice(0, 16)}</code>.</p>;
 }

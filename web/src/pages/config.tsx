@@ -27,7 +27,7 @@ export function ConfigPage({ store }: { store: Store }) {
   const running = new Map((rollouts.body?.items ?? []).filter((r) => underWay(r.state)).map((r) => [r.group, r]));
   const columns: Column<Group>[] = [
     { key: "name", label: "Group", sort: (g) => g.name, cell: (g) => g.name },
-    { key: "desired", label: "Should run", sort: (g) => g.desired, raw: (g) => g.desired, cell: (g) => (g.desired === 0 ? "each node its own file" : `revision ${g.desired}`) },
+    { key: "desired", label: "Desired", sort: (g) => g.desired, raw: (g) => g.desired, cell: (g) => (g.desired === 0 ? "each node's own file" : `revision ${g.desired}`) },
     { key: "runs", label: "Runs", sort: (g) => spread(nodes, g.name).length, cell: (g) => runs(nodes, g.name) },
     { key: "nodes", label: "Nodes", num: true, sort: (g) => g.nodes, raw: (g) => g.nodes, cell: (g) => exact(g.nodes) },
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
@@ -44,7 +44,7 @@ export function ConfigPage({ store }: { store: Store }) {
           {(groups.body?.items ?? []).filter((g) => !g.git).slice(0, MOST_BUTTONS).map((g) => <a key={g.name} class="button button-plain" href={uploadHref(g.name)} data-testid={`upload-${g.name}`}>Upload for {g.name}</a>)}
         </header>
         <Pending what="The groups" state={groups.state} problem={groups.problem} has={groups.body !== undefined}>
-          <Table caption="Groups" columns={columns} rows={groups.body?.items ?? []} id={(g) => g.name} testid={(g) => `group-row-${g.name}`} href={(g) => groupHref(g.name)} sort={sort} onSort={setSort} empty="No node has joined and nothing was uploaded yet." />
+          <Table caption="Groups" columns={columns} rows={groups.body?.items ?? []} id={(g) => g.name} testid={(g) => `group-row-${g.name}`} href={(g) => groupHref(g.name)} sort={sort} onSort={setSort} empty="No nodes have joined, and no configuration has been uploaded yet." />
         </Pending>
       </section>
       <section aria-labelledby="rollouts-title">

@@ -35,7 +35,7 @@ export function CredentialsPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="title">
         <header class="bar">
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Credentials</h1>
-          <span class="aside">Changes apply at once, and no rollback undoes them.</span>
+          <span class="aside">Changes take effect immediately and are not undone by rollbacks.</span>
         </header>
       </section>
       <Revocations store={store} group={id} />
@@ -51,8 +51,8 @@ function Nodes({ what, coverage, testid }: { what: string; coverage: Coverage; t
   return (
     <div data-testid={testid}>
       <p class={missing.length > 0 ? "tone-warn" : undefined}>{what} {onNodes(coverage)}.</p>
-      {missing.map((n) => <p key={n.id} class="note">Not on <a href={nodeHref(n.id)}>{n.name}</a>: {n.cause}.</p>)}
-      {more > 0 && <p class="note">And not on {exact(more)} more.</p>}
+      {missing.map((n) => <p key={n.id} class="note">Not applied on <a href={nodeHref(n.id)}>{n.name}</a>: {n.cause}.</p>)}
+      {more > 0 && <p class="note">Not applied on {exact(more)} more.</p>}
     </div>
   );
 }
@@ -74,7 +74,7 @@ function Revocations({ store, group }: Props) {
     { key: "nodes", label: "Nodes", num: true, sort: (r) => r.confirmed, cell: (r) => <span class={r.confirmed < nodes ? "tone-warn" : undefined}>{exact(r.confirmed)} of {exact(nodes)}</span> },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
-      cell: (r) => <Act store={store} action={liftRevocation(group, r.claim, r.value)} label="Lift" title="Lift this revocation?" testid={`lift-${r.value}`} effect={<p>Tokens whose <code>{r.claim}</code> is <code>{r.value}</code> pass again on {plural(nodes, "node")}.</p>} />,
+      cell: (r) => <Act store={store} action={liftRevocation(group, r.claim, r.value)} label="Lift" title="Lift this revocation?" testid={`lift-${r.value}`} effect={<p>Tokens whose <code>{r.claim}</code> is <code>{r.value}</code> will be accepted again on {plural(nodes, "node")}.</p>} />,
     },
   ];
   return (
@@ -88,7 +88,7 @@ function Revocations({ store, group }: Props) {
           <input type="search" aria-label="Find a revoked value" placeholder="Find an exact value, then press Enter" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} onChange={(e) => navigate(store, withKey(query, "value", e.currentTarget.value.trim()), true)} data-testid="find-revocation" />
         </div>
         <Pending what="The revocations" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          {got.body && rows.length > 0 && <Nodes what="The newest is revoked" coverage={got.body.coverage} testid="revocation-coverage" />}
+          {got.body && rows.length > 0 && <Nodes what="The latest revocation is in effect" coverage={got.body.coverage} testid="revocation-coverage" />}
           <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} sort={sort} onSort={setSort} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
         </Pending>
         <Progress store={store} of={liftRevocation(group, "", "").key} done={outcome("Lifted")} />
@@ -111,7 +111,7 @@ function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
     <div class="panel form">
       <div class="row fields">
         <label class="field short">Claim <input type="text" value={claim} onInput={(e) => setClaim(e.currentTarget.value)} data-testid="revoke-claim" /></label>
-        <label class="field">Values, one a line <textarea rows={2} cols={40} value={text} onInput={(e) => setText(e.currentTarget.value)} spellcheck={false} data-testid="revoke-values" /></label>
+        <label class="field">Values, one per line <textarea rows={2} cols={40} value={text} onInput={(e) => setText(e.currentTarget.value)} spellcheck={false} data-testid="revoke-values" /></label>
         <label class="field short">The tokens expire within
           <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{LIVES.map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
         </label>
@@ -120,7 +120,7 @@ function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
         <div class="row">
           <Act
             store={store} action={action} label="Revoke" danger disabled={claim.trim() === "" || values.length === 0} title={`Revoke ${plural(values.length, "value")} of ${claim}?`} testid="revoke-jwts"
-            effect={<p>For {span(life)}, {plural(nodes, "node")} will refuse every token with such a value, also those issued later.</p>} after={(d) => d.state === "done" && setText("")}
+            effect={<p>For {span(life)}, {plural(nodes, "node")} will reject every token with one of these values, including tokens issued later.</p>} after={(d) => d.state === "done" && setText("")}
           />
         </div>
         <Progress store={store} of={action.key} done={outcome("Revoked")} />
@@ -156,7 +156,7 @@ function APIKeys({ store, group }: Props) {
       <section aria-labelledby="keys-title">
         <header class="bar"><h2 id="keys-title">API keys</h2></header>
         <Pending what="The API keys" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          {got.body && rows.some((k) => k.changed) && <Nodes what="The latest change holds" coverage={got.body.coverage} testid="key-coverage" />}
+          {got.body && rows.some((k) => k.changed) && <Nodes what="The latest change is in effect" coverage={got.body.coverage} testid="key-coverage" />}
           <Table
             caption="API keys" columns={columns} rows={rows} id={(k) => `${k.name}\n${k.changed ?? rows.indexOf(k)}`} testid={(k) => `key-row-${k.name}`} sort={sort} onSort={setSort} empty="The group has no API key."
             fields={(k) => ({ name: k.name, role: k.roles ?? [], source: sourceOf(k), state: stateOf(k) })} fieldNames={KEY_FIELDS} hint="state:valid"
@@ -185,7 +185,7 @@ function NewAPIKey({ store, group }: Props) {
       <div class="panel form" data-testid="issued-key">
         <p><strong>This is shown only once.</strong> The key {created.name} is valid {onNodes(created.coverage)}.</p>
         <CopyBlock text={created.secret} />
-        <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have kept it</button></div>
+        <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have saved it</button></div>
       </div>
     );
   }

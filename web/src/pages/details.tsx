@@ -49,7 +49,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
         <Concerns store={store} keep={(i) => i.nodes?.includes(id) ?? false} />
         {!n.managed && (
           <div class="note" data-testid="unmanaged">
-            <p>This gateway sends telemetry but is not enrolled: it takes no seat, gets no configuration and counts at no gate. To manage it, add this block to its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before.</p>
+            <p>This gateway sends telemetry but is not enrolled: it uses no seat, receives no configuration and is ignored by gates. To manage it, add this block to its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before.</p>
             <CopyBlock text={joinBlock(managerAddress(overview?.cluster.managers ?? [], location.hostname))} />
           </div>
         )}
@@ -63,7 +63,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
       <Charts store={store} />
       {n.managed && <NodeLog store={store} node={n} />}
       <section aria-labelledby="about-title">
-        <header class="bar"><h2 id="about-title">About it</h2></header>
+        <header class="bar"><h2 id="about-title">Details</h2></header>
         <Facts>
           <Fact name="Lease" testid="lease"><Lease n={n} now={now} /></Fact>
           <Fact name="Enrolled"><Time at={parseTime(n.enrolled)} now={now} /></Fact>
@@ -79,10 +79,10 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
       <div class="pairs">
         <section aria-labelledby="endpoints-title">
           <header class="bar">
-            <h2 id="endpoints-title">Its endpoints</h2>
+            <h2 id="endpoints-title">Endpoints</h2>
             <WindowName store={store} />
-            {mayReadRequests(me) && <a href={requestsHref({ node: id })}>Its requests</a>}
-            {mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>Its clients</a>}
+            {mayReadRequests(me) && <a href={requestsHref({ node: id })}>View requests</a>}
+            {mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>View clients</a>}
           </header>
           <EndpointsTable store={store} whole={false} node={id} />
         </section>
@@ -114,37 +114,37 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
     <div class="actions" data-testid="node-actions">
       <div class="row">
         {draining(n) ? (
-          <Act store={store} action={undrainNode(n.id)} label={`Let ${name} serve again`} effect={<p>{name} turns ready, and load balancers send it its share of the traffic again.</p>} testid="undrain" />
+          <Act store={store} action={undrainNode(n.id)} label={`Undrain ${name}`} effect={<p>{name} becomes ready, and load balancers send traffic to it again.</p>} testid="undrain" />
         ) : (
           <Act
             store={store} action={drainNode(n.id)} label={`Drain ${name}`} danger testid="drain"
             effect={
               <>
-                <p><strong>{traffic}</strong> move to {others === 0 ? <strong class="tone-bad">no other node of group {n.group}: its clients are left without one</strong> : <strong>{plural(others, "node")}</strong>}.</p>
-                <p>{name} stays up, not ready, and answers <code>Connection: close</code> until it is let in again.</p>
+                <p><strong>{traffic}</strong> move to {others === 0 ? <strong class="tone-bad">no other node of group {n.group}: its clients will not be served</strong> : <strong>{plural(others, "node")}</strong>}.</p>
+                <p>{name} keeps running, reports not ready, and responds with <code>Connection: close</code> until it is undrained.</p>
               </>
             }
           />
         )}
         <Act
           store={store} action={restartNode(n.id)} label={`Restart ${name}`} disabled={gone} testid="restart"
-          effect={<p>A second worker of {name} takes over its sockets, then the first finishes what it has and ends: <strong>{traffic}</strong> go on, and no request should fail.</p>}
+          effect={<p>A new worker takes over the sockets of {name}, and the old one finishes its requests and exits. Its <strong>{traffic}</strong> continue, and no request should fail.</p>}
         />
         {may(me, "admin") && (
           <span class="apart">
             <Act
               store={store} action={forgetNode(n.id)} label={`Forget ${name}`} danger testid="forget" after={(d) => d.state === "done" && navigate(store, "/nodes")}
-              effect={<p>{name} loses its identity{gone ? "" : ` and falls back to its own file and the fallback rate; it serves ${traffic} now`}. A valid join token enrolls it anew. The gossip key is changed on all other nodes.</p>}
+              effect={<p>{name} loses its identity{gone ? "" : ` and falls back to its own file and the fallback rate; it serves ${traffic} now`}. It can enroll again with a valid join token. The gossip key is rotated on all other nodes.</p>}
             />
             <Act
               store={store} action={revokeNode(n.id)} label={`Bar ${name}`} danger after={(d) => d.state === "done" && navigate(store, "/nodes")}
-              effect={<p>The key and the id of {name} are barred <strong>for good</strong>: it never enrolls with them again{gone ? "" : `. It serves ${traffic} now`}.</p>}
+              effect={<p>The key and ID of {name} are blocked <strong>permanently</strong>: it can never enroll with them again{gone ? "" : `. It serves ${traffic} now`}.</p>}
               testid="revoke"
             />
           </span>
         )}
       </div>
-      <Progress store={store} of={drainNode(n.id).key} done={() => (draining(n) ? `Draining: ${n.activity && n.activity.requests_per_second > 0 ? `${traffic} still arrive (mean of the last minute)` : "no requests arrive any more"}.` : `Ordered ${begun === undefined ? "" : span(Date.now() - begun)} ago; waiting for ${name} to say so.`)} />
+      <Progress store={store} of={drainNode(n.id).key} done={() => (draining(n) ? `Draining: ${n.activity && n.activity.requests_per_second > 0 ? `${traffic} still arrive (mean of the last minute)` : "no more requests are arriving"}.` : `Requested ${begun === undefined ? "" : span(Date.now() - begun)} ago; waiting for ${name} to confirm.`)} />
       <Progress store={store} of={restartNode(n.id).key} done={(d) => restartWords(events, n.id, name, d.at)} />
       <Progress store={store} of={forgetNode(n.id).key} />
     </div>
@@ -156,7 +156,7 @@ const draining = (n: Node): boolean => (n.conditions ?? []).some((c) => c.kind =
 /** A restart is done when the node reports it. */
 function restartWords(events: readonly Event[], id: string, name: string, at: number): string {
   const reported = events.find((e) => e.kind === "node.restarted" && e.node === id && Date.parse(e.time) > at - 2000);
-  return reported ? `${name} reports the restart done, after ${span(Math.max(0, Date.parse(reported.time) - at))}.` : `Ordered; waiting for ${name} to report it done.`;
+  return reported ? `${name} finished restarting after ${span(Math.max(0, Date.parse(reported.time) - at))}.` : `Restart requested; waiting for ${name} to confirm.`;
 }
 
 /** What is left of the lease, counted down. */
@@ -165,7 +165,7 @@ function Lease({ n, now }: { n: Node; now: number }) {
   const expires = parseTime(n.lease?.expires);
   if (expires === undefined) return <span class={n.managed ? "tone-bad" : undefined}>{n.managed ? "none" : NONE}</span>;
   const holds = expires > now && !leaseEnded(n);
-  return <time dateTime={new Date(expires).toISOString()} title={hoverTime(expires, now)} class={holds ? undefined : "tone-bad"}>{holds ? `ends in ${countdown(expires - now)}${n.lease?.state === "warning" ? ", and is not renewed" : ""}` : `ended ${span(Math.max(0, now - expires))} ago`}</time>;
+  return <time dateTime={new Date(expires).toISOString()} title={hoverTime(expires, now)} class={holds ? undefined : "tone-bad"}>{holds ? `expires in ${countdown(expires - now)}${n.lease?.state === "warning" ? "; renewal is overdue" : ""}` : `expired ${span(Math.max(0, now - expires))} ago`}</time>;
 }
 
 const NO_EVENTS: readonly Event[] = [];
@@ -181,7 +181,7 @@ function History({ store, n }: { store: Store; n: Node }) {
   }, [past, live, n.id]);
   return (
     <section aria-labelledby="events-title" data-testid="history">
-      <header class="bar"><h2 id="events-title">Its history</h2></header>
+      <header class="bar"><h2 id="events-title">History</h2></header>
       {n.managed && <Ribbon list={stretches(events, n.state, now)} now={now} />}
       <EventList store={store} keep={always} list={events} />
     </section>
@@ -245,7 +245,7 @@ export function BackendPage({ store, id }: { store: Store; id: string }) {
       <Reasons traffic={traffic} search={{ backend: id }} window={window} />
       <Charts store={store} />
       <section aria-labelledby="nodes-title">
-        <header class="bar"><h2 id="nodes-title">Seen from each node</h2><span class="aside">{from ? `fails${from}` : window}</span></header>
+        <header class="bar"><h2 id="nodes-title">Seen from each node</h2><span class="aside">{from ? `failing${from}` : window}</span></header>
         <CallsTable store={store} calls={calls} by="node" search={{ backend: id }} />
       </section>
     </>

@@ -41,7 +41,7 @@ export function DiffPage({ store, id }: { store: Store; id: string }) {
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>{from} → {to}</h1>
           <span class="pick">{pick("From", from, (n) => diffHref(id, n, to))} {pick("to", to, (n) => diffHref(id, from, n))}</span>
         </header>
-        {missing !== false && missing !== undefined ? <p class="problem">There is no revision {missing} of {id}, or its bytes were dropped with the old history.</p> : null}
+        {missing !== false && missing !== undefined ? <p class="problem">There is no revision {missing} of {id}, or its content was deleted with the old history.</p> : null}
         <Pending what="The structure" state={structure.state} problem={structure.problem} has={structure.body !== undefined}>
           {structure.body && <Structure d={structure.body} />}
         </Pending>
@@ -49,7 +49,7 @@ export function DiffPage({ store, id }: { store: Store; id: string }) {
       <section aria-labelledby="lines-title">
         <header class="bar"><h2 id="lines-title">Side by side</h2></header>
         {[left, right].map((x, i) => x.state === "failed" && <p key={i} class="problem">Revision {i === 0 ? from : to} cannot be read: {x.problem}.</p>)}
-        {left.body !== undefined && right.body !== undefined ? <SideBySide before={left.body} after={right.body} left={`Revision ${from}`} right={`Revision ${to}`} label="Side by side" /> : left.state !== "failed" && right.state !== "failed" && !missing && <p class="waiting">Reading both revisions…</p>}
+        {left.body !== undefined && right.body !== undefined ? <SideBySide before={left.body} after={right.body} left={`Revision ${from}`} right={`Revision ${to}`} label="Side by side" /> : left.state !== "failed" && right.state !== "failed" && !missing && <p class="waiting">Loading both revisions…</p>}
       </section>
     </>
   );
@@ -67,9 +67,9 @@ export function Structure({ d }: { d: Diff }) {
   const service = d.service ?? [];
   return (
     <div class="structure" data-testid="structure">
-      {d.removes_traffic && <p class="problem bad"><strong>An endpoint with traffic goes.</strong> Its callers will get 404.</p>}
+      {d.removes_traffic && <p class="problem bad"><strong>An endpoint that has traffic is removed.</strong> Its clients will get 404.</p>}
       {d.note && <p class="note">{d.note}</p>}
-      {endpoints.length === 0 && service.length === 0 && !d.lines && <p class="none">No endpoint and no setting differs.</p>}
+      {endpoints.length === 0 && service.length === 0 && !d.lines && <p class="none">No endpoints or settings differ.</p>}
       {endpoints.length > 0 && (
         <div class="tablebox scroll">
           <table class="rows difftable">
@@ -79,7 +79,7 @@ export function Structure({ d }: { d: Diff }) {
           </table>
         </div>
       )}
-      {shown.length < endpoints.length && <p class="aside">This leaves out {plural(endpoints.length - shown.length, "endpoint")} with the least traffic. <code>binnacle config diff</code> lists all.</p>}
+      {shown.length < endpoints.length && <p class="aside">Not shown: {plural(endpoints.length - shown.length, "endpoint")} with the least traffic. <code>binnacle config diff</code> lists all.</p>}
       {service.length > 0 && (
         <div class="tablebox">
           <h2>Service settings</h2>
@@ -134,10 +134,10 @@ export function SideBySide({ before, after, left, right, label }: { before: stri
   if (!result) return <p class="note">Together they have {exact(before.length + after.length)} characters, too many to compare here: use <code>binnacle config diff</code>.</p>;
   const lines = result.hunks.reduce((n, h) => n + h.pairs.length, 0);
   if (lines > MOST_LINES) return <p class="note">The differences span {exact(lines)} lines, too many to show here.</p>;
-  if (result.hunks.length === 0) return <p class="none">Not a byte differs.</p>;
+  if (result.hunks.length === 0) return <p class="none">The files are identical.</p>;
   return (
     <>
-      {result.laidOut && <p class="aside">One of them was a single line; it is laid out to be compared.</p>}
+      {result.laidOut && <p class="aside">One file was a single line and has been formatted for comparison.</p>}
       <div class="tablebox scroll" tabIndex={0} role="region" aria-label={`${label}, scrolling`}>
         <table class="sides" data-testid="sides">
           <colgroup><col class="number" /><col /><col class="number" /><col /></colgroup>

@@ -30,7 +30,7 @@ export function EditPage({ store, id }: { store: Store; id: string }) {
         <GitNote group={group} />
       </section>
       {code === undefined && <p class="waiting">Loading the editor…</p>}
-      {code === "failed" && <p class="problem" role="alert">The editor cannot be loaded. The manager may be away, or may have been upgraded: reload the page.</p>}
+      {code === "failed" && <p class="problem" role="alert">The editor cannot be loaded. The manager may be unreachable or may have been upgraded. Reload the page.</p>}
       {typeof code === "object" && <code.Editor key={`${title} ${readOnly}`} store={store} group={group} revision={pinned ?? group.current ?? 0} endpoint={endpoint} readOnly={readOnly} />}
     </>
   );

@@ -46,7 +46,7 @@ export function Empty({ overview }: { overview: Overview }) {
           <CopyBlock text={block} />
         </li>
         <li>
-          <p>Copy <code>join.token</code> from the manager's tokens directory, which it printed at its start, to <code>/etc/binnacle/join.token</code> on the gateway.</p>
+          <p>Copy <code>join.token</code> from the manager's tokens directory, whose path it prints at startup, to <code>/etc/binnacle/join.token</code> on the gateway.</p>
         </li>
         <li>
           <p>Start it with <code>binnacle-gateway run -c krakend.json</code>. It keeps serving as before.</p>

@@ -29,7 +29,7 @@ export function EndpointPage({ store }: { store: Store }) {
   const traffic = useData(store, paths.traffic);
   const calls = useData(store, paths.calls);
   const failed = useData(store, paths.failed);
-  if (e.route === "") return <section class="gone"><h1>The address names no endpoint</h1><p><a href="/endpoints">All endpoints</a></p></section>;
+  if (e.route === "") return <section class="gone"><h1>The URL does not specify an endpoint</h1><p><a href="/endpoints">All endpoints</a></p></section>;
   const now = managerNow(store.state, Date.now());
   const row = traffic.body?.rows?.[0];
   const groups = groupsOfEndpoint(e, w, me, data);
@@ -50,7 +50,7 @@ export function EndpointPage({ store }: { store: Store }) {
             <Fact name="Total" testid="endpoint-total">{exact(row?.requests ?? 0)}</Fact>
             <Fact name="Not served in full">{row ? ratio(failureShare(row.failures, row)) : NONE}</Fact>
             <Quantiles latency={row?.latency} />
-            <Fact name="Mean in the gateway" testid="split-gateway">{seconds(row?.split?.gateway)}</Fact>
+            <Fact name="Mean time in the gateway" testid="split-gateway">{seconds(row?.split?.gateway)}</Fact>
             <Fact name="Mean in backends" testid="split-backends">{seconds(row?.split?.backends)}</Fact>
           </Facts>
         )}
@@ -67,7 +67,7 @@ export function EndpointPage({ store }: { store: Store }) {
           <a href={requestsHref({ ...e, failed: "true" })}>All failed</a>
           <a href={requestsHref({ ...e, slow: "true" })}>Unusually slow</a>
         </header>
-        {me && !mayReadRequests(me) ? <NoRequests me={me} /> : <RequestTable store={store} found={failed} empty="No failed request was kept in this window." />}
+        {me && !mayReadRequests(me) ? <NoRequests me={me} /> : <RequestTable store={store} found={failed} empty="No failed requests were stored in this window." />}
       </section>
       <section aria-labelledby="calls-title">
         <header class="bar"><h2 id="calls-title">Backends it calls</h2><WindowName store={store} /></header>

@@ -49,7 +49,7 @@ export function EventList({ store, keep, list, marked = 0, most = MOST }: { stor
   useEffect(() => {
     if (there) document.getElementById(`event-${marked}`)?.scrollIntoView({ block: "center" });
   }, [marked, there]);
-  if (kept.length === 0) return <p class="none">{list || read ? "No events." : "Reading the events…"}</p>;
+  if (kept.length === 0) return <p class="none">{list || read ? "No events." : "Loading events…"}</p>;
   return (
     <>
       <ol class="events">
@@ -65,7 +65,7 @@ export function EventList({ store, keep, list, marked = 0, most = MOST }: { stor
           </li>
         ))}
       </ol>
-      {most === MOST && kept.length > MOST && <p class="aside">{exact(kept.length - MOST)} older ones are left out: narrow the filter.</p>}
+      {most === MOST && kept.length > MOST && <p class="aside">{exact(kept.length - MOST)} older events are not shown. Narrow the filter to see them.</p>}
     </>
   );
 }

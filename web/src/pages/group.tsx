@@ -47,8 +47,8 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         </header>
         <GitNote group={g} />
         <Facts>
-          <Fact name="Should run" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
-          <Fact name="Runs">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : x.revision}{" "}</span>)}</Fact>
+          <Fact name="Desired" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
+          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : x.revision}{" "}</span>)}</Fact>
           <Fact name={`Requests, ${windowLabel(w, managerNow(store.state, Date.now()))}`}>{rate((isNow(w) ? g.activity : past)?.requests_per_second)}</Fact>
           <Fact name="Format">{g.format}</Fact>
         </Facts>
@@ -56,18 +56,18 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           <div class="row">
             {g.current !== undefined && g.format !== "opaque" && <a class="button button-primary" href={endpointsHref(id)} data-testid="endpoints">Endpoints</a>}
             <a class="button" href={`${groupHref(id)}/credentials`} data-testid="credentials">Credentials</a>
-            <a class="button" href={editHref(id)} data-testid="edit">{g.git ? "Read the text" : "Edit the text"}</a>
+            <a class="button" href={editHref(id)} data-testid="edit">{g.git ? "View the file" : "Edit the file"}</a>
             {!g.git && <a class="button" href={uploadHref(id)} data-testid="upload">Upload a revision</a>}
             {back !== undefined && (
               <Act
                 store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
-                effect={<p><strong>{plural(alive, "node")}</strong> of {id} {alive === 1 ? "goes" : "go"} back from revision {g.desired} to <strong>{back}</strong>, the last that worked; {rate(g.activity?.requests_per_second)} go on.</p>}
+                effect={<p><strong>{plural(alive, "node")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
                 after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
               />
             )}
             <Act
               store={store} action={restartGroup(id)} label={`Restart ${plural(alive, "node")}`} disabled={alive === 0 || running !== undefined} testid="restart-group"
-              effect={<p>The workers of <strong>{plural(alive, "node")}</strong> are restarted one after the other: each drains, restarts and is ready before the next; {rate(g.activity?.requests_per_second)} go on.</p>}
+              effect={<p>The workers of <strong>{plural(alive, "node")}</strong> are restarted one at a time. Each drains, restarts and becomes ready before the next. The group serves {rate(g.activity?.requests_per_second)}.</p>}
               after={(d) => d.state === "done" && (d.body as Rollout | undefined)?.id && navigate(store, rolloutHref((d.body as Rollout).id))}
             />
           </div>
@@ -76,7 +76,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         </div>
         {running && (
           <p class="note" data-testid="running">
-            <a href={rolloutHref(running.id)}>{running.strategy === "restart" ? "A restart" : `The rollout of revision ${running.to}`}</a> is under way: <RolloutMark r={running} /> <RolloutProgress r={running} />{running.reason ? `. ${running.reason}` : ""}
+            <a href={rolloutHref(running.id)}>{running.strategy === "restart" ? "A restart" : `The rollout of revision ${running.to}`}</a> is in progress: <RolloutMark r={running} /> <RolloutProgress r={running} />{running.reason ? `. ${running.reason}` : ""}
           </p>
         )}
       </section>
@@ -104,7 +104,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
   const [sort, setSort] = useState("");
   const on = (n: number): number => nodes.find((x) => x.revision === n)?.nodes.length ?? 0;
   const columns: Column<Revision>[] = [
-    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}{r.number === current && current !== desired && <span class="tag" title="the next edit builds on it">current</span>}</> },
+    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
     ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
     { key: "nodes", label: "Nodes", title: "nodes that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
@@ -125,7 +125,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     },
   ];
   const newest = [...revisions].sort((a, b) => b.number - a.number);
-  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="Nothing was uploaded yet: the nodes run their own files." />;
+  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="No revisions have been uploaded yet. The nodes run their own files." />;
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */
@@ -152,9 +152,9 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
       </fieldset>
       {strategy === "steps" ? (
         <>
-          <p class="aside">After each step the nodes that have the revision are compared with those that do not, by their telemetry. A gate that fails rolls all of them back; one with too few requests holds.</p>
+          <p class="aside">After each step, a gate compares the telemetry of the updated nodes with that of the others. If the gate fails, all updated nodes roll back. If there are too few requests, the rollout waits.</p>
           <table class="steplist">
-            <thead><tr><th scope="col">Step</th><th scope="col" colSpan={2}>Reaches</th><th scope="col">Watched for, in seconds</th><th scope="col">That is</th><td /></tr></thead>
+            <thead><tr><th scope="col">Step</th><th scope="col" colSpan={2}>Size</th><th scope="col">Bake time (seconds)</th><th scope="col">Nodes</th><td /></tr></thead>
             <tbody>
               {steps.map((s, i) => (
                 <tr key={i}>
@@ -166,9 +166,9 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
                       <option value="percent">%</option>
                     </select>
                   </td>
-                  <td><input type="number" min={0} aria-label={`Step ${i + 1} is watched for, in seconds`} value={s.bake} onInput={(e) => change(i, { ...s, bake: Number(e.currentTarget.value) })} data-testid={`bake-${i}`} /></td>
+                  <td><input type="number" min={0} aria-label={`Bake time of step ${i + 1} in seconds`} value={s.bake} onInput={(e) => change(i, { ...s, bake: Number(e.currentTarget.value) })} data-testid={`bake-${i}`} /></td>
                   <td class="aside">{span(s.bake * 1000)}, {exact(reach(s, size))} of {exact(size)}</td>
-                  <td>{steps.length > 1 && <button type="button" class="linkish" onClick={() => setSteps(steps.filter((_, k) => k !== i))} aria-label={`Leave out step ${i + 1}`}>Leave out</button>}</td>
+                  <td>{steps.length > 1 && <button type="button" class="linkish" onClick={() => setSteps(steps.filter((_, k) => k !== i))} aria-label={`Remove step ${i + 1}`}>Remove</button>}</td>
                 </tr>
               ))}
             </tbody>
@@ -176,7 +176,7 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
           <button type="button" class="linkish" onClick={() => setSteps([...steps.slice(0, -1), { percent: 50, bake: 120 }, ...steps.slice(-1)])}>Add a step</button>
         </>
       ) : (
-        <p class="note">All nodes get it at once, and no gate compares them. The revision is taken back only if it ends workers, or if most requests fail with it. Nodes refuse what they cannot build.</p>
+        <p class="note">All nodes are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Nodes refuse a revision that they cannot build.</p>
       )}
       {problem && <p class="problem" role="status">{problem}</p>}
       <div class="actions">
@@ -190,7 +190,7 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
                   {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "node") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "node")}</strong> get revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
                 </p>
                 {diff?.body?.removes_traffic && <p class="tone-bad">{removed(diff.body)}</p>}
-                {running && <p class="tone-warn">The rollout of revision {running.to} that is under way ends: this one takes its place.</p>}
+                {running && <p class="tone-warn">This replaces the running rollout of revision {running.to}.</p>}
               </>
             }
             after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
@@ -208,17 +208,17 @@ function removed(d: Diff): string {
   const gone = (d.endpoints ?? []).filter((e) => e.change === "removed" && (e.traffic?.requests ?? 0) > 0);
   const all = gone.reduce((n, e) => n + (e.traffic?.requests ?? 0), 0);
   const first = gone[0];
-  return `${plural(gone.length, "endpoint")} with traffic ${gone.length === 1 ? "goes" : "go"}${first ? `, ${first.endpoint}${gone.length > 1 ? " the first" : ""}` : ""}: ${exact(all)} requests in the last 24 h.`;
+  return `${plural(gone.length, "endpoint")} with traffic will be removed${first ? ` (${gone.length > 1 ? "including " : ""}${first.endpoint})` : ""}: ${exact(all)} requests in the last 24 h.`;
 }
 
 function DiffSummary({ group, diff, problem, from, to }: { group: string; diff: Diff | undefined; problem: string; from: number; to: number }) {
-  if (!diff) return <p class="aside">{problem ? `The difference to revision ${from} cannot be told: ${problem}.` : `Comparing with revision ${from}…`} <a href={diffHref(group, from, to)}>Compare line by line</a></p>;
+  if (!diff) return <p class="aside">{problem ? `Could not compare with revision ${from}: ${problem}.` : `Comparing with revision ${from}…`} <a href={diffHref(group, from, to)}>Compare line by line</a></p>;
   const count = (change: string): number => (diff.endpoints ?? []).filter((e) => e.change === change).length;
   const parts = (["added", "changed", "removed"] as const).filter((c) => count(c) > 0).map((c) => `${plural(count(c), "endpoint")} ${c}`);
   if (diff.service?.length) parts.push(`${plural(diff.service.length, "service setting")} changed`);
   return (
     <p>
-      Against revision {from}: {parts.length > 0 ? parts.join(", ") : "nothing that matters differs"}. <a href={diffHref(group, from, to)}>Compare</a>
+      Compared with revision {from}: {parts.length > 0 ? parts.join(", ") : "no functional changes"}. <a href={diffHref(group, from, to)}>Compare</a>
       {diff.removes_traffic && <strong class="tone-bad"> {removed(diff)}</strong>}
     </p>
   );

@@ -23,8 +23,8 @@ const COLUMNS: readonly Column<Endpoint>[] = [
   { key: "ratio", label: "Error ratio", num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
-  { key: "limit", label: "Rate limit", title: "on each node, unless it says otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
-  { key: "access", label: "Who may call", title: "by the endpoint's token check", sort: (e) => e.access, cell: (e) => cut(e.access) },
+  { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
+  { key: "access", label: "Access", title: "based on the endpoint's authentication settings", sort: (e) => e.access, cell: (e) => cut(e.access) },
 ];
 
 const FIELD_NAMES = ["path", "method", "backend", "limit", "access"];
@@ -46,7 +46,7 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
           {group && (
             <span class="apart">
               {!group.git && list.body && !textOnly && <a class="button button-primary" href={editEndpointHref(id)} data-testid="add-endpoint">Add an endpoint</a>}
-              <a class="button" href={editHref(id)}>{group.git ? "Read the text" : "Edit the text"}</a>
+              <a class="button" href={editHref(id)}>{group.git ? "View the file" : "Edit the file"}</a>
             </span>
           )}
         </header>

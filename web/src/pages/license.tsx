@@ -30,7 +30,7 @@ export function LicensePage({ store }: { store: Store }) {
       </section>
       {may(me, "admin") && <Install store={store} />}
       <section aria-labelledby="events-title">
-        <header class="bar"><h2 id="events-title">Its events</h2></header>
+        <header class="bar"><h2 id="events-title">Events</h2></header>
         <EventList store={store} keep={(e) => e.kind.startsWith("license.")} />
       </section>
     </>
@@ -49,18 +49,18 @@ function About({ store, l }: { store: Store; l: License }) {
         <Fact name="Plan">{l.plan || NONE}</Fact>
         <Fact name="Seats"><span class={full ? "tone-warn" : undefined} data-testid="seats">{l.seats === 0 ? `${exact(l.seats_used)} used, no limit` : `${exact(l.seats_used)} of ${exact(l.seats)}`}</span></Fact>
         <Fact name="Ends">{expires === undefined ? "never" : <><Time at={expires} now={now} /> <span class={expires < now ? "tone-bad" : "aside"}>{expires < now ? `${span(now - expires)} ago` : `in ${span(expires - now)}`}</span></>}</Fact>
-        <Fact name="Grace after that">{l.grace > 0 ? span(l.grace * 1000) : "none"}</Fact>
+        <Fact name="Grace period">{l.grace > 0 ? span(l.grace * 1000) : "none"}</Fact>
         <Fact name="Leases"><span class={leases.fallen ? "tone-bad" : leases.warning ? "tone-warn" : undefined} data-testid="leases">{`${exact(leases.valid ?? 0)} valid, ${exact(leases.warning ?? 0)} warning, ${exact(leases.fallen ?? 0)} fallen`}</span></Fact>
-        <Fact name="Nodes go on without the manager">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
+        <Fact name="Without the manager, nodes serve">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
         <Fact name="Customer">{l.customer || NONE}</Fact>
         <Fact name="Features">{l.features?.length ? l.features.join(", ") : NONE}</Fact>
         <Fact name="Issuer">{l.issuer || NONE}</Fact>
         <Fact name="Id">{l.id ? <code>{l.id}</code> : NONE}</Fact>
       </Facts>
       {l.seats > 0 && <progress class={full ? "seats full" : "seats"} max={l.seats} value={Math.min(l.seats, l.seats_used)} aria-label="Seats used" />}
-      {l.over_seats ? <p class="note">{`${plural(l.over_seats, "node is", "nodes are")} over the seats: a lease is kept to its end, and no other is given until a seat is free.`}</p> : null}
-      {full && <p class="note">All seats are taken: another node is refused. Forget nodes that are gone for good, or install a larger license.</p>}
-      <p class="aside">Whatever the license says, no node stops serving: without a lease it goes on, at most at the rate above.</p>
+      {l.over_seats ? <p class="note">{`${plural(l.over_seats, "node is", "nodes are")} over the seat limit. Existing leases stay valid until they expire, but no new ones are issued until a seat is free.`}</p> : null}
+      {full && <p class="note">All seats are in use, so new nodes are rejected. Forget nodes that are permanently gone, or install a larger license.</p>}
+      <p class="aside">The license never stops a node from serving. A node without a lease is limited to the rate above.</p>
     </>
   );
 }
@@ -70,13 +70,13 @@ function Install({ store }: { store: Store }) {
   const action = installLicense(text.trim());
   return (
     <section aria-labelledby="install-title">
-      <header class="bar"><h2 id="install-title">Install another</h2></header>
+      <header class="bar"><h2 id="install-title">Install a new license</h2></header>
       <div class="panel form">
         <label class="field">License
           <textarea class="code" rows={4} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="eyJ…" data-testid="license-text" />
         </label>
         <div class="actions">
-          <div class="row"><Act store={store} action={action} label="Install the license" primary disabled={text.trim() === ""} testid="license-install" effect={<p>It takes the place of the current one at once, on all nodes, when its signature holds. Leases that were given stay valid to their end.</p>} after={(d) => d.state === "done" && setText("")} /></div>
+          <div class="row"><Act store={store} action={action} label="Install the license" primary disabled={text.trim() === ""} testid="license-install" effect={<p>If its signature is valid, it replaces the current license on all nodes immediately. Existing leases stay valid until they expire.</p>} after={(d) => d.state === "done" && setText("")} /></div>
           <Progress store={store} of={action.key} done={() => "Installed."} />
         </div>
       </div>

@@ -31,7 +31,7 @@ export function ManagersPage({ store }: { store: Store }) {
         </Pending>
       </section>
       <section aria-labelledby="events-title">
-        <header class="bar"><h2 id="events-title">Their events</h2></header>
+        <header class="bar"><h2 id="events-title">Events</h2></header>
         <EventList store={store} keep={(e) => e.kind.startsWith("manager.") || e.kind === "state.restored"} />
       </section>
     </>
@@ -44,7 +44,7 @@ function columns(now: number): Column<Manager>[] {
     { key: "name", label: "Name", sort: (m) => m.name, cell: (m) => <>{m.name}{m.self && <span class="aside"> (this one)</span>}</> },
     { key: "role", label: "Role", title: "A follower votes and can lead. A copy does neither.", sort: (m) => m.role, cell: (m) => <Role of={m} now={now} /> },
     { key: "nodes", label: "Nodes", title: "Nodes that poll it", num: true, sort: (m) => m.nodes ?? 0, cell: (m) => exact(m.nodes ?? 0) },
-    { key: "history", label: "History", title: "Other managers answer for the telemetry that it lacks", sort: history, cell: ifAnswers(history) },
+    { key: "history", label: "History", title: "Other managers serve the telemetry that it is missing", sort: history, cell: ifAnswers(history) },
     { key: "lag", label: "Lag", title: "How far its telemetry is behind", num: true, sort: (m) => m.history?.lag ?? 0, cell: ifAnswers((m) => seconds(m.history?.lag)) },
     { key: "clock", label: "Clock", title: "How far its clock is ahead", num: true, sort: (m) => m.clock ?? 0, cell: ifAnswers((m) => seconds(m.clock)) },
     { key: "version", label: "Version", minor: true, sort: (m) => m.version, cell: buildOf },
@@ -54,7 +54,7 @@ function columns(now: number): Column<Manager>[] {
 
 function Role({ of: m, now }: { of: Manager; now: number }) {
   if (!m.silent_since) return <span class="state state-good"><Shape tone="good" />{m.role}</span>;
-  return <span class="state state-bad"><Shape tone="bad" />silent since <Time at={parseTime(m.silent_since)} now={now} /></span>;
+  return <span class="state state-bad"><Shape tone="bad" />unreachable since <Time at={parseTime(m.silent_since)} now={now} /></span>;
 }
 
 const seconds = (n = 0): string => `${n.toFixed(1)} s`;

@@ -65,7 +65,7 @@ export function MatrixPage({ store }: { store: Store }) {
         <WindowPicker store={store} />
       </header>
       {!overview ? (
-        <p class="waiting">Waiting for the manager's first answer…</p>
+        <p class="waiting">Connecting to the manager…</p>
       ) : unread ? (
         <Pending what="The matrix" state={unread.state} problem={unread.problem} has={false}>{null}</Pending>
       ) : columns.length === 0 || rows.length === 0 ? (
@@ -74,7 +74,7 @@ export function MatrixPage({ store }: { store: Store }) {
         <>
           <div class="findings" data-testid="findings">
             {view.findings.length === 0 && ejections.size === 0 ? (
-              <p class="sentence">{view.columns.some((c) => c.failing > 0) ? "Single calls fail; no backend fails from everywhere and no node is cut off." : "Every node reaches every backend it calls."}</p>
+              <p class="sentence">{view.columns.some((c) => c.failing > 0) ? "Some calls are failing, but no backend is failing on all nodes and no node is cut off." : "Every node reaches every backend it calls."}</p>
             ) : (
               view.findings.map((f) => (
                 <p class="sentence" key={f.text + (f.node ?? f.backend)}>
@@ -94,7 +94,7 @@ export function MatrixPage({ store }: { store: Store }) {
           </p>
           <div class="matrixbox" tabIndex={0} role="region" aria-label="Matrix, scrolling" onMouseLeave={() => setAt(undefined)}>
             <table class={columns.length <= FEW ? "matrix few" : "matrix"} data-testid="matrix">
-              <caption class="sr">Error ratio of calls, nodes down, backends across, worst first</caption>
+              <caption class="sr">Error ratio of calls, with nodes in rows and backends in columns, worst first</caption>
               <thead>
                 <tr>
                   <td />

@@ -63,7 +63,7 @@ function Frame({ store }: { store: Store }) {
   return (
     <section class="headline">
       <p class="sentence" data-testid="sentence">
-        {link.state === "lost" ? `No data: ${link.problem}. This page goes on trying.` : waits ? "Waiting for the manager's first answer…" : "\u00a0"}
+        {link.state === "lost" ? `No data: ${link.problem}. Reconnecting…` : waits ? "Connecting to the manager…" : "\u00a0"}
       </p>
     </section>
   );
@@ -144,7 +144,7 @@ function Attention({ store, troubles, notices }: { store: Store; troubles: reado
         <h2 id="attention-title">Needs attention</h2>
       </header>
       {troubles.length === 0 ? (
-        <p class="calm">Nothing. All is as it should be.</p>
+        <p class="calm">Nothing needs attention.</p>
       ) : (
         <ul>
           {troubles.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}
@@ -158,7 +158,7 @@ function Attention({ store, troubles, notices }: { store: Store; troubles: reado
       )}
       {notices.length > 0 && (
         <>
-          <h3>Going on</h3>
+          <h3>In progress</h3>
           <ul>{notices.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
           {notices.length > MOST_TROUBLES && <p class="aside">and {exact(notices.length - MOST_TROUBLES)} more</p>}
         </>

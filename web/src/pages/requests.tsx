@@ -25,12 +25,12 @@ export function RequestsPage({ store }: { store: Store }) {
       <header class="bar">
         <h1 id="title">Requests</h1>
         <RequestForms here="Requests" />
-        <span class="aside">{byID(search) ? "all that are kept" : windowLabel(w, managerNow(store.state, Date.now()), REQUESTS_S)}</span>
+        <span class="aside">{byID(search) ? "all stored requests" : windowLabel(w, managerNow(store.state, Date.now()), REQUESTS_S)}</span>
         <WindowPicker store={store} />
       </header>
       <SearchForm store={store} query={query} />
-      {paths.length > 1 && count > 0 && !byID(search) && <p class="note">No request has this reason itself. These called the backend and failed.</p>}
-      <RequestTable store={store} found={found} empty="No kept request matches. Choose a longer window, or remove a filter." />
+      {paths.length > 1 && count > 0 && !byID(search) && <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>}
+      <RequestTable store={store} found={found} empty="No stored request matches. Choose a longer window, or remove a filter." />
       <p class="aside below">
         {count >= limit && `These are the newest ${exact(count)}. `}
         {count >= limit && limit < MOST_REQUESTS && <><a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>. </>}

@@ -105,29 +105,29 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
             store={store} action={steerRollout(r, "promote")} label={promoteLabel(r)} primary={r.steps?.[r.step ?? 0]?.state === "asking"} testid="promote"
             effect={
               <>
-                <p>The step passes without its gate, in your name. {after ? <><strong>{plural(more, "more node")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} have it then.</> : <>All {exact(group.length)} nodes keep revision {r.to}.</>}</p>
-                {verdict && <p>The gate says <VerdictMark result={verdict.result} />: {verdict.reason}</p>}
+                <p>This skips the step's gate and is recorded under your name. {after ? <><strong>{plural(more, "more node")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} will then have it.</> : <>All {exact(group.length)} nodes keep revision {r.to}.</>}</p>
+                {verdict && <p>Gate result: <VerdictMark result={verdict.result} />: {verdict.reason}</p>}
               </>
             }
           />
         )}
         {steered && r.state === "running" && <Act store={store} action={steerRollout(r, "pause")} label="Pause" testid="pause" />}
-        {steered && r.state === "paused" && <Act store={store} action={steerRollout(r, "resume")} label="Resume" testid="resume" effect={<p>The rollout goes on from step {exact((r.step ?? 0) + 1)}.</p>} />}
+        {steered && r.state === "paused" && <Act store={store} action={steerRollout(r, "resume")} label="Resume" testid="resume" effect={<p>The rollout continues from step {exact((r.step ?? 0) + 1)}.</p>} />}
         {underWay(r.state) && r.state !== "rolling_back" && (
           <Act
             store={store} action={steerRollout(r, "abort")} danger testid="abort"
             label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "node")} to ${r.from === 0 ? "own files" : r.from}`}
-            effect={r.strategy === "restart" ? <p>Nodes that were not restarted yet stay as they are.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> {count === 1 ? "goes" : "go"} back to {revisionName(r.from)}. The group serves {traffic}.</p>}
+            effect={r.strategy === "restart" ? <p>The remaining nodes will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
           />
         )}
         {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
           <Act
             store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "node")} from ${r.to} to ${back}`} danger testid="rollback"
-            effect={<p><strong>{plural(group.length, "node")}</strong> go back to revision {back}, the last other one that worked. The group serves {traffic}.</p>}
+            effect={<p><strong>{plural(group.length, "node")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
             after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
           />
         )}
-        {r.state === "completed" && <a class="button button-plain" href={groupHref(r.group)}>To group {r.group}</a>}
+        {r.state === "completed" && <a class="button button-plain" href={groupHref(r.group)}>Go to group {r.group}</a>}
         {(r.state === "failed" || r.state === "aborted" || r.state === "superseded") && r.strategy !== "restart" && <a class="button button-plain" href={`${groupHref(r.group)}?rollout=${r.to}`}>Try revision {r.to} again…</a>}
       </div>
       <Progress store={store} of={key} />
@@ -151,9 +151,9 @@ function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verd
   return (
     <section aria-labelledby="evidence-title" data-testid="evidence">
       <header class="bar">
-        <h2 id="evidence-title">The gate after {name}</h2>
+        <h2 id="evidence-title">Gate for {name}</h2>
         <VerdictMark result={v.result} open={open} />
-        <span class="aside">{plural(v.looks, "look")}, the newest <Time at={at} now={now} exact /></span>
+        <span class="aside">{plural(v.looks, "evaluation")}, the latest <Time at={at} now={now} exact /></span>
       </header>
       <p class={v.result === "fail" ? "problem bad" : open || v.result === "pass" ? "note good" : "note"}>{sentenceOf(v.reason)}</p>
       <Facts>
@@ -167,11 +167,14 @@ function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verd
           <EvidenceChart store={store} title="p99" testid="evidence-p99" range={paths.range} canary={paths.canary.p99} control={paths.control?.p99} atLeast={0.001} format={seconds} />
         </div>
       )}
-      {(v.comparisons?.length ?? 0) > 0 && <Comparisons list={v.comparisons ?? []} at={v.at} open={open} />}
-      {(v.saturation?.length ?? 0) > 0 && <SaturationTable list={v.saturation ?? []} at={v.at} open={open} />}
-      {v.history && <HistoryLine h={v.history} />}
-      {v.left_out ? <p class="aside">{plural(v.left_out, "comparison")} with weaker evidence {v.left_out === 1 ? "is" : "are"} left out.</p> : null}
-      {v.test && <p class="aside">Test: {v.test}. A canary as good as its control fails with a probability of at most {ratio(v.budget)}, over all comparisons and looks{v.history?.used && ", in minutes like the hours before; of at most five times that if errors rise on both sides to where they were not then"}.</p>}
+      <details class="statistics" data-testid="statistics">
+        <summary>Statistical details</summary>
+        {(v.comparisons?.length ?? 0) > 0 && <Comparisons list={v.comparisons ?? []} at={v.at} open={open} />}
+        {(v.saturation?.length ?? 0) > 0 && <SaturationTable list={v.saturation ?? []} at={v.at} open={open} />}
+        {v.history && <HistoryLine h={v.history} />}
+        {v.left_out ? <p class="aside">{plural(v.left_out, "comparison")} with weaker evidence {v.left_out === 1 ? "is" : "are"} not shown.</p> : null}
+        {v.test && <p class="aside">Test: {v.test}. A canary as good as its control fails with a probability of at most {ratio(v.budget)}, across all comparisons and evaluations{v.history?.used && ". This assumes error rates like those before the rollout; if errors rise on both sides, the probability can be up to five times higher"}.</p>}
+      </details>
     </section>
   );
 }
@@ -206,7 +209,7 @@ function EvidenceChart({ store, title, testid, range, canary, control, atLeast, 
         {data ? (
           <Plot testid={testid} label={`${title} of canary and control`} lines={data.lines} columns={data.columns} from={range.start} to={range.end} log={format === seconds && needsLog(extent(data.columns.slice(1)))} atLeast={atLeast} format={format} height={120} withTimes marks={marks} onHover={setHover} onZoom={nothing} onReset={nothing} />
         ) : (
-          <p class="waiting">{failed ? `Cannot be read: ${failed}.` : "Reading the evidence…"}</p>
+          <p class="waiting">{failed ? `Could not be loaded: ${failed}.` : "Loading…"}</p>
         )}
       </div>
       <figcaption>
@@ -233,8 +236,8 @@ function HistoryLine({ h }: { h: History }) {
   return (
     <p class="aside" data-testid="history">
       {h.used
-        ? <>The {hours} before: {share(h.sum)} failed, {ratio(h.worst)} in the worst of {plural(h.spells, "spell")} of {seconds(h.spell_seconds)}. They say what is usual, and so which test finds a worse canary. </>
-        : <>The {hours} before did not count: {h.note}. </>}
+        ? <>Baseline from the {hours} before the rollout: {share(h.sum)} failed, and {ratio(h.worst)} in the worst of {plural(h.spells, "window")} of {seconds(h.spell_seconds)}. The gate uses it to choose its test. </>
+        : <>The {hours} before the rollout were not used as a baseline: {h.note}. </>}
       <a href={`/prometheus/api/v1/query_range?${new URLSearchParams(query)}`} target="_blank" rel="noopener" title={h.query}>query</a>
     </p>
   );
@@ -244,7 +247,7 @@ const nothing = (): void => undefined;
 
 /** How often the test at a milestone fails equally good canaries, and finds worse ones. */
 const exactWords = (x: ExactTest): string =>
-  `Of equally good canaries it fails ${ratio(x.alpha)}, at most ${ratio(x.ceiling)} whatever happens to both sides${x.power ? `; of those with 2 points more errors than the usual ${ratio(x.usual ?? 0)} it finds ${ratio(x.power)}` : ""}.`;
+  `False alarm rate: ${ratio(x.alpha)} (${ratio(x.ceiling)} in the worst case).${x.power ? ` Chance of detecting an error rate 2 points above the usual ${ratio(x.usual ?? 0)}: ${ratio(x.power)}.` : ""}`;
 
 /** Comparisons shown at first; failing ones are always. */
 const FIRST = 8;
@@ -258,7 +261,7 @@ function Comparisons({ list, at, open }: { list: readonly Comparison[]; at: stri
     <div class="tablebox scroll">
       <table class="rows" data-testid="comparisons">
         <caption class="sr">Comparisons of canary and control</caption>
-        <thead><tr><th scope="col">Compared</th><th scope="col">Result</th><th scope="col" class="num">Canary</th><th scope="col" class="num">Control</th><th scope="col" class="num" title="How strongly the numbers speak against the canary; it fails when this exceeds what is needed">Evidence</th><th scope="col" class="num" title="With the budget's certainty the canary is worse by at most so many points">Worse by at most</th><th scope="col">Query</th></tr></thead>
+        <thead><tr><th scope="col">Compared</th><th scope="col">Result</th><th scope="col" class="num">Canary</th><th scope="col" class="num">Control</th><th scope="col" class="num" title="Strength of the evidence that the canary is worse (e-value). The comparison fails when it reaches the limit.">Evidence</th><th scope="col" class="num" title="Upper confidence bound on how much worse the canary is, in percentage points">Worse by at most</th><th scope="col">Query</th></tr></thead>
         <tbody>
           {shown.map((c) => (
             <tr key={`${c.what} ${c.endpoint ?? ""}`}>
@@ -266,7 +269,7 @@ function Comparisons({ list, at, open }: { list: readonly Comparison[]; at: stri
               <td data-label="Result"><VerdictMark result={c.result} open={open} /></td>
               <td class="num" data-label="Canary">{share(c.canary)}</td>
               <td class="num" data-label="Control">{share(c.control)}</td>
-              <td class="num" data-label="Evidence">{evalue(c.evidence)} <span class="aside">of {evalue(c.needed)}</span></td>
+              <td class="num" data-label="Evidence">{evalue(c.evidence)} <span class="aside">(limit {evalue(c.needed)})</span></td>
               <td class="num" data-label="Worse by at most">{c.upper ? ratio(c.upper) : NONE}</td>
               <td data-label="Query"><a href={`/prometheus/api/v1/query?${new URLSearchParams({ query: c.canary_query, time: String(time) })}`} target="_blank" rel="noopener" title={c.canary_query}>canary</a>{" · "}<a href={`/prometheus/api/v1/query?${new URLSearchParams({ query: c.control_query, time: String(time) })}`} target="_blank" rel="noopener" title={c.control_query}>control</a></td>
             </tr>
@@ -287,7 +290,7 @@ function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: 
     <div class="tablebox scroll">
       <table class="rows" data-testid="saturation">
         <caption class="sr">CPU and memory of canary and control</caption>
-        <thead><tr><th scope="col">Of one node</th><th scope="col">Result</th><th scope="col" class="num" title="The least of the last 30 s">Canary</th><th scope="col" class="num" title="The most of the same time, or of the minutes before the step">Control</th><th scope="col" class="num">Too much above</th><th scope="col">Query</th></tr></thead>
+        <thead><tr><th scope="col">Per node</th><th scope="col">Result</th><th scope="col" class="num" title="Minimum over the last 30 s">Canary</th><th scope="col" class="num" title="Maximum over the same period, or over the minutes before the step">Control</th><th scope="col" class="num">Limit</th><th scope="col">Query</th></tr></thead>
         <tbody>
           {list.map((c) => {
             const format = c.what === "memory" ? bytes : cores;
@@ -297,7 +300,7 @@ function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: 
                 <td data-label="Result"><VerdictMark result={c.result} open={open} /></td>
                 <td class="num" data-label="Canary">{format(c.canary)}</td>
                 <td class="num" data-label="Control">{format(c.control)}</td>
-                <td class="num" data-label="Too much above">{format(c.limit)}</td>
+                <td class="num" data-label="Limit">{format(c.limit)}</td>
                 <td data-label="Query"><a href={asked(c.canary_query, at)} target="_blank" rel="noopener" title={c.canary_query}>canary</a>{" · "}<a href={asked(c.control_query, c.control_at)} target="_blank" rel="noopener" title={c.control_query}>control</a></td>
               </tr>
             );

@@ -29,7 +29,7 @@ export function TokensPage({ store }: { store: Store }) {
     { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "default"}${t.short_lived ? ", short-lived" : ""}` : mayDo(t)) },
     { key: "uses", label: "Uses", num: true, sort: (t) => t.uses, raw: (t) => t.uses, cell: (t) => (t.kind === "join" && !t.declared ? (t.uses_max > 0 ? `${exact(t.uses)} of ${exact(t.uses_max)}` : exact(t.uses)) : NONE) },
     { key: "created", label: "Created", sort: (t) => parseTime(t.created), cell: (t) => <Time at={parseTime(t.created)} now={now} /> },
-    { key: "expires", label: "Ends", sort: (t) => parseTime(t.expires), cell: (t) => (t.declared ? "with its file" : ends(t, now)) },
+    { key: "expires", label: "Expires", sort: (t) => parseTime(t.expires), cell: (t) => (t.declared ? "with its file" : ends(t, now)) },
     { key: "id", label: "Id", minor: true, sort: (t) => t.id, cell: (t) => <code>{t.id}</code> },
     {
       key: "do", label: "", sort: () => undefined,
@@ -37,7 +37,7 @@ export function TokensPage({ store }: { store: Store }) {
         <>
           <Act
             store={store} action={revokeToken(t.id)} label="Revoke" danger title={`Revoke ${t.name || t.id}?`} testid={`revoke-${t.id}`}
-            effect={t.kind === "join" ? <p>No node can join with it any more. The {t.uses === 1 ? "node" : `${exact(t.uses)} nodes`} that did {t.uses === 1 ? "stays" : "stay"}.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
+            effect={t.kind === "join" ? <p>Nodes can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} nodes`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
           />
           <Progress store={store} of={revokeToken(t.id).key} />
         </>
@@ -52,7 +52,7 @@ export function TokensPage({ store }: { store: Store }) {
           <Table
             caption="Tokens" columns={columns} rows={got.body?.items ?? []} id={(t) => t.id} testid={(t) => `token-row-${t.id}`} sort={sort} onSort={setSort}
             fields={(t) => ({ kind: t.kind, name: t.name ?? "", role: t.role ?? "", group: t.group ?? "", id: t.id })} fieldNames={FIELDS} hint="kind:join" filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)}
-            empty="There is no token."
+            empty="There are no tokens."
           />
         </Pending>
       </section>
@@ -72,9 +72,9 @@ function LossOf({ t, tokens, sessions }: { t: Token; tokens: readonly Token[]; s
   const lastAdmin = t.role === "admin" && !tokens.some((o) => o.id !== t.id && o.role === "admin");
   return (
     <>
-      <p>What uses it is refused from now on{by.length > 0 && <>, and <strong>{by.length === 1 ? "the browser" : `${exact(by.length)} browsers`}</strong> that logged in with it {by.length === 1 ? "is" : "are"} logged out</>}.</p>
-      {by.some((s) => s.current) && <p class="tone-warn">You are logged in with it yourself.</p>}
-      {lastAdmin && <p class="tone-bad">It is the last token of an admin. Without it nobody can make tokens; a start of the manager in a terminal prints a login link.</p>}
+      <p>Requests with this token are rejected from now on{by.length > 0 && <>, and <strong>{by.length === 1 ? "the browser" : `${exact(by.length)} browsers`}</strong> that logged in with it {by.length === 1 ? "is" : "are"} logged out</>}.</p>
+      {by.some((s) => s.current) && <p class="tone-warn">You are logged in with this token.</p>}
+      {lastAdmin && <p class="tone-bad">This is the last admin token. Without it, nobody can create tokens until you start the manager in a terminal, where it prints a login link.</p>}
     </>
   );
 }
@@ -88,7 +88,7 @@ function Sessions({ store, now }: { store: Store; now: number }) {
     { key: "may", label: "May", sort: mayDo, cell: mayDo },
     { key: "address", label: "From", sort: (s) => s.address, cell: (s) => s.address || NONE },
     { key: "created", label: "Since", sort: (s) => parseTime(s.created), cell: (s) => <Time at={parseTime(s.created)} now={now} /> },
-    { key: "expires", label: "Ends", sort: (s) => parseTime(s.expires), cell: (s) => `in ${span((parseTime(s.expires) ?? now) - now)}` },
+    { key: "expires", label: "Expires", sort: (s) => parseTime(s.expires), cell: (s) => `in ${span((parseTime(s.expires) ?? now) - now)}` },
     { key: "token", label: "Token", minor: true, sort: (s) => s.token, cell: (s) => (s.token ? <code>{s.token}</code> : NONE) },
     {
       key: "do", label: "", sort: () => undefined,
@@ -102,9 +102,9 @@ function Sessions({ store, now }: { store: Store; now: number }) {
   ];
   return (
     <section aria-labelledby="sessions-title">
-      <header class="bar"><h2 id="sessions-title">Browsers that are logged in</h2></header>
+      <header class="bar"><h2 id="sessions-title">Browser sessions</h2></header>
       <Pending what="The logins" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        <Table caption="Browsers that are logged in" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} sort={sort} onSort={setSort} brief empty="No browser is logged in." />
+        <Table caption="Browser sessions" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} sort={sort} onSort={setSort} brief empty="No browser is logged in." />
       </Pending>
     </section>
   );
@@ -136,12 +136,12 @@ function NewToken({ store }: { store: Store }) {
   const known = [...new Set(["default", ...(groups.body?.items ?? []).map((g) => g.name)])];
   return (
     <section aria-labelledby="new-title">
-      <header class="bar"><h2 id="new-title">Make one</h2></header>
+      <header class="bar"><h2 id="new-title">Create a token</h2></header>
       {made ? (
         <div class="panel form" data-testid="made-token">
-          <p><strong>This is shown once.</strong> {made.kind === "join" ? <>Put it into a file on the node, mode 0600, and name that as <code>token_file</code> in its <code>@cluster</code> block.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}</p>
+          <p><strong>This is shown once.</strong> {made.kind === "join" ? <>Save it in a file on the node with mode 0600, and set <code>token_file</code> in the <code>@cluster</code> block to that path.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}</p>
           <CopyBlock text={made.secret} />
-          <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have kept it</button></div>
+          <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have saved it</button></div>
         </div>
       ) : (
         <div class="panel form">
@@ -151,7 +151,7 @@ function NewToken({ store }: { store: Store }) {
             <label><input type="radio" name="kind" checked={kind === "api"} onChange={() => setKind("api")} data-testid="kind-api" /> For the API and the page</label>
           </fieldset>
           <div class="row fields">
-            <label class="field short">Name <input type="text" value={name} maxLength={80} onInput={(e) => setName(e.currentTarget.value)} placeholder={kind === "api" ? "stands as the author of what it does" : "optional"} data-testid="token-name" /></label>
+            <label class="field short">Name <input type="text" value={name} maxLength={80} onInput={(e) => setName(e.currentTarget.value)} placeholder={kind === "api" ? "shown as the author of its changes" : "optional"} data-testid="token-name" /></label>
             {kind === "join" ? (
               <>
                 <label class="field short">Group <input list="groups" value={group} onInput={(e) => setGroup(e.currentTarget.value)} /></label>
@@ -172,24 +172,24 @@ function NewToken({ store }: { store: Store }) {
                   </select>
                 </label>
                 {role === "operator" && (
-                  <label class="field short">Of group
+                  <label class="field short">Group
                     <select value={operates} onChange={(e) => setOperates(e.currentTarget.value)} data-testid="token-group">
                       <option value="">all groups</option>
                       {known.map((g) => <option key={g} value={g}>{g}</option>)}
                     </select>
                   </label>
                 )}
-                <fieldset class="field short"><legend>And single rights</legend>
+                <fieldset class="field short"><legend>Additional permissions</legend>
                   {["traces:read", "otlp:write", "jwt:revoke"].map((r) => <label key={r}><input type="checkbox" checked={rights.includes(r)} onChange={(e) => setRights(e.currentTarget.checked ? [...rights, r] : rights.filter((x) => x !== r))} /> <code>{r}</code></label>)}
                 </fieldset>
               </>
             )}
-            <label class="field short">Ends after
+            <label class="field short">Expires after
               <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{LIVES.map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
             </label>
           </div>
           <div class="actions">
-            <div class="row"><Act store={store} action={action} label="Make the token" primary disabled={kind === "api" && name.trim() === ""} testid="make-token" /></div>
+            <div class="row"><Act store={store} action={action} label="Create token" primary disabled={kind === "api" && name.trim() === ""} testid="make-token" /></div>
             <Progress store={store} of={action.key} done={() => ""} />
           </div>
         </div>

@@ -128,7 +128,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
           {request?.client && <Fact name="Client"><a href={requestsHref({ client: request.client })}>{request.client}</a></Fact>}
           {request?.request_id && <Fact name="X-Request-Id"><code>{request.request_id}</code></Fact>}
         </Facts>
-        {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "names a parent" : "name parents"} that {view.orphans === 1 ? "is" : "are"} not here: the caller's own spans, ones that have not arrived, or ones outside your groups.</p>}
+        {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "has" : "have"} a missing parent: it may belong to the caller, may not have arrived yet, or may be outside your groups.</p>}
       </section>
       <div class="tracebox">
         <section aria-label="Waterfall"><Waterfall view={view} chosen={chosen} choose={(s) => navigate(store, withKeys(query, { span: s }), true)} /></section>
@@ -169,12 +169,12 @@ function Outcome({ r }: { r: KeptRequest }) {
 }
 
 function NotKept({ id, loading }: { id: string; loading: boolean }) {
-  if (loading) return <p class="waiting">Reading the trace…</p>;
+  if (loading) return <p class="waiting">Loading the trace…</p>;
   return (
     <section class="gone">
       <h1>There is no trace {id}</h1>
       <p>
-        Gateways keep failed and unusually slow requests, and only a sample of the others. A trace takes some seconds to arrive, and old ones expire.{" "}
+        Gateways keep failed and unusually slow requests, and only a sample of the others. A trace takes a few seconds to arrive, and old ones expire.{" "}
         <a href="/requests">Find requests</a>
       </p>
     </section>
@@ -229,7 +229,7 @@ function Waterfall({ view, chosen, choose }: { view: TraceView; chosen: string; 
           </li>
         ))}
       </ul>
-      {rows.length > MOST_SPANS && <p class="aside">{exact(rows.length - MOST_SPANS)} more spans are left out: fold what you do not need.</p>}
+      {rows.length > MOST_SPANS && <p class="aside">{exact(rows.length - MOST_SPANS)} more spans are not shown. Collapse other spans to see them.</p>}
     </div>
   );
 }

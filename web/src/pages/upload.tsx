@@ -68,11 +68,11 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
         <label class="field">Configuration
           <textarea ref={area} class="code" rows={18} spellcheck={false} value={text} onInput={(e) => edit(e.currentTarget.value)} wrap="off" data-testid="config-text" placeholder={group?.format === "opaque" ? "" : '{\n  "version": 3,\n  …\n}'} />
         </label>
-        <label class="field">What it changes
+        <label class="field">Describe the change
           <input type="text" value={message} maxLength={200} placeholder="raise the timeout of /search" onInput={(e) => setMessage(e.currentTarget.value)} data-testid="config-message" />
         </label>
         {newest === 0 && (
-          <label class="field short">Format of this group, for good
+          <label class="field short">Group format (cannot be changed later)
             <select value={format} onChange={(e) => setFormat(e.currentTarget.value)}>
               <option value="krakend">krakend: parsed, built and compared by endpoints</option>
               <option value="opaque">opaque: for a supervised program, checked by the node's own command</option>
@@ -83,7 +83,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
           <div class="row">
             <Act store={store} action={check} label="Check" disabled={text.trim() === ""} testid="check" />
             <Act store={store} action={push} label="Push" primary disabled={text.trim() === "" || Boolean(group?.git)} testid="push" />
-            <span class="aside">Push keeps it as a revision. Neither changes a node: a revision is rolled out in a step of its own.</span>
+            <span class="aside">Push saves it as a revision. Nodes are not affected until you roll it out.</span>
           </div>
           {last?.state === "running" && <Progress store={store} of={last === pushed ? push.key : check.key} />}
         </div>
@@ -91,18 +91,18 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
       {last?.state === "failed" && <Faults text={text} faults={last.faults} problem={last.problem} goTo={goTo} />}
       {last?.state === "done" && last === checked && verdict && (
         <div class="note good" role="status" data-testid="accepted">
-          <p><strong>It is fine.</strong> {verdict.existing ? `The same bytes are revision ${verdict.number} already.` : "It would be taken as it is."}</p>
+          <p><strong>The configuration is valid.</strong> {verdict.existing ? `It is identical to revision ${verdict.number}.` : "It is ready to push."}</p>
           <Warnings faults={verdict.warnings ?? []} />
         </div>
       )}
       {made && (
         <div class="note good" role="status" data-testid="made">
-          <p><strong>{made.existing ? `These bytes are revision ${made.number} already.` : `Revision ${made.number} is kept.`}</strong> No node runs it before it is rolled out.</p>
+          <p><strong>{made.existing ? `This is identical to revision ${made.number}.` : `Revision ${made.number} is saved.`}</strong> No node runs it until you roll it out.</p>
           <Warnings faults={made.warnings ?? []} />
           <p class="links">
             <a href={`${groupHref(id)}?rollout=${made.number}`} data-testid="to-rollout">Roll it out…</a>
             {(group?.desired ?? 0) > 0 && group?.desired !== made.number && <a href={diffHref(id, group?.desired ?? 0, made.number)}>Compare with {group?.desired}</a>}
-            <a href={groupHref(id)}>To the group</a>
+            <a href={groupHref(id)}>Go to the group</a>
           </p>
         </div>
       )}
@@ -125,7 +125,7 @@ function Faults({ text, faults, problem, goTo }: { text: string; faults: readonl
   const reasons = faults.filter((f) => f.stage !== "warning").length;
   return (
     <div class="faults" role="alert" data-testid="faults">
-      <p class="problem"><strong>Refused{reasons > 0 ? `, for ${plural(reasons, "reason")}` : ""}.</strong> {reasons === 0 ? problem : "Nothing was kept."}</p>
+      <p class="problem"><strong>Refused{reasons > 0 ? `, for ${plural(reasons, "reason")}` : ""}.</strong> {reasons === 0 ? problem : "Nothing was saved."}</p>
       {faults.map((f, i) => (
         <div key={i} class="fault" data-testid="fault">
           <p>

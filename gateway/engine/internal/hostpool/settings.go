@@ -91,7 +91,7 @@ func (b *RetryBlock) Apply(s *Settings, fault func(key, want string)) {
 	}
 	if b.Budget != nil {
 		if s.Retry.Budget = *b.Budget; *b.Budget <= 0 || *b.Budget > 1 {
-			fault("budget", "a share of the calls above 0 and up to 1, such as 0.2")
+			fault("budget", "a fraction above 0 and at most 1, such as 0.2")
 		}
 	}
 }

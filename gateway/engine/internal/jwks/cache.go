@@ -178,9 +178,9 @@ func (c *Cache) run(f *fetch) {
 	switch {
 	case c.ctx.Err() != nil:
 	case err != nil && previous.err == nil:
-		c.log.Warn("a key set cannot be fetched; only the keys known so far are valid", "keys", len(keys), "err", err)
+		c.log.Warn("could not fetch a key set; only previously fetched keys are valid", "keys", len(keys), "err", err)
 	case err == nil && previous.err != nil:
-		c.log.Info("a key set can be fetched again")
+		c.log.Info("fetching a key set succeeded again")
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -61,7 +61,7 @@ const maxXMLDepth = 1000
 // decodeElement returns the text of an element, or its attributes and children by name.
 func decodeElement(d *xml.Decoder, attrs []xml.Attr, depth int) (any, error) {
 	if depth > maxXMLDepth {
-		return nil, xml.UnmarshalError("the document is too deep")
+		return nil, xml.UnmarshalError("the document is nested too deeply")
 	}
 	fields, text := map[string]any{}, []byte(nil)
 	for _, a := range attrs {

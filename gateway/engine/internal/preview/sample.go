@@ -109,7 +109,7 @@ const (
 	skipSlow     = "a request may take at most 30 s"
 	skipCalls    = "a request may make at most 64 backend calls"
 	skipUnread   = "the candidate needs a body that the running revision did not read"
-	skipUnstable = "the running revision does not repeat its response, as after a limit or a revocation"
+	skipUnstable = "the running revision responds differently when the request is replayed, for example because of a rate limit or a revocation"
 )
 
 const (

@@ -87,7 +87,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	}
 	v, err := time.ParseDuration(cmp.Or(string(text), "0"))
 	if err != nil {
-		return krakendfile.Known(`want a time with its unit, such as "500ms"`)
+		return krakendfile.Known(`want a duration with a unit, such as "500ms"`)
 	}
 	*d = Duration(v)
 	return nil
