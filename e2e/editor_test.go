@@ -133,7 +133,7 @@ func editText(p *tab, c *cluster, b *backends) {
 	p.calm("the editor")
 
 	p.overtype("/search", "/orders/{id}")
-	p.wait("the manager refuses the path that stands twice", shows("verdict", "1 fault")+" && "+shows("edit-findings", "Fault line"))
+	p.wait("the manager refuses the path that stands twice", shows("verdict", "1 error")+" && "+shows("edit-findings", "Error line"))
 	p.do(chromedp.Reload())
 	p.overtype("/orders/{id}", "/find")
 	p.overtype("shop", "mine")

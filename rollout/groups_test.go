@@ -131,7 +131,7 @@ func TestNodesByName(t *testing.T) {
 		r := b.start(t, def, 1)
 		b.refuse(t, id, def, "no such plugin")
 		time.Sleep(time.Second)
-		if r = b.rollout(t, r.ID); r.Reason != "1 of 1 node refused, the first, gw-1: no such plugin" || r.Refused[id] == "" {
+		if r = b.rollout(t, r.ID); r.Reason != "1 of 1 node refused; the first was gw-1: no such plugin" || r.Refused[id] == "" {
 			t.Errorf("got %+v; want the name in the reason, and the id as the key", r)
 		}
 	})
@@ -152,9 +152,9 @@ func TestErrorsNameWhatThereIs(t *testing.T) {
 	b.push(t, def, 1)
 	b.push(t, def, 2)
 	_, _, err = b.Revision(ctx, def, 9)
-	f(err, "it has 1 to 2")
+	f(err, "its revisions are 1 to 2")
 	_, err = b.StartRollout(ctx, def, api.NewRollout{Revision: 9}, "ann")
-	f(err, "it has 1 to 2")
+	f(err, "its revisions are 1 to 2")
 	b.start(t, def, 1)
 	b.start(t, def, 2)
 	_, err = b.Rollout(ctx, "r9")

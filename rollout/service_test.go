@@ -326,7 +326,7 @@ func TestRefusedConfigs(t *testing.T) {
 	}
 	f("Bad Name", `{}`, 422, 0, "not valid")
 	f(def, `{"version": 3`, 422, 1, "line 1, column 14")
-	f(def, `{"version": 2, "endpoints": [null, null]}`, 422, 3, "3 faults")
+	f(def, `{"version": 2, "endpoints": [null, null]}`, 422, 3, "3 errors")
 	f(def, `{"version": 3, "host": "http://ships:heron@10.0.0.7"}`, 422, 1, "want a host")
 	f(def, strings.Repeat(" ", 8<<20+1), 413, 0, "8388609 bytes")
 	if got, want := b.kinds(t, ""), "revision.refused revision.refused revision.refused"; got != want {
@@ -570,7 +570,7 @@ func TestRolloutGoesOnWithoutTheDead(t *testing.T) {
 			t.Errorf("soon after a death: %+v; want running, n2 pending", r)
 		}
 		time.Sleep(15 * time.Second)
-		if r := b.rollout(t, "r1"); r.State != api.RolloutCompleted || !strings.Contains(r.Reason, "away") || fmt.Sprint(r.Pending) != "[n2]" {
+		if r := b.rollout(t, "r1"); r.State != api.RolloutCompleted || !strings.Contains(r.Reason, "unreachable") || fmt.Sprint(r.Pending) != "[n2]" {
 			t.Errorf("a minute after: %+v; want completed with n2 away", r)
 		}
 	})

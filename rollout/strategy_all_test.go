@@ -23,7 +23,7 @@ func TestNextOfAll(t *testing.T) {
 		{"some", allView{Confirmed: 1, Pending: ids{"b"}}, api.RolloutRunning, ""},
 		{"all", allView{Confirmed: 2}, api.RolloutCompleted, ""},
 		{"a refusal waits for the others", allView{Confirmed: 1, Refused: refused, Pending: ids{"d"}}, api.RolloutRunning, ""},
-		{"refusals", allView{Confirmed: 1, Refused: refused}, api.RolloutFailed, "2 of 3 nodes refused, the first, b: no such plugin"},
+		{"refusals", allView{Confirmed: 1, Refused: refused}, api.RolloutFailed, "2 of 3 nodes refused; the first was b: no such plugin"},
 		{"one away", allView{Confirmed: 1, Pending: ids{"d"}, Away: away{"d": true}}, api.RolloutCompleted, "1 of the nodes"},
 		{"not away for long", allView{Confirmed: 1, Pending: ids{"d"}, Away: away{"d": false}}, api.RolloutRunning, ""},
 		{"refused and away", allView{Refused: refused, Pending: ids{"d"}, Away: away{"d": true}}, api.RolloutFailed, "2 of 3 nodes refused"},

@@ -13,16 +13,16 @@ import (
 // loginNotes says why a visitor sees the login page, by the query's "error".
 // The page has no script, so that the words are put in here.
 var loginNotes = map[string]string{
-	"token":          "That token was not accepted. Check that it was pasted whole and has not been revoked.",
-	"code":           "This one-time link was used already or has ended. Ask for a new one, or log in with a token.",
+	"token":          "That token was not accepted. Check that it was pasted in full and has not been revoked.",
+	"code":           "This one-time link has already been used or has expired. Ask for a new one, or log in with a token.",
 	"limit":          "Too many failed logins from this address. Wait a minute and try again.",
-	"sso":            "Single sign-on did not work. Begin again, or log in with a token; the manager's log has the reason.",
-	"sso-away":       "The identity provider does not answer. Log in with a token, or try again later.",
-	"sso-role":       "Your account has no role here. Ask an administrator of Binnacle.",
+	"sso":            "Single sign-on did not work. Try again, or log in with a token; the manager's log has the reason.",
+	"sso-away":       "The identity provider is not responding. Log in with a token, or try again later.",
+	"sso-role":       "Your account has no role here. Ask a Binnacle administrator.",
 	"sso-issuer":     "Single sign-on is misconfigured: --oidc-issuer differs from the provider's issuer, perhaps by a trailing slash. The manager's log has both.",
-	"sso-unverified": "Your account has no role here, and your e-mail address is not verified. Verify it with your identity provider, or ask an administrator of Binnacle.",
-	"sso-groups":     "Your identity provider left out your groups because you are in too many. Ask an administrator of Binnacle to use app roles.",
-	"ended":          "Your session has ended. Log in again to go on.",
+	"sso-unverified": "Your account has no role here, and your e-mail address is not verified. Verify it with your identity provider, or ask an Binnacle administrator.",
+	"sso-groups":     "Your identity provider left out your groups because you are in too many. Ask a Binnacle administrator to use app roles.",
+	"ended":          "Your session has ended. Log in again to continue.",
 }
 
 // Marks in login.html that are replaced.

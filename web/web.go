@@ -31,7 +31,7 @@ var dist embed.FS
 
 // NotBuilt is what the handler answers, with status 503, when the binary was
 // compiled without the page.
-const NotBuilt = "This binary was compiled without its page. Run `make build`, which needs Node.js, and start it again. The API answers as usual.\n"
+const NotBuilt = "This binary was compiled without its page. Run `make build`, which needs Node.js, and start it again. The API is still available.\n"
 
 // Assets returns the files of the built page, index.html at the root. built is
 // false when the binary was compiled before the page was: then there is only a

@@ -28,11 +28,11 @@ describe("what comes next", () => {
   ])("%s", (_name, r, want) => expect(nextWords(r, NOW)).toBe(want));
   test("buttons say what they do", () => {
     expect(promoteLabel(rollout({}))).toBe("Promote to 50\u00a0%");
-    expect(promoteLabel(rollout({ step: 2 }))).toBe("Promote: complete it");
+    expect(promoteLabel(rollout({ step: 2 }))).toBe("Promote and complete");
     expect(touched(rollout({ confirmed: ["a", "b"], pending: ["b", "c"] }))).toBe(3);
   });
   test("a step's words", () => {
-    expect(stepWords(step({ state: "baking", bake_started: iso(NOW - 100_000) }), NOW)).toBe("watched, 20\u00a0s left");
+    expect(stepWords(step({ state: "baking", bake_started: iso(NOW - 100_000) }), NOW)).toBe("baking, 20\u00a0s left");
     expect(stepWords(step({ state: "passed", promoted_by: "admin" }), NOW)).toBe("promoted by admin");
   });
 });

@@ -18,7 +18,7 @@ export function WindowPicker({ store }: { store: Store }) {
   const named = WINDOWS.some((n) => sameWindow(n.window, w));
   return (
     <span class="picker">
-      <nav class="windows" aria-label="Window of time" data-sets-window>
+      <nav class="windows" aria-label="Time range" data-sets-window>
         {WINDOWS.map((n) => (
           <a key={n.label} href={location.pathname + withWindow(route.query, n.window)} aria-current={sameWindow(n.window, w) ? "true" : undefined}>
             {n.label}

@@ -107,7 +107,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
         <ul class="editfindings" aria-label="Errors and warnings" data-testid="edit-findings">
           {s.findings.map(({ at, severity, message }, i) => (
             <li key={i}>
-              <strong class={severity === "error" ? "tone-bad" : "tone-warn"}>{severity === "error" ? "Fault" : "Warning"}</strong>{" "}
+              <strong class={severity === "error" ? "tone-bad" : "tone-warn"}>{severity === "error" ? "Error" : "Warning"}</strong>{" "}
               {at && <button type="button" class="linkish" onClick={() => goTo(at)}>{names.length > 1 && `${at.file}, `}line {exact(at.line)}</button>} {message}
             </li>
           ))}

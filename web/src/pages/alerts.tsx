@@ -63,7 +63,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       </header>
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
-        caption="Receivers of alerts" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
+        caption="Alert receivers" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
         empty="No receivers are configured. Start the manager with --alertmanager-url or --alert-webhook-file."
       />
     </section>

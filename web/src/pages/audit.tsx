@@ -22,9 +22,9 @@ export function AuditPage({ store }: { store: Store }) {
   const columns: Column<AuditRecord>[] = [
     { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
     { key: "who", label: "Who", sort: (r) => r.actor, cell: (r) => <span title={[r.role && `role ${r.role}`, r.token && `token ${r.token}`, r.session && `session ${r.session}`].filter(Boolean).join(", ")}>{r.actor}</span> },
-    { key: "what", label: "Call", sort: (r) => r.action, cell: (r) => <code>{r.action}</code> },
-    { key: "about", label: "About", sort: (r) => r.target, cell: (r) => r.target ?? "" },
-    { key: "status", label: "Answer", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
+    { key: "what", label: "Action", sort: (r) => r.action, cell: (r) => <code>{r.action}</code> },
+    { key: "about", label: "Target", sort: (r) => r.target, cell: (r) => r.target ?? "" },
+    { key: "status", label: "Result", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
     { key: "from", label: "From", minor: true, sort: (r) => r.from, cell: (r) => r.from ?? "" },
     ...(got.body?.items?.some((r) => r.manager) ? [{ key: "manager", label: "Manager", minor: true, sort: (r: AuditRecord) => r.manager, cell: (r: AuditRecord) => r.manager ?? "" }] : []),
     { key: "change", label: "Change", sort: () => undefined, cell: (r) => <Change of={r} /> },

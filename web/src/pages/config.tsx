@@ -28,7 +28,7 @@ export function ConfigPage({ store }: { store: Store }) {
   const columns: Column<Group>[] = [
     { key: "name", label: "Group", sort: (g) => g.name, cell: (g) => g.name },
     { key: "desired", label: "Desired", sort: (g) => g.desired, raw: (g) => g.desired, cell: (g) => (g.desired === 0 ? "each node's own file" : `revision ${g.desired}`) },
-    { key: "runs", label: "Runs", sort: (g) => spread(nodes, g.name).length, cell: (g) => runs(nodes, g.name) },
+    { key: "runs", label: "Running", sort: (g) => spread(nodes, g.name).length, cell: (g) => runs(nodes, g.name) },
     { key: "nodes", label: "Nodes", num: true, sort: (g) => g.nodes, raw: (g) => g.nodes, cell: (g) => exact(g.nodes) },
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
@@ -77,7 +77,7 @@ export function RolloutList({ store, rollouts, withGroup }: { store: Store; roll
     { key: "strategy", label: "Strategy", sort: (r) => r.strategy, minor: true, cell: (r) => (r.steps?.length ? `${r.steps.length} steps` : r.strategy) },
     { key: "author", label: "By", sort: (r) => r.author, minor: true, cell: (r) => r.author || NONE },
     { key: "started", label: "Started", sort: (r) => parseTime(r.started), cell: (r) => <Time at={parseTime(r.started)} now={now} /> },
-    { key: "took", label: "Took", num: true, sort: (r) => took(r, now), cell: (r) => span(took(r, now)) },
+    { key: "took", label: "Duration", num: true, sort: (r) => took(r, now), cell: (r) => span(took(r, now)) },
   ];
   const newest = [...rollouts].sort((a, b) => (parseTime(b.started) ?? 0) - (parseTime(a.started) ?? 0)).slice(0, MOST);
   return <Table caption="Rollouts" columns={columns} rows={newest} id={(r) => r.id} testid={(r) => `rollout-row-${r.id}`} href={(r) => rolloutHref(r.id)} sort={sort} onSort={setSort} brief empty="No rollout yet: each node runs its own file." />;

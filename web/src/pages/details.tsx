@@ -71,7 +71,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Group">{n.group && may(me, "operator", "", n.group) ? <a href={groupHref(n.group)}>{n.group}</a> : n.group || NONE}</Fact>
           <Fact name="Address">{n.address || NONE}</Fact>
           <Fact name="Version">{buildOf(n)}</Fact>
-          <Fact name="Id"><code>{n.id}</code></Fact>
+          <Fact name="ID"><code>{n.id}</code></Fact>
           {Object.entries(n.labels ?? {}).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}
         </Facts>
       </section>
@@ -203,7 +203,7 @@ function LedgerTable({ n, now }: { n: Node; now: number }) {
       <div class="tablebox scroll">
         <table class="rows">
           <thead>
-            <tr><th scope="col">Ledger</th><th scope="col" class="num">Revision</th><th scope="col">SHA-256</th><th scope="col">Time</th><th scope="col">Error</th></tr>
+            <tr><th scope="col">Configuration status</th><th scope="col" class="num">Revision</th><th scope="col">SHA-256</th><th scope="col">Time</th><th scope="col">Error</th></tr>
           </thead>
           <tbody>
             {lines.map(([name, e]) => (

@@ -51,7 +51,7 @@ export function EndpointPage({ store }: { store: Store }) {
             <Fact name="Not served in full">{row ? ratio(failureShare(row.failures, row)) : NONE}</Fact>
             <Quantiles latency={row?.latency} />
             <Fact name="Mean time in the gateway" testid="split-gateway">{seconds(row?.split?.gateway)}</Fact>
-            <Fact name="Mean in backends" testid="split-backends">{seconds(row?.split?.backends)}</Fact>
+            <Fact name="Mean time in backends" testid="split-backends">{seconds(row?.split?.backends)}</Fact>
           </Facts>
         )}
       </section>

@@ -48,14 +48,14 @@ function About({ store, l }: { store: Store; l: License }) {
       <Facts>
         <Fact name="Plan">{l.plan || NONE}</Fact>
         <Fact name="Seats"><span class={full ? "tone-warn" : undefined} data-testid="seats">{l.seats === 0 ? `${exact(l.seats_used)} used, no limit` : `${exact(l.seats_used)} of ${exact(l.seats)}`}</span></Fact>
-        <Fact name="Ends">{expires === undefined ? "never" : <><Time at={expires} now={now} /> <span class={expires < now ? "tone-bad" : "aside"}>{expires < now ? `${span(now - expires)} ago` : `in ${span(expires - now)}`}</span></>}</Fact>
+        <Fact name="Expires">{expires === undefined ? "never" : <><Time at={expires} now={now} /> <span class={expires < now ? "tone-bad" : "aside"}>{expires < now ? `${span(now - expires)} ago` : `in ${span(expires - now)}`}</span></>}</Fact>
         <Fact name="Grace period">{l.grace > 0 ? span(l.grace * 1000) : "none"}</Fact>
         <Fact name="Leases"><span class={leases.fallen ? "tone-bad" : leases.warning ? "tone-warn" : undefined} data-testid="leases">{`${exact(leases.valid ?? 0)} valid, ${exact(leases.warning ?? 0)} warning, ${exact(leases.fallen ?? 0)} fallen`}</span></Fact>
         <Fact name="Without the manager, nodes serve">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
         <Fact name="Customer">{l.customer || NONE}</Fact>
         <Fact name="Features">{l.features?.length ? l.features.join(", ") : NONE}</Fact>
         <Fact name="Issuer">{l.issuer || NONE}</Fact>
-        <Fact name="Id">{l.id ? <code>{l.id}</code> : NONE}</Fact>
+        <Fact name="ID">{l.id ? <code>{l.id}</code> : NONE}</Fact>
       </Facts>
       {l.seats > 0 && <progress class={full ? "seats full" : "seats"} max={l.seats} value={Math.min(l.seats, l.seats_used)} aria-label="Seats used" />}
       {l.over_seats ? <p class="note">{`${plural(l.over_seats, "node is", "nodes are")} over the seat limit. Existing leases stay valid until they expire, but no new ones are issued until a seat is free.`}</p> : null}

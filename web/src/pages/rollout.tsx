@@ -49,11 +49,11 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
         <Facts>
           <Fact name="Started"><Time at={parseTime(r.started)} now={now} exact /></Fact>
           {parseTime(r.ended) !== undefined && <Fact name="Ended"><Time at={parseTime(r.ended)} now={now} exact /></Fact>}
-          <Fact name={parseTime(r.ended) === undefined ? "For" : "Took"}>{span((parseTime(r.ended) ?? now) - (parseTime(r.started) ?? now))}</Fact>
+          <Fact name={parseTime(r.ended) === undefined ? "Running for" : "Duration"}>{span((parseTime(r.ended) ?? now) - (parseTime(r.started) ?? now))}</Fact>
           <Fact name="By">{r.author || NONE}</Fact>
           {r.expect && <Fact name="Expected effects">{r.expect.join(", ")}</Fact>}
           <Fact name="Confirmed" testid="confirmed">{exact(r.confirmed?.length ?? 0)}</Fact>
-          {(r.returned?.length ?? 0) > 0 && <Fact name="Back">{exact(r.returned?.length ?? 0)} of {exact(Math.max(touched(r), r.returned?.length ?? 0))}</Fact>}
+          {(r.returned?.length ?? 0) > 0 && <Fact name="Rolled back">{exact(r.returned?.length ?? 0)} of {exact(Math.max(touched(r), r.returned?.length ?? 0))}</Fact>}
           {r.from > 0 && r.to > 0 && r.strategy !== "restart" && <Fact name="Difference"><a href={diffHref(r.group, r.from, r.to)}>Compare {r.from} and {r.to}</a></Fact>}
         </Facts>
       </section>

@@ -92,7 +92,7 @@ function columns(now: number): Column<TraceView>[] {
     { key: "spans", label: "Spans", num: true, sort: (t) => t.rows.length, cell: (t) => exact(t.rows.length) },
     { key: "errors", label: "Failed spans", num: true, sort: (t) => t.errors, cell: (t) => <span class={t.errors > 0 ? "tone-bad" : undefined}>{exact(t.errors)}</span> },
     { key: "id", label: "Id", minor: true, sort: (t) => t.id, cell: (t) => <code>{t.id.slice(0, 16)}</code> },
-    { key: "start", label: "Begun", sort: (t) => t.start, cell: (t) => <Time at={t.start / 1000} now={now} exact /> },
+    { key: "start", label: "Started", sort: (t) => t.start, cell: (t) => <Time at={t.start / 1000} now={now} exact /> },
   ];
 }
 
@@ -119,12 +119,12 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
         <header class="bar"><h1 id="title"><span class="crumb"><a href="/requests">Requests</a> / </span>{view.name}</h1></header>
         {request && <Outcome r={request} />}
         <Facts>
-          <Fact name="Begun"><Time at={view.start / 1000} now={now} exact /></Fact>
+          <Fact name="Started"><Time at={view.start / 1000} now={now} exact /></Fact>
           <Fact name="Duration">{seconds(view.duration / 1e6)}</Fact>
           <Fact name="Spans" testid="trace-spans">{exact(view.rows.length)}</Fact>
           <Fact name="Failed spans">{exact(view.errors)}</Fact>
           <Fact name="Services">{view.services.join(", ")}</Fact>
-          <Fact name="Id"><code>{view.id}</code></Fact>
+          <Fact name="ID"><code>{view.id}</code></Fact>
           {request?.client && <Fact name="Client"><a href={requestsHref({ client: request.client })}>{request.client}</a></Fact>}
           {request?.request_id && <Fact name="X-Request-Id"><code>{request.request_id}</code></Fact>}
         </Facts>
