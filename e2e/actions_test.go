@@ -181,7 +181,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.typeInto("license-text", "eyJhbGciOiJub25lIn0.e30.")
 	p.click("license-install")
 	p.confirm("replaces the current license")
-	p.wait("a forged one is refused", `document.querySelector('[data-testid="progress-license"]')?.textContent.startsWith('Not done')`)
+	p.wait("a forged one is refused", `document.querySelector('[data-testid="progress-license"]')?.textContent.startsWith('Failed')`)
 	p.forgive() // the refusal is an answer of 4xx
 
 	p.open(c.base + "/tokens")

@@ -230,7 +230,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{at("rollouts", rollout), shows("rollout-state", "completed")},
 		{"/traces?service=binnacle-gateway", `document.querySelectorAll('[data-testid^="trace-row-"]').length > 3`},
 		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x")},
-		{"/alerts", `document.body.textContent.includes('Nobody is told')`},
+		{"/alerts", `document.body.textContent.includes('No receivers are configured')`},
 		{"/license", shows("seats", "3 of 9")},
 		{"/managers", shows("managers-summary", "1 manager")},
 		{"/tokens", `document.querySelectorAll('[data-testid^="token-row-"]').length >= 5`},

@@ -15,8 +15,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Gateways go on serving with what they have, for as long as their leases last (--lease-life). Nothing can be changed or seen until the manager is back.
-          summary: The manager {{ $labels.instance }} does not answer
+          description: Gateways keep serving their current configuration until their leases expire (--lease-life). Changes and monitoring are unavailable until the manager is back.
+          summary: The manager {{ $labels.instance }} is not responding
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -50,7 +50,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: It does not reach a majority of its group. Gateways go on serving; rollouts and enrollments wait. `binnacle managers` says who is missing.
+          description: It cannot reach a majority of its group. Gateways keep serving, but rollouts and enrollments are blocked. Run `binnacle managers` to see which managers are missing.
           summary: The manager {{ $labels.instance }} cannot change the control state
         data:
           - refId: situation
@@ -85,8 +85,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The group works as long as a majority is left. `binnacle managers` says who is missing.
-          summary: A manager of the group does not answer the others
+          description: The group keeps working while a majority is available. Run `binnacle managers` to see which manager is missing.
+          summary: A manager of the group is unreachable
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -120,8 +120,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: A manager that is lost now takes with it what no other has fetched. `binnacle managers` shows the lag. Check this manager's disk, processor and network.
-          summary: Manager {{ $labels.instance }} is behind the telemetry of its group
+          description: If a manager fails now, its unreplicated telemetry is lost. Run `binnacle managers` to see the lag, and check this manager's disk, CPU and network.
+          summary: Manager {{ $labels.instance }} is behind on telemetry replication
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -155,7 +155,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Discovery no longer lists it. `binnacle nodes` says why; `binnacle nodes forget` removes a node that is gone for good.
+          description: It has been removed from service discovery. Run `binnacle nodes` to see why, or `binnacle nodes forget` if the node is gone permanently.
           summary: Node {{ $labels.node }} of {{ $labels.group }} is down
         data:
           - refId: situation
@@ -190,7 +190,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Its requests in flight failed, and it was restarted. Give the node more memory, or lower the gateway's limits.
+          description: Its in-flight requests failed, and it was restarted. Give the node more memory, or lower the gateway's limits.
           summary: The worker of node {{ $labels.node }} in {{ $labels.group }} ran out of memory or was killed
         data:
           - refId: situation
@@ -225,8 +225,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: 'Nodes are registered, and none is ready: `binnacle nodes` says why for each.'
-          summary: Load balancers are told of no node at all
+          description: Nodes are registered, but none is ready. Run `binnacle nodes` to see why.
+          summary: Service discovery lists no nodes for load balancers
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -260,8 +260,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Its disk is full or fails. Traffic goes on; changes and telemetry are refused until there is room below --data-dir.
-          summary: The manager {{ $labels.instance }} writes nothing any more
+          description: Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in --data-dir.
+          summary: The manager {{ $labels.instance }} has stopped writing to disk
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -295,7 +295,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It will soon refuse telemetry and changes. Free some space below --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
+          description: It will soon reject telemetry and changes. Free space in --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
           summary: The manager {{ $labels.instance }} has less than 1 GiB of free disk
         data:
           - refId: situation
@@ -331,7 +331,7 @@ groups:
           severity: warning
         annotations:
           description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
-          summary: The certificate of the manager {{ $labels.instance }} ends within two weeks, or has ended
+          summary: The certificate of the manager {{ $labels.instance }} expires within two weeks or has expired
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -365,8 +365,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Replace the certificate and its key on the node, which loads them by itself. `binnacle nodes show` has the date.
-          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} is less than two weeks from its expiry, or past it
+          description: Replace the certificate and its key on the node, which reloads them automatically. Run `binnacle nodes show` to see the expiry date.
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks or has expired
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -400,8 +400,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It uses the previous certificate, but a new worker may not start. `binnacle nodes show` says what is wrong with the files.
-          summary: Node {{ $labels.node }} ignores the new content of its certificate {{ $labels.file }}
+          description: It still uses the previous certificate, but a new worker may fail to start. Run `binnacle nodes show` to see what is wrong with the files.
+          summary: Node {{ $labels.node }} cannot reload its certificate {{ $labels.file }}
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -435,7 +435,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It keeps trying. `binnacle alert` has the reason.
+          description: Delivery is being retried. Run `binnacle alert` to see the error.
           summary: The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}
         data:
           - refId: situation
@@ -470,8 +470,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: 'A loss of power would cost what came in since. Look at the disk below --data-dir: it is slow or fails.'
-          summary: Telemetry that {{ $labels.instance }} took is not yet on its disk
+          description: A power failure would lose the data received since the last sync. Check whether the disk of --data-dir is slow or failing.
+          summary: Telemetry accepted by {{ $labels.instance }} has not been synced to disk
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -505,8 +505,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: '`binnacle events` names the senders. The limits on series are --metrics-max-series and --metrics-max-series-per-node.'
-          summary: 'The manager {{ $labels.instance }} refuses points of metrics: {{ $labels.reason }}'
+          description: Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.
+          summary: 'The manager {{ $labels.instance }} is rejecting metric data points: {{ $labels.reason }}'
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -540,8 +540,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: All else is read as before. `binnacle events` names the files, and the playbook of damaged files says how to bring them back.
-          summary: Files of the manager {{ $labels.instance }} were damaged, and put aside
+          description: All other data is still readable. Run `binnacle events` to list the files, and follow the playbook for damaged files to restore them.
+          summary: The manager {{ $labels.instance }} has quarantined damaged files
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -575,7 +575,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The log has the reason. Earlier backups stay.
+          description: Check the manager's log for the error. Earlier backups are kept.
           summary: The manager {{ $labels.instance }} could not back up its control state
         data:
           - refId: situation
@@ -610,8 +610,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: '`binnacle license` has the day, `binnacle license simulate` what happens then. Traffic goes on in any case, later under the fallback rate.'
-          summary: The license ends within two weeks, or has ended
+          description: Run `binnacle license` to see the date, and `binnacle license simulate` to see what will happen. Nodes keep serving, but are eventually limited to the fallback rate.
+          summary: The license expires within two weeks or has expired
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -645,7 +645,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The last valid license stays in force. `binnacle license` has the reason.
+          description: The last valid license remains in effect. Run `binnacle license` to see the error.
           summary: A license file or key of {{ $labels.instance }} cannot be read
         data:
           - refId: situation
@@ -680,8 +680,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Its gate saw too little traffic to decide. `binnacle rollout status` shows what is known; `binnacle rollout promote` or `abort` decides.
-          summary: A rollout of {{ $labels.group }} waits for a person
+          description: Its gate saw too little traffic to decide. Review it with `binnacle rollout status`, then run `binnacle rollout promote` or `binnacle rollout abort`.
+          summary: A rollout of {{ $labels.group }} needs a manual decision
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -715,7 +715,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Its nodes go back to the revision before by themselves. `binnacle rollout status` has the reason. The alert ends with the group's next rollout, or after a day.
+          description: Its nodes roll back automatically. Run `binnacle rollout status` to see the reason. The alert resolves at the group's next rollout, or after a day.
           summary: A rollout of {{ $labels.group }} failed
         data:
           - refId: situation
@@ -820,8 +820,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: '`binnacle backends show` says from which nodes. If it fails from all of them, it is broken; otherwise those nodes are cut off from it.'
-          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} fails more than 10 % of its calls
+          description: Run `binnacle backends show` to see which nodes are affected. If all of them are, check the backend; otherwise check the network of those nodes.
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 %
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -855,7 +855,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Nodes send its calls to the backend's other hosts, if any work, and keep trying it. `binnacle backends show` says why it fails, and from which nodes.
+          description: Nodes send its calls to the backend's healthy hosts, if there are any, and keep retrying it. Run `binnacle backends show` to see the error and the affected nodes.
           summary: Backend host {{ $labels.server_address }}:{{ $labels.server_port }} is ejected{{ with $labels.group }} in {{ . }}{{ end }}
         data:
           - refId: situation
@@ -890,8 +890,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: The page says on which nodes and backends, and since when.
-          summary: More than 5 % of the answers of {{ with $labels.group }}{{ . }}{{ else }}unmanaged gateways{{ end }} are errors
+          description: Open the manager's overview page to see the affected nodes and backends, and when the errors began.
+          summary: Error rate above 5 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -925,8 +925,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: '`binnacle status` has its answer. Check the URL, the token and the tenant before the queue is full.'
-          summary: The remote engine refuses the {{ $labels.signal }} of {{ $labels.instance }}
+          description: Run `binnacle status` to see its response. Check the URL, the token and the tenant before the queue fills up.
+          summary: The remote engine is rejecting the {{ $labels.signal }} of {{ $labels.instance }}
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -960,8 +960,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Telemetry waits on the disk of {{ $labels.instance }}. Gates and alerts that need the engine wait too.
-          summary: The remote engine for {{ $labels.signal }} is away or behind
+          description: Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query the engine are delayed.
+          summary: The remote engine for {{ $labels.signal }} is unreachable or lagging
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -995,7 +995,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: '`binnacle status` and the log of {{ $labels.instance }} have the reason.'
+          description: Check `binnacle status` and the log of {{ $labels.instance }} for the reason.
           summary: 'Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}'
         data:
           - refId: situation
