@@ -104,7 +104,7 @@ func TestNoDipAfterARollout(t *testing.T) {
 		t.Fatal("the plain rate has no dip, so this test shows nothing")
 	}
 	for _, d := range []Dashboard{fleet(), endpoint()} {
-		for _, title := range []string{"Answers by status code", "Data sent", "Failed requests by reason"} {
+		for _, title := range []string{"Responses by status code", "Data sent", "Failed requests by reason"} {
 			if err := check(panelOf(t, d, title).Targets[0]); err != nil {
 				t.Errorf("%s, %q: %v", d.Title, title, err)
 			}

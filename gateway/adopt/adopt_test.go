@@ -119,7 +119,7 @@ func TestAdoptFails(t *testing.T) {
 	}
 	for unit, want := range map[string]string{
 		"ExecStart=/usr/bin/docker run krakend run -c /k.json": "inside that container",
-		"[Service]\n":                                               "0 lines",
+		"[Service]\n":                                               "0 ExecStart= lines",
 		"[Service]\nExecStart=/usr/sbin/nginx\n":                    "does not start KrakenD",
 		"[Service]\nExecStart=/usr/bin/krakend run\n":               "no configuration file",
 		"[Service]\nExecStart=/usr/bin/krakend run -c /nowhere/x\n": "--health",

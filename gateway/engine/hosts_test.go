@@ -225,7 +225,7 @@ func TestHostBlocksAreChecked(t *testing.T) {
 		`"@retry":true,"@failover":false`:              "",
 		`"@retry":{"max_retries":11}`:                  "max_retries of @retry must be a number from 0 to 10",
 		`"@retry":{"statuses":[200]}`:                  "statuses of @retry must be a status from 400 to 599",
-		`"@retry":{"budget":20}`:                       "budget of @retry must be a share",
+		`"@retry":{"budget":20}`:                       "budget of @retry must be a fraction",
 		`"@retry":3`:                                   "an object",
 		`"@failover":{"connect_timeout":"1"}`:          "connect_timeout of @failover must be a duration",
 		`"@health_check":{}`:                           "path of @health_check must be a path",

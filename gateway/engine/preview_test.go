@@ -240,7 +240,7 @@ func TestPreview(t *testing.T) {
 		{name: "host of a write", request: "POST /orders", old: `"/place"`, new: `"/place", "host": ["TWIN"]`, verdict: breaking, want: "go to a different host (not sent)"},
 		{name: "a read becomes a write", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "method": "DELETE"`, verdict: breaking, want: "change their method to `DELETE` (not sent)"},
 		{name: "a write becomes a read", request: "POST /orders", old: `"/place"`, new: `"/place", "method": "GET"`, verdict: breaking, want: "change their method to `GET` (not sent)"},
-		{name: "another write by a script", request: "GET /script", old: `'one'`, new: `'two'`, verdict: breaking, want: "calls to a script's URL have another body (not sent)"},
+		{name: "another write by a script", request: "GET /script", old: `'one'`, new: `'two'`, verdict: breaking, want: "calls to a script's URL have a different body (not sent)"},
 		{name: "credentials", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "extra_config": {"auth/client-credentials": {"client_id": "a", "client_secret": "b", "token_url": "SHOP/token"}}`, verdict: compatible, want: "gain the header `Authorization` (not sent)"},
 		{name: "shadow", request: order, old: `"/o/{id}"}`, new: `"/o/{id}"}, {"url_pattern": "/copy", "extra_config": {"proxy": {"shadow": true}}}`, verdict: partial, want: "cannot test the change to shadow backends"},
 
