@@ -57,7 +57,7 @@ var known = map[string]map[string][]float64{
 		"Requests in total": {36, 36, 0.125, 0.125}, "Requests ranked": {36, 36, 0.125, 0.125},
 		"Requests: percentiles": seven(0.125), "Requests: mean": {0.125}, "Requests: p95": {0.125},
 		"Status codes": {36, 100}, "Incomplete responses": {0.25}, "Data sent": {3600}, "Calls ranked": {36, 36, 0.0625, 0.0625},
-		"Proxy runs: percentiles": seven(0.125), "Proxy runs ranked": {0.125, 0.125}, "Proxy duration distribution": {4},
+		"Proxy runs: percentiles": seven(0.125), "Proxy runs ranked": {0.125, 0.125}, "Proxy runs distribution": {4},
 		"Backend steps: percentiles": seven(0.0625), "Backend steps ranked": {0.0625, 0.0625}, "Backend steps distribution": {4},
 	},
 	"rollout.json": { // the endpoint is /a
