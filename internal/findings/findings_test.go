@@ -59,7 +59,7 @@ func TestSentences(t *testing.T) {
 func TestDescribe(t *testing.T) {
 	for want, d := range map[string]api.PreviewDifference{
 		"2 of 3 responses change their top-level type, such as from a list to an object": {Kind: api.DiffFieldType, Name: "."},
-		"200 becomes 500 (a backend responded with status 404) in 2 of 3 responses":       {Kind: api.DiffStatus, From: 200, To: 500, Reason: "backend_status", Detail: "status 404"},
+		"200 becomes 500 (a backend responded with status 404) in 2 of 3 responses":      {Kind: api.DiffStatus, From: 200, To: 500, Reason: "backend_status", Detail: "status 404"},
 	} {
 		if d.Count = 2; describe(d, 3) != want {
 			t.Errorf("got %q; want %q", describe(d, 3), want)
