@@ -40,7 +40,7 @@ func TestRefusingRemoteIsAnAlert(t *testing.T) {
 
 func TestRemoteOptions(t *testing.T) {
 	for want, r := range map[string]Remote{
-		"give --metrics-write":  {Read: "http://e"},
+		"set --metrics-write":  {Read: "http://e"},
 		"--metrics-read: want":  {Write: "http://e", Read: "user:s3cret@e:9090"},
 		"remove /v1/metrics": {Write: "http://e/v1/metrics"},
 		"want prometheus or":    {Engine: "influx"},
