@@ -234,7 +234,7 @@ func TestLicenseFileIsWatched(t *testing.T) {
 		seats(5, "too large")
 		stranger := newIssuer(t)
 		write(t, r.o.LicenseFile, issue(t, stranger, Claims{Seats: 9}))
-		seats(5, "not known")
+		seats(5, "issuer is unknown")
 		// Its issuer becomes known.
 		write(t, r.o.KeysFile, string(issuer.Public().PEM())+string(stranger.Public().PEM()))
 		seats(9, "")
