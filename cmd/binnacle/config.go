@@ -56,7 +56,7 @@ accept the result with --accept.
 
 A pipeline or a Job may repeat the same push. --keep-edits then protects revisions by others: it
 pushes nothing, with a warning, or with exit code 3 if the file has changed since this token's last
-push. With --keep-edits, --if-no-revision or --wait-for-manager, a group that has no revision or
+push. With --keep-edits, --if-no-revision or a --wait-for flag, a group that has no revision or
 no node gets the file at once, without steps.
 
 With -o json it prints the revision's fields, "pushed", and where they apply "diff", "preview" and "rollout".`,

@@ -18,15 +18,20 @@ import (
 // errEdited stops a push that would overwrite somebody else's revision.
 var errEdited = errors.New("nothing was pushed")
 
+// errOtherLabel delays a push until the nodes that are being replaced have left.
+var errOtherLabel = errors.New("a node of the group has another label")
+
 // unattendedFlags are the flags of a push that a pipeline or a Job repeats.
 type unattendedFlags struct {
 	keepEdits, ifNoRevision bool
 	git                     string
+	labels                  map[string]string
 	patience                patience
 }
 
 func (u *unattendedFlags) register(f *pflag.FlagSet) {
 	f.DurationVar((*time.Duration)(&u.patience), "wait-for-manager", 0, "keep retrying for this `DURATION` while no manager responds, has a quorum or knows the token")
+	f.StringToStringVar(&u.labels, "wait-for-label", nil, "push only when no live node of the group has another value for the label `KEY=VALUE`; --wait-for-manager limits the wait")
 	f.BoolVar(&u.keepEdits, "keep-edits", false, "push nothing if the group's current revision was created by someone else")
 	f.BoolVar(&u.ifNoRevision, "if-no-revision", false, "push nothing if the group runs a revision")
 	f.StringVar(&u.git, "git", "", "after the push, mark the group as managed in git at this `URL`")
@@ -35,7 +40,7 @@ func (u *unattendedFlags) register(f *pflag.FlagSet) {
 // admits reports whether the push should go ahead. first is set if it is unattended and the
 // group has no revision or no node, so that a gate would have nothing to compare.
 func (u unattendedFlags) admits(ctx context.Context, w io.Writer, c *api.Client, name binnacle.Group, push api.NewRevision) (ok, first bool, err error) {
-	if !u.keepEdits && !u.ifNoRevision && u.patience == 0 {
+	if !u.keepEdits && !u.ifNoRevision && u.patience == 0 && len(u.labels) == 0 {
 		return true, false, nil
 	}
 	groups, err := c.Groups(ctx)
@@ -47,15 +52,37 @@ func (u unattendedFlags) admits(ctx context.Context, w io.Writer, c *api.Client,
 		g = groups[i]
 	}
 	first = g.Desired == 0 || g.Nodes == 0
-	switch {
-	case u.ifNoRevision && g.Desired != 0:
+	if u.ifNoRevision && g.Desired != 0 {
 		printf(w, "group %s runs revision %d: nothing was pushed\n", name, g.Desired)
 		return false, false, nil
-	case !u.keepEdits, g.Desired == 0, u.git != "" && g.Git == u.git:
+	}
+	// New nodes may be waiting for the first revision, and old ones stay until then.
+	if len(u.labels) > 0 && !first {
+		if err := checkLabels(ctx, c, name, u.labels); err != nil {
+			return false, false, err
+		}
+	}
+	if !u.keepEdits || g.Desired == 0 || u.git != "" && g.Git == u.git {
 		return true, first, nil
 	}
 	ok, err = checkEdits(ctx, w, c, g, push)
 	return ok, first, err
+}
+
+// checkLabels returns errOtherLabel if a live node of g has one of the labels with another value.
+func checkLabels(ctx context.Context, c *api.Client, g binnacle.Group, labels map[string]string) error {
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		for key, want := range labels {
+			if got, has := n.Labels[key]; has && got != want && n.Group == g && n.State == api.Alive {
+				return fmt.Errorf("%w: %s has %s=%s", errOtherLabel, n.Name, key, got)
+			}
+		}
+	}
+	return nil
 }
 
 // checkEdits reports whether the caller may replace the current revision of g: if the caller
@@ -129,13 +156,18 @@ func (p patience) do(ctx context.Context, w io.Writer, f func() error) error {
 	for deadline := time.Now().Add(time.Duration(p)); ; {
 		err := f()
 		problem, refused := errors.AsType[*api.Problem](err)
-		passing := errors.Is(err, api.ErrUnreachable) || refused && (problem.Status == http.StatusUnauthorized || problem.Status >= http.StatusBadGateway)
+		passing := errors.Is(err, api.ErrUnreachable) || errors.Is(err, errOtherLabel) ||
+			refused && (problem.Status == http.StatusUnauthorized || problem.Status >= http.StatusBadGateway)
 		if !passing || !time.Now().Before(deadline) {
 			return err
 		}
 		if err.Error() != last {
 			last = err.Error()
-			printf(w, "waiting for the manager: %s\n", last)
+			if errors.Is(err, errOtherLabel) {
+				printf(w, "waiting: %s\n", last)
+			} else {
+				printf(w, "waiting for the manager: %s\n", last)
+			}
 		}
 		select {
 		case <-ctx.Done():

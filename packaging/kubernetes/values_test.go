@@ -61,6 +61,9 @@ func TestValues(t *testing.T) {
 	f(restore, manager, `"secretName":"b"`, `"secretName":"i"`)
 
 	f("", job, "--rollout=steps", "--inconclusive=promote", "--keep-edits", "--group=default")
+	f("", job, "--wait-for-label=allow=")
+	f("", gateway, "--label=allow=")
+	f("gateway: {kind: StatefulSet}", job, "!--wait-for-label")
 	f("gateway: {rollout: {steps: 1/9s, inconclusive: abort}}", job, "--steps=1/9s", "--inconclusive=abort")
 	f("gateway: {rollout: {strategy: all, overwriteEdits: true}}", job, "--rollout=all", "!--steps", "!--keep-edits")
 	f("gateway: {rollout: {gitURL: 'https://g', commit: abc, args: [--yes]}}", job, "--git=https://g", "--commit=abc", "--yes")

@@ -43,6 +43,7 @@ func TestKubernetes(t *testing.T) {
 		})
 		t.Run("GoodConfig", r.goodConfig)
 		t.Run("BadConfig", r.badConfig)
+		t.Run("FirstVariable", r.firstVariable)
 		t.Run("EvictedCanary", r.evictedCanary)
 		t.Run("ScaleGateways", r.scaleGateways)
 		t.Run("ScaleManagers", r.scaleManagers)
@@ -128,6 +129,19 @@ func (r *release) badConfig(t *testing.T) {
 				t.Error("the rollback brought a replaced admin token back")
 			}
 		})
+	})
+}
+
+// firstVariable pushes a revision that only the pods of the same upgrade may run.
+func (r *release) firstVariable(t *testing.T) {
+	r.step(t, "the first use of a variable, which replaces the pods", func() {
+		r.endpoints["/variable"] = "/ok"
+		r.set = append(r.set, "gateway.config.name=${env:NAME}", "gateway.env[0].name=NAME", "gateway.env[0].value=shop")
+		if err := r.tryHelm(t, "upgrade", "--set=gateway.rollout.strategy=all"); err != nil {
+			t.Fatal(err)
+		}
+		r.settle(t)
+		r.serves(t, "/variable")
 	})
 }
 
@@ -249,7 +263,7 @@ func (r *release) restore(t *testing.T, identity *age.X25519Identity) {
 
 	restored := newRelease(t, "restored")
 	restored.endpoints = r.endpoints
-	restored.set = []string{"manager.restore.volume.secret.secretName=backup", "manager.restore.identitySecret=backup"}
+	restored.set = append(r.set, "manager.recover.label=", "manager.restore.volume.secret.secretName=backup", "manager.restore.identitySecret=backup")
 	restored.kubectl(t, "create", "secret", "generic", "backup", "--from-file=binnacle.backup", "--from-literal=identity="+identity.String())
 	restored.step(t, "restore into an empty namespace", func() {
 		restored.helm(t, "install")

@@ -38,6 +38,18 @@
 {{- end }}
 
 {{/*
+A node label that changes with @cluster.allow. The hook waits for pods with another value
+to leave, because they may refuse the revision. Pods of a StatefulSet have no such label,
+because a node keeps the labels of its enrollment. Without lookup there is none either:
+allow may then shrink, and new pods could not become ready before the push.
+*/}}
+{{- define "binnacle.allowLabel" -}}
+{{- if and (include "binnacle.connected" .) (include "binnacle.rollout" .) (eq .Values.gateway.kind "Deployment") -}}
+allow={{ include "binnacle.nodeFile" . | fromJson | dig "extra_config" "@cluster" "allow" dict | toJson | sha256sum | trunc 8 }}
+{{- end }}
+{{- end }}
+
+{{/*
 The default of @cluster.allow, as JSON: the variables, mounts and Lua libraries that
 gateway.config uses. It never shrinks, because new pods must be able to run the
 previous revision until the Job has rolled out the next.

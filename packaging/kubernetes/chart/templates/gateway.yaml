@@ -73,6 +73,9 @@ spec:
             # Rollouts spread their steps over zones, or else over machines.
             - --label=topology.kubernetes.io/zone=$(POD_ZONE)
             - --label=host=$(POD_HOST)
+            {{- with include "binnacle.allowLabel" . }}
+            - --label={{ . }}
+            {{- end }}
           env:
             - name: POD_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}

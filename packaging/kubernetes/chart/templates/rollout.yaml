@@ -119,6 +119,7 @@ metadata:
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   ttlSecondsAfterFinished: 86400
+  {{- with include "binnacle.allowLabel" . }}{{ $push = include "binnacle.pushJob" (list $ (print "--wait-for-label=" .)) }}{{ end }}
   {{- $push | nindent 2 }}
 {{- else }}
 ---
