@@ -251,7 +251,7 @@ func TestKeyRotationWithReleased(t *testing.T) {
 	g, b := newManagerGroup(a), prepareManager(t)
 	b.programs = old
 	g.add("b", b, "--join", a.nodeAPI, "--invitation-file", textFile(t, a.must("managers", "invite")))
-	g.await("b is a non-voting copy", "a", "b")
+	g.await("copy. Add a third", "a", "b") // both versions say this
 	a.refuses("too old to change keys: b", "cluster-key", "rotate")
 	b.manager.stop(t)
 	b.programs = ""
