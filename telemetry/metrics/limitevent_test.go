@@ -34,9 +34,9 @@ func TestSeriesLimitEvents(t *testing.T) {
 		{"one node", func(o *Options) { o.MaxSeriesPerInstance = 20 }, node1,
 			[]string{`instance "n-1": 20 series`, `attribute "user_id" of requests_total has 17 values, such as "u-0"`}, "n-1"},
 		{"unmanaged senders", func(o *Options) { o.MaxSeriesUnmanaged = 30 }, stranger,
-			[]string{`all unmanaged senders together: 20 series`, `most of them by instance "n-1"`, `"user_id"`}, ""},
+			[]string{`all unmanaged senders together: 20 series`, `most of them from instance "n-1"`, `"user_id"`}, ""},
 		{"everybody", func(o *Options) { o.MaxSeries = 20; o.MaxSeriesUnmanaged = 100 }, node1,
-			[]string{`all senders together: 20 series`, `most of them by instance "n-1"`, `"user_id"`}, ""},
+			[]string{`all senders together: 20 series`, `most of them from instance "n-1"`, `"user_id"`}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := &eventList{}
