@@ -63,11 +63,11 @@ func Adopt(ctx context.Context, o Options) error {
 	}
 	text, err := systemctl(ctx, "cat", o.name()+".service")
 	if err != nil {
-		return fmt.Errorf("read the unit of %s: %w", o.name(), err)
+		return fmt.Errorf("read the systemd unit of %s: %w", o.name(), err)
 	}
 	c, err := unit(text).command()
 	if err != nil {
-		return fmt.Errorf("the unit of %s: %w", o.name(), err)
+		return fmt.Errorf("find the command in the systemd unit of %s: %w", o.name(), err)
 	}
 	if !hasFlag(o.Flags, "health") {
 		health, err := healthOf(unit(text), c)

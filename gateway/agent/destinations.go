@@ -56,7 +56,7 @@ func (a *Agent) loadDestinations() {
 		}
 	}
 	if err != nil {
-		a.log.Warn("could not load or save where older revisions sent the node's credentials; such revisions may need allow.env", "err", err)
+		a.log.Warn("could not load or save the addresses that may receive this node's credentials; if a revision is refused, add the variable that it names to allow.env in the node's file", "err", err)
 	}
 	if len(found) > 0 {
 		a.log.Warn("revisions may still send the node's credentials where they did before the upgrade; a new node needs allow.env for that",

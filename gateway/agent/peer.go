@@ -97,7 +97,7 @@ func (p *peer) renew(ctx context.Context) {
 		return // deleted before
 	}
 	// An older bundle must not come back with a restart.
-	p.a.log.Warn("deleting the stored bootstrap bundle", "err", errors.Join(err, p.a.state.remove(fileBundle)))
+	p.a.log.Warn("could not get or save the data that lets new nodes start from this one; deleted the outdated copy", "err", errors.Join(err, p.a.state.remove(fileBundle)))
 }
 
 // managerAnswers reports whether any manager with quorum answers this node now.

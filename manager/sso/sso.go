@@ -181,7 +181,7 @@ func (p *Provider) discovered() (*oidc.Provider, error) {
 	if err != nil {
 		p.failed, p.retry = fmt.Errorf("%w (%w)", ErrUnavailable, err), time.Now().Add(retryAfter)
 		if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-			p.failed = fmt.Errorf("%w: it is %q, and the provider says %q", ErrIssuer, e.Provided, e.Discovered)
+			p.failed = fmt.Errorf("%w: --oidc-issuer is %q, but the identity provider reports %q", ErrIssuer, e.Provided, e.Discovered)
 		}
 		return nil, p.failed
 	}

@@ -113,7 +113,7 @@ func (s *Server) offerTo(r *http.Request) (offer, error) {
 	config, err := s.Config(b.Revision)
 	if err != nil {
 		s.Log.Warn("a new node requested a revision that this node cannot provide", "revision", b.Revision.Number, "err", err)
-		return offer{}, fmt.Errorf("this peer has no working copy of revision %d", b.Revision.Number)
+		return offer{}, fmt.Errorf("this node cannot read its copy of revision %d; ask another node", b.Revision.Number)
 	}
 	s.Log.Info("sent the group's configuration to a new node", "revision", b.Revision.Number, "token", token.ID, "from", r.RemoteAddr)
 	o := offer{Signed: c.Bundle, Config: config}

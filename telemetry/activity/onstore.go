@@ -69,7 +69,7 @@ func (o *onStore) Append(samples []RollupSample) error {
 		return fmt.Errorf("store roll-ups: %w", err)
 	}
 	if skipped > 0 {
-		o.log.Warn("the store rejected some roll-up samples", "samples", skipped, "first", first)
+		o.log.Warn("the metrics store rejected some aggregated samples; charts may have a gap", "samples", skipped, "first", first)
 	}
 	return nil
 }

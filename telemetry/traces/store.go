@@ -18,7 +18,7 @@ var ErrNotFound = errors.New("trace not found")
 
 // ErrReadOnly means that the store refuses writes, because the disk is full or
 // earlier spans could not be written.
-var ErrReadOnly = errors.New("trace store is read-only")
+var ErrReadOnly = errors.New("trace store is read-only because a write failed or the disk is full")
 
 var errClosed = errors.New("trace store is closed")
 

@@ -18,7 +18,7 @@ const (
 )
 
 var (
-	errTooLong = errors.New("the text is too long for this pattern")
+	errTooLong = errors.New("the string is too long to match against this Lua pattern; shorten the string or simplify the pattern")
 	errOver    = errors.New("the request ended during a pattern search")
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-var errWithdrawn = errors.New("the body was sent to another host")
+var errWithdrawn = errors.New("the request was moved to another backend host")
 
 // attempt sends a request to one host. It knows whether the host can have received any of
 // it, and ends early while there is time to try another one.
