@@ -1,4 +1,5 @@
-// Package filelock keeps two processes from using one folder.
+// Package filelock keeps two processes from using one folder. The kernel releases a lock when its
+// process ends, so a crash leaves nothing to clean up.
 package filelock
 
 import (

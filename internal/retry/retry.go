@@ -1,4 +1,5 @@
-// Package retry says how long to wait before trying again.
+// Package retry says how long to wait before trying again, by backoff or by a Retry-After header.
+// Callers keep their own loops, and decide which errors to retry.
 package retry
 
 import (
