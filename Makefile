@@ -164,7 +164,7 @@ test-power: ## Cut the power of a manager's disk while telemetry comes in; needs
 
 .PHONY: reference
 reference: ## Rewrite what is generated from the code: docs/reference, the OpenAPI description, the page's types, the dashboards and the alert rules.
-	$(GO) test . ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden|TestSchema' -update
+	$(GO) test ./internal/selfcheck ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden|TestSchema' -update
 
 .PHONY: man
 man: ## Write man pages of the three commands into bin/man/.

@@ -1,4 +1,4 @@
-package binnacle_test
+package selfcheck
 
 import (
 	"go/ast"
@@ -69,7 +69,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		fields := strings.Fields(line)
 		from := folderOf(fields[0])
 		if layerOf(from) < 0 {
-			t.Errorf("%s is in no layer: name its folder in arch_test.go and docs/architecture.md", fields[0])
+			t.Errorf("%s is in no layer: name its folder in internal/selfcheck/arch_test.go and docs/architecture.md", fields[0])
 			continue
 		}
 		for _, imp := range fields[1:] {

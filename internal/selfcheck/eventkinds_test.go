@@ -1,4 +1,4 @@
-package binnacle_test
+package selfcheck
 
 import (
 	"go/ast"

@@ -1,4 +1,4 @@
-package binnacle_test
+package selfcheck
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ import (
 // TestGoAPI makes each new exported name a deliberate step. `make reference` leaves the
 // list alone for that reason.
 func TestGoAPI(t *testing.T) {
-	const file = "testdata/go-api.txt"
+	const file = "internal/selfcheck/testdata/go-api.txt"
 	api := currentGoAPI(t)
 	lines := slices.Sorted(maps.Keys(api))
 	if *update {
@@ -49,7 +49,7 @@ func TestGoAPI(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Errorf("the exported names differ from %s. A released name stays forever, so unexport what users do not need, "+
-			"or move it under internal/. Then run: go test . -run TestGoAPI -update", file)
+			"or move it under internal/. Then run: go test ./internal/selfcheck -run TestGoAPI -update", file)
 	}
 }
 
