@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -48,6 +49,8 @@ func paced(ctx context.Context, o options, servers []*server, export func(node i
 	marks := make([][]time.Duration, len(servers)) // CPU time at the end of each interval
 	started := time.Now()
 	var late time.Duration
+	var behind atomic.Int64
+	exporting := make([]sync.Mutex, o.nodes*len(servers)) // like an agent, a node sends one export at a time
 	for i := range intervals {
 		for n := range o.nodes {
 			due := started.Add(time.Duration(i)*o.pace + gap*time.Duration(n))
@@ -65,8 +68,13 @@ func paced(ctx context.Context, o options, servers []*server, export func(node i
 				sending.Go(func() {
 					// Rotate the order, because a later server finds the processor awake.
 					time.Sleep(gap * time.Duration((j+n)%len(servers)) / time.Duration(len(servers)))
+					exporting[n*len(servers)+j].Lock()
+					defer exporting[n*len(servers)+j].Unlock()
 					if err := send(s); err != nil {
 						fail(fmt.Errorf("%s: %w", s.name, err))
+					}
+					if i == intervals-1 && time.Since(due) > o.pace {
+						behind.Add(1)
 					}
 				})
 			}
@@ -85,7 +93,8 @@ func paced(ctx context.Context, o options, servers []*server, export func(node i
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	fmt.Printf("%d nodes for %v after the first interval; exports were at most %v late\n\n", o.nodes, time.Duration(intervals-1)*o.pace, late.Round(time.Millisecond))
+	fmt.Printf("%d nodes for %v after the first interval; exports began at most %v late, and %d of the last ones took over an interval\n\n",
+		o.nodes, time.Duration(intervals-1)*o.pace, late.Round(time.Millisecond), behind.Load())
 	printPaced(servers, marks, o.pace)
 	return nil
 }
