@@ -19,6 +19,8 @@ const (
 	maxFresh = 2000
 	// sampleNodes is how many nodes stand for a group in which many nodes fail.
 	sampleNodes = 32
+	// sampleFailures is how many failures of an alarm a sample must be expected to have.
+	sampleFailures = 30
 	// pauseFactor limits the reads that can wait to 2 % of the time.
 	pauseFactor = 50
 )
@@ -59,6 +61,11 @@ func (c census) sample() (sample []binnacle.NodeID) {
 		sample = append(sample, c.nodes[i*len(c.nodes)/sampleNodes])
 	}
 	return sample
+}
+
+// mayMiss reports whether an alarm has so few failures that a sample may lack them.
+func (c census) mayMiss(a alarm) bool {
+	return a.share*a.requests*sampleNodes < sampleFailures*float64(len(c.nodes))
 }
 
 // requestsOf returns the recent requests of some nodes of a group.

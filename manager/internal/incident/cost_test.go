@@ -3,6 +3,8 @@ package incident
 import (
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // failedSoFar counts the failed requests that were reported up to a time.
@@ -48,5 +50,15 @@ func TestSlowReadsArePaced(t *testing.T) {
 	in := f.watcher.incidents[0]
 	if got, want := float64(in.Requests), f.failedSoFar(in.Counted); got < 0.99*want || got > want || f.now.Sub(in.Counted) > 2*time.Minute {
 		t.Errorf("got %.0f affected requests until %v ago; want %.0f", got, f.now.Sub(in.Counted), want)
+	}
+}
+
+func TestOnlyRareFailuresEscapeASample(t *testing.T) {
+	c := census{nodes: make([]binnacle.NodeID, 1000)}
+	if !c.mayMiss(alarm{requests: 100, share: 1}) {
+		t.Error("100 failures on 1,000 nodes are left to a sample")
+	}
+	if c.mayMiss(alarm{requests: 30_000, share: 0.3}) {
+		t.Error("9,000 failures on 1,000 nodes cause a read of all nodes")
 	}
 }

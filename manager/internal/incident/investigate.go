@@ -93,19 +93,21 @@ func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigat
 	if len(due) == 0 && now.Sub(in.read) >= refreshEvery && in.pacer.due(now) {
 		due = alarms
 	}
-	whole := false // a sample can miss the failures of a quiet endpoint, so its second attempt reads all
+	var unexplained []alarm // of endpoints, after the first attempt
 	for _, a := range due {
 		d := in.cases[a.subject]
 		if len(d.findings) == 0 && a.since().Before(since) {
 			since = a.since()
 		}
-		whole = whole || a.subject.isEndpoint() && len(d.findings) == 0 && d.attempts == 1
+		if a.subject.isEndpoint() && len(d.findings) == 0 && d.attempts == 1 {
+			unexplained = append(unexplained, a)
+		}
 	}
 	if len(due) > 0 && ctx.Err() == nil {
 		var e *evidence
 		in.read = now
 		began := w.clock()
-		e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now, whole)
+		e, err = w.gather(ctx, in, alarms, latest(since, now.Add(-longestRead)), now, unexplained)
 		in.pacer.spent(now, w.clock().Sub(began))
 		if err == nil || ctx.Err() == nil {
 			for _, a := range due {
@@ -137,8 +139,9 @@ func worthDiagnosing(alarms []alarm) []alarm {
 	})
 }
 
-// gather reads the evidence on the alarms of one group. whole forbids a sample of its nodes.
-func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm, since, now time.Time, whole bool) (*evidence, error) {
+// gather reads the evidence on the alarms of one group. It reads all nodes if a sample may have
+// missed the failures of an unexplained alarm.
+func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm, since, now time.Time, unexplained []alarm) (*evidence, error) {
 	g := alarms[0].subject.Group
 	c := w.detector.census(g)
 	e := &evidence{backends: map[binnacle.BackendID]api.TrafficRow{}, nodes: len(c.nodes), calmNodes: c.calm}
@@ -146,7 +149,7 @@ func (w *Watcher) gather(ctx context.Context, in *investigation, alarms []alarm,
 	if c.large() {
 		read = w.o.Traffic.Read
 	}
-	if sample := c.sample(); sample != nil && !whole {
+	if sample := c.sample(); sample != nil && !slices.ContainsFunc(unexplained, c.mayMiss) {
 		for _, a := range alarms {
 			if a.subject.Node != "" {
 				sample = append(sample, a.subject.Node)
