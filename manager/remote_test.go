@@ -41,9 +41,9 @@ func TestRefusingRemoteIsAnAlert(t *testing.T) {
 func TestRemoteOptions(t *testing.T) {
 	for want, r := range map[string]Remote{
 		"set --metrics-write":  {Read: "http://e"},
-		"--metrics-read: want":  {Write: "http://e", Read: "user:s3cret@e:9090"},
-		"remove /v1/metrics": {Write: "http://e/v1/metrics"},
-		"want prometheus or":    {Engine: "influx"},
+		"--metrics-read: want": {Write: "http://e", Read: "user:s3cret@e:9090"},
+		"remove /v1/metrics":   {Write: "http://e/v1/metrics"},
+		"want prometheus or":   {Engine: "influx"},
 	} {
 		o := DefaultOptions()
 		o.RemoteMetrics = r

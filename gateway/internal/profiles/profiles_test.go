@@ -46,7 +46,7 @@ func TestServeAndFetch(t *testing.T) {
 	f(Worker, "heap?gc=1", "\x1f\x8b")
 	f(Worker, "profile?seconds=0", "from 1 to 600")
 	f(Worker, "cmdline", `no profile "cmdline"`)
-	f(Agent, "heap", "no agent offers profiles")
+	f(Agent, "heap", "no agent serves profiles")
 
 	cancel()
 	wg.Wait()

@@ -53,7 +53,6 @@ var reviewed = map[string]string{
 
 	// The engine does not call these functions.
 	"krakend/binder/binder.go":                     "ioutil.ReadFile",
-	"krakend/krakend-jose/v2/gin/jose.go":          "krakendjose.NewValidator",
 	"krakend/krakend-jose/v2/jwk.go":               "os.ReadFile secrets.New",
 	"krakend/krakend-jsonschema/v2/jsonschema.go":  "jsonschema.NewCompiler",
 	"krakend/krakend-lua/v2/config.go":             "os.ReadFile",
