@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -15,8 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/http2"
-
 	"github.com/binnacle-project/binnacle/bench/internal/sample"
 )
 
@@ -28,7 +27,7 @@ const turnTimeout = 2 * time.Minute
 type client struct {
 	net.Conn
 	in *bufio.Reader
-	h2 *http2.ClientConn // after the first request of getHTTP2
+	h2 *http.ClientConn // after the first request of getHTTP2
 }
 
 // request makes one request on a connection.
@@ -56,17 +55,18 @@ func headOf(line string, fields ...string) []byte {
 func getHTTP2(path string) request {
 	return func(c *client) (err error) {
 		if c.h2 == nil {
-			if c.h2, err = new(http2.Transport).NewClientConn(c.Conn); err != nil {
+			t := &http.Transport{ForceAttemptHTTP2: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return c.Conn, nil }}
+			if c.h2, err = t.NewClientConn(context.Background(), "https", "gateway:443"); err != nil {
 				return err
 			}
 		}
-		resp, err := c.h2.RoundTrip(&http.Request{URL: &url.URL{Scheme: "https", Host: "gateway", Path: path}})
+		resp, err := c.h2.RoundTrip(&http.Request{URL: &url.URL{Scheme: "https", Host: "gateway", Path: path}, Header: http.Header{}})
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: got %s; want 200", path, resp.Status)
+		if resp.StatusCode != http.StatusOK || resp.ProtoMajor != 2 {
+			return fmt.Errorf("%s: got %s by %s; want 200 by HTTP/2", path, resp.Status, resp.Proto)
 		}
 		_, err = io.Copy(io.Discard, resp.Body)
 		return err
