@@ -98,7 +98,7 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
           {s.verdict && (
             <p class="stepverdict">
               <a href={hrefOf(i)} aria-current={i === shown ? "true" : undefined}><VerdictMark result={s.verdict.result} open={isOpen(s)} /></a>
-              <span class="aside">{plural(s.verdict.looks, "look")}</span>
+              <span class="aside">{plural(s.verdict.looks, "evaluation")}</span>
             </p>
           )}
         </li>
