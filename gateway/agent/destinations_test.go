@@ -35,7 +35,7 @@ func TestDestinationsOfCredentials(t *testing.T) {
 			if permitted {
 				return s.LastGood != nil && s.LastGood.RevisionRef == ref
 			}
-			return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, "AWS_ACCESS_KEY_ID in allow.env")
+			return s.Attempted != nil && s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Error, "AWS_ACCESS_KEY_ID to allow.env")
 		})
 	}
 	n.write(n.file, calling("own", own))
