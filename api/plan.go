@@ -28,8 +28,9 @@ type EnrollRequest struct {
 	Address       string `json:"address"`
 	GossipAddress string `json:"gossip_address,omitempty"`
 	Version       string `json:"version"`
-	// CanRotate says that the node can use a cluster key other than the first.
-	CanRotate bool `json:"can_rotate,omitempty"`
+	// CanRotate says that the node can use a cluster key other than the first. It is sent as
+	// HeaderCanRotate, because the first release refuses unknown fields.
+	CanRotate bool `json:"-"`
 }
 
 // EnrollResponse answers it. Everything a node needs comes back.
@@ -55,7 +56,7 @@ type EnrollResponse struct {
 type RenewRequest struct {
 	CSR string `json:"csr"`
 	// CanRotate is as in EnrollRequest.
-	CanRotate bool `json:"can_rotate,omitempty"`
+	CanRotate bool `json:"-"`
 }
 
 // RenewResponse answers it.
@@ -102,6 +103,8 @@ const (
 	// HeaderReport orders a node's status reports. Its value is "RUN.N": RUN is random
 	// for each start of the agent, and N counts up.
 	HeaderReport = "Binnacle-Report"
+	// HeaderCanRotate carries CanRotate of an enrollment or a renewal.
+	HeaderCanRotate = "Binnacle-Can-Rotate"
 )
 
 // PlanRevision names the revision to run and proves it.

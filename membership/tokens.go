@@ -292,7 +292,7 @@ func (u use) expired(now time.Time) error {
 func (u use) allowsUse() error {
 	if u.token.UsesMax > 0 && u.token.Uses >= u.token.UsesMax {
 		return problem(http.StatusUnauthorized, "The join token is used up",
-			"join token %s has reached its limit of %d enrollments; create a new one with `binnacle token create`", u.token.ID, u.token.UsesMax)
+			"join token %s is used up: it has reached its limit of enrollments (%d); create a new one with `binnacle token create`", u.token.ID, u.token.UsesMax)
 	}
 	return nil
 }

@@ -79,6 +79,7 @@ func (a *API) handleEnroll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	req.CanRotate = r.Header.Get(api.HeaderCanRotate) == "true"
 	rec, _, err := a.registry.Enroll(r.Context(), req, peerOf(r).Addr())
 	a.recordEnrollment(r, req, rec, err)
 	if err != nil {
@@ -126,6 +127,7 @@ func (a *API) handleRenew(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	req.CanRotate = r.Header.Get(api.HeaderCanRotate) == "true"
 	rec, _, err := a.registry.Renew(r.Context(), r.TLS, []byte(req.CSR))
 	if err != nil {
 		return err
