@@ -167,7 +167,7 @@ func (r *previewRun) compare(ctx context.Context) (state string, err error) {
 		filled()
 	}
 	if err != nil {
-		return api.PreviewNodeFailed, fmt.Errorf("it refuses the candidate: %w", err)
+		return api.PreviewNodeFailed, fmt.Errorf("the candidate was rejected: %w", err)
 	}
 	r.job.Keys = slices.DeleteFunc(r.a.credentials.list.Entries(), func(c api.Credential) bool { return c.Kind != api.CredentialKey })
 	files, err := r.worker.CallFiles(ctx, control.MethodSample, nil, nil)
