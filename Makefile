@@ -210,7 +210,8 @@ bench-pace: binaries bench-peers ## Share of a core and memory of 1,000 nodes at
 
 .PHONY: bench-enrolled
 bench-enrolled: binaries bench-peers ## The same for 1,000 enrolled nodes with a real gateway's telemetry and an open page; needs Chromium.
-	$(GO) run ./bench enrolled -nodes 1000 $(BENCH_ARGS)
+	$(GO) run ./bench enrolled -nodes 1000 -for 60s -only '^(binnacle|prometheus nhcb)$$' $(BENCH_ARGS)
+	$(GO) run ./bench enrolled -nodes 1000 -for 60s -only '^binnacle with traces$$' $(BENCH_ARGS)
 
 RELEASE ?= a075f30
 
@@ -230,7 +231,7 @@ load-replication: ## Three managers: one killed for a minute, one paused; PromQL
 	@scripts/load ./e2e TestTelemetryOfAGroup
 
 .PHONY: bench-scaling
-bench-scaling: binaries ## The unit costs of docs/scaling.md: CPU, memory, disk and network of a node's telemetry.
+bench-scaling: binaries ## Disk, network and control writes of a node, for docs/sizing.md.
 	$(GO) run ./bench pace -nodes 250 -interval 10s -for 70s -only '^binnacle( remote)?$$' $(BENCH_ARGS)
 	$(GO) run ./bench bytes -nodes 5 -interval 10s
 	@scripts/load ./e2e TestControlWrites

@@ -10,7 +10,7 @@ import (
 )
 
 // TestControlWrites prints the writes to the control state that a fleet causes,
-// for docs/scaling.md.
+// for docs/sizing.md.
 func TestControlWrites(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("a measurement: make bench-scaling")
