@@ -267,6 +267,8 @@ func TestForward(t *testing.T) {
 	e.set(tracesPath, 0, "")
 	forwardSpans(t, f, "g")
 	testkit.Eventually(t, testkit.Timeout, "goes on", want("a", "b", "c", "d", "e", "g"))
+	// The engine has the span before the forwarder has the response, which stop would cancel.
+	testkit.WaitFor(t, "the last response", func() bool { return items(set, tracesSignal, "sent") >= 6 })
 	stop()
 	if n := items(set, tracesSignal, "sent"); n != 6 {
 		t.Errorf("sent: counted %d; want 6", n)
