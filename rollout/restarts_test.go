@@ -45,8 +45,14 @@ func TestRestartsTakeTurns(t *testing.T) {
 // refuse what is new to it.
 func (b *bench) restartAll(t *testing.T, refuses binnacle.NodeID) (restarted int) {
 	t.Helper()
+	// A report lets the next node begin, so all plans are read before the first report.
+	synctest.Wait()
+	plans := make(map[binnacle.NodeID]api.Plan)
 	for _, id := range five {
-		p := b.Plan(id, def)
+		plans[id] = b.Plan(id, def)
+	}
+	for _, id := range five {
+		p := plans[id]
 		if p.Revision == nil {
 			continue
 		}
