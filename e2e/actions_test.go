@@ -72,6 +72,8 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 		}
 		return nil
 	})
+	p.forgiveMissing(ids["gw-2"])
+	p.forgiveMissing(ids["gw-3"])
 	p.calm("forgetting nodes")
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -191,6 +192,16 @@ func (p *tab) forgive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.problems = nil
+}
+
+// forgiveMissing drops the 404 responses for the URLs that contain id. A view may be
+// loading what is being deleted.
+func (p *tab) forgiveMissing(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.problems = slices.DeleteFunc(p.problems, func(problem string) bool {
+		return strings.Contains(problem, "status of 404") && strings.Contains(problem, id)
+	})
 }
 
 // axe is the accessibility checker's source, as a script for the page.
