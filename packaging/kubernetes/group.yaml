@@ -234,8 +234,8 @@ data:
     name: binnacle-manager-0
     data-dir: /data/manager
     http-addr: ":9897"
-    credentials-dir: /run/secrets/credentials
     advertise-addr: binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    credentials-dir: /run/secrets/credentials
     members:
       - binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
       - binnacle-manager-1.binnacle-manager-peers.binnacle.svc.cluster.local:9899
@@ -251,8 +251,8 @@ data:
     name: binnacle-manager-1
     data-dir: /data/manager
     http-addr: ":9897"
-    credentials-dir: /run/secrets/credentials
     advertise-addr: binnacle-manager-1.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    credentials-dir: /run/secrets/credentials
     members:
       - binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
       - binnacle-manager-1.binnacle-manager-peers.binnacle.svc.cluster.local:9899
@@ -268,8 +268,8 @@ data:
     name: binnacle-manager-2
     data-dir: /data/manager
     http-addr: ":9897"
-    credentials-dir: /run/secrets/credentials
     advertise-addr: binnacle-manager-2.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    credentials-dir: /run/secrets/credentials
     members:
       - binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
       - binnacle-manager-1.binnacle-manager-peers.binnacle.svc.cluster.local:9899
@@ -311,7 +311,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.2.0"
       annotations:
-        checksum/config: "6c423a03285ad98a7f6a31d20e3f73d8e388af8e47a92372712056535b7a0cde"
+        checksum/config: "7e1f3d9c92ba1df2b9685013e1613e748b8a6982d4ebde3d33abf0493e4b709f"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

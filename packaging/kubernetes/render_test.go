@@ -37,6 +37,7 @@ var loadChart = sync.OnceValues(func() (*chartv2.Chart, error) { return loader.L
 type cluster struct {
 	existing []runtime.Object
 	upgrade  bool
+	defaults map[string]any // if set, these replace the chart's values.yaml
 }
 
 func (c *cluster) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
@@ -65,6 +66,10 @@ func renderIn(c *cluster, release, values string) ([]string, error) {
 	chart, err := loadChart()
 	if err != nil {
 		return nil, err
+	}
+	if c != nil && c.defaults != nil {
+		reused := *chart
+		reused.Values, chart = c.defaults, &reused
 	}
 	given, err := common.ReadValues([]byte(values))
 	if err != nil {

@@ -234,8 +234,8 @@ data:
     name: binnacle-manager-0
     data-dir: /data/manager
     http-addr: ":9897"
-    credentials-dir: /run/secrets/credentials
     advertise-addr: binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
+    credentials-dir: /run/secrets/credentials
     members:
       - binnacle-manager-0.binnacle-manager-peers.binnacle.svc.cluster.local:9899
     anonymous-role: nobody
@@ -274,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.2.0"
       annotations:
-        checksum/config: "4401a08d3bcec9a125b14095b815aaf0ef7e5e19cb0b3d6ca7596a274fa9ef02"
+        checksum/config: "af7c336c53a2ac5c397c638a096f28e91891f5c01447d38e640b91c9c494b3f8"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -1,3 +1,4 @@
+{{- include "binnacle.addDefaults" . }}
 {{- if .Values.gateway.enabled }}
 {{- $name := print (include "binnacle.name" .) "-gateway" }}
 {{- $component := list . "gateway" }}
@@ -10,7 +11,9 @@
 {{- fail "gateway.terminationGracePeriodSeconds must exceed gateway.preStopSeconds, or no time is left to drain" }}
 {{- end }}
 {{- $rollout := include "binnacle.rollout" . }}
+{{- $old := include "binnacle.oldImages" . }}
 {{- $wait := ne (toString $values.waitForRevision) "false" }}
+{{- if and $old $values.config.endpoints (eq (toString $values.waitForRevision) "auto") }}{{ $wait = false }}{{ end }}
 {{- $node := include "binnacle.nodeFile" . | fromJson }}
 {{- $config := ternary $node (mergeOverwrite (deepCopy $values.config) $node) (and $wait (not (empty $rollout))) }}
 {{- $token := include "binnacle.joinToken" . | fromJson }}
@@ -70,9 +73,11 @@ spec:
             - run
             - --config=/etc/binnacle/krakend.json
             - --log-format=json
+            {{- if not $old }}
             # Rollouts spread their steps over zones, or else over machines.
             - --label=topology.kubernetes.io/zone=$(POD_ZONE)
             - --label=host=$(POD_HOST)
+            {{- end }}
             {{- with include "binnacle.allowLabel" . }}
             - --label={{ . }}
             {{- end }}

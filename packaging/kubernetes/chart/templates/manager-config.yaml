@@ -9,6 +9,7 @@
 {{- end }}
 {{- end }}
 
+{{- include "binnacle.addDefaults" . }}
 {{- if .Values.manager.enabled }}
 {{- $name := print (include "binnacle.name" .) "-manager" }}
 {{- $values := .Values.manager }}
@@ -40,10 +41,15 @@ data:
     name: {{ $name }}-{{ $i }}
     data-dir: /data/manager
     http-addr: ":9897"
-    credentials-dir: /run/secrets/credentials
     advertise-addr: {{ $address }}
+    {{- if not (include "binnacle.oldImages" $) }}
+    credentials-dir: /run/secrets/credentials
     members:
       {{- toYaml $members | nindent 6 }}
+    {{- else if rest $members }}
+    join: {{ without $members $address | join "," }}
+    join-or-create: {{ eq $i 0 }}
+    {{- end }}
     {{- if $secret }}
     join-secret-file: /run/secrets/binnacle/secret
     {{- end }}

@@ -1,3 +1,4 @@
+{{- include "binnacle.addDefaults" . }}
 {{- $name := include "binnacle.name" . }}
 {{- $metadata := include "binnacle.metadata" (list . "monitoring") }}
 {{- if .Values.dashboards.enabled }}

@@ -80,6 +80,7 @@ template:
       {{- end }}
 {{- end }}
 
+{{- include "binnacle.addDefaults" . }}
 {{- if include "binnacle.rollout" . }}
 {{- $name := print (include "binnacle.name" .) "-rollout" }}
 {{- $metadata := include "binnacle.metadata" (list . "rollout") }}

@@ -1,3 +1,4 @@
+{{- include "binnacle.addDefaults" . }}
 {{- range $component, $port := dict "manager" 9897 "gateway" .Values.gateway.service.port }}
 {{- $values := get $.Values $component }}
 {{- $name := print (include "binnacle.name" $) "-" $component }}

@@ -8,8 +8,10 @@ takes a list of the name and the keys.
 # value from "openssl rand -hex 32": {{ last . | join ", " }}
 {{- end }}
 
+{{- include "binnacle.addDefaults" . }}
 {{- $connected := include "binnacle.connected" . }}
-{{- if and .Values.manager.enabled (not .Values.credentials.existingSecret) }}
+{{- $old := include "binnacle.oldImages" . }}
+{{- if and .Values.manager.enabled (not .Values.credentials.existingSecret) (not $old) }}
 {{- $name := include "binnacle.credentials" . }}
 {{- $keys := list "admin" "admin.rollout" "reader" (include "binnacle.joinKey" .) }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
@@ -39,7 +41,7 @@ data:
 {{- $name := include "binnacle.joinSecret" . }}
 {{- if and .Values.manager.enabled $name (not .Values.manager.joinSecret.name) }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
-{{- if not $connected }}
+{{- if not (or $connected $old) }}
 {{- include "binnacle.askForSecret" (list $name (list "secret")) }}
 {{- else if or (not $existing) (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing) .Release.Name) }}
 ---
