@@ -96,11 +96,12 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 			*st = stream{} // a cell of the metrics store may still point to it
 		}
 	}
-	for kid := range a.keys.byID {
+	for kid, k := range a.keys.byID {
 		if kid.node == id && (kid.kind == kindNode || kid.kind == kindNodeBackend) {
-			a.keys.drop(kid)
+			a.keys.drop(k)
 		}
 	}
+	a.keys.release()
 	a.views.invalidate()
 }
 

@@ -35,7 +35,7 @@ type keyID struct {
 	route    string
 }
 
-func (a keyID) compare(b keyID) int {
+func (a *keyID) compare(b *keyID) int {
 	return cmp.Or(
 		cmp.Compare(a.kind, b.kind),
 		cmp.Compare(a.group, b.group),
@@ -48,10 +48,10 @@ func (a keyID) compare(b keyID) int {
 }
 
 // name returns the row of a, without its activity.
-func (a keyID) name() api.ActivityRow {
+func (a *keyID) name() api.ActivityRow {
 	r := api.ActivityRow{Node: a.node, Backend: a.backend, Group: a.group, Method: a.method, Route: a.route}
 	if a.kind == kindRevision {
-		r.Revision = &a.revision
+		r.Revision = new(a.revision)
 	}
 	return r
 }
@@ -63,6 +63,7 @@ type key struct {
 	firstFed int64  // time of the oldest point, Unix ns; 0 means before the manager's start
 	lastFed  int64  // time of the newest point, with or without an increase, Unix ns
 	touched  uint32 // counts the points
+	dropped  bool   // it has left the index
 	windows  [numWindows]windowResult
 	open     openSlot
 	rings    [numTiers]ring
@@ -97,23 +98,10 @@ func (k *key) touch(t int64) {
 // points.
 func (k *key) refresh(i int, w, now int64, final bool, ws *work) *windowResult {
 	h := &k.windows[i]
-	if !k.cacheValid(i, now, final) {
-		s, some := k.sum(w, now, ws)
-		k.cacheResult(i, w, now, &s, some, ws)
+	if final && h.at == now || h.touched == k.touched && now >= h.at && now < h.until {
+		return h
 	}
-	return h
-}
-
-// cacheValid reports whether the cached result of Windows[i] is valid at now.
-func (k *key) cacheValid(i int, now int64, final bool) bool {
-	h := &k.windows[i]
-	return final && h.at == now || h.touched == k.touched && now >= h.at && now < h.until
-}
-
-// cacheResult caches the result of Windows[i], given its sum.
-func (k *key) cacheResult(i int, w, now int64, s *sum, some bool, ws *work) {
-	h := &k.windows[i]
-	if some {
+	if s, some := k.sum(w, now, ws); some {
 		s.result(h, ws)
 		h.until = min(s.until(w), k.lastFed/int64(time.Second)+w+fineStep)
 	} else {
@@ -123,27 +111,7 @@ func (k *key) cacheResult(i int, w, now int64, s *sum, some bool, ws *work) {
 		}
 	}
 	h.at, h.touched = now, k.touched
-}
-
-// refreshShort refreshes the two shortest windows, reusing the first one's sum for
-// the second.
-func (k *key) refreshShort(now int64, ws *work) {
-	const short, long = 30, 60
-	if k.cacheValid(0, now, false) && k.cacheValid(1, now, false) {
-		return
-	}
-	s, some := k.sum(short, now, ws)
-	k.cacheResult(0, short, now, &s, some, ws)
-	if !some {
-		k.refresh(1, long, now, false, ws)
-		return
-	}
-	before := span{int32((now - long) / fineStep), int32((now - short) / fineStep)}
-	ahead := s.ahead
-	s.add(k.rings[0], 0, before)
-	s.addOpen(&k.open, 0, before)
-	s.ahead = ahead // the older half saw the first window's slots as ahead
-	k.cacheResult(1, long, now, &s, true, ws)
+	return h
 }
 
 // idle reports whether all of k's slots have expired.

@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -18,53 +19,30 @@ type matrix struct {
 // All other aggregates advance every fineStep.
 var matrixSteps = [numWindows]int64{fineStep, fineStep, 10, 60}
 
-// matrixEnd returns where the matrix of Windows[i] ends at now.
-func matrixEnd(i int, now int64) int64 { return now - now%matrixSteps[i] }
-
-// matrixOf returns the matrix of Windows[i] as of now.
-func (v *views) matrixOf(i int) *matrix {
-	now := aligned(time.Now())
-	v.asked[i].Store(now)
-	return v.matrixAt(i, now)
-}
-
-// matrixAt returns the matrix of Windows[i] at now. While Run is building the next
-// one, it returns the previous.
-func (v *views) matrixAt(i int, now int64) *matrix {
-	end := matrixEnd(i, now)
-	oldest := end
-	if v.warming.Load() && now == end {
-		oldest -= matrixSteps[i]
-	}
-	if m := v.matrix[i].Load(); m.endsWithin(oldest, end) {
-		return m
-	}
-	return v.makeMatrix(i, end)
-}
-
-// endsWithin reports whether m exists and ends in [oldest, now].
-func (m *matrix) endsWithin(oldest, now int64) bool {
-	return m != nil && m.at >= oldest && m.at <= now
-}
-
-// matrixPart is how many pairs are read per lock, so that ingest waits at most about
-// a millisecond.
+// matrixPart is how many pairs are read per lock, so that ingest waits at most a few
+// milliseconds.
 const matrixPart = 1000
 
-func (v *views) makeMatrix(i int, end int64) *matrix {
+// matrixOf returns the current matrix of Windows[i].
+func (v *views) matrixOf(i int) *matrix { return v.matrixAt(i, aligned(time.Now())) }
+
+func (v *views) matrixAt(i int, now int64) *matrix {
+	end := now - now%matrixSteps[i]
+	if m := v.matrix[i].Load(); m != nil && m.at == end {
+		return m
+	}
 	v.making.Lock() // others who need it wait for this one
 	defer v.making.Unlock()
-	if m := v.matrix[i].Load(); m.endsWithin(end, end) {
+	if m := v.matrix[i].Load(); m != nil && m.at == end {
 		return m
 	}
 	v.mu.Lock()
 	all, drops := v.keys.of(kindNodeBackend), v.keys.drops
 	v.mu.Unlock()
-	m := &matrix{at: end, rows: make([]api.ActivityRow, 0, len(all.keys))}
-	for from := 0; from < len(all.keys); from += matrixPart {
-		to := min(from+matrixPart, len(all.keys))
+	m := &matrix{at: end, rows: make([]api.ActivityRow, 0, len(all))}
+	for part := range slices.Chunk(all, matrixPart) {
 		v.mu.Lock()
-		m.rows = v.rowsLocked(ordered{all.keys[from:to], all.names[from:to]}, i, end, matrixSteps[i] > fineStep, m.rows)
+		m.rows = v.rowsLocked(part, i, end, matrixSteps[i] > fineStep, m.rows)
 		v.mu.Unlock()
 	}
 	v.mu.Lock()

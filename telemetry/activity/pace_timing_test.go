@@ -184,7 +184,7 @@ func benchPace(b *testing.B, exponential bool) {
 				nextCheckpoint = now.Add(max(rollupStep, time.Duration(len(buf))*time.Second/checkpointRate))
 			}
 		})
-		timed(2, func() { a.views.warmAt(now.Unix()) })
+		timed(2, func() { a.views.snapshotAt(0, now.Unix()) }) // as the search for incidents does
 	}
 	for range 60 {
 		step()

@@ -62,67 +62,32 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 	return a, step
 }
 
-// BenchmarkStep is what Run does in a step: with no reader, and while all windows
-// of everything are read; and what the first to ask for a window then waits for,
-// all of it: 1,000 nodes, 200 backends, 20,000 pairs, 60 endpoints.
+// BenchmarkStep measures what the first reader of a window waits for in each step, for 1,000 nodes,
+// 200 backends, 20,000 pairs and 60 endpoints. "cold" is the first read after a long time.
 func BenchmarkStep(b *testing.B) {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
 	a, step := hourOfFleet(b)
-	a.views.warmAt(step())
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	b.Run("unread", func(b *testing.B) {
-		var spent, worst time.Duration
-		var first [numWindows]time.Duration
-		for b.Loop() {
-			b.StopTimer()
-			now := step()
-			for i := range a.views.asked {
-				a.views.asked[i].Store(0)
-				a.views.matrix[i].Store(nil)
+	for i, w := range Windows {
+		read := func() time.Duration {
+			now, began := step(), cpuTime()
+			a.views.snapshotAt(i, now)
+			if m := a.views.matrixAt(i, now); len(m.rows) != 20_000 {
+				b.Fatalf("window %v: %d rows", w, len(m.rows))
 			}
-			began := cpuTime()
-			b.StartTimer()
-			a.views.warmAt(now)
-			b.StopTimer()
-			took := cpuTime() - began
-			spent, worst = spent+took, max(worst, took)
-			for i := range Windows {
-				began := cpuTime()
-				a.views.snapshotAt(i, now)
-				if m := a.views.matrixAt(i, now); len(m.rows) != 20_000 {
-					b.Fatalf("window %v: %d rows", Windows[i], len(m.rows))
-				}
-				first[i] += cpuTime() - began
+			return cpuTime() - began
+		}
+		b.Run(w.String(), func(b *testing.B) {
+			cold, spent := read(), time.Duration(0)
+			for b.Loop() {
+				spent += read()
 			}
-			b.StartTimer()
-		}
-		b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/(1<<20), "heap-MiB")
-		b.ReportMetric(float64(spent.Microseconds())/1000/float64(b.N), "step-cpu-ms")
-		b.ReportMetric(float64(worst.Microseconds())/1000, "worst-cpu-ms")
-		for i, w := range Windows {
-			b.ReportMetric(float64(first[i].Microseconds())/1000/float64(b.N), fmt.Sprintf("first-%gs-cpu-ms", w.Seconds()))
-		}
-	})
-	b.Run("read", func(b *testing.B) {
-		var spent, worst time.Duration
-		for b.Loop() {
-			b.StopTimer()
-			now := step()
-			for i := range a.views.asked {
-				a.views.asked[i].Store(now)
-			}
-			began := cpuTime()
-			b.StartTimer()
-			a.views.warmAt(now)
-			b.StopTimer()
-			took := cpuTime() - began
-			spent, worst = spent+took, max(worst, took)
-			b.StartTimer()
-		}
-		b.ReportMetric(float64(spent.Microseconds())/1000/float64(b.N), "step-cpu-ms")
-		b.ReportMetric(float64(worst.Microseconds())/1000, "worst-cpu-ms")
-	})
+			b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/(1<<20), "heap-MiB")
+			b.ReportMetric(cold.Seconds()*1000, "cold-cpu-ms")
+			b.ReportMetric(spent.Seconds()*1000/float64(b.N), "step-cpu-ms")
+		})
+	}
 }

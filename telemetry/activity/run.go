@@ -45,9 +45,7 @@ func (a *Aggregator) loop(ctx context.Context) error {
 			a.sweep(at)
 			nextSweep = at.Add(sweepEvery)
 		}
-		a.views.warm()
 	}
-	a.views.warming.Store(false)
 	a.tick(time.Now(), writes{all: true, news: true, checkpoint: a.o.Dir != ""}, buf)
 	return nil
 }
@@ -152,11 +150,12 @@ func (a *Aggregator) sweep(now time.Time) {
 		case k.lastFed >= old || id.kind == kindCluster || id.kind == kindGroup:
 		case id.kind == kindNode && a.senders[id.node] != nil && a.senders[id.node].managed:
 		default:
-			a.keys.drop(id)
+			a.keys.drop(k)
 			delete(a.endpoints, id.backend)
 			gone = true
 		}
 	}
+	a.keys.release()
 	gone = a.rollups.sweepLocked(old) || gone
 	a.forgetPlaces()
 	a.demands.forgetOld(now)

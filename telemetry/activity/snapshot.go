@@ -54,7 +54,7 @@ func (v *views) snapshotLocked(i int, now int64) *snapshot {
 			continue
 		}
 		all := v.keys.of(kd)
-		s.rows[kd] = v.rowsLocked(all, i, now, false, make([]api.ActivityRow, 0, len(all.keys)))
+		s.rows[kd] = v.rowsLocked(all, i, now, false, make([]api.ActivityRow, 0, len(all)))
 		for _, r := range s.rows[kd] {
 			switch kd {
 			case kindCluster:
@@ -76,13 +76,13 @@ func (v *views) snapshotLocked(i int, now int64) *snapshot {
 }
 
 // rowsLocked appends the rows of some aggregates that have data, in order.
-func (v *views) rowsLocked(some ordered, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
+func (v *views) rowsLocked(keys []*key, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
 	w := int64(Windows[i] / time.Second)
 	_, seconds := windowSlots(now, w)
-	mem := newSlab(len(some.keys))
-	for j, k := range some.keys {
+	mem := newSlab(len(keys))
+	for _, k := range keys {
 		if s := k.refresh(i, w, now, final, &v.reading); s.some {
-			row := some.names[j]
+			row := k.id.name()
 			row.Activity = mem.next().fill(s, w, seconds, k.total, k.lastFed)
 			rows = append(rows, row)
 		}

@@ -5,17 +5,15 @@ import (
 	"sync/atomic"
 )
 
-// views computes and caches what readers get, so that most reads take no lock.
+// views computes what readers get when the first one asks, and caches it for the step.
+// Windows that nobody reads cost nothing, and most reads take no lock.
 type views struct {
 	*tables
 	reading work // guarded by the mutex of the tables
 
-	small   [numWindows]atomic.Pointer[snapshot]
-	matrix  [numWindows]atomic.Pointer[matrix]
-	asked   [numWindows]atomic.Int64 // when the matrix was last read, Unix s
-	making  sync.Mutex               // one matrix at a time; before mu
-	warming atomic.Bool              // Run keeps the matrices fresh
-	warmed  [numWindows]int64        // the end that Run has kept the pairs' sums of
+	small  [numWindows]atomic.Pointer[snapshot]
+	matrix [numWindows]atomic.Pointer[matrix]
+	making sync.Mutex // one matrix at a time; before mu
 }
 
 // invalidate drops the cached results.
