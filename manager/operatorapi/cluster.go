@@ -30,7 +30,7 @@ func (a *API) health(ctx context.Context, c api.Cluster, nodes []api.Node, backe
 // Attention returns what needs attention now, as GET /v1/cluster lists it.
 func (a *API) Attention(ctx context.Context) []api.Trouble {
 	nodes := a.nodes(time.Now(), shortWindow)
-	if h := a.health(ctx, a.cluster(nodes), nodes, a.backends(shortWindow)); h != nil {
+	if h := a.health(ctx, a.cluster(nodes), nodes, a.failingBackends()); h != nil {
 		return h.Attention
 	}
 	return nil
@@ -39,7 +39,7 @@ func (a *API) Attention(ctx context.Context) []api.Trouble {
 func (a *API) handleCluster(w http.ResponseWriter, r *http.Request) error {
 	nodes := a.nodes(time.Now(), shortWindow)
 	c := a.cluster(nodes)
-	c.Health = a.health(r.Context(), c, nodes, a.backends(shortWindow))
+	c.Health = a.health(r.Context(), c, nodes, a.failingBackends())
 	return httpkit.WriteJSON(w, c)
 }
 
