@@ -114,10 +114,17 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 		return nil, none, err
 	}
 	defer h.r.bodies.put(body)
-	b := h.r.newBatch(h.sig)
-	defer b.release()
 	var res Result
-	receive := func() { res, err = h.r.receive(ctx, h.sig, origin, body, json, b, sh) }
+	var answer []byte
+	// A request takes its batch only when its turn has come. Gathered requests then share
+	// one, which stays in the processor's cache.
+	receive := func() {
+		b := h.r.newBatch(h.sig)
+		defer b.release()
+		if res, err = h.r.receive(ctx, h.sig, origin, body, json, b, sh); err == nil {
+			answer, err = b.response(res, json)
+		}
+	}
 	if h.sig == metricsSignal {
 		h.r.gather.do(req.RemoteAddr, len(body), receive)
 	} else {
@@ -126,8 +133,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	if err != nil {
 		return nil, none, err
 	}
-	answer, err := b.response(res, json)
-	return answer, res, err
+	return answer, res, nil
 }
 
 // identifyHTTP authenticates the sender of req.
