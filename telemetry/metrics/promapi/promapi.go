@@ -19,6 +19,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/grafana/regexp"
@@ -53,9 +54,14 @@ type Options struct {
 
 // Handler serves the API below prefix, which begins with a slash.
 func Handler(prefix string, o Options) http.Handler {
-	r := route.New().WithPrefix(prefix)
-	newAPI(o).Register(r)
-	return r
+	// Prometheus renders its OpenAPI description here, which allocates 60 MB. That is
+	// left to the first request, so that it does not delay the start.
+	router := sync.OnceValue(func() http.Handler {
+		r := route.New().WithPrefix(prefix)
+		newAPI(o).Register(r)
+		return r
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { router().ServeHTTP(w, r) })
 }
 
 // newAPI makes Prometheus's API. Its parts that do not exist here are given as
