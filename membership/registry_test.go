@@ -828,6 +828,25 @@ func TestLoadKeepsThoseWhoEnrollMeanwhile(t *testing.T) {
 	}
 }
 
+func TestForgottenNodeStaysAwayDuringReads(t *testing.T) {
+	c := newCluster(t, statetest.Memory(t), func(o *RegistryOptions) { o.Log = nil })
+	for i := range 100 {
+		rec, _ := c.enroll(fmt.Sprint("gw-", i))
+		ctx, stop := context.WithCancel(t.Context())
+		var readers sync.WaitGroup
+		readers.Go(func() {
+			for ctx.Err() == nil && c.reg.reload(ctx, rec.ID) == nil && c.reg.load(ctx) == nil {
+			}
+		})
+		err := c.reg.Forget(t.Context(), rec.ID, "alice")
+		stop()
+		readers.Wait()
+		if err != nil || c.reg.has(rec.ID) {
+			t.Fatalf("node %d is registered after Forget: %v", i, err)
+		}
+	}
+}
+
 // Who has a revoked node's machine has its join token, too.
 func TestRevokedNodeDoesNotComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

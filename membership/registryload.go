@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +20,7 @@ func (t *nodeTable) load(ctx context.Context) error {
 	// Only these nodes may be removed. One that enrolls during the read is missing from
 	// the result, but not gone.
 	t.mu.RLock()
-	known := slices.Collect(maps.Keys(t.nodes))
+	known := maps.Clone(t.nodes)
 	t.mu.RUnlock()
 	kvs, err := t.store.List(ctx, PrefixNodes)
 	if err != nil {
@@ -58,9 +57,12 @@ func (t *nodeTable) load(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, n := range nodes {
+		if known[n.rec.ID] != nil && t.nodes[n.rec.ID] == nil {
+			continue // it was forgotten during the read
+		}
 		t.followLifeLocked(t.applyLocked(n.rec, kvs[i].Version, n.life, now), n.life)
 	}
-	for _, id := range known {
+	for id := range known {
 		if !there[id] {
 			t.removeLocked(id)
 		}
@@ -109,22 +111,30 @@ func (t *nodeTable) removeLocked(id binnacle.NodeID) {
 		delete(t.nodes, id)
 		delete(t.byKey, n.rec.KeyFP)
 		t.processes.set(n, "")
+		t.removals++
 	}
 }
 
 // reload reads one node from control state again.
 func (t *nodeTable) reload(ctx context.Context, id binnacle.NodeID) error {
-	rec, version, err := state.GetJSON[Record](ctx, t.store, PrefixNodes+string(id))
-	if err != nil && !errors.Is(err, state.ErrNotFound) {
-		return err
+	for stale := true; stale; {
+		t.mu.RLock()
+		removals := t.removals
+		t.mu.RUnlock()
+		rec, version, err := state.GetJSON[Record](ctx, t.store, PrefixNodes+string(id))
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			return err
+		}
+		t.mu.Lock()
+		// If the node was forgotten during the read, its record would bring it back.
+		stale = err == nil && t.nodes[id] == nil && t.removals != removals
+		if err != nil {
+			t.removeLocked(id)
+		} else if !stale {
+			t.applyLocked(rec, version, life{}, time.Now())
+		}
+		t.mu.Unlock()
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if err != nil {
-		t.removeLocked(id)
-		return nil
-	}
-	t.applyLocked(rec, version, life{}, time.Now())
 	return nil
 }
 

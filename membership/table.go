@@ -22,6 +22,7 @@ type nodeTable struct {
 	processes processIndex
 	changed   chan struct{} // closed and replaced when a state or readiness changes
 	touched   []*node       // nodes with new signs since the reconciler's last pass
+	removals  uint64        // how many nodes were ever removed
 }
 
 func newNodeTable(store *state.Store) *nodeTable {
