@@ -11,8 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// clickActions does everything that the page offers, with the mouse, and asks
-// the manager whether it happened.
+// clickActions clicks everything that the page offers, and asks the manager whether it happened.
 func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	t := p.t
 	nodePage := func(name string) {
@@ -205,11 +204,10 @@ func tokensAndLicense(p *tab, c *cluster) {
 
 	// Out, and in again as the viewer that the token is.
 	p.click("log-out")
-	p.wait("the login page is there", `location.pathname === '/login'`)
-	p.do(chromedp.SendKeys(chromedp.CSS("#token"), "nonsense\r"))
+	p.logIn("nonsense")
 	p.wait("nonsense is refused", `location.search.includes('error=token')`)
 	p.forgive()
-	p.do(chromedp.SendKeys(chromedp.CSS("#token"), secret+"\r"))
+	p.logIn(secret)
 	p.wait("the overview is there", `location.pathname === '/' && `+isLive)
 	nav := eval[string](p, `[...document.querySelectorAll('.top nav a')].map(a => a.textContent).join(' ')`)
 	if nav != "Overview Endpoints Backends Nodes Alerts Events Managers License" {
@@ -230,7 +228,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.click("log-in")
 	p.wait("the login page is there", `location.pathname === '/login'`)
 	p.forgive()
-	p.do(chromedp.SendKeys(chromedp.CSS("#token"), c.token("admin.token")+"\r"))
+	p.logIn(c.token("admin.token"))
 	p.wait("the admin is where the visitor was", `location.pathname === '/nodes' && `+isLive)
 	made := must(c.client.CreateToken(t.Context(), api.NewToken{Kind: "join", Name: "short lived"}))
 	p.open(c.base + "/tokens")

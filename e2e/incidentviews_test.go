@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/chromedp/chromedp"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // followIncident goes from the overview to the cause of the failures at /gone as an operator
@@ -17,14 +18,16 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	must(defaultClient.Do(quoted)).Body.Close()
 
 	const example = `[...document.querySelectorAll('[data-testid="example"]')].find(a => a.textContent.includes('/gone/'))`
-	p.wait("the overview names the cause", fmt.Sprintf("document.querySelector('.headline').textContent.includes(%q) && %s", cause, example))
-	if below := eval[float64](p, example+`.getBoundingClientRect().bottom - innerHeight`); below > 0 {
-		p.t.Errorf("the example is %.0f px below the first screen", below)
-	}
-	eval[bool](p, example+`.click(), true`)
+	// The link is gone while the page loads a newer example, so one script finds and follows it.
+	p.wait("the overview names the cause, with an example on the first screen", fmt.Sprintf(
+		"document.querySelector('.headline').textContent.includes(%q) && (a => a.getBoundingClientRect().bottom <= innerHeight && (a.click(), true))(%s)", cause, example))
 	p.wait("the trace begins with reason and error", shows("outcome", cause+" at "+b.gone)+" && "+shows("outcome", "dial tcp"))
 	p.accessible("a failed request")
 
+	// The page searches only once.
+	testkit.WaitFor(p.t, "the node to export the request", func() bool {
+		return len(must(c.client.Requests(p.t.Context(), api.RequestQuery{RequestID: "ticket-4711"})).Items) > 0
+	})
 	p.open(c.base + "/requests")
 	p.typeInto("request-search", "ticket-4711")
 	p.click("request-find")
@@ -33,7 +36,7 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	window := fmt.Sprintf("?from=%d&to=%d", began.Add(-time.Minute).Unix(), time.Now().Unix())
 	p.open(c.base + "/" + window)
 	p.wait("the past has its incident and its figures", shows("past-sentence", cause)+" && "+shows("incidents", cause)+" && "+shows("endpoint-row-"+endpoint, cause))
-	p.do(chromedp.Click(chromedp.CSS(testid("endpoint-row-"+endpoint) + " a")))
+	p.clickOn(testid("endpoint-row-"+endpoint) + " a")
 	p.wait("the endpoint's page keeps the window", shows("reasons", cause)+fmt.Sprintf(" && location.search.endsWith(%q)", "&"+window[1:]))
 	p.calm("the way to the cause")
 }

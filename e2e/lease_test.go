@@ -67,7 +67,8 @@ func TestFallAndReturn(t *testing.T) {
 	if err != nil || before.Falls != 3 {
 		t.Errorf("simulate --expire-in 0s: got %+v, %v; want 3 nodes to fall", before, err)
 	}
-	l.put("short", 3, "--expires-in", "3s", "--grace", "0s")
+	// The manager reads the file every 2 s, and refuses a license that has expired by then.
+	l.put("short", 3, "--expires-in", "10s", "--grace", "0s")
 	down2 := l.waitFall(time.Now())
 	testkit.Eventually(t, testkit.Timeout, "the manager's entries read left (lease ended)", l.entriesSayLeft)
 	// What is rolled out meanwhile reaches nodes once they are members again.

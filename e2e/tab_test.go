@@ -131,12 +131,34 @@ func shows(id, want string) string {
 	return fmt.Sprintf("document.querySelector(%s)?.textContent.includes(%s)", sel, text)
 }
 
-// click moves the mouse onto the element with a test id and presses it.
+// click clicks the element with a test id.
 func (p *tab) click(id string) {
 	p.t.Helper()
-	sel, _ := json.Marshal(testid(id))
-	p.wait(id+" can be clicked", fmt.Sprintf("(e => e && !e.disabled)(document.querySelector(%s))", sel))
-	p.do(chromedp.Click(chromedp.CSS(testid(id))))
+	p.clickOn(testid(id))
+}
+
+// clickOn waits until an element is enabled, visible and not covered, and clicks its center.
+// One script aims and clicks, because a live view may move between two steps.
+func (p *tab) clickOn(selector string) {
+	p.t.Helper()
+	p.wait(selector+" can be clicked", fmt.Sprintf(`(e => {
+		if (!e || e.disabled) return false;
+		e.scrollIntoViewIfNeeded();
+		const box = e.getClientRects()[0];
+		const hit = box && document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
+		if (!hit || !e.contains(hit)) return false;
+		e.focus({ preventScroll: true });
+		hit.dispatchEvent(new MouseEvent('click', { bubbles: true, cancelable: true, composed: true }));
+		return true;
+	})(document.querySelector(%s))`, must(json.Marshal(selector))))
+}
+
+// logIn types a token into the login page, and sends it.
+func (p *tab) logIn(token string) {
+	p.t.Helper()
+	p.wait("the login page is there", `location.pathname === '/login' && document.readyState === 'complete'`)
+	p.clickOn("#token")
+	p.do(chromedp.KeyEvent(token + "\r"))
 }
 
 // confirm answers the question that an action asks; the question must name what

@@ -107,9 +107,13 @@ func TestTailSampling(t *testing.T) {
 		`binnacle_traces_sampling_spans_total{rule="rest",verdict="dropped"}`: 80,
 		`binnacle_traces_undecided_spans`:                                     0,
 	} {
-		if got, err := c.metric(admin, name); err != nil || got != want {
-			t.Errorf("%s: got %v, %v; want %v", name, got, err, want)
-		}
+		testkit.Eventually(t, testkit.Timeout, name+" counts the last decision", func() error {
+			got, err := c.metric(admin, name)
+			if err == nil && got != want {
+				err = fmt.Errorf("got %v; want %v", got, want)
+			}
+			return err
+		})
 	}
 }
 

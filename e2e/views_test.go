@@ -70,6 +70,7 @@ func TestViews(t *testing.T) {
 	p := newTab(t, browser, c)
 	p.wait("the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
 	p.calm("the first view")
+	p.open("about:blank") // a live view takes CPU time from the other tabs
 	// The manager notices this incident while the views are checked.
 	began, stopIncident := time.Now(), sync.OnceFunc(startSteady(c.nodes, 5, "", "/gone/%d").stop)
 	t.Cleanup(stopIncident)
