@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"context"
+	"crypto/rand"
 	"io"
 	"net/url"
 	"strings"
@@ -22,8 +23,9 @@ func request(body string) *proxy.Request {
 
 // TestMessages sends requests to a topic, and gets them as answers.
 func TestMessages(t *testing.T) {
-	p := NewPublisher("mem://orders")
-	s := NewSubscriber("mem://orders", encoding.NewJSONDecoder(false), proxy.NewEntityFormatter(&config.Backend{AllowList: []string{"n"}}))
+	topic := "mem://orders-" + rand.Text() // a topic lasts as long as the process
+	p := NewPublisher(topic)
+	s := NewSubscriber(topic, encoding.NewJSONDecoder(false), proxy.NewEntityFormatter(&config.Backend{AllowList: []string{"n"}}))
 	if _, err := p.Publish(t.Context(), request("")); err != nil { // makes the topic
 		t.Fatal(err)
 	}
