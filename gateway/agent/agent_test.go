@@ -437,8 +437,10 @@ func TestStateCutInHalf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	m.stop() // or the node may get revision 1 again before it is asked
 	n.run()
 	n.which("own")
+	m.start()
 	m.applied(m.push(2, n.config("two")))
 }
 

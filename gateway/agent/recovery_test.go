@@ -43,6 +43,7 @@ func TestOutOfMemory(t *testing.T) {
 
 func TestKilledWorkerKeepsAProvenRevision(t *testing.T) {
 	testkit.EndToEnd(t)
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.proven(m.push(1, n.config("open")))
@@ -62,6 +63,7 @@ func TestKilledWorkerKeepsAProvenRevision(t *testing.T) {
 
 func TestRevisionWithdrawnDuringItsDownload(t *testing.T) {
 	testkit.EndToEnd(t)
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	m.proven(m.push(1, n.config("one")))
@@ -83,6 +85,7 @@ func TestRevisionWithdrawnDuringItsDownload(t *testing.T) {
 
 func TestCrashDuringARollback(t *testing.T) {
 	testkit.EndToEnd(t)
+	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
 	good := m.push(1, n.config("one"))
@@ -140,6 +143,7 @@ func (n *node) holdRequest(more string) (finish func() error) {
 
 func TestReplacedWorker(t *testing.T) {
 	testkit.EndToEnd(t)
+	testkit.Parallel(t)
 	replace := func(t *testing.T, more string) (n *node, finish func() error) {
 		t.Parallel()
 		n = newNode(t, newManager(t)).run()
@@ -176,6 +180,7 @@ func TestReplacedWorker(t *testing.T) {
 
 func TestSuperviseOtherFormats(t *testing.T) {
 	testkit.EndToEnd(t)
+	testkit.Parallel(t)
 	for name, format := range map[string]string{
 		"krakend.yaml": "version: 3\nport: %d\nlisten_ip: 127.0.0.1\ntimeout: 1m\nendpoints:\n- endpoint: /which\n  output_encoding: no-op\n  backend:\n  - host: [%q]\n    url_pattern: /%s\n",
 		"krakend.toml": "version = 3\nport = %d\nlisten_ip = '127.0.0.1'\ntimeout = '1m'\n[[endpoints]]\nendpoint = '/which'\noutput_encoding = 'no-op'\n[[endpoints.backend]]\nhost = [%q]\nurl_pattern = '/%s'\n",

@@ -49,6 +49,9 @@ func install(t *testing.T, from, path string) {
 		t.Fatal(err)
 	}
 	defer in.Close()
+	// A child that another test forks meanwhile would hold the file open, and it could not be run.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	out, err := os.OpenFile(path+".new", os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o700)
 	if err != nil {
 		t.Fatal(err)
