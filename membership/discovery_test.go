@@ -123,7 +123,7 @@ func TestInTraffic(t *testing.T) {
 
 // Nodes that are gone for long are forgotten, and their key may enroll anew.
 func TestGhosts(t *testing.T) {
-	const after = 7 * 24 * time.Hour
+	const after = 6 * time.Hour
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, statetest.Memory(t), nil)
 		left, _ := c.enroll("gw-left")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -68,7 +69,9 @@ func TestSecretsStayInTheFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		withSecrets(doc, func(where string, raw []byte) {
-			tried++
+			if tried++; tried%testkit.Size(1, 10) != 0 {
+				return
+			}
 			source, err := krakendfile.NewSource("", raw)
 			if err != nil {
 				t.Fatal(err)

@@ -135,8 +135,12 @@ func TestFold(t *testing.T) {
 func TestFloodSparesOtherLines(t *testing.T) {
 	var b Buffer
 	b.Fold([]api.LogLine{lineAt(0, "the disk is full")})
+	var flood []api.LogLine
 	for i := range 1000 {
-		b.Fold([]api.LogLine{lineAt(time.Duration(i+1), fmt.Sprintf("[ENDPOINT: /users/{id}] Get http://users/u%d: EOF", i))})
+		flood = append(flood, lineAt(time.Duration(i+1), fmt.Sprintf("[ENDPOINT: /users/{id}] Get http://users/u%d: EOF", i)))
+	}
+	for report := range slices.Chunk(flood, 20) {
+		b.Fold(report)
 	}
 	lines := b.Lines()
 	if lines[0].Message != "the disk is full" || !strings.Contains(lines[len(lines)-1].Message, "/u999") || len(lines) > MaxBytes/lineOverhead {

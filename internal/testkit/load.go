@@ -27,3 +27,12 @@ func Target(t testing.TB, what string, took, target time.Duration) {
 	}
 	report("%s took %v; the target is %v", what, took.Round(time.Millisecond), target)
 }
+
+// Size returns full, or short under -short. `make race` sets that flag, because the race
+// detector slows a long computation down tenfold and finds nothing more in it.
+func Size[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}

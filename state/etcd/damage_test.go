@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -68,7 +69,7 @@ func TestDamage(t *testing.T) {
 			return err
 		}
 		for name, do := range damages {
-			for seed := range uint64(2) {
+			for seed := range testkit.Size[uint64](2, 1) {
 				dir := t.TempDir()
 				if err := os.CopyFS(dir, os.DirFS(whole)); err != nil {
 					return err

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestCellsChangeNothing feeds the same random exports to an aggregator that
@@ -18,7 +19,7 @@ import (
 // short way: resets, other layouts, late and repeated exports, other revisions,
 // forgotten nodes.
 func TestCellsChangeNothing(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range testkit.Size[uint64](40, 8) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		now := time.Date(2026, 11, 1, 12, 0, 0, 0, time.UTC)
 		open := func() *Aggregator {

@@ -6,12 +6,14 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // TestLiveRatesAfterARestart reads every aggregate as `binnacle status` does, from the
 // time that each node has reported again.
 func TestLiveRatesAfterARestart(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range testkit.Size[uint64](24, 6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			within := func(seconds int) time.Duration { return time.Duration(1+r.IntN(10*seconds)) * 100 * time.Millisecond }

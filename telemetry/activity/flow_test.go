@@ -20,6 +20,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -260,7 +261,7 @@ func TestChartsGoOnOverAnUpgrade(t *testing.T) {
 // of the dashboards, whatever the fleet does meanwhile. Each seed is another history.
 func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 	page, dashboards := drawnByPage(t), drawnByDashboards(t)
-	for seed := range uint64(30) {
+	for seed := range testkit.Size[uint64](30, 6) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		between := func(least, most int) int { return least + r.IntN(most-least+1) }
 		store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})

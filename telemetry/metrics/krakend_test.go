@@ -14,6 +14,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 	"go.opentelemetry.io/collector/pdata/pmetric"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // krakendPanels are the queries of KrakenD's public dashboard for Prometheus
@@ -154,7 +156,7 @@ func TestKrakendDashboard(t *testing.T) {
 	fill := strings.NewReplacer("$app", ".*", "$instance", "gw-1|gw-2", "$endpoint", "/users/:id|/orders|/api",
 		"$__range_s", "1800", "$__range", "30m", "$__rate_interval", "1m", "$__interval", "30s", "$interval", "5m", "$max_list", "5")
 	empty := 0
-	for _, panel := range krakendPanels {
+	for _, panel := range krakendPanels[:testkit.Size(len(krakendPanels), 10)] {
 		expr := fill.Replace(panel)
 		ask := func(s *Store) promql.Matrix {
 			t.Helper()

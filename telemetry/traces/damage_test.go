@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -163,7 +164,7 @@ func TestDamageCostsItsFile(t *testing.T) {
 			continue
 		}
 		for name, way := range ways {
-			for seed := range uint64(4) {
+			for seed := range testkit.Size[uint64](4, 1) {
 				dir := filepath.Join(t.TempDir(), "traces")
 				if err := os.CopyFS(dir, os.DirFS(whole)); err != nil {
 					t.Fatal(err)

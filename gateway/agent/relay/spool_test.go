@@ -78,13 +78,13 @@ func TestSpoolKeepsOrderAndBytesOverRestarts(t *testing.T) {
 		if n, _ := s.size(); n != put-got {
 			t.Fatalf("waiting after a restart: got %d; want %d", n, put-got)
 		}
-		for range 500 {
+		for range testkit.Size(500, 100) {
 			if err := s.put(exportN(put), "n-1"); err != nil {
 				t.Fatal(err)
 			}
 			put++
 		}
-		for range 300 {
+		for range testkit.Size(300, 60) {
 			e, ok := s.oldest()
 			want := exportN(got)
 			if !ok || !bytes.Equal(plain(t, e.export), want.body) || e.revision != want.revision || e.path != want.path || !e.received.Equal(want.received) || e.node != "n-1" {
@@ -373,11 +373,11 @@ func TestAnHourAway(t *testing.T) {
 			t.Errorf("before the outage: %d of %d arrived", len(f.got), len(want))
 		}
 		f.mu.Unlock()
-		second(1800)
+		second(testkit.Size(1800, 300))
 		synctest.Wait()
 		stop(true)
 		r, stop = start()
-		second(1800)
+		second(testkit.Size(1800, 300))
 		f.mu.Lock()
 		f.away = false
 		missed := len(want) - len(f.got)
@@ -409,7 +409,7 @@ func TestAnHourAway(t *testing.T) {
 		if backlog == 0 || backlog > 30*backlogExports {
 			t.Errorf("%d exports of the backlog came in %v; want some, at most %d a second", backlog, time.Since(back), backlogExports)
 		}
-		second(400)
+		second(testkit.Size(400, 100))
 		synctest.Wait()
 		stop(false)
 		if n, _ := r.spool.size(); n != 0 {

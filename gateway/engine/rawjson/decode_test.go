@@ -14,6 +14,8 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var (
@@ -120,7 +122,7 @@ func (a arrival) compare(t *testing.T, b *config.Backend, doc string) {
 
 func TestRandomDocumentsGiveLurasAnswer(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 4000 {
+	for range testkit.Size(4000, 500) {
 		b, doc := randomBackend(r), randomValue(r, 0)
 		compare(t, b, doc)
 		compare(t, &config.Backend{Decoder: encoding.JSONDecoder}, doc)

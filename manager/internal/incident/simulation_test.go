@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var seeds = flag.Uint64("seeds", 3, "how many seeds each simulation plays")
@@ -26,7 +27,7 @@ var (
 
 // simulate plays a function with each seed, on one, two and three nodes in turn.
 func simulate(t *testing.T, name string, play func(*fleet)) {
-	for seed := range *seeds {
+	for seed := range testkit.Size(*seeds, 1) {
 		t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { play(newFleet(t, seed, 1+int(seed%3))) })
 	}
 }

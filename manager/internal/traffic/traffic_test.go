@@ -31,7 +31,7 @@ func TestRead(t *testing.T) {
 	if err := openStore(t, t.TempDir()).Close(); err != nil {
 		t.Fatal(err)
 	}
-	for _, classic := range []bool{false, true} {
+	for _, classic := range testkit.Size([]bool{false, true}, []bool{false}) {
 		t.Run(fmt.Sprint("classic=", classic), func(t *testing.T) {
 			dir := t.TempDir()
 			var begin time.Time

@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func newEngines(t testing.TB) (*promql.Engine, *Engine) {
@@ -153,7 +155,7 @@ func ask(t testing.TB, e promql.QueryEngine, db storage.Queryable, expr string, 
 // TestSameAsTheEngine asks both of all kinds of data and compares every bit.
 func TestSameAsTheEngine(t *testing.T) {
 	plain, ours := newEngines(t)
-	for seed := range uint64(5) {
+	for seed := range testkit.Size[uint64](5, 1) {
 		odd, custom := seed == 3, seed == 4
 		r := rand.New(rand.NewPCG(seed, 9))
 		o := tsdb.DefaultOptions()

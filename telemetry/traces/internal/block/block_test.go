@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
@@ -39,7 +40,7 @@ func all(b *Block) ptrace.Traces {
 }
 
 func TestBlockRoundTrip(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testkit.Size[uint64](200, 40) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var in []ptrace.Traces
 		b := New()
@@ -105,7 +106,7 @@ func TestDecodeRefusesDamage(t *testing.T) {
 // TestStoredAgainstBlock: reading a part of the columns gives what reading all
 // of them gives.
 func TestStoredAgainstBlock(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testkit.Size[uint64](100, 20) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		b := New()
 		for range 1 + r.IntN(4) {
@@ -377,7 +378,7 @@ func decodeSummary(b []byte) (summary, error) {
 
 // TestCopyTraces: a copy says what the original does.
 func TestCopyTraces(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testkit.Size[uint64](100, 20) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		to := New()
 		add(to, spantest.Random(r))

@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
@@ -77,7 +78,7 @@ func TestIndexLosesNothing(t *testing.T) {
 			}
 			matches += len(want)
 		}
-		for i := 0; i < len(b.spans); i += 1 + len(b.spans)/12 {
+		for i := 0; i < len(b.spans); i += 1 + len(b.spans)/testkit.Size(12, 2) {
 			s := &b.spans[i]
 			service := b.strs.list[b.resources[s.resource].service]
 			q := Query{
