@@ -2,10 +2,12 @@ package engine
 
 import (
 	"errors"
+	"log/slog"
 	"math"
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -27,16 +29,18 @@ type limiter struct {
 	rate    float64
 	bucket  *rate.Limiter
 	limited *metrics.Counter
+	log     *slog.Logger
+	warned  sync.Once
 }
 
 // newLimiter returns a limiter, or nil (no limit) for more than one request per
 // nanosecond. It also does for a rate that is not a positive number, because no lease,
 // license or error may stop a node from serving.
-func newLimiter(perSecond float64, limited *metrics.Counter) *limiter {
+func newLimiter(perSecond float64, limited *metrics.Counter, log *slog.Logger) *limiter {
 	if math.IsNaN(perSecond) || perSecond <= 0 || perSecond > float64(time.Second) {
 		return nil
 	}
-	return &limiter{perSecond, rate.NewLimiter(rate.Limit(perSecond), max(1, int(perSecond))), limited}
+	return &limiter{rate: perSecond, bucket: rate.NewLimiter(rate.Limit(perSecond), max(1, int(perSecond))), limited: limited, log: log}
 }
 
 // allow takes a token. If there is none, it returns the time until the next,
@@ -64,6 +68,9 @@ func (l *limiter) handler(health []string, next http.Handler) http.Handler {
 			return
 		}
 		l.limited.Inc()
+		l.warned.Do(func() {
+			l.log.Warn("rejecting requests above the fallback rate until a manager grants a lease", "requests_per_second", l.rate)
+		})
 		telemetry.SetErrorType(w, binnacle.ErrorTypeLimit)
 		telemetry.SetFailure(w, failure.Failure{Reason: reason.RateLimit, Err: errFallbackRate})
 		seconds := int64((wait + time.Second - 1) / time.Second)
@@ -92,7 +99,7 @@ func (e *Engine) SetLimit(rate *float64) {
 		if e.limit != nil && e.limit.rate == *rate {
 			return
 		}
-		l = newLimiter(*rate, e.limited)
+		l = newLimiter(*rate, e.limited, e.log)
 	}
 	if l == e.limit { // both nil
 		return
@@ -103,8 +110,8 @@ func (e *Engine) SetLimit(rate *float64) {
 	}
 	if l == nil {
 		e.log.Info("the fallback rate limit is lifted")
-	} else {
-		e.log.Warn("the fallback rate limit is in effect", "requests_per_second", l.rate)
+	} else { // no warning, since every new node begins so
+		e.log.Info("the fallback rate limit is in effect", "requests_per_second", l.rate)
 	}
 }
 

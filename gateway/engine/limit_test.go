@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"log/slog"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -20,7 +21,22 @@ import (
 )
 
 func testLimiter(rate float64) *limiter {
-	return newLimiter(rate, metrics.NewSet().NewCounter("limited"))
+	return newLimiter(rate, metrics.NewSet().NewCounter("limited"), discard)
+}
+
+func TestLimitWarnsAtTheFirstRejection(t *testing.T) {
+	var log strings.Builder
+	e := New(Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	defer e.Close(t.Context())
+	rate := 1e-6 // one request passes
+	e.SetLimit(&rate)
+	h := e.limit.handler(nil, http.NotFoundHandler())
+	for i, want := range []int{0, 1, 1} {
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
+		if got := strings.Count(log.String(), "level=WARN"); got != want {
+			t.Errorf("after %d requests: got %d warnings; want %d", i+1, got, want)
+		}
+	}
 }
 
 func TestLimiterRate(t *testing.T) {
