@@ -152,7 +152,7 @@ func build(ctx context.Context, o buildOptions) (*generation, error) {
 			done <- result{err: ctx.Err()}
 			return
 		}
-		g, err := buildNow(o)
+		g, err := checkAndBuild(o)
 		if err == nil && ctx.Err() != nil {
 			g.release()
 			g, err = nil, ctx.Err()
@@ -172,13 +172,22 @@ func build(ctx context.Context, o buildOptions) (*generation, error) {
 	}
 }
 
-// buildNow runs the steps of a build in order.
-func buildNow(o buildOptions) (g *generation, err error) {
-	survey := &survey{file: o.file, stored: o.ref.Number != 0}
-	survey.all()
-	if len(o.file.Faults) > 0 && !o.dry { // a check goes on, to find all
+// checkAndBuild builds a configuration that passes its check. A dry build goes on after
+// faults, to find all.
+func checkAndBuild(o buildOptions) (*generation, error) {
+	ignored := checkBlocks(o.file, o.ref.Number != 0)
+	if len(o.file.Faults) > 0 && !o.dry {
 		return nil, &BuildError{Faults: o.file.Faults}
 	}
+	g, err := buildNow(o)
+	if err == nil {
+		g.warnings = append(ignored, g.warnings...)
+	}
+	return g, err
+}
+
+// buildNow runs the steps of a build in order.
+func buildNow(o buildOptions) (g *generation, err error) {
 	if o.memory == nil {
 		o.memory = newMemory()
 	}
@@ -187,7 +196,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 		buildOptions: o, cfg: cfg, gen: newGeneration(), faults: o.file.Faults, identities: map[string]int{},
 		lura: &luraLog{log: o.log.With("source", "lura"), building: true},
 	}
-	b.gen.lura, b.gen.warnings = b.lura, survey.ignored
+	b.gen.lura = b.lura
 	var cancel context.CancelFunc
 	b.ctx, cancel = context.WithCancel(context.Background())
 	b.gen.onRelease(cancel)

@@ -6,16 +6,13 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // hostBlocks are the keys about failing hosts. They stand in the extra_config of a backend, or
@@ -45,31 +42,6 @@ func applyHostBlock(s *hostpool.Settings, name string, value any, fault func(key
 		*s = next
 	}
 	return valid
-}
-
-// hostBlock checks a key of an extra_config if it is one of hostBlocks. Earlier versions took
-// them for comments.
-func (s *survey) hostBlock(path string, l level, name string, value any) {
-	if hostBlocks[name] == nil {
-		return
-	}
-	if l != atService && l != atBackend {
-		s.file.Warn(path, "%s is ignored here; move it to the extra_config of a backend or of the service", krakendfile.Known(name))
-		return
-	}
-	if _, isBool := value.(bool); !isBool && !s.stored {
-		krakendfile.Fit{Report: &s.file.Report, Stage: krakendfile.StageSchema}.Value(path, value, reflect.TypeOf(hostBlocks[name]()))
-	}
-	applyHostBlock(new(hostpool.Settings), name, value, func(key, want string) {
-		if block, _ := value.(map[string]any); !isReference(block[key]) {
-			s.faultUnlessStored(path+"/"+key, "%s of %s must be %s", krakendfile.Known(strings.Split(key, "/")[0]), krakendfile.Known(name), krakendfile.Known(want))
-		}
-	})
-}
-
-func isReference(value any) bool {
-	text, _ := value.(string)
-	return krakendfile.StandsForReference(text)
 }
 
 // hostSettings returns the settings of a backend. Each of its blocks replaces that of the service.

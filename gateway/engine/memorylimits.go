@@ -4,16 +4,12 @@ import (
 	"cmp"
 	"math"
 	"runtime/debug"
-	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/luraproject/lura/v2/config"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/httpcache"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 const (
@@ -95,20 +91,4 @@ func (b *builder) maxPayload(endpoint config.ExtraConfig) int64 {
 	service, _ := maxPayloadOf(b.cfg.ExtraConfig[byName["router"].key()])
 	own, _ := maxPayloadOf(endpoint[byName["proxy"].key()])
 	return min(cmp.Or(service, own), cmp.Or(own, service))
-}
-
-func (s *survey) payloadPitfalls(path string, l level, block any) {
-	path += "/" + keyMaxPayload
-	m, _ := block.(map[string]any)
-	switch _, valid := maxPayloadOf(block); {
-	case m[keyMaxPayload] == nil:
-	case krakendfile.MeansOff(m[keyMaxPayload]):
-		s.file.Warn(path, "max_payload is turned off; only the bodies that the gateway holds in memory are limited")
-	case !valid:
-		s.faultUnlessStored(path, "max_payload must be a number of bytes, such as 1048576")
-	case l != atService && l != atEndpoint:
-		s.faultUnlessStored(path, "max_payload has no effect here; move it to the proxy block of an endpoint or to the router block")
-	case !s.stored && !slices.ContainsFunc(s.file.Warnings, func(w api.Fault) bool { return strings.HasSuffix(w.Path, keyMaxPayload) }): // once is enough
-		s.file.Warn(path, "max_payload is enforced by Binnacle's gateway, but a supervised KrakenD Community Edition ignores it")
-	}
 }

@@ -2,11 +2,13 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/luraproject/lura/v2/transport/http/client/graphql"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/credentials"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -83,10 +85,18 @@ func (s *survey) flatmapPitfalls(path string, block any) {
 	}
 }
 
-// include refuses a $ref in object. The key looks like a comment, but KrakenD
-// Enterprise replaces it with another file, which may hold an endpoint's authentication.
-func (s *survey) include(at string, object any) {
-	if m, _ := object.(map[string]any); !krakendfile.MeansOff(m["$ref"]) {
-		s.faultUnlessStored(at+"/$ref", "$ref needs KrakenD Enterprise and is not supported; put the content of that file here, or %s", krakendfile.Supervise)
+func (s *survey) payloadPitfalls(path string, l level, block any) {
+	path += "/" + keyMaxPayload
+	m, _ := block.(map[string]any)
+	switch _, valid := maxPayloadOf(block); {
+	case m[keyMaxPayload] == nil:
+	case krakendfile.MeansOff(m[keyMaxPayload]):
+		s.file.Warn(path, "max_payload is turned off; only the bodies that the gateway holds in memory are limited")
+	case !valid:
+		s.faultUnlessStored(path, "max_payload must be a number of bytes, such as 1048576")
+	case l != atService && l != atEndpoint:
+		s.faultUnlessStored(path, "max_payload has no effect here; move it to the proxy block of an endpoint or to the router block")
+	case !s.stored && !slices.ContainsFunc(s.file.Warnings, func(w api.Fault) bool { return strings.HasSuffix(w.Path, keyMaxPayload) }): // once is enough
+		s.file.Warn(path, "max_payload is enforced by Binnacle's gateway, but a supervised KrakenD Community Edition ignores it")
 	}
 }

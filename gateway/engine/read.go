@@ -57,7 +57,7 @@ func Parse(raw []byte) (*Config, error) {
 		c.file.Fault(krakendfile.StageBuild, "/extra_config/"+krakendfile.EscapePointer(nsTelemetry), "the telemetry settings are invalid: %v", err)
 	}
 	if len(c.file.Faults) > 0 {
-		(&survey{file: c.file}).all()
+		checkBlocks(c.file, false) // to report all faults at once
 		return nil, &BuildError{Faults: c.file.Faults}
 	}
 	return c, nil
