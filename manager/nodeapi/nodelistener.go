@@ -12,6 +12,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/internal/retry"
 	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
@@ -115,25 +116,26 @@ func (l *nodeListener) Close() error {
 }
 
 func (l *nodeListener) acceptAll() {
-	var pause time.Duration
+	backoff := retry.Backoff{First: 5 * time.Millisecond, Max: time.Second}
+	failures := 0
 	for {
 		c, err := l.raw.Accept()
 		if err != nil {
 			if l.ctx.Err() != nil {
 				return
 			}
-			if pause == 0 {
+			if failures == 0 {
 				l.log.Error("cannot accept connections from nodes; they keep serving their current configuration", "err", err)
 			}
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			select {
 			case <-l.ctx.Done():
 				return
-			case <-time.After(pause): // no file descriptors: somebody may close one
+			case <-time.After(backoff.Delay(failures)): // no file descriptors: somebody may close one
 			}
+			failures++
 			continue
 		}
-		pause = 0
+		failures = 0
 		counted := &countedConn{Conn: c, open: &l.open}
 		if l.open.Add(1) > l.max || !l.acquireHandshake() {
 			l.shedNode(counted)
