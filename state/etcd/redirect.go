@@ -54,7 +54,7 @@ func raftTransport(s *etcdserver.EtcdServer) (rafthttp.Transporter, error) {
 }
 
 // unexported reads a field of the struct that owner points to, or returns the zero value. etcd
-// does not export its transports.
+// neither exports its transports nor lets a caller supply them. TestTransportsOfEtcd fails if they move.
 func unexported[T any](owner any, path ...string) (value T) {
 	field := reflect.ValueOf(owner).Elem()
 	for _, name := range path {
