@@ -161,6 +161,9 @@ func TestManagerGroup(t *testing.T) {
 	t.Log("replace a machine")
 	survivor.must("managers", "remove", "d")
 	g.by["d"].manager.endsWith(t, "was removed from its group")
+	if strings.Contains(g.by["d"].manager.out.String(), "manager.stopped") {
+		t.Error("the removed manager logs that it could not record its stop")
+	}
 	g.await("both vote", last)
 	e := g.invite("e", former)
 	g.await("3 managers: any one may fail", last, leader, "e")

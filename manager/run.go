@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
+	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
 // Run serves until ctx ends, then stops everything and returns. It may be
@@ -151,8 +152,11 @@ func serving(s *http.Server, ln net.Listener) func(context.Context) error {
 }
 
 // recordStop tells of a stop on purpose. It does not wait for a store that cannot
-// take it.
+// take it. A manager that was removed from its group can no longer write.
 func (m *Manager) recordStop(ctx context.Context) {
+	if errors.Is(context.Cause(ctx), peering.ErrNoMember) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	m.record(ctx, api.Event{Kind: events.ManagerStopped, Actor: "manager", Message: m.title() + " stops"})
