@@ -165,6 +165,7 @@ func (k *keyRotator) updateJoinToken(fingerprint string) error {
 func (k *keyRotator) run(ctx context.Context) error {
 	m := k.m
 	backedUp, announced, failing := k.KeyPlan(), api.KeyPlan{}, false
+	var backupFailed time.Time
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-ctx.Done():
@@ -173,12 +174,17 @@ func (k *keyRotator) run(ctx context.Context) error {
 		}
 		var err error
 		keys := k.KeyPlan()
-		if keys != backedUp && m.opts.BackupEvery > 0 { // nodes that have moved refuse a restore of an earlier one
-			backedUp = keys
-			_, err = m.backups.Now(ctx)
+		// Nodes that have moved refuse a restore of an earlier backup.
+		if keys != backedUp && m.opts.BackupEvery > 0 && time.Since(backupFailed) >= time.Minute {
+			if _, err := m.backups.Now(ctx); err == nil {
+				backedUp = keys
+			} else if ctx.Err() == nil {
+				backupFailed = time.Now()
+				m.log.Error("the backup after a change of the cluster key failed; retrying in a minute", "err", err)
+			}
 		}
 		if keys.Newest != "" && m.store.Leads() {
-			err = errors.Join(err, m.registry.StoreMoves(ctx))
+			err = m.registry.StoreMoves(ctx)
 			if announced != keys && err == nil {
 				m.rollout.GossipChanged() // the previous leader may have stopped halfway
 				if err = m.credentials.SignKeys(ctx); err == nil {

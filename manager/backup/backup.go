@@ -180,10 +180,12 @@ func readFolder(root, folder string) (map[string][]byte, error) {
 	}
 	files := map[string][]byte{}
 	for _, e := range entries {
-		if !e.Type().IsRegular() || strings.HasSuffix(e.Name(), ".new") {
+		path := filepath.Join(folder, e.Name())
+		// Stat follows links, which the files of a mounted Kubernetes Secret are.
+		info, err := os.Stat(filepath.Join(root, path))
+		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() || strings.HasSuffix(path, ".new") {
 			continue
 		}
-		path := filepath.Join(folder, e.Name())
 		if files[path], err = readSmall(filepath.Join(root, path)); err != nil {
 			return nil, err
 		}

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -40,6 +41,18 @@ func put(t *testing.T, path, text string) {
 	}
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestKeyBehindALink(t *testing.T) {
+	s := source(t, statetest.Memory(t))
+	key, mounted := filepath.Join(s.DataDir, "ca/key.pem"), filepath.Join(t.TempDir(), "key.pem")
+	if err := errors.Join(os.Rename(key, mounted), os.Symlink(mounted, key)); err != nil {
+		t.Fatal(err)
+	}
+	b, err := Write(t.Context(), s, time.Now())
+	if got, _ := os.ReadFile(filepath.Join(b.Path, "ca/key.pem")); err != nil || string(got) != "the cluster key" {
+		t.Errorf("got %q, %v; want the cluster key in the backup", got, err)
 	}
 }
 

@@ -39,7 +39,8 @@ func Read(dir string) (Set, error) {
 		for _, e := range entries {
 			path := filepath.Join(dir, folder, e.Name())
 			// Stat follows links, which the files of a mounted Kubernetes Secret are.
-			if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || strings.HasSuffix(path, ".new") {
+			info, err := os.Stat(path)
+			if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() || strings.HasSuffix(path, ".new") {
 				continue
 			}
 			if s[folder] == nil {

@@ -1,6 +1,7 @@
 package keyset
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -9,6 +10,16 @@ import (
 
 	"filippo.io/age"
 )
+
+func TestUnreadableKeyIsAnError(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, "ca"), 0o700), os.Symlink("key.pem", filepath.Join(dir, "ca", "key.pem"))); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Read(dir); err == nil {
+		t.Errorf("a link to itself: got %q; want an error", got)
+	}
+}
 
 func TestRoundTrip(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
