@@ -95,7 +95,7 @@ func OpenLogs(own *Log, manager string) (*Logs, error) {
 func (g *Logs) addCopy(id, manager string) (source, error) {
 	l := &Log{dir: filepath.Join(g.own.dir, copiesDir, id), keep: g.own.keep, log: g.own.log, anonymous: map[uint64]int64{}}
 	err := l.listFiles()
-	if err == nil {
+	if have, _ := os.ReadFile(filepath.Join(l.dir, nameFile)); err == nil && string(have) != manager { // a start must work with a full disk
 		err = atomicfile.Write(filepath.Join(l.dir, nameFile), []byte(manager), 0o600)
 	}
 	if n := len(l.files); err == nil && n > 0 {
@@ -189,11 +189,13 @@ func (g *Logs) Read(id string, first uint64, offset int64) ([]byte, error) {
 func (g *Logs) Fetch(ctx context.Context, holdings []Holding, read func(id string, first uint64, offset int64) ([]byte, error)) error {
 	g.fetching.Lock()
 	defer g.fetching.Unlock()
+	var skipped error
 	for _, h := range holdings {
 		s, ok := g.find(h.ID)
 		if !ok {
 			if !validID.MatchString(h.ID) || len(g.all()) > maxCopies {
-				return fmt.Errorf("the audit log %q of %s has an invalid id, or is one too many", h.ID, h.Manager)
+				skipped = fmt.Errorf("the audit log %q of %s has an invalid id, or is one too many", h.ID, h.Manager)
+				continue
 			}
 			var err error
 			if s, err = g.addCopy(h.ID, h.Manager); err != nil {
@@ -215,7 +217,7 @@ func (g *Logs) Fetch(ctx context.Context, holdings []Holding, read func(id strin
 			}
 		}
 	}
-	return nil
+	return skipped
 }
 
 // next returns the offset from which a copy lacks f. A copy only grows at its end, so changing

@@ -2,7 +2,9 @@ package audit
 
 import (
 	"bytes"
+	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -82,7 +84,26 @@ func TestChangingALogLeavesItsCopy(t *testing.T) {
 	}
 	fetch(t, b, openLogs(t, dir, "a"))
 	wantRecords(t, b, 3)
-	if err := b.Fetch(t.Context(), []Holding{{ID: "../x"}}, a.Read); err == nil {
+}
+
+func TestRefusedLogHoldsBackNoOther(t *testing.T) {
+	a, b := openLogs(t, t.TempDir(), "a"), openLogs(t, t.TempDir(), "b")
+	appendSome(t, a.own.Log, 3)
+	if err := b.Fetch(t.Context(), append([]Holding{{ID: "../x"}}, a.Holdings()...), a.Read); err == nil {
 		t.Error("an id that is a path was accepted")
+	}
+	wantRecords(t, b, 3)
+}
+
+// A manager must start on a full disk.
+func TestOpeningCopiesWritesNothing(t *testing.T) {
+	a, b := openLogs(t, t.TempDir(), "a"), openLogs(t, t.TempDir(), "b")
+	fetch(t, b, a)
+	path := filepath.Join(b.own.dir, copiesDir, a.own.id, nameFile)
+	before, errBefore := os.Stat(path)
+	_, err := OpenLogs(b.own.Log, "b")
+	after, errAfter := os.Stat(path)
+	if err := errors.Join(errBefore, err, errAfter); err != nil || !os.SameFile(before, after) {
+		t.Errorf("the name of a copy was written again (%v)", err)
 	}
 }
