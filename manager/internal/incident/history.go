@@ -227,13 +227,22 @@ func fold(list []api.Event, live []api.Incident) (incidents []api.Incident) {
 			delete(open, in.Key)
 		}
 	}
-	ended := map[string]time.Time{}
+	// A line of the summary can come back with the start that it had before it ended.
+	ended, back := map[string]api.Incident{}, map[string]bool{}
 	for _, e := range list {
-		if r, ok := decode(e); ok && (r.Until.IsZero() || !r.Since.Equal(ended[r.Key])) { // two leaders may both record an end
-			if put(r.Incident); !r.Until.IsZero() {
-				ended[r.Key] = r.Since
-			}
+		r, ok := decode(e)
+		last := ended[r.Key]
+		again := r.Since.Equal(last.Since)
+		if !ok || again && !r.Until.IsZero() && !back[r.Key] { // two leaders may both record an end
+			continue
 		}
+		if back[r.Key] = again && r.Until.IsZero(); !r.Until.IsZero() {
+			ended[r.Key] = r.Incident
+		}
+		if again && (r.Until.IsZero() || r.Until.After(last.Until)) {
+			r.Since = last.Until
+		}
+		put(r.Incident)
 	}
 	for _, in := range live {
 		if in.Until.IsZero() {

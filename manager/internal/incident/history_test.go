@@ -59,6 +59,22 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestFoldALineThatComesBack(t *testing.T) {
+	at := func(minute int) time.Time { return time.Date(2030, 1, 1, 10, minute, 0, 0, time.UTC) }
+	var list []api.Event
+	for _, until := range []time.Time{{}, at(2), at(2), {}, at(5), at(5), {}} {
+		data, _ := json.Marshal(record{Incident: api.Incident{Key: "k", Since: at(0), Until: until}})
+		list = append(list, api.Event{Data: data})
+	}
+	var got []string
+	for _, in := range fold(list, nil) {
+		got = append(got, clock(in.Since)+" "+clock(in.Until))
+	}
+	if want := []string{"10:00 10:02", "10:02 10:05", "10:05 " + clock(time.Time{})}; !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
 func TestLinesAndAlertsAreRecorded(t *testing.T) {
 	f := newFleet(t, 1, 1)
 	down := api.Trouble{Key: "node/n-1/state", Severity: api.Critical, Subject: "gw-1", Text: "is down: it has not polled", Since: f.now}

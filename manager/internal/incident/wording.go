@@ -36,9 +36,12 @@ type wording struct {
 // phrases returns the Summary of an incident.
 func (w wording) phrases(in *api.Incident) []api.Phrase {
 	list := []api.Phrase{{Text: w.Subject, Severity: in.Severity, Link: in.Link}}
-	if in.Until.IsZero() {
+	switch {
+	case in.Until.IsZero():
 		list = append(list, api.Phrase{Text: " " + w.Present + " since "}, api.Phrase{Time: in.Since})
-	} else {
+	case in.Until.Truncate(time.Minute).Equal(in.Since.Truncate(time.Minute)): // times are shown in minutes
+		list = append(list, api.Phrase{Text: " " + w.Past + " at "}, api.Phrase{Time: in.Since})
+	default:
 		list = append(list, api.Phrase{Text: " " + w.Past + " from "}, api.Phrase{Time: in.Since}, api.Phrase{Text: " to "}, api.Phrase{Time: in.Until})
 	}
 	return append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})

@@ -81,3 +81,12 @@ func TestChangeBefore(t *testing.T) {
 		}
 	}
 }
+
+func TestIncidentWithinOneMinute(t *testing.T) {
+	since := time.Date(2030, 1, 1, 10, 20, 5, 0, time.UTC)
+	in := api.Incident{Since: since, Until: since.Add(30 * time.Second), Cause: "a timeout"}
+	in.Summary = wording{Subject: "GET /a", Past: "failed"}.phrases(&in)
+	if got, want := in.Sentence(clock), "GET /a failed at 10:20: a timeout."; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
