@@ -26,7 +26,7 @@ func TestJSONOutput(t *testing.T) {
 		{"config push DIR/second.json --dry-run", `"diff"`},
 		{"config push DIR/second.json --if-no-revision", `"pushed": false`},
 		{"config push DIR/second.json", `"number": 2`},
-		{"rollout start 2 --yes", `"to": 2`},
+		{"rollout start 2 --yes --no-wait", `"to": 2`},
 		{"rollout watch r2", `"state": "completed"`},
 		{"rollback", `"to": 1`},
 		{"config pull DIR/pulled.json", `"file"`},

@@ -93,7 +93,7 @@ func printActivity(w io.Writer, list api.ActivityList, heading string, names nod
 		case api.ByNodeBackend:
 			printf(w, "%s\t%s\t", names.of(r.Node), r.Backend)
 		case api.ByEndpoint:
-			printf(w, "%s\t%s\t%s\t", r.Group, r.Method, r.Route)
+			printf(w, "%s\t%s\t%s\t", r.Group, r.Method, firstOf(r.Route, "(no route)"))
 		case api.ByRevision:
 			number := dash
 			if r.Revision != nil {

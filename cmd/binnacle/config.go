@@ -30,7 +30,7 @@ func newConfig(conn *connection) *cobra.Command {
 
 func newConfigPush(conn *connection) *cobra.Command {
 	var group, message, format, commit, commitURL string
-	var dryRun, noWait, wait, noSources, preview bool
+	var dryRun, noSources, preview bool
 	var flags rolloutFlags
 	var previews previewFlags
 	var unattended unattendedFlags
@@ -120,7 +120,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			})
 			switch {
 			case err != nil || started.ID == "":
-			case wait && !noWait:
+			case flags.follows():
 				started, err = follower{flags.inconclusive, unattended.patience}.follow(ctx, out, client, started)
 				res.Rollout = &started
 			default:
@@ -148,8 +148,6 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 	f.StringVar(&flags.strategy, "rollout", "", "also start a rollout: `STRATEGY` all or steps")
 	f.StringVar(&flags.strategy, "strategy", "", "the same as --rollout")
 	f.BoolVar(&dryRun, "dry-run", false, "validate and compare, but store nothing")
-	f.BoolVar(&wait, "wait", true, "wait for the rollout to finish")
-	f.BoolVar(&noWait, "no-wait", false, "the same as --wait=false")
 	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop if fields are lost or new failures appear")
 	previews.register(f, "preview-")
 	unattended.register(f)

@@ -38,7 +38,7 @@ incident that has ended is described as it was at its worst.`,
 				if err != nil {
 					return err
 				}
-				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since) })
+				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since, until) })
 			})
 		},
 	}
@@ -46,9 +46,13 @@ incident that has ended is described as it was at its worst.`,
 	return conn.watchable(cmd)
 }
 
-func printIncidents(w io.Writer, list []api.Incident, since time.Time) {
+func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 	if len(list) == 0 {
-		printf(w, "No incidents in the range from %s.\n", clock(since))
+		end := "now"
+		if !until.IsZero() {
+			end = clock(until)
+		}
+		printf(w, "No incidents in the range from %s to %s.\n", clock(since), end)
 		return
 	}
 	fmt.Fprintln(w, "START\tDURATION\tSEVERITY\tREQUESTS\tWHAT")

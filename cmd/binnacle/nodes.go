@@ -305,7 +305,7 @@ func newDrain(conn *connection, action, short string) *cobra.Command {
 				if err := c.NodeAction(ctx, id, action); err != nil {
 					return err
 				}
-				return conn.done(cmd, result{"node": id, "action": action}, "%s: %s is ordered\n", args[0], action)
+				return conn.done(cmd, result{"node": id, "action": action}, "%s: %s requested\n", args[0], action)
 			})
 		},
 	}

@@ -37,6 +37,10 @@ func newRollout(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !flags.follows() {
+				printStarted(conn.progress(cmd), ro)
+				return conn.done(cmd, ro, "")
+			}
 			return conn.follow(ctx, cmd, client, follower{inconclusive: flags.inconclusive}, ro)
 		},
 	}

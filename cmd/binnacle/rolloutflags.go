@@ -25,6 +25,7 @@ type rolloutFlags struct {
 	yes            bool
 	timeout        time.Duration
 	inconclusive   string
+	wait, noWait   bool
 }
 
 const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"
@@ -37,7 +38,12 @@ func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.BoolVarP(&r.yes, "yes", "y", false, "roll out even if an endpoint that has traffic is removed")
 	f.StringVar(&r.inconclusive, "inconclusive", "ask", "what to do while following if a gate lacks evidence (`ACTION`): ask waits for a person; promote or abort")
 	f.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `DURATION`; the rollout continues (default 5m, in steps 2h)")
+	f.BoolVar(&r.wait, "wait", true, "wait for the rollout to finish")
+	f.BoolVar(&r.noWait, "no-wait", false, "the same as --wait=false")
 }
+
+// follows reports whether the command waits for its rollout.
+func (r *rolloutFlags) follows() bool { return r.wait && !r.noWait }
 
 // waitFor is how long to follow a rollout.
 func (r *rolloutFlags) waitFor(cmd *cobra.Command) time.Duration {
@@ -98,6 +104,6 @@ func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g 
 func printStarted(w io.Writer, ro api.Rollout) {
 	printf(w, "rollout %s is %s: follow it with `binnacle rollout watch %s`\n", ro.ID, ro.State, ro.ID)
 	if ro.State == api.RolloutQueued {
-		printf(w, "it %s\n", ro.Reason)
+		printf(w, "it is %s\n", ro.Reason)
 	}
 }

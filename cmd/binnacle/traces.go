@@ -294,7 +294,11 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 			}
 			status := firstOf(s.tag("http.response.status_code"), s.tag("http.status_code"))
 			if s.failed() {
-				status = strings.TrimSpace(status + " error " + firstOf(s.tag("error.type"), s.tag("otel.status_description")))
+				cause := firstOf(s.tag("error.type"), s.tag("otel.status_description"))
+				if cause == status { // error.type is the status if nothing else is known
+					cause = ""
+				}
+				status = strings.TrimSpace(status + " error " + cause)
 			}
 			what := s.OperationName
 			if peer := s.tag("server.address"); peer != "" && s.tag("span.kind") == "client" {
