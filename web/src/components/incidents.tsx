@@ -16,7 +16,7 @@ export function Phrases({ phrases, now, link = (href) => href }: { phrases: read
     <>
       {phrases.map((p, i) => {
         const at = parseTime(p.time);
-        const text = at === undefined ? p.text : when(at, now);
+        const text = at === undefined ? p.text?.replaceAll(" %", "\u00a0%") : when(at, now);
         const tone = p.severity && `tone-${TONES[p.severity]}`;
         return p.link ? <a key={i} href={link(p.link)} class={tone}>{text}</a> : <span key={i} class={tone}>{text}</span>;
       })}

@@ -163,5 +163,5 @@ export function SideBySide({ before, after, left, right, label }: { before: stri
 }
 
 function Skipped({ n }: { n: number }) {
-  return <tr class="skipped"><td colSpan={4}>{plural(n, "line")} alike</td></tr>;
+  return <tr class="skipped"><td colSpan={4}>{plural(n, "unchanged line")}</td></tr>;
 }
