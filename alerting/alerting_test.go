@@ -2,7 +2,6 @@ package alerting
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +12,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/promqltest"
 	"github.com/prometheus/prometheus/rules"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated rule files")
@@ -24,14 +25,7 @@ func TestReferenceFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		file := filepath.Join("rules", name)
-		if *update {
-			if err := os.WriteFile(file, want, 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got, err := os.ReadFile(file); err != nil || string(got) != string(want) {
-			t.Errorf("%s differs from its code (%v): run make reference and look at the change", file, err)
-		}
+		testkit.Golden(t, file, string(want), *update)
 	}
 }
 

@@ -29,18 +29,6 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 			"backend": [{"host": [%q], "url_pattern": "/%s/${env:ZONE}"}]}]}`, backend.URL, name)))
 		c.must("config", "push", "--group", "edge", "--rollout=all", "--no-wait", file)
 	}
-	serves := func(n *node, want string) {
-		t.Helper()
-		testkit.WaitFor(t, n.name+" to answer "+want, func() bool {
-			resp, err := http.Get("http://" + n.addr + "/which")
-			if err != nil {
-				return false
-			}
-			defer resp.Body.Close()
-			body, _ := io.ReadAll(resp.Body)
-			return string(body) == want
-		})
-	}
 	tokenFile, peerAddr := textFile(t, c.must("token", "create", "--group", "edge")), testkit.FreeAddr(t)
 	add := func(name, key, addr string) *node {
 		c.env = []string{"ZONE=" + name}
@@ -73,7 +61,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	refused("a good token while the manager is up", unfit["a revoked token"], "can reach a manager")
 	c.must("token", "revoke", "lost")
 	push("one")
-	serves(old, "/one/old")
+	old.awaitBody(t, "/which", "/one/old")
 	refused("a revoked token", unfit["a revoked token"], "not valid here")
 
 	c.manager.kill(t)
@@ -84,14 +72,14 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	}
 	began := time.Now()
 	fresh := add("new", "peers", peerAddr)
-	serves(fresh, "/one/new") // with its own values, not the peer's
+	fresh.awaitBody(t, "/which", "/one/new") // with its own values, not the peer's
 	t.Logf("the new node served the group's revision after %v", time.Since(began))
 
 	old.stop(t)
 	c.runManager()
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"new": api.Alive})
 	push("two")
-	serves(fresh, "/two/new")
+	fresh.awaitBody(t, "/which", "/two/new")
 
 	bundles := func() int {
 		files, _ := filepath.Glob(filepath.Join(c.dir, "old", "state", "bootstrap.json*"))
@@ -101,4 +89,18 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 	c.must("nodes", "revoke", "old")
 	c.runNode(old)
 	testkit.WaitFor(t, "the revoked peer to delete its bundle", func() bool { return before > 0 && bundles() == 0 })
+}
+
+// awaitBody waits until the node responds to path with the body want.
+func (n *node) awaitBody(t *testing.T, path, want string) {
+	t.Helper()
+	testkit.WaitFor(t, n.name+" to respond with "+want, func() bool {
+		resp, err := http.Get("http://" + n.addr + path)
+		if err != nil {
+			return false
+		}
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return string(body) == want
+	})
 }

@@ -76,20 +76,8 @@ func TestDeclaredCredentials(t *testing.T) {
 			block["token_file"], block["bootstrap"] = textFile(t, secret), map[string]any{key: peerAddr}
 		})
 	}
-	serves := func(n *node, want string) {
-		t.Helper()
-		testkit.WaitFor(t, n.name+" to answer "+want, func() bool {
-			resp, err := http.Get("http://" + n.addr + "/which")
-			if err != nil {
-				return false
-			}
-			defer resp.Body.Close()
-			body, _ := io.ReadAll(resp.Body)
-			return string(body) == want
-		})
-	}
 	old := add("old", join, "listen")
-	serves(old, "/one")
+	old.awaitBody(t, "/which", "/one")
 	if nodes, err := c.client.Nodes(t.Context()); err != nil || len(nodes) != 1 || nodes[0].Group != "edge" || !nodes[0].ShortLived {
 		t.Fatalf("nodes: %+v, %v; want one short-lived node in edge", nodes, err)
 	}
@@ -124,7 +112,7 @@ func TestDeclaredCredentials(t *testing.T) {
 	says("/edited", []string{"config", "pull", "--group", "edge"})
 	says("no rollout is needed", push("/edited", append(asLate, "--git", "https://git.example.com/edge")...))
 	says("is managed in git", []string{"config", "git", "--group", "edge"})
-	serves(old, "/edited")
+	old.awaitBody(t, "/which", "/edited")
 
 	// Replace the admin token with an overlap, and then with a faulty file.
 	jar, _ := cookiejar.New(nil)
@@ -154,7 +142,7 @@ func TestDeclaredCredentials(t *testing.T) {
 
 	// Without a manager, the join secret is enough to start from a peer.
 	c.manager.kill(t)
-	serves(add("new", join, "peers"), "/edited")
+	add("new", join, "peers").awaitBody(t, "/which", "/edited")
 	stranger := add("stranger", newSecret(), "peers")
 	stranger.logs(t, "not valid here")
 	c.manager = c.start(nil, "manager", "binnacle-manager", c.args...)

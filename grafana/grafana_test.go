@@ -1,7 +1,6 @@
 package grafana
 
 import (
-	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated dashboards")
@@ -29,18 +30,7 @@ func TestGolden(t *testing.T) {
 			t.Errorf("%s takes %d bytes as a string; split it", name, n)
 		}
 		file := filepath.Join("dashboards", name)
-		if *update {
-			if err := os.WriteFile(file, got, 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		want, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s differs from its code: run go test ./grafana -update and look at the change", file)
-		}
+		testkit.Golden(t, file, string(got), *update)
 	}
 }
 

@@ -2,12 +2,12 @@ package manager
 
 import (
 	"flag"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/openapi/describe"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/web"
 )
@@ -58,13 +58,6 @@ func TestAPIReference(t *testing.T) {
 		"../web/src/api.ts":                d.TypeScript(),
 		"../docs/reference/api.md":         strings.ReplaceAll(apiIntroduction, "~", "`") + d.Markdown(),
 	} {
-		if *update {
-			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got, err := os.ReadFile(file); err != nil || string(got) != want {
-			t.Errorf("%s is out of date: run make reference and review the change", file)
-		}
+		testkit.Golden(t, file, want, *update)
 	}
 }

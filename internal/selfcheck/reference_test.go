@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the files of docs/reference")
@@ -23,23 +25,7 @@ var update = flag.Bool("update", false, "rewrite the files of docs/reference")
 // golden keeps a file of docs/reference equal to what the code says.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	goldenFile(t, filepath.Join("docs", "reference", name), got)
-}
-
-func goldenFile(t *testing.T, file, got string) {
-	t.Helper()
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s is not what the code says: run make reference and look at the change", file)
-	}
+	testkit.Golden(t, filepath.Join("docs", "reference", name), got, *update)
 }
 
 // TestEventReference writes docs/reference/events.md from the constants of
@@ -215,7 +201,7 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 		}
 	}
 	golden(t, "metrics.md", b.String())
-	goldenFile(t, "manager/internal/exposition/own.txt", help.String())
+	testkit.Golden(t, "manager/internal/exposition/own.txt", help.String(), *update)
 }
 
 // TestLossesAreListed holds the table of docs/monitoring.md of what can happen to

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var (
@@ -44,18 +45,7 @@ func Check(t *testing.T, root *cobra.Command, env string, replace ...string) {
 	checkReleased(t, root)
 	file := filepath.Join("..", "..", "docs", "reference", root.Name()+".md")
 	got := strings.NewReplacer(replace...).Replace(Markdown(root, env))
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
-		t.Errorf("%s is not what the command offers: run make reference and look at the change", file)
-	}
+	testkit.Golden(t, file, got, *update)
 }
 
 // Markdown writes root and its commands, depth first.
