@@ -11,6 +11,7 @@ package peering
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -228,7 +229,8 @@ func (g *Group) repeat(ctx context.Context, every time.Duration, what string, st
 		one, cancel := context.WithTimeout(ctx, state.LeadFor)
 		err := step(one)
 		cancel()
-		if err != nil && !failing && ctx.Err() == nil {
+		// The state closes when this manager is removed, which Run reports.
+		if err != nil && !failing && ctx.Err() == nil && !errors.Is(err, state.ErrClosed) {
 			g.log.Warn("a task of the manager group failed; retrying", "with", what, "err", err)
 		}
 		failing = err != nil

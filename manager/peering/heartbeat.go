@@ -113,7 +113,9 @@ func (g *Group) hear(ctx context.Context, p Peer) heard {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	h := g.heard[p.ID]
-	if err != nil && h.answers {
+	problem, ok := errors.AsType[*api.Problem](err)
+	h.refuses = ok && problem.Status == http.StatusForbidden
+	if err != nil && h.answers && !h.refuses {
 		g.log.Warn("a manager is not responding", "name", p.Name, "addr", p.Addr, "err", err)
 	} else if err == nil && !h.answers {
 		g.log.Info("a manager is responding", "name", p.Name, "addr", p.Addr)
@@ -127,8 +129,6 @@ func (g *Group) hear(ctx context.Context, p Peer) heard {
 	}
 	h.otherKey = otherKey
 	h.answers, h.replaced = err == nil, beat.Epoch > g.store.Epoch()
-	problem, ok := errors.AsType[*api.Problem](err)
-	h.refuses = ok && problem.Status == http.StatusForbidden
 	if took := now.Sub(asked); h.answers && took < silentAfter {
 		h.beat, h.at, h.clock = beat, now, beat.Now.Sub(asked.Add(took/2))
 		if beat.Leads {
