@@ -17,13 +17,31 @@ type scalarSet struct {
 	storage.SeriesSet
 	name string
 	part part
+
+	current *scalarSeries // nil until At is called; merging sets call it twice
+	labels  labels.ScratchBuilder
+}
+
+func (s *scalarSet) Next() bool {
+	s.current = nil
+	return s.SeriesSet.Next()
 }
 
 // At returns the current series. One that holds no histogram (the quantiles of
 // a summary) has no samples.
 func (s *scalarSet) At() storage.Series {
-	inner := s.SeriesSet.At()
-	return &scalarSeries{inner: inner, lbls: rename(inner.Labels(), s.name), part: s.part}
+	if s.current == nil {
+		inner := s.SeriesSet.At()
+		s.labels.Reset()
+		inner.Labels().Range(func(l labels.Label) {
+			if l.Name == nameLabel {
+				l.Value = s.name
+			}
+			s.labels.Add(l.Name, l.Value)
+		})
+		s.current = &scalarSeries{inner: inner, lbls: s.labels.Labels(), part: s.part}
+	}
+	return s.current
 }
 
 type scalarSeries struct {

@@ -324,8 +324,3 @@ func (m *metaStore) kind(name string) (histogram, known bool) {
 	list, known := m.m[name]
 	return slices.ContainsFunc(list, isHistogram), known
 }
-
-// rename returns lbls under another metric name.
-func rename(lbls labels.Labels, name string) labels.Labels {
-	return labels.NewBuilder(lbls).Set(nameLabel, name).Labels()
-}
