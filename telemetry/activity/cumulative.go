@@ -20,8 +20,9 @@ func (c *counts) add(inc *increase) {
 		return
 	}
 	c.cover(inc.buckets[0].index>>c.coarser, inc.buckets[len(inc.buckets)-1].index>>c.coarser)
+	n, base, shift := c.n, c.base, c.coarser&7 // the mask spares each shift a check
 	for _, b := range inc.buckets {
-		c.n[b.index>>c.coarser-c.base] += b.n
+		n[b.index>>shift-base] += b.n
 	}
 }
 

@@ -105,7 +105,7 @@ type Activity interface {
 // takeSample reads the windows of one length that end at end. Without the metrics store it
 // returns an error and a sample that lacks the incomplete responses.
 func (w *Watcher) takeSample(ctx context.Context, end time.Time, length time.Duration) (sample, error) {
-	s := sample{end: end, windows: map[subject]window{}, unmatched: map[binnacle.Group]window{}}
+	s := sample{end: end, windows: make(map[subject]window, len(w.detector.trackers)), unmatched: map[binnacle.Group]window{}}
 	for e, a := range w.o.Activity.Endpoints(length) {
 		if e.Route == "" {
 			s.unmatched[e.Group] = s.unmatched[e.Group].plus(1, windowOf(a))
