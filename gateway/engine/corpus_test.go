@@ -144,6 +144,7 @@ func (s *scenario) run(t *testing.T, raw []byte, timeout string) error {
 	raw = []byte(strings.NewReplacer(
 		"http://backend", backend.URL, "closed-port", testkit.FreeAddr(t), "${DIR}", absolute(t, "testdata"), "${GELF}", gelfReceiver(t),
 		"${MD5}", md5Of(t, "testdata/lua/double.lua"), `"port": 0`, fmt.Sprintf(`"port": %d`, revokerPort),
+		`_url": "orders"`, fmt.Sprintf(`_url": "orders-%d"`, revokerPort), // a topic in memory lasts as long as the process
 	).Replace(string(raw)))
 	e := newEngine(t, raw)
 	gateway := httptest.NewServer(e.Handler())

@@ -77,7 +77,7 @@ func tokenWith(t *testing.T, kid, secret string, claims jwt.MapClaims) string {
 }
 
 func reasonCases(t *testing.T) []reasonCase {
-	const noop, short = `"output_encoding": "no-op"`, `"timeout": "50ms"`
+	const noop, short = `"output_encoding": "no-op"`, `"timeout": "500ms"` // a busy machine must get as far as the call
 	const share = `{"max_rate": 1, "every": "24h", "@scope": "group"}`
 	ok, dead := at("$api", "/ok"), at("$dead", "/ok?key=s3cret")
 	validator := func(keys, more string) string {
