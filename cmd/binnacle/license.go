@@ -46,7 +46,7 @@ func printLicense(w io.Writer, l api.License) {
 	if l.Left != nil && l.Grace > 0 {
 		printf(w, "grace\t%s after that\n", seconds(l.Grace))
 	}
-	printf(w, "leases\t%d valid, %d warning, %d fallen; a lease lasts %s without a manager\n", l.Leases[licensing.LeaseValid], l.Leases[licensing.LeaseWarning], l.Leases[licensing.LeaseFallen], seconds(l.LeaseLife))
+	printf(w, "leases\t%d valid, %d in warning, %d at the fallback rate; a lease lasts %s without a manager\n", l.Leases[licensing.LeaseValid], l.Leases[licensing.LeaseWarning], l.Leases[licensing.LeaseFallen], seconds(l.LeaseLife))
 	printf(w, "fallback\t%s\n", fallback(l.FallbackRate))
 	if l.Problem != "" {
 		printf(w, "problem\t%s\n", l.Problem)

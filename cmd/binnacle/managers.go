@@ -87,7 +87,7 @@ func historyText(h api.ManagerHistory) string {
 	case h.CatchingUp:
 		return "catching up"
 	case missing > 0:
-		return "lacks " + missing.Round(time.Second).String()
+		return "missing " + missing.Round(time.Second).String()
 	}
-	return "whole"
+	return "complete"
 }

@@ -54,7 +54,7 @@ func newLicenseSimulate(conn *connection) *cobra.Command {
 
 func printSimulation(w io.Writer, s api.Simulation) {
 	printf(w, "This is a simulation. If %s:\n%s\n\n", s.Scenario, s.Summary)
-	fmt.Fprintln(w, "NAME\tGROUP\tLEASE THEN\tWARNS\tFALLS\tREQUESTS\tEFFECT")
+	fmt.Fprintln(w, "NAME\tGROUP\tLEASE THEN\tWARNING AT\tFALLBACK AT\tREQUESTS\tEFFECT")
 	moment := func(t time.Time) string {
 		if t.IsZero() {
 			return "-"

@@ -62,5 +62,5 @@ const seconds = (n = 0): string => `${n.toFixed(1)} s`;
 function history(m: Manager): string {
   if (m.history?.catching_up) return "catching up";
   const missing = (m.history?.holes ?? []).reduce((sum, h) => sum + (parseTime(h.to) ?? 0) - (parseTime(h.from) ?? 0), 0);
-  return missing > 0 ? `lacks ${span(missing)}` : "whole";
+  return missing > 0 ? `missing ${span(missing)}` : "complete";
 }
