@@ -147,7 +147,8 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, back *
 	if known && !old.Revoked.IsZero() {
 		return Record{}, errRevoked(old)
 	}
-	if !known && back != nil {
+	returns := back.allows(q, u)
+	if !known && returns {
 		old.Group = back.Group
 	}
 	group, err := chooseGroup(q.Group, u.token.Group, old.Group)
@@ -156,8 +157,8 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, back *
 	}
 	// A repeat with the same key may follow a lost response, so it is not another use
 	// of the token. A move to another group is, because it reveals that group's
-	// configuration. A readmitted node was counted when it first enrolled.
-	uses := !known && back == nil || group != old.Group
+	// configuration. A lost node that returns was counted when it first enrolled.
+	uses := !known && !returns || group != old.Group
 	if uses {
 		if err := u.allowsUse(); err != nil {
 			return Record{}, err

@@ -11,33 +11,42 @@ import (
 	"github.com/binnacle-project/binnacle/state"
 )
 
-// readmission lets a short-lived node that was forgotten while it was lost enroll again
-// with its old token. It outlasts that enrollment, whose response may get lost.
+// readmission marks the key of a node that was forgotten while it may have been running.
+// It outlasts the next enrollment, whose response may get lost.
 type readmission struct {
-	KeyFP     string         `json:"key_fp"`
+	KeyFP string `json:"key_fp"`
+	// Token is set for a short-lived node that was lost. It may enroll with that token again.
 	Token     string         `json:"token"`
 	Group     binnacle.Group `json:"group"`
 	Forgotten time.Time      `json:"forgotten"`
 }
 
-// checkToken is Tokens.check, except that an expired token is good for a key with a
-// readmission. It also returns that readmission, or nil.
+// allows reports whether the node may enroll with a token that has expired or is used up.
+// r may be nil.
+func (r *readmission) allows(q api.EnrollRequest, u use) bool {
+	return r != nil && u.token.ShortLived && r.Token == u.token.ID && (q.Group == "" || q.Group == r.Group)
+}
+
+// checkToken is Tokens.check, except that a readmission may allow an expired token. It also
+// returns the key's readmission, or nil.
 func (e *enroller) checkToken(ctx context.Context, q api.EnrollRequest, keyFP string, now time.Time) (use, *readmission, error) {
 	u, refusal := e.tokens.check(ctx, q.TokenID, q.Secret, now)
-	if !u.token.ShortLived { // also if the secret is wrong
+	if refusal != nil && !u.token.ShortLived { // also if the secret is wrong
 		return u, nil, refusal
 	}
 	back, _, err := state.GetJSON[readmission](ctx, e.store, prefixReadmissions+keyFP)
-	if err != nil && !errors.Is(err, state.ErrNotFound) {
-		return use{}, nil, fmt.Errorf("read readmission: %w", err)
-	}
-	if back.Token != u.token.ID || q.Group != "" && q.Group != back.Group {
+	switch {
+	case errors.Is(err, state.ErrNotFound):
 		return u, nil, refusal
+	case err != nil:
+		return use{}, nil, fmt.Errorf("read readmission: %w", err)
+	case back.allows(q, u):
+		return u, &back, nil
 	}
-	return u, &back, nil
+	return u, &back, refusal
 }
 
-// ReadmittedAt returns when a node that was cut off and forgotten got its present ID. For
+// ReadmittedAt returns when a node that was forgotten while it ran got its present ID. For
 // other nodes it returns the zero time.
 func (r *Registry) ReadmittedAt(id binnacle.NodeID) time.Time {
 	if rec, _ := r.Record(id); rec.Readmitted {
@@ -46,8 +55,8 @@ func (r *Registry) ReadmittedAt(id binnacle.NodeID) time.Time {
 	return time.Time{}
 }
 
-// ExpireReadmissions ends the right to return of the short-lived nodes that were
-// forgotten before the given time. They then need a valid token, like a new node.
+// ExpireReadmissions drops the readmissions of the nodes that were forgotten before the
+// given time. They then count as new nodes, and need a valid token.
 func (r *Registry) ExpireReadmissions(ctx context.Context, before time.Time) error {
 	all, err := state.ListJSON[readmission](ctx, r.o.Store, prefixReadmissions)
 	if err != nil {

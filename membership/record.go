@@ -44,8 +44,8 @@ type Record struct {
 	Token string `json:"token"`
 	// ShortLived is copied from that token.
 	ShortLived bool `json:"short_lived,omitempty"`
-	// Readmitted is set for a short-lived node that had another ID until it was cut off
-	// and forgotten.
+	// Readmitted is set for a node that had another ID, and was forgotten while it may have
+	// been running.
 	Readmitted bool `json:"readmitted,omitempty"`
 	// ClusterKey is the fingerprint of the cluster key that the node has moved to. It is empty
 	// for the cluster's first key.

@@ -629,8 +629,8 @@ func TestForget(t *testing.T) {
 		wantProblem(t, second(c.reg.Authenticate(connection(t, certPEM, key), true)), 401)
 		wantProblem(t, c.reg.Forget(ctx, rec.ID, "alice"), 404)
 		wantProblem(t, c.reg.Reported(ctx, rec.ID, api.Status{Address: "a:1"}), 404)
-		if kvs, err := c.store.List(ctx, "membership/"); err != nil || len(kvs) != 1 {
-			t.Errorf("%d keys are left, %v; want the token's", len(kvs), err)
+		if kvs, err := c.store.List(ctx, "membership/"); err != nil || len(kvs) != 2 {
+			t.Errorf("%d keys are left, %v; want the token's and the readmission's", len(kvs), err)
 		}
 		again, _, err := c.reg.Enroll(ctx, c.request(key, "gw-1"), testPeer)
 		if err != nil || again.ID == rec.ID {

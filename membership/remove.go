@@ -21,13 +21,20 @@ func (r *Registry) Forget(ctx context.Context, id binnacle.NodeID, actor string)
 }
 
 // forget is Forget with a reason for people, which may be empty. If readmit is set,
-// the node gets a readmission.
+// the node may enroll again with its old token.
 func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why string, readmit bool) error {
 	rec, ok := r.Record(id)
 	if !ok {
 		return errNoNode(id)
 	}
-	if err := r.reconciler.erase(ctx, rec, readmit); err != nil {
+	var back *readmission
+	if n, _ := r.Get(id, time.Now()); readmit || n.State != api.Left && rec.Revoked.IsZero() {
+		back = &readmission{KeyFP: rec.KeyFP, Group: rec.Group, Forgotten: time.Now().UTC()}
+	}
+	if readmit {
+		back.Token = rec.Token
+	}
+	if err := r.reconciler.erase(ctx, rec, back); err != nil {
 		return fmt.Errorf("forget node %s: %w", id, err)
 	}
 	r.announceChange()

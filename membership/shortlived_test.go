@@ -113,3 +113,26 @@ func TestLostShortLivedNodeReturns(t *testing.T) {
 		})
 	}
 }
+
+func TestForgottenRunningNodeIsReadmitted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, statetest.Memory(t), nil)
+		c.token = c.newToken(api.NewToken{Kind: KindJoin, UsesMax: 2})
+		key, err := pki.NewNodeKey()
+		if err != nil {
+			t.Fatal(err)
+		}
+		q := c.request(key, "gw")
+		for _, want := range []time.Time{{}, time.Now()} {
+			rec, _, err := c.reg.Enroll(t.Context(), q, testPeer)
+			if got := c.reg.ReadmittedAt(rec.ID); err != nil || !got.Equal(want) {
+				t.Fatalf("got a readmission at %v, %v; want %v", got, err, want)
+			}
+			if err := c.reg.Forget(t.Context(), rec.ID, "alice"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, _, err = c.reg.Enroll(t.Context(), q, testPeer) // each enrollment has used the token
+		wantProblem(t, err, 401)
+	})
+}

@@ -234,11 +234,11 @@ func (r *reconciler) storeLives(ctx context.Context, lives map[binnacle.NodeID]l
 	return nil
 }
 
-// erase removes all stored data of a node. If readmit is set, it leaves a readmission.
-func (r *reconciler) erase(ctx context.Context, rec Record, readmit bool) error {
+// erase removes all stored data of a node. It leaves the readmission back, unless that is nil.
+func (r *reconciler) erase(ctx context.Context, rec Record, back *readmission) error {
 	readmissionOp := state.OpDelete(prefixReadmissions + rec.KeyFP)
-	if readmit {
-		b, err := json.Marshal(readmission{KeyFP: rec.KeyFP, Token: rec.Token, Group: rec.Group, Forgotten: time.Now().UTC()})
+	if back != nil {
+		b, err := json.Marshal(back)
 		if err != nil {
 			return err
 		}
