@@ -11,7 +11,7 @@ import (
 
 // ErrStandalone is returned for a file without the @cluster block: a
 // standalone gateway has no agent to ask.
-var ErrStandalone = errors.New("the file has no @cluster block, so this gateway runs standalone; check its health endpoint instead")
+var ErrStandalone = errors.New("the file has no @cluster block, so this gateway runs standalone, and has no agent to ask; its health endpoint shows whether it serves")
 
 // Status asks the agent of the node whose own file is configFile, or, if
 // stateDir is given, the one that uses that folder.

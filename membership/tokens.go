@@ -276,7 +276,7 @@ func (u use) name() string {
 	if u.token.Name == "" {
 		return u.token.ID
 	}
-	return fmt.Sprintf("%s (%s)", u.token.Name, u.token.ID)
+	return fmt.Sprintf("%q (%s)", u.token.Name, u.token.ID)
 }
 
 // expired returns an *api.Problem if the token has expired.

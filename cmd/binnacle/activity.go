@@ -39,7 +39,7 @@ distinguishes a broken backend (all nodes fail) from a network problem (one node
 			}
 			heading, ok := activityBy[by]
 			if !ok {
-				return usageError{fmt.Errorf("activity by %q: want one of %s", by, strings.Join(cmd.ValidArgs, ", "))}
+				return usageError{fmt.Errorf("activity cannot be grouped by %q: want one of %s", by, strings.Join(cmd.ValidArgs, " | "))}
 			}
 			if within.given() && (by == api.ByRevision || cmd.Flags().Changed("window")) {
 				return usageError{errors.New("--since and --until cannot be combined with --window or with revision")}
@@ -107,5 +107,8 @@ func printActivity(w io.Writer, list api.ActivityList, heading string, names nod
 		}
 		printf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", rate(r.Activity), ratio(r.Activity), a.ClientErrors, a.Limited,
 			quantile(r.Activity, 50), quantile(r.Activity, 95), p99(r.Activity), total(r.Activity))
+	}
+	if list.By == api.ByNodeBackend && list.Window > 60 {
+		printf(w, "\nThis window advances in steps, and ends at %s.\n", list.Time.Local().Format(time.TimeOnly))
 	}
 }

@@ -286,7 +286,7 @@ func findNode(nodes []api.Node, s string) (binnacle.NodeID, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", usageError{fmt.Errorf("no node has the id or name %q: known nodes: %s", s, namesIn(nodes))}
+		return "", usageError{fmt.Errorf("no node has the id or name %q; the nodes are %s", s, namesIn(nodes))}
 	case 1:
 		return found[0], nil
 	}

@@ -99,7 +99,7 @@ The revocation must last until those tokens have expired: give --expires-in, or 
 		},
 	}
 	f := cmd.Flags()
-	f.DurationVar(&life, "expires-in", 0, "`DURATION` until the last of the tokens expires")
+	f.DurationVar(&life, "expires-in", 0, "how long the revocation lasts (`DURATION`); it must outlast the tokens that it revokes")
 	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value per line; - is standard input")
 	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token per line, from which value and expiry are read; - is standard input")
 	return cmd

@@ -63,7 +63,7 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 		req.WhenBusy = "queue"
 	}
 	if r.strategy != "all" && r.strategy != "steps" {
-		return req, usageError{fmt.Errorf("strategy %q: want all or steps", r.strategy)}
+		return req, usageError{fmt.Errorf("unknown rollout strategy %q: want all or steps", r.strategy)}
 	}
 	if !slices.Contains([]string{"", "ask", "promote", "abort"}, r.inconclusive) {
 		return req, usageError{fmt.Errorf("--inconclusive %q: want ask, promote or abort", r.inconclusive)}

@@ -29,7 +29,11 @@ func newStatus(conn *connection) *cobra.Command {
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
-					printf(w, "activity\t%s, %s errors, p99 %s\t%s requests in total\n", rate(cl.Activity), ratio(cl.Activity), p99(cl.Activity), total(cl.Activity))
+					if cl.Activity == nil {
+						printf(w, "activity\tnone reported\t\n")
+					} else {
+						printf(w, "activity\t%s, %s errors, p99 %s\t%s requests in total\n", rate(cl.Activity), ratio(cl.Activity), p99(cl.Activity), total(cl.Activity))
+					}
 					printf(w, "license\t%s, %s\t%d of %s seats\n", cl.License.Plan, cl.License.State, cl.License.SeatsUsed, seats(cl.License.Seats))
 					printExemptions(w, cl.Health)
 					for _, r := range cl.Rollouts {

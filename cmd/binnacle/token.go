@@ -28,7 +28,7 @@ func newToken(conn *connection) *cobra.Command {
 		Use: "create", Short: "Create a token and print it; it is shown only once", Args: noArgs,
 		Example: "  binnacle token create --group edge --uses 1 --expires-in 1h\n  binnacle token create --group edge --short-lived\n  binnacle token create --name ci --role operator --group edge\n  binnacle token create --name login --right jwt:revoke@edge",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t.ExpiresIn = expires.Seconds()
+			t.ExpiresIn, t.Role = expires.Seconds(), strings.ToLower(t.Role)
 			if t.Role != "" && !cmd.Flags().Changed("kind") {
 				t.Kind = "api" // nodes have no role
 			}

@@ -72,7 +72,7 @@ func (r *workerRunner) adopt(ctx context.Context, workers []*process.Process, se
 	for _, p := range workers {
 		lns, err := copyListeners(ctx, p)
 		if err != nil {
-			r.log.Warn("could not take over the sockets of an earlier worker", "err", err)
+			r.log.Warn("could not take over the listening sockets of an earlier worker; opening new ones", "err", err)
 			continue
 		}
 		for _, ln := range lns {

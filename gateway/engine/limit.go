@@ -111,7 +111,7 @@ func (e *Engine) SetLimit(rate *float64) {
 	if l == nil {
 		e.log.Info("the fallback rate limit is lifted")
 	} else { // no warning, since every new node begins so
-		e.log.Info("the fallback rate limit is in effect", "requests_per_second", l.rate)
+		e.log.Info("the node has no valid lease from a manager, so the fallback rate limit is in effect", "requests_per_second", l.rate)
 	}
 }
 

@@ -202,7 +202,7 @@ func windowOf(r *http.Request, def time.Duration) (time.Duration, error) {
 	if d := time.Duration(n) * time.Second; err == nil && slices.Contains(activity.Windows, d) {
 		return d, nil
 	}
-	return 0, httpkit.Fail(http.StatusBadRequest, "window=%q: want 30, 60, 300 or 3600 seconds; use PromQL for longer windows", s)
+	return 0, httpkit.Fail(http.StatusBadRequest, "window=%q: want 30, 60, 300 or 3600 seconds (30s, 1m, 5m or 1h); use PromQL for longer windows", s)
 }
 
 func (a *API) handleActivity(w http.ResponseWriter, r *http.Request) error {

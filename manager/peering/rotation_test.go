@@ -147,7 +147,7 @@ func TestRecordAndKeysDiffer(t *testing.T) {
 	noError(t, a.StartRotation(ctx, false))
 	open := a.lastRotation()
 	noError(t, a.EndRotation(ctx))
-	if err := earlierKeys.openRotation(ctx); err == nil || !strings.Contains(err.Error(), "was ended at") {
+	if err := earlierKeys.openRotation(ctx); err == nil || !strings.Contains(err.Error(), "rotation retired at") {
 		t.Errorf("a start with an ended key: got %v", err)
 	}
 

@@ -56,7 +56,7 @@ func (g *Group) openRotation(ctx context.Context) error {
 		return err
 	}
 	if r := g.lastRotation(); !r.Ended.IsZero() && r.Epoch == g.store.Epoch() && !g.o.Authority.Knows(r.New) {
-		return fmt.Errorf("%s holds a cluster key that was ended at %s: copy that folder from a later backup or from another manager",
+		return fmt.Errorf("%s holds a cluster key that a key rotation retired at %s: copy that folder from a later backup or from another manager",
 			filepath.Join(g.o.DataDir, caFolder), r.Ended.Format(time.RFC3339))
 	}
 	if g.o.Authority.Rotating() && g.allMoved() {

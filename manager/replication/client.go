@@ -39,7 +39,7 @@ func (r *Replicator) call(ctx context.Context, p peering.Peer, method, path stri
 		return errStarting
 	} else if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
-		return fmt.Errorf("%s %s: %s: %s", method, path, resp.Status, bytes.TrimSpace(text))
+		return fmt.Errorf("%s %s returned %s: %s", method, path, resp.Status, bytes.TrimSpace(text))
 	}
 	return read(watchedReader{resp.Body, watchdog, silence})
 }

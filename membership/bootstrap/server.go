@@ -46,7 +46,7 @@ type Server struct {
 	Log   *slog.Logger
 }
 
-var errNoBundle = errors.New("this node has no bundle from a manager")
+var errNoBundle = errors.New("this node has not received a configuration from a manager yet")
 
 // Serve answers new nodes on ln until ctx ends, and closes ln.
 func (s *Server) Serve(ctx context.Context, ln net.Listener) error {

@@ -202,7 +202,7 @@ func (a *Authority) verifyNode(cert *x509.Certificate, now time.Time) error {
 	}
 	issuer := a.ring.Load().issuerOf(cert)
 	if issuer == nil {
-		return fmt.Errorf("client certificate %q does not belong to cluster %s, or is signed by a key that was ended", cert.Subject.CommonName, a.cluster)
+		return fmt.Errorf("client certificate %q does not belong to cluster %s, or is signed by a key that a rotation has retired", cert.Subject.CommonName, a.cluster)
 	}
 	if _, err := cert.Verify(x509.VerifyOptions{
 		Roots:       poolOf(issuer.cert),

@@ -76,7 +76,7 @@ func snapshot(w http.ResponseWriter, r *http.Request) {
 func Serve(ctx context.Context, dir, process string, log *slog.Logger) {
 	ln, remove, err := listen(ctx, dir, process)
 	if err != nil {
-		log.Warn("profiles are not available", "err", err)
+		log.Warn("could not open the socket for pprof profiles; traffic is not affected", "err", err)
 		return
 	}
 	defer remove()

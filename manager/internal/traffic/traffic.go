@@ -119,7 +119,7 @@ func check(q api.TrafficQuery) error {
 	case !slices.Contains([]api.ActivityBy{api.ByCluster, api.ByGroup, api.ByNode, api.ByBackend, api.ByNodeBackend, api.ByEndpoint}, q.By):
 		return fmt.Errorf(`%w: by=%q: want cluster, group, node, backend, "node,backend" or endpoint`, ErrQuery, q.By)
 	case q.By == api.ByEndpoint && q.Backend != "":
-		return fmt.Errorf("%w: endpoints cannot be selected by backend; ask by backend with a route instead", ErrQuery)
+		return fmt.Errorf("%w: a list of endpoints cannot be filtered by backend; list the backends and filter them by route instead", ErrQuery)
 	case strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError):
 		return fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
 	case q.Until.Sub(q.Since) < time.Millisecond:
