@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -13,8 +12,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/chromedp/chromedp"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -244,7 +241,6 @@ func (p past) gateFails() {
 	if ro.State != api.RolloutFailed || !strings.Contains(ro.Reason, "slow") {
 		p.t.Errorf("got %s: %s; want it failed as slow", ro.State, ro.Reason)
 	}
-	p.picture("rollout", "/rollouts/"+ro.ID)
 }
 
 // gateHolds takes the engine away from a gate that was about to pass.
@@ -258,12 +254,10 @@ func (p past) gateHolds() {
 		return ro.Step == 0 && strings.Contains(ro.Reason, "cannot be read") && ro.Steps[0].Verdict.Result == api.VerdictInconclusive
 	})
 	p.expectText("/v1/cluster", "remote/metrics/behind")
-	p.picture("away", "/")
 	p.engine.up()
 	// The last step has only its past to compare with, which a busy machine fails.
 	p.must("rollout", "promote", p.rollout("the step passes", func(ro api.Rollout) bool { return ro.Steps[1].State == api.StepBaking }).ID)
 	p.rollout("it completes, with a report", func(ro api.Rollout) bool { return ro.State == api.RolloutCompleted && ro.Report != nil })
-	p.picture("fleet", "/")
 
 	p.engine.down()
 	p.push(p.config("to all", p.backends.good), "--rollout=all")
@@ -271,31 +265,6 @@ func (p past) gateHolds() {
 	n := 166 + p.served()
 	p.expectNumber(requestsEver, n, n)
 	p.expectNumber(`histogram_count(sum(rate(`+binnacle.RollupGroup+`[1h]))) * 3600`, 0.95*n, 1.05*n)
-}
-
-// picture saves a view of the page into the folder that BINNACLE_PICTURES names.
-func (p past) picture(name, path string) {
-	dir := os.Getenv("BINNACLE_PICTURES")
-	if dir == "" {
-		return
-	}
-	p.t.Run("picture of "+name, func(t *testing.T) {
-		link, _, _ := p.cli("login")
-		_, code, _ := strings.Cut(link, "code=")
-		var png []byte
-		ctx := browser(t, 1280, 1000)
-		err := chromedp.Do(ctx, chromedp.Navigate(p.base+"/login?code="+strings.Fields(code)[0]), chromedp.Sleep(2*time.Second),
-			chromedp.Navigate(p.base+path), chromedp.Sleep(8*time.Second))
-		if err == nil {
-			png, err = chromedp.Run(ctx, chromedp.FullScreenshot(100))
-		}
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, "remote-"+name+"-1280-light.png"), png, 0o644)
-		}
-		if err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 // TestRemoteGroup kills the leader of three managers that write to one engine.
