@@ -55,7 +55,7 @@ func TestCostOfARequest(t *testing.T) {
 		maxAllocations   float64
 	}{
 		{"JSON", "GET /json", "\r\n", 73},
-		{"no-op", "GET /noop", "\r\n", 76},
+		{"no-op", "GET /noop", "\r\n", 77},
 		{"POST", "POST /noop", "Content-Length: 2\r\n\r\n{}", 85},
 		{"returning token", "GET /private", "Authorization: Bearer " + signWithSecret(t, "/secret", nil) + "\r\n\r\n", 82},
 	} {

@@ -264,9 +264,9 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	plain := luragin.CustomErrorEndpointHandler(b.lura, server.DefaultToHTTPError)
 	var factory luragin.HandlerFactory = func(e *config.EndpointConfig, p proxy.Proxy) gin.HandlerFunc {
 		if h, ok := b.signed(path, e, p); ok {
-			return h
+			return onCopy(h)
 		}
-		return plain(b.withRender(e), p)
+		return onCopy(plain(b.withRender(e), p))
 	}
 	factory = b.upgrading(factory)
 	factory = b.routerLimit(path, factory)
@@ -278,6 +278,20 @@ func (b *builder) endpointHandlers(path string, e *config.EndpointConfig, p prox
 	}
 	return append(chain, factory(e, forwarding(e, detached(b.named(p)))))
 }
+
+// onCopy runs an endpoint's last handler on a copy of gin's context. It derives its timeout from
+// that context, and an expired timer may still read it when gin has reused the original.
+func onCopy(h gin.HandlerFunc) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		own := shallowCopy(c) // c.Copy would have no writer, and count as aborted
+		h(own)
+		if c.Errors = own.Errors; own.IsAborted() {
+			c.Abort()
+		}
+	}
+}
+
+func shallowCopy[T any](p *T) *T { return new(*p) }
 
 // route returns the instruments of an endpoint.
 func (b *builder) route(method, ginPath string, own telemetry.StaticAttributes) *telemetry.Route {
