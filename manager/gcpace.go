@@ -44,8 +44,9 @@ func readMemory() memory {
 
 // gcPercent is the pace of the garbage collector for so many polls: 100, the
 // runtime's own, without any and for a small heap. What else is alive beyond
-// doubled may grow by a third: it is the series, streams and roll-ups of many nodes,
-// which live long and make little garbage.
+// doubled may grow by half: that are series, streams and roll-ups of many nodes,
+// which live long. That costs a collector, which is a tenth of the manager's work, up
+// to a third more, and bounds what a thousand nodes of 110 points take to 1 GiB.
 func gcPercent(m memory, polls int) int {
 	all := int64(m.inUse())
 	if all == 0 {
@@ -53,7 +54,7 @@ func gcPercent(m memory, polls int) int {
 	}
 	other := all - int64(polls)*pollBytes
 	if other > doubled {
-		other = doubled + (other-doubled)/3
+		other = doubled + (other-doubled)/2
 	}
 	headroom := min(max(other, leastHeadroom), all)
 	return int(100 * headroom / all)
