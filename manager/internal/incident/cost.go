@@ -23,6 +23,9 @@ const (
 	sampleFailures = 30
 	// pauseFactor limits the reads that can wait to 2 % of the time.
 	pauseFactor = 50
+	// sampledCountEvery is how often the requests of a sampled group are counted at most. A read
+	// costs by its series, and hardly by its range.
+	sampledCountEvery = 30 * time.Second
 )
 
 // A census describes the nodes of a group that serve requests.
@@ -84,13 +87,14 @@ type tally struct {
 }
 
 // readTally reads the traffic of a group by endpoint, from a sample if there is one.
-func (w *Watcher) readTally(ctx context.Context, q api.TrafficQuery) (tally, error) {
+func (w *Watcher) readTally(ctx context.Context, now time.Time, q api.TrafficQuery) (tally, error) {
 	c := w.detector.census(q.Group)
 	sample := c.sample()
 	if sample == nil {
 		list, err := w.o.Traffic.Read(ctx, q)
 		return tally{byEndpoint(list, q.Group), 1}, err
 	}
+	w.counting.next = latest(w.counting.next, now.Add(sampledCountEvery))
 	list, err := w.o.Traffic.ReadNodes(ctx, q, sample)
 	return tally{byEndpoint(list, q.Group), w.detector.requestsOf(q.Group, c.nodes) / w.detector.requestsOf(q.Group, sample)}, err
 }

@@ -279,7 +279,7 @@ func (w *Watcher) countRequests(ctx context.Context, now time.Time) error {
 			t, ok := reads[q]
 			if !ok && in.Kind != api.IncidentNoTraffic {
 				var err error
-				if t, err = w.readTally(ctx, q); err != nil {
+				if t, err = w.readTally(ctx, now, q); err != nil {
 					return err
 				}
 				reads[q] = t
