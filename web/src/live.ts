@@ -34,9 +34,12 @@ export function retryDelay(n: number, random: number): number {
   return full / 2 + (full / 2) * random;
 }
 
+/** Several tables read the series of every node at once, so their pause also grows with the fleet. */
+const PAUSE_PER_NODE_MS = 200;
+
 /** The wait after a reading that took so long. A large fleet's figures are read less often, so that an open page takes little of the manager. */
-export function pauseAfter(took: number, every: number): number {
-  return Math.max(every, Math.min(MAX_PAUSE_MS, took * PAUSE_FACTOR));
+export function pauseAfter(took: number, every: number, nodes = 0): number {
+  return Math.max(every, Math.min(MAX_PAUSE_MS, Math.max(took * PAUSE_FACTOR, nodes * PAUSE_PER_NODE_MS)));
 }
 
 export class Live {
@@ -337,7 +340,7 @@ class Reader {
       if (status === 401) toLogin();
       this.#store.takeData(path, { state: "failed", body: have.body, problem: err instanceof Error ? err.message : String(err), status });
     }
-    const pause = costly ? pauseAfter(performance.now() - began, every) : every;
+    const pause = costly ? pauseAfter(performance.now() - began, every, this.#store.state.overview?.nodes?.length) : every;
     if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
   }
 
