@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
@@ -67,6 +68,10 @@ func TestFastPathSendsBodiesAsPlainPath(t *testing.T) {
 		defer c.Close()
 		resp := postAtOnce(t, c, in, path, body)
 		resp.Header.Del("Date")
+		if strings.HasSuffix(path, "/gzip") { // it has no length, and is chunked if it takes longer than headWait
+			resp.ContentLength, resp.TransferEncoding = -1, []string{"chunked"}
+			resp.Body = io.NopCloser(iotest.OneByteReader(resp.Body))
+		}
 		dump, err := httputil.DumpResponse(resp, true)
 		b.mu.Lock()
 		defer b.mu.Unlock()

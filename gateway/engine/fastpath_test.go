@@ -76,6 +76,7 @@ func oddBackend(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"a": {"b": %q}}`, request)
 	case "gzip":
 		w.Header().Set("Content-Encoding", "gzip")
+		w.Header().Set("Content-Type", "application/json") // or it is sniffed, unless the header is flushed first
 		zw := gzip.NewWriter(w)
 		io.WriteString(zw, oddDocuments["object"])
 		zw.Close()
