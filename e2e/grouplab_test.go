@@ -108,6 +108,10 @@ func (g *managerGroup) await(words string, names ...string) (leader string) {
 		if len(leaders) > 1 {
 			return fmt.Errorf("leaders: %v", leaders)
 		}
+		// A killed leader counts as failed a moment before the others elect its successor.
+		if words == "one more failure" && len(names) > 1 && !slices.Contains(names, leader) {
+			return fmt.Errorf("the leader is %q; want one of %v", leader, names)
+		}
 		return nil
 	})
 	return leader

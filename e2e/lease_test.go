@@ -275,7 +275,7 @@ func (l *licensed) entriesSayLeft() error {
 			return fmt.Errorf("%s is %s (%s) with %+v, lease %+v", n.Name, n.State, n.StateCause, n.Conditions, n.Lease)
 		}
 	}
-	if out := l.run("license"); !strings.Contains(out, fmt.Sprintf("%d fallen", len(l.nodes))) {
+	if out := l.run("license"); !strings.Contains(out, fmt.Sprintf("%d at the fallback rate", len(l.nodes))) {
 		return fmt.Errorf("binnacle license says:\n%s", out)
 	}
 	if out := l.run("nodes"); strings.Count(out, "left (lease ended)") != len(l.nodes) {
