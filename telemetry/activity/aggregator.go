@@ -21,9 +21,10 @@ import (
 // read-only.
 type Aggregator struct {
 	tables
-	in      ingest    // adds batches to the tables and the roll-ups
-	rollups rollupSet // what goes to the metrics store
-	views   views     // what readers get
+	in      ingest     // adds batches to the tables and the roll-ups
+	rollups rollupSet  // what goes to the metrics store
+	views   views      // what readers get
+	due     dueSamples // only tick uses it
 
 	refilled     sync.Once
 	checkpointed atomic.Int64 // the time of the newest checkpoint written, Unix ns
@@ -57,7 +58,7 @@ func Open(o Options) (*Aggregator, error) {
 		started:   time.Now(),
 	}}
 	a.rollups = newRollupSet(&a.tables)
-	a.in = ingest{tables: &a.tables, rollups: &a.rollups, now: time.Now}
+	a.in = ingest{tables: &a.tables, rollups: &a.rollups, now: time.Now, endpointTargets: map[endpointID]*target{}}
 	a.views.tables = &a.tables
 	a.self = newCounters(o.Metrics, a)
 	if o.Dir != "" {

@@ -128,8 +128,8 @@ func dump(a *Aggregator) (out []string) {
 	for id, k := range a.keys.byID {
 		out = append(out, fmt.Sprint("key ", id, k.total, k.lastFed, k.open, k.rings))
 	}
-	for id, r := range a.rollups.byID {
-		out = append(out, fmt.Sprint("roll-up ", id, r.cum))
+	for r := range a.rollups.all() {
+		out = append(out, fmt.Sprint("roll-up ", r.id, r.cum))
 	}
 	slices.Sort(out)
 	return out

@@ -112,9 +112,8 @@ func (a *Aggregator) adopt(c *checkpoint) {
 		k2.total, k2.lastFed = k.total, k.lastFed
 	}
 	for _, r := range c.rollups {
-		a.rollups.byID[r.id] = r
-		if r.flow != nil {
-			a.rollups.flows = append(a.rollups.flows, r)
+		if a.rollups.get(r.id) == nil {
+			a.rollups.add(r)
 		}
 	}
 }

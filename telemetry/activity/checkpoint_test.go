@@ -47,8 +47,8 @@ func TestCheckpointRoundTrip(t *testing.T) {
 	if len(again) != len(b) { // maps have no order: the same size and content
 		t.Errorf("encoded again: got %d bytes; want %d", len(again), len(b))
 	}
-	if len(a.senders) != 4 || a.streams != 12 || len(a.rollups.byID) == 0 {
-		t.Errorf("got %d senders, %d streams, %d roll-ups", len(a.senders), a.streams, len(a.rollups.byID))
+	if len(a.senders) != 4 || a.streams != 12 || a.rollups.len() == 0 {
+		t.Errorf("got %d senders, %d streams, %d roll-ups", len(a.senders), a.streams, a.rollups.len())
 	}
 }
 
@@ -130,9 +130,9 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	if c.at != at.UnixNano() || len(a.senders) != len(forms) || a.streams != 12 {
 		t.Fatalf("got %d senders, %d streams of %d", len(a.senders), a.streams, c.at)
 	}
-	for id, r := range a.rollups.byID {
+	for r := range a.rollups.all() {
 		if want := uint64(5); version == "version-1" && r.cum.coarser != 0 || r.cum.count%want != 0 || r.cum.count == 0 || r.cum.count > 5*uint64(len(forms)) {
-			t.Errorf("%v: got %+v", id, r.cum)
+			t.Errorf("%v: got %+v", r.id, r.cum)
 		}
 	}
 	// What the file knows counts once; what comes now is new.
@@ -162,7 +162,7 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	// It is written in today's form.
 	c, err = decodeCheckpoint(a.encodeLocked(at.UnixNano(), nil))
 	pairs, pairsErr := decodeCheckpoint(a.rollups.encodePairsLocked(at.UnixNano()))
-	if err != nil || pairsErr != nil || len(c.senders) != len(forms) || len(c.rollups)+len(pairs.rollups) != len(a.rollups.byID) || len(c.keys) != len(a.keys.byID) {
+	if err != nil || pairsErr != nil || len(c.senders) != len(forms) || len(c.rollups)+len(pairs.rollups) != a.rollups.len() || len(c.keys) != len(a.keys.byID) {
 		t.Fatalf("written again: got %+v, %v", c, err)
 	}
 }

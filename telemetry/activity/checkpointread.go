@@ -121,9 +121,8 @@ func (r *reader) sender(layouts []*bounds) *sender {
 		if len(st.n) > maxBuckets || st.bounds != nil && len(st.n) != len(st.bounds.upper)+1 {
 			r.fail("a stream has the wrong number of buckets")
 		}
-		seen := r.int()
-		for i := range st.seen { // nothing older is accepted: it may have been seen
-			st.seen[i] = seen
+		if t := r.int(); t != 0 { // nothing older is accepted: it may have been seen
+			st.deltas = &deltaTimes{t, t, t, t}
 		}
 		s.streams[hash] = st
 	}
@@ -171,7 +170,7 @@ func (r *reader) rollup() *rollup {
 		p.flow = restored(&p.cum, waiting)
 	}
 	if r.err == nil {
-		p.series = &RollupSeries{Labels: p.id.labels()}
+		p.series = RollupSeries{Labels: p.id.labels()}
 	}
 	return p
 }

@@ -3,7 +3,6 @@ package activity
 import (
 	"encoding/binary"
 	"hash/crc32"
-	"maps"
 	"math"
 	"slices"
 )
@@ -86,7 +85,7 @@ func (a *Aggregator) encodeLocked(at int64, b []byte) []byte {
 		w.uint(k.total)
 		w.int(k.lastFed)
 	}
-	w.rollups(slices.DeleteFunc(slices.Collect(maps.Values(a.rollups.byID)), isEvenPair))
+	w.rollups(slices.DeleteFunc(slices.Concat(a.rollups.plain, a.rollups.flows), isEvenPair))
 	return binary.LittleEndian.AppendUint32(w.b, crc32.Checksum(w.b, castagnoli))
 }
 
@@ -169,6 +168,6 @@ func (w *writer) sender(s *sender) {
 			w.int(int64(st.offset))
 		}
 		w.counts(st.n)
-		w.int(slices.Max(st.seen[:]))
+		w.int(st.deltas.newest())
 	}
 }

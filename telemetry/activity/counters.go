@@ -53,6 +53,6 @@ func newCounters(set *vm.Set, a *Aggregator) counters {
 	size("binnacle_activity_streams", func() int { return a.streams })
 	size("binnacle_activity_senders", func() int { return len(a.senders) })
 	size("binnacle_activity_aggregates", func() int { return len(a.keys.byID) })
-	size("binnacle_activity_rollup_series", func() int { return len(a.rollups.byID) })
+	size("binnacle_activity_rollup_series", func() int { return a.rollups.len() })
 	return c
 }

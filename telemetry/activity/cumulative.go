@@ -57,7 +57,10 @@ func (c *counts) cover(lo, hi int) {
 	case len(c.n) == 0:
 		c.base = from
 	case from < c.base:
-		c.n = slices.Insert(c.n, 0, make([]uint64, c.base-from)...)
+		had, more := len(c.n), c.base-from
+		c.n = slices.Grow(c.n, more)[:had+more]
+		copy(c.n[more:], c.n[:had])
+		clear(c.n[:more])
 		c.base = from
 	}
 	if have, need := len(c.n), to-c.base; need > have {
@@ -121,10 +124,20 @@ func (c *cumulative) addCumulative(o *cumulative) {
 	c.count += o.count
 	c.sum += o.sum
 	c.zero += o.zero
-	for j, n := range o.n {
-		if n > 0 {
-			c.at(o.base+j, n)
-		}
+	lo, hi := 0, len(o.n)
+	for lo < hi && o.n[lo] == 0 {
+		lo++
+	}
+	for lo < hi && o.n[hi-1] == 0 {
+		hi--
+	}
+	if lo == hi {
+		return
+	}
+	c.cover(o.base+lo, o.base+hi-1)
+	into := c.n[o.base+lo-c.base:]
+	for j, n := range o.n[lo:hi] {
+		into[j] += n
 	}
 }
 

@@ -24,7 +24,7 @@ func isEvenPair(r *rollup) bool { return r.id.kind == rollupNodeBackendEven }
 // a sender that was refused once gets no new pair later.
 func (rs *rollupSet) admitPair(s *sender, id rollupID) bool {
 	for id.outcome = range binnacle.NumOutcomes {
-		if rs.byID[id] != nil {
+		if rs.get(id) != nil {
 			return true
 		}
 	}

@@ -30,6 +30,7 @@ type flow struct {
 	// parts that it added.
 	before  cumulative
 	sending []part
+	spare   []uint64 // memory for the next part
 }
 
 // restored returns the flow of a checkpointed roll-up, given its waiting parts.
@@ -148,6 +149,7 @@ func (f *flow) part(at int32) *cumulative {
 		return &f.parts[i].c
 	}
 	f.parts = slices.Insert(f.parts, i, part{at: at})
+	f.parts[i].c.n, f.spare = f.spare, nil
 	if len(f.parts) > maxParts { // the store has refused samples for long
 		f.parts[1].c.addCumulative(&f.parts[0].c)
 		f.parts = slices.Delete(f.parts, 0, 1)
@@ -173,8 +175,15 @@ func (f *flow) show(at int32) {
 	}
 }
 
-// stored records a successful write, and refused undoes a failed one.
-func (f *flow) stored() { f.sending = slices.Delete(f.sending, 0, len(f.sending)) }
+// stored records a successful write.
+func (f *flow) stored() {
+	if len(f.sending) > 0 {
+		f.spare = f.sending[0].c.n[:0]
+		f.sending = slices.Delete(f.sending, 0, len(f.sending))
+	}
+}
+
+// refused undoes a failed write.
 func (f *flow) refused() {
 	if len(f.sending) == 0 {
 		return
@@ -208,15 +217,15 @@ func (r *rollup) nextFlow(upTo int32, fed bool, out []RollupSample) []RollupSamp
 		}
 		switch {
 		case next > at && !fed && len(f.parts) == 0 && at > f.rose+flowPad:
-			return append(out, RollupSample{Series: r.series, T: slotStamp(at)})
+			return append(out, RollupSample{Series: &r.series, T: slotStamp(at)})
 		case next > at+flowPad: // nobody knows what was then: the manager was away
-			out = append(out, RollupSample{Series: r.series, T: slotStamp(at)})
+			out = append(out, RollupSample{Series: &r.series, T: slotStamp(at)})
 			at = next - flowPad - 1
 			continue
 		}
 		f.show(at)
 		r.sending = f.shown.native(&r.cum)
-		out = append(out, RollupSample{Series: r.series, T: slotStamp(at), Histogram: r.sending})
+		out = append(out, RollupSample{Series: &r.series, T: slotStamp(at), Histogram: r.sending})
 	}
 	return out
 }

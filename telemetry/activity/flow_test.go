@@ -3,7 +3,6 @@ package activity
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -236,9 +235,11 @@ func TestChartsGoOnOverAnUpgrade(t *testing.T) {
 	f.nodes = []*steadyNode{{id: "n0", managed: true, revision: 1, rate: 40, every: 10 * time.Second, start: begin, next: begin.Add(3 * time.Second)}}
 	f.pass(5 * time.Second) // told, and not written yet
 	even := func(r *rollup) bool { return r.id.kind >= rollupNodeEven }
+	hidden := slices.DeleteFunc(slices.Clone(f.a.rollups.flows), func(r *rollup) bool { return !even(r) })
 	f.a.rollups.flows = slices.DeleteFunc(f.a.rollups.flows, even)
 	f.pass(4 * time.Minute)
-	maps.DeleteFunc(f.a.rollups.byID, func(_ rollupID, r *rollup) bool { return even(r) })
+	f.a.rollups.flows = append(f.a.rollups.flows, hidden...)
+	f.a.rollups.drop(even)
 	f.stop(2 * time.Second)
 	f.pass(4 * time.Minute)
 	for _, q := range append(drawnByPage(t), drawnByDashboards(t)...) {

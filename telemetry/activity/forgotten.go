@@ -32,17 +32,17 @@ func (rs *rollupSet) dropForgottenLocked(at time.Time) {
 		return
 	}
 	waiting := map[binnacle.NodeID]bool{}
-	for id, r := range rs.byID {
+	rs.drop(func(r *rollup) bool {
 		switch {
-		case !rs.forgotten[id.node]:
+		case !rs.forgotten[r.id.node]:
 		case rs.o.Rollups == nil || r.finished(at):
-			delete(rs.byID, id)
+			return true
 		default:
-			waiting[id.node] = true
+			waiting[r.id.node] = true
 		}
-	}
+		return false
+	})
 	rs.forgotten = waiting
-	rs.pruneFlows()
 }
 
 // finished reports whether nothing remains to be written of a series.

@@ -28,9 +28,9 @@ func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		for id := range a.rollups.byID {
-			if id.node != "" {
-				t.Errorf("%s is still in memory", id.labels())
+		for r := range a.rollups.all() {
+			if r.id.node != "" {
+				t.Errorf("%s is still in memory", r.id.labels())
 			}
 		}
 		if len(a.rollups.forgotten) != 0 {

@@ -100,7 +100,7 @@ func (in *ingest) advanced(st *stream, sum float64, zero uint64, inc *increase) 
 	from := st.t
 	st.t, st.sum, st.zero = in.cur.t, sum, zero
 	in.newest = max(in.newest, in.cur.t)
-	in.markFed(st.target)
+	in.markFed(st)
 	if inc.count > 0 {
 		in.increase(st, inc, from)
 	}
@@ -139,12 +139,12 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 		}
 	}
 	if st.place == nil {
-		st.place = in.internPlace(placeOf(how, dp.Key))
+		st.place = in.places.of(how, dp.Key)
 	}
 	if st.target == nil || st.revision != in.origin.Revision {
-		st.target, st.revision = in.target(st.place), in.origin.Revision
+		in.setTargets(st)
 	}
-	in.markFed(st.target)
+	in.markFed(st)
 	var inc increase
 	var from int64
 	if delta {
@@ -176,19 +176,22 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 
 // newDelta records a delta point's time, and reports whether the point is new.
 func (st *stream) newDelta(t int64) bool {
-	oldest := 0
-	for i, s := range st.seen {
+	if st.deltas == nil {
+		st.deltas = new(deltaTimes)
+	}
+	seen, oldest := st.deltas, 0
+	for i, s := range seen {
 		if s == t {
 			return false
 		}
-		if s < st.seen[oldest] {
+		if s < seen[oldest] {
 			oldest = i
 		}
 	}
-	if t < st.seen[oldest] && st.seen[oldest] != 0 {
+	if t < seen[oldest] && seen[oldest] != 0 {
 		return false // too old to rule out a duplicate
 	}
-	st.seen[oldest] = t
+	seen[oldest] = t
 	return true
 }
 

@@ -2,13 +2,14 @@ package activity
 
 import "time"
 
-// inflowWidth is how far the periods of two increases may differ for a flow to spread
-// them as one. It is an eighth of a slot. Their mean period is used, so most of the error
-// cancels out.
-const inflowWidth = fineStep * int64(time.Second) / 8
+// inflowSlack is how far the lengths of two periods may differ for a flow to spread their
+// increases as one.
+const inflowSlack = fineStep * int64(time.Second) / 8
 
-// inflow sums increases of nearly the same period. Spreading an increase over its slots
-// costs many times more than adding it, and a whole fleet feeds the flow of an endpoint.
+// inflow sums increases whose periods begin in one slot, end in one slot, and are about equally
+// long. Each slot's share of such an increase is linear in its start, so spreading the sum over
+// the mean period gives the same shares. Spreading costs many times more than adding, and a
+// whole fleet feeds the flow of an endpoint.
 type inflow struct {
 	sum      cumulative
 	from, to int64 // of the first increase, Unix ns
@@ -20,7 +21,9 @@ func (in *inflow) empty() bool { return in.to == 0 }
 
 // fits reports whether an increase of (from, to] may be added.
 func (in *inflow) fits(from, to int64) bool {
-	return in.empty() || max(from-in.from, in.from-from, to-in.to, in.to-to) <= inflowWidth
+	const slot = fineStep * int64(time.Second)
+	longer := (to - from) - (in.to - in.from)
+	return in.empty() || from/slot == in.from/slot && (to-1)/slot == (in.to-1)/slot && max(longer, -longer) <= inflowSlack
 }
 
 func (in *inflow) add(inc *increase, from, to int64) {

@@ -14,6 +14,8 @@ type ingest struct {
 	*tables
 	rollups *rollupSet
 
+	endpointTargets map[endpointID]*target // a cache
+
 	scratch scratch
 	space   space
 	buf     []byte
@@ -28,6 +30,7 @@ type ingest struct {
 	procID  string
 	newest  int64 // newest point time of the resource
 	began   int64 // the process's newest point before this batch
+	limit   int64 // see process.limit
 
 	pending []*target   // shared targets with something pending
 	timing  timing      // the timing of the pending increases
@@ -65,8 +68,8 @@ func (in *ingest) resource(rm *wire.Resource) {
 		in.process = &process{}
 		in.sender.processes[in.procID] = in.process
 	}
-	in.newest, in.began = 0, in.process.last
-	if in.began != 0 && in.wall-in.began < in.process.limit(in.sender.managed) {
+	in.newest, in.began, in.limit = 0, in.process.last, in.process.limit(in.sender.managed)
+	if in.began != 0 && in.wall-in.began < in.limit {
 		in.sender.follow(in.process, in.wall, in.rollups.written)
 	}
 	for i := range rm.Metrics {
@@ -80,6 +83,7 @@ func (in *ingest) resource(rm *wire.Resource) {
 		}
 	}
 	in.flush()
+	in.space.sealOpened(in.wall / int64(time.Second))
 	if in.newest != 0 {
 		in.process.exported(in.newest)
 	}
@@ -113,7 +117,7 @@ func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
 		s = &sender{id: id, managed: o.Managed, processes: map[string]*process{}, streams: map[uint64]*stream{}}
 		in.senders[id] = s
 	}
-	if s.group != o.Group || s.targets == nil {
+	if s.group != o.Group || s.shared == nil {
 		s.group = o.Group
 		s.forgetTargets()
 	}
@@ -138,6 +142,9 @@ func (in *ingest) metric(how metric, m *wire.Metric) {
 	default:
 		in.self.malformed.Inc()
 		return
+	}
+	if len(in.sender.streams) == 0 { // spares the map its growth
+		in.sender.streams = make(map[uint64]*stream, min(len(m.Points), 256))
 	}
 	in.self.points.Add(len(m.Points))
 	for i := range m.Points {

@@ -58,16 +58,16 @@ func (a *keyID) name() api.ActivityRow {
 
 // key is one aggregate. The aggregator's mutex guards it.
 type key struct {
-	id       keyID
-	total    uint64 // requests, for ever
-	firstFed int64  // time of the oldest point, Unix ns; 0 means before the manager's start
-	lastFed  int64  // time of the newest point, with or without an increase, Unix ns
-	touched  uint32 // counts the points
-	dropped  bool   // it has left the index
-	windows  [numWindows]windowResult
-	open     openSlot
+	total    uint64    // requests, for ever
+	firstFed int64     // time of the oldest point, Unix ns; 0 means before the manager's start
+	lastFed  int64     // time of the newest point, with or without an increase, Unix ns
+	touched  uint32    // counts the points
+	dropped  bool      // it has left the index
+	open     *openSlot // nil if there is none
 	rings    [numTiers]ring
 	carried  [numTiers - 1]int32 // the last slot of each tier that was carried to the next
+	id       keyID
+	windows  [numWindows]*windowResult // nil until that window is read
 }
 
 // windowResult is the cached result of a window. Without new points, it is valid for
@@ -97,7 +97,10 @@ func (k *key) touch(t int64) {
 // seconds. If final is true, a result for exactly that time is kept despite later
 // points.
 func (k *key) refresh(i int, w, now int64, final bool, ws *work) *windowResult {
-	h := &k.windows[i]
+	if k.windows[i] == nil {
+		k.windows[i] = new(windowResult)
+	}
+	h := k.windows[i]
 	if final && h.at == now || h.touched == k.touched && now >= h.at && now < h.until {
 		return h
 	}
@@ -120,7 +123,7 @@ func (k *key) idle(now int64) bool {
 }
 
 // empty frees k's slots.
-func (k *key) empty() { k.open, k.rings = openSlot{}, [numTiers]ring{} }
+func (k *key) empty() { k.open, k.rings = nil, [numTiers]ring{} }
 
 // work is scratch memory for reads.
 type work struct {
@@ -148,7 +151,7 @@ func (k *key) sum(w, now int64, ws *work) (s sum, some bool) {
 			p.from = min(p.from, max(k.carried[tier], int32(begin/tiers[tier].step)))
 		}
 		s.add(k.rings[tier], tier, p)
-		s.addOpen(&k.open, tier, parts[tier])
+		s.addOpen(k.open, tier, parts[tier])
 	}
 	return s, true
 }

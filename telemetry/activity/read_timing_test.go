@@ -54,6 +54,7 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 				k.record(binnacle.OK, &inc, at, now, &a.in.space)
 			}
 		}
+		a.in.space.sealOpened(now)
 		return now
 	}
 	for range 1800 {

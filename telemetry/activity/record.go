@@ -6,21 +6,19 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// markFed records that a target received a point, even one without an increase.
-func (in *ingest) markFed(t *target) {
+// markFed records that a stream's targets received a point, even one without an increase.
+func (in *ingest) markFed(st *stream) {
 	at := in.cur.t
-	life := int64(0)
-	for ; t != nil && t.fed != at; t = t.shared {
-		t.fed = at
+	for _, t := range [...]*target{st.target, st.shared} {
+		if t == nil || t.fed == at && t.fedBy == in.process {
+			continue
+		}
+		t.fed, t.fedBy = at, in.process
 		for _, k := range t.keys {
 			k.touch(at)
 		}
-		if life == 0 {
-			life = in.process.limit(in.sender.managed)
-		}
 		for _, r := range t.rollups {
-			r.fed = max(r.fed, at)
-			r.life = life
+			r.fed, r.life = max(r.fed, at), in.limit
 		}
 	}
 }
@@ -28,12 +26,11 @@ func (in *ingest) markFed(t *target) {
 // increase records the requests between from and in.cur.t. After a gap, they count
 // only toward totals.
 func (in *ingest) increase(st *stream, inc *increase, from int64) {
-	t := st.target
-	limit := in.process.limit(in.sender.managed)
-	if in.cur.t-from > limit || from == 0 {
+	if in.cur.t-from > in.limit || from == 0 {
 		in.self.gapRequests.Add(int(inc.count))
-		for ; t != nil; t = t.shared {
-			t.count(inc.count)
+		st.target.count(inc.count)
+		if st.shared != nil {
+			st.shared.count(inc.count)
 		}
 		return
 	}
@@ -43,14 +40,14 @@ func (in *ingest) increase(st *stream, inc *increase, from int64) {
 		at:   in.cur.t,
 		// Windows can file a late increase under its own time, but a roll-up counter
 		// cannot.
-		late:  in.wall-in.cur.t > limit,
+		late:  in.wall-in.cur.t > in.limit,
 		fresh: from >= in.started.UnixNano(),
 	}
 	if as.late {
 		in.self.late.Add(int(inc.count))
 	}
-	in.record(t, inc, as)
-	if t.shared == nil {
+	in.record(st.target, inc, as)
+	if st.shared == nil {
 		return
 	}
 	if in.timing.from != 0 && !in.timing.same(as) {
@@ -60,11 +57,11 @@ func (in *ingest) increase(st *stream, inc *increase, from int64) {
 		in.timing = as
 	}
 	in.timing.at, in.timing.from = max(in.timing.at, as.at), min(in.timing.from, from)
-	if t.shared.pending == nil {
-		t.shared.pending = in.newPending()
-		in.pending = append(in.pending, t.shared)
+	if st.shared.pending == nil {
+		st.shared.pending = in.newPending()
+		in.pending = append(in.pending, st.shared)
 	}
-	t.shared.pending.add(inc)
+	st.shared.pending.add(inc)
 }
 
 // timing is the timing of an increase, which decides where it is recorded.
@@ -80,8 +77,7 @@ func (m timing) same(o timing) bool {
 	return m.late == o.late && m.fresh == o.fresh && slotOf(m.at, fineStep) == slotOf(o.at, fineStep)
 }
 
-// record adds an increase to t's own aggregates and roll-ups, but not to its shared
-// target.
+// record adds an increase to t's aggregates and roll-ups.
 func (in *ingest) record(t *target, inc *increase, as timing) {
 	t.count(inc.count)
 	in.recordInWindows(t, inc, as)

@@ -101,6 +101,7 @@ func (f *refiller) fillWindowsLocked() {
 			record(&inc, b.to)
 		}
 	}
+	a.in.space.sealOpened(a.started.Unix())
 }
 
 // finish books the series that ended.

@@ -42,7 +42,7 @@ func (a *Aggregator) Replay(ctx context.Context) *Replay {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r.ticked, r.checkpointed = r.now, r.now
-	for _, series := range a.rollups.byID {
+	for series := range a.rollups.all() {
 		if wrote := time.UnixMilli(series.wrote); wrote.After(r.ticked) {
 			r.ticked = wrote
 		}

@@ -133,27 +133,29 @@ func rollupIDOf(kd rollupKind, l labels.Labels) (id rollupID, ok bool) {
 // an increase, so that any covering range sees all of it. For a new series that
 // value is zero.
 type rollup struct {
-	id     rollupID
-	series *RollupSeries
-	cum    cumulative
+	cum  cumulative
+	fed  int64 // Unix ns, when a stream last fed the series, changed or not
+	life int64 // ns; the series ends after this long without points
+	flow *flow // nil unless the series is smoothed
+	// floor is the newest stored value, if the checkpoint is older. after is the
+	// increase that certainly came after the restart. See settle.
+	floor, after *cumulative
 	// last is the newest stored value, and sending the one being written; nil means
 	// zero or none. The store holds the same objects.
 	last, sending *histogram.Histogram
-	news          bool  // what is being written has an increase
-	dirty         bool  // there has been an increase since
-	fed           int64 // Unix ns, when a stream last fed the series, changed or not
-	life          int64 // ns; the series ends after this long without points
 	// wrote is the time of the newest sample in the store, Unix ms; 0 is none.
 	wrote int64
-	ended bool  // the newest sample is a stale marker
-	flow  *flow // nil unless the series is smoothed
+	news  bool // what is being written has an increase
+	dirty bool // there has been an increase since
+	ended bool // the newest sample is a stale marker
 	// withNode has an idle pair written at this tick, as its node's series is. Charts
 	// divide one by the other, so their samples must match where they are irregular:
 	// after the node has left the pair's revision, and when the manager stops.
 	withNode bool
-	// floor is the newest stored value, if the checkpoint is older. after is the
-	// increase that certainly came after the restart. See settle.
-	floor, after *cumulative
+
+	id       rollupID
+	series   RollupSeries
+	sameHash *rollup // see rollupIndex
 }
 
 // add adds an increase. fresh means that all of it happened since the restart.
@@ -214,7 +216,7 @@ func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSam
 			return out
 		}
 		if r.wrote < prev && (r.ended || r.wrote < at-rest) {
-			out = append(out, RollupSample{Series: r.series, T: prev, Histogram: r.before()})
+			out = append(out, RollupSample{Series: &r.series, T: prev, Histogram: r.before()})
 		}
 		return append(out, r.sample(at))
 	}
@@ -222,7 +224,7 @@ func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSam
 	case r.ended || r.wrote == 0:
 		return out
 	case at-r.fed/1e6 > r.life/1e6:
-		return append(out, RollupSample{Series: r.series, T: at})
+		return append(out, RollupSample{Series: &r.series, T: at})
 	case early, r.id.kind == rollupNodeBackend && !r.withNode && at-r.wrote < keepAlive:
 		return out
 	}
@@ -232,7 +234,7 @@ func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSam
 // sample is the value as of the tick at.
 func (r *rollup) sample(at int64) RollupSample {
 	r.sending = r.cum.native(&r.cum)
-	return RollupSample{Series: r.series, T: at, Histogram: r.sending}
+	return RollupSample{Series: &r.series, T: at, Histogram: r.sending}
 }
 
 // before repeats the newest stored value, in the layout of the next sample.

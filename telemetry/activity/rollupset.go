@@ -1,7 +1,6 @@
 package activity
 
 import (
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -11,10 +10,9 @@ import (
 // mutex of the tables guards it.
 type rollupSet struct {
 	*tables
-	byID      map[rollupID]*rollup
-	flows     []*rollup // those that are written evenly
-	written   int64     // up to when they are, Unix ns; 0 is nothing in this life
-	evenPairs int       // pairs that count against maxEvenPairs
+	rollupIndex
+	written   int64 // up to when they are, Unix ns; 0 is nothing in this life
+	evenPairs int   // pairs that count against maxEvenPairs
 	bakes     map[binnacle.Group]bool
 	forgotten map[binnacle.NodeID]bool // nodes whose roll-ups go once they have ended
 	holding   watermarker              // set while charts are held, see holdCharts
@@ -24,7 +22,6 @@ type rollupSet struct {
 func newRollupSet(t *tables) rollupSet {
 	return rollupSet{
 		tables:    t,
-		byID:      map[rollupID]*rollup{},
 		bakes:     map[binnacle.Group]bool{},
 		forgotten: map[binnacle.NodeID]bool{},
 		settling:  t.o.Rollups != nil,
@@ -37,37 +34,56 @@ const rollupsPerKey = 8
 
 // rollupOf finds or makes a roll-up; nil when there are too many.
 func (rs *rollupSet) rollupOf(id rollupID) *rollup {
-	r := rs.byID[id]
+	r := rs.get(id)
 	if r == nil {
-		if len(rs.byID) >= rollupsPerKey*rs.o.MaxKeys {
+		if rs.len() >= rollupsPerKey*rs.o.MaxKeys {
 			rs.self.overKeys.Inc()
 			return nil
 		}
-		r = &rollup{id: id, series: &RollupSeries{Labels: id.labels()}}
+		r = &rollup{id: id, series: RollupSeries{Labels: id.labels()}}
 		if id.kind.flows() {
 			r.flow = &flow{}
-			rs.flows = append(rs.flows, r)
 		}
-		rs.byID[id] = r
+		rs.add(r)
 	}
 	return r
 }
 
-// collectLocked returns the samples that are due at time at, each with its roll-up.
-func (rs *rollupSet) collectLocked(at time.Time, what writes) (samples []RollupSample, of []*rollup) {
+// dueSamples are the samples of one tick, each with its roll-up.
+type dueSamples struct {
+	samples []RollupSample
+	of      []*rollup
+}
+
+// extend takes samples, which continues d.samples with those of r.
+func (d *dueSamples) extend(r *rollup, samples []RollupSample) {
+	for d.samples = samples; len(d.of) < len(samples); {
+		d.of = append(d.of, r)
+	}
+}
+
+// reset empties d and keeps its memory.
+func (d *dueSamples) reset() {
+	clear(d.samples)
+	clear(d.of)
+	d.samples, d.of = d.samples[:0], d.of[:0]
+}
+
+// collectLocked adds the samples that are due at time at to due.
+func (rs *rollupSet) collectLocked(at time.Time, what writes, due *dueSamples) {
 	if rs.o.Rollups == nil {
-		return nil, nil
+		return
 	}
 	ms := at.UnixMilli()
 	// An increase that begins at the checkpoint spans too much by now to count.
 	over := at.UnixNano()-rs.restored > minLimit
-	samples, of = rs.collectFlowsLocked(at, over)
+	rs.collectFlowsLocked(at, over, due)
 	if !what.all && len(rs.bakes) == 0 {
-		return samples, of
+		return
 	}
-	for _, r := range rs.byID {
+	for _, r := range rs.plain {
 		bake := rs.bakes[r.id.group]
-		if r.flow != nil || !what.all && !bake {
+		if !what.all && !bake {
 			continue
 		}
 		step := rollupStep.Milliseconds()
@@ -79,39 +95,28 @@ func (rs *rollupSet) collectLocked(at time.Time, what writes) (samples []RollupS
 			s := rs.senders[r.id.node]
 			r.withNode = ms%step != 0 || s != nil && s.revision != r.id.revision
 		}
-		n := len(samples)
-		samples = r.next(ms-step, ms, what.news, samples)
-		if len(samples) == n {
-			continue
+		if samples := r.next(ms-step, ms, what.news, due.samples); len(samples) > len(due.samples) {
+			due.extend(r, samples)
+			r.sent()
 		}
-		for range len(samples) - n {
-			of = append(of, r)
-		}
-		r.sent()
 	}
-	return samples, of
 }
 
 // heardAfter is the time after a restart by which every node has exported again.
 const heardAfter = 12 * time.Second
 
 // collectFlowsLocked is collectLocked for the smoothed roll-ups.
-func (rs *rollupSet) collectFlowsLocked(at time.Time, over bool) (samples []RollupSample, of []*rollup) {
+func (rs *rollupSet) collectFlowsLocked(at time.Time, over bool, due *dueSamples) {
 	if rs.settling || rs.restored != 0 && at.Sub(rs.started) < heardAfter {
-		return nil, nil // the backlog from the outage is still arriving
+		return // the backlog from the outage is still arriving
 	}
 	upTo := int32(at.Unix() / fineStep)
 	for _, r := range rs.flows {
 		r.settle(over)
-		n := len(samples)
-		samples = r.nextFlow(upTo, at.UnixNano()-r.fed <= r.life, samples)
-		for range len(samples) - n {
-			of = append(of, r)
-		}
+		due.extend(r, r.nextFlow(upTo, at.UnixNano()-r.fed <= r.life, due.samples))
 		r.sent()
 	}
 	rs.written = int64(upTo) * fineStep * int64(time.Second)
-	return samples, of
 }
 
 // settled records that the stored values have been read.
@@ -119,7 +124,7 @@ func (rs *rollupSet) settled() {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.settling = false
-	for _, r := range rs.byID {
+	for r := range rs.all() {
 		if r.floor == nil {
 			r.after = nil
 		}
@@ -128,17 +133,5 @@ func (rs *rollupSet) settled() {
 
 // sweepLocked drops the series that were last fed before old, and reports whether there were any.
 func (rs *rollupSet) sweepLocked(old int64) (dropped bool) {
-	for id, r := range rs.byID {
-		if r.fed < old && !r.dirty && r.floor == nil {
-			delete(rs.byID, id)
-			dropped = true
-		}
-	}
-	rs.pruneFlows()
-	return dropped
-}
-
-// pruneFlows removes the dropped series from flows.
-func (rs *rollupSet) pruneFlows() {
-	rs.flows = slices.DeleteFunc(rs.flows, func(r *rollup) bool { return rs.byID[r.id] != r })
+	return rs.drop(func(r *rollup) bool { return r.fed < old && !r.dirty && r.floor == nil })
 }

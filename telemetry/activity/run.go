@@ -80,7 +80,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	for _, r := range a.rollups.flows {
 		r.flow.flush(r.id.kind.every(), &a.in.space.dealer)
 	}
-	samples, of := a.rollups.collectLocked(at, what)
+	a.rollups.collectLocked(at, what, &a.due)
+	defer a.due.reset()
+	samples, of := a.due.samples, a.due.of
 	var pairs []byte
 	if what.checkpoint {
 		buf, pairs = a.encodeLocked(at.UnixNano(), buf), a.rollups.encodePairsLocked(at.UnixNano())
@@ -157,10 +159,11 @@ func (a *Aggregator) sweep(now time.Time) {
 	}
 	a.keys.release()
 	gone = a.rollups.sweepLocked(old) || gone
-	a.forgetPlaces()
+	a.places.keepUsed(a.senders)
 	a.demands.forgetOld(now)
 	a.rollups.countPairsLocked(now)
-	if gone { // targets hold pointers to what was dropped
+	clear(a.in.endpointTargets) // streams keep those that are in use
+	if gone {                   // targets hold pointers to what was dropped
 		for _, s := range a.senders {
 			s.forgetTargets()
 		}

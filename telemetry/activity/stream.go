@@ -23,7 +23,6 @@ type sender struct {
 
 	processes map[string]*process
 	streams   map[uint64]*stream
-	targets   map[targetID]*target
 	shared    map[sharedID]*target
 
 	pairsRefused bool // see admitPair
@@ -31,7 +30,7 @@ type sender struct {
 
 // forgetTargets makes each stream look up its target again.
 func (s *sender) forgetTargets() {
-	s.targets, s.shared = map[targetID]*target{}, map[sharedID]*target{}
+	s.shared = map[sharedID]*target{}
 	for _, st := range s.streams {
 		st.target = nil
 	}
@@ -103,43 +102,22 @@ type stream struct {
 	point
 	sender *sender // nil once it was forgotten, or until the first point
 	place  *place  // nil until the first point after a restart
-	// target is where increases go while the sender runs revision.
-	target   *target
-	revision binnacle.Revision
-	// seen holds the latest times of a delta stream, to detect duplicates.
-	seen [4]int64
+	// target and shared are where increases go while the sender runs revision. Only requests
+	// have a shared target, which collects the increases of a batch in its pending.
+	target, shared *target
+	revision       binnacle.Revision
+	deltas         *deltaTimes // nil until a delta point came
 }
 
-// targetID names a target within a sender.
-type targetID struct {
-	place    *place
-	revision binnacle.Revision
-}
+// deltaTimes holds the latest times of a delta stream, to detect duplicates.
+type deltaTimes [4]int64
 
-// sharedID identifies a shared target within a sender.
-type sharedID struct {
-	outcome  binnacle.Outcome
-	revision binnacle.Revision
-}
-
-// target lists what an increase adds to.
-type target struct {
-	outcome binnacle.Outcome
-	keys    []*key
-	rollups []*rollup
-	fed     int64 // time of the newest point that touched keys and rollups
-	// shared is a target that other targets also add to, or nil. It collects a
-	// batch's increases in pending.
-	shared  *target
-	pending *pending
-	cluster bool // the cluster's key is among keys
-}
-
-// count adds n requests to the running totals.
-func (t *target) count(n uint64) {
-	for _, k := range t.keys {
-		k.total += n
+// newest returns the latest time, or 0 if d is nil.
+func (d *deltaTimes) newest() int64 {
+	if d == nil {
+		return 0
 	}
+	return slices.Max(d[:])
 }
 
 // streamHash identifies a stream within its sender. Attributes count in any

@@ -19,7 +19,7 @@ type tables struct {
 	senders   map[binnacle.NodeID]*sender
 	streams   int
 	layouts   layouts
-	places    map[place]*place
+	places    places
 	keys      index
 	chart     chart
 	endpoints callers
@@ -39,31 +39,6 @@ func (t *tables) keyOf(id keyID) *key {
 		k = t.keys.make(id)
 	}
 	return k
-}
-
-// internPlace interns p, because a fleet's streams have few distinct places.
-func (t *tables) internPlace(p place) *place {
-	if known := t.places[p]; known != nil {
-		return known
-	}
-	if t.places == nil {
-		t.places = map[place]*place{}
-	}
-	t.places[p] = &p
-	return &p
-}
-
-// forgetPlaces drops the places that no stream has any more.
-func (t *tables) forgetPlaces() {
-	used := map[place]*place{}
-	for _, s := range t.senders {
-		for _, st := range s.streams {
-			if st.place != nil {
-				used[*st.place] = st.place
-			}
-		}
-	}
-	t.places = used
 }
 
 // setDelayLocked sets the chart's delay to the slowest of the gateways that

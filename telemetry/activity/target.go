@@ -2,37 +2,90 @@ package activity
 
 import "github.com/binnacle-project/binnacle"
 
-// target returns the aggregates and roll-ups that a stream currently adds to.
-func (in *ingest) target(p *place) *target {
-	s := in.sender
-	id := targetID{p, in.origin.Revision}
-	if t := s.targets[id]; t != nil {
+// target lists the aggregates and roll-ups that an increase adds to.
+type target struct {
+	keys    []*key
+	rollups []*rollup
+	// fed and fedBy are the time and the process of the last point that touched these.
+	fed     int64
+	fedBy   *process
+	pending *pending // of a shared target, during a batch
+	outcome binnacle.Outcome
+	cluster bool // the cluster's key is among keys
+
+	// Most targets need no other memory for their lists.
+	keyRoom    [2]*key
+	rollupRoom [3]*rollup
+}
+
+// count adds n requests to the running totals.
+func (t *target) count(n uint64) {
+	for _, k := range t.keys {
+		k.total += n
+	}
+}
+
+// endpointID identifies the target of an endpoint, which all senders of a revision have in common.
+type endpointID struct {
+	place            *place
+	gateway, managed bool
+	group            binnacle.Group
+	revision         binnacle.Revision
+}
+
+// sharedID identifies a shared target within a sender.
+type sharedID struct {
+	outcome  binnacle.Outcome
+	revision binnacle.Revision
+}
+
+// setTargets sets what a stream adds to under the revision of the current batch.
+func (in *ingest) setTargets(st *stream) {
+	st.revision = in.origin.Revision
+	if st.place.client {
+		st.target = in.callTarget(st.place)
+	} else {
+		st.shared, st.target = in.shared(st.place.outcome), in.endpointTarget(st.place)
+	}
+}
+
+// endpointTarget returns the target of the requests at p.
+func (in *ingest) endpointTarget(p *place) *target {
+	base := in.baseID(p.outcome)
+	id := endpointID{p, in.sender.managed || in.sender.info.Gateway, base.managed, base.group, base.revision}
+	if t := in.endpointTargets[id]; t != nil {
 		return t
 	}
 	b := in.building(p.outcome)
-	gateway := s.managed || s.info.Gateway
-	switch {
-	case !p.client:
-		b.t.shared = in.shared(p.outcome)
-		if gateway {
-			b.key(keyID{kind: kindEndpoint, group: b.base.group, method: p.method, route: p.route})
-			for _, kd := range []rollupKind{rollupEndpoint, rollupEndpointEven} {
-				b.rollup(kd, func(id *rollupID) { id.method, id.route = p.method, p.route })
-			}
-		}
-	case gateway && p.address != "":
-		backend := p.backend()
-		in.endpoints.add(backend, p.endpoint)
-		b.key(keyID{kind: kindBackend, backend: backend})
-		b.key(keyID{kind: kindNodeBackend, node: s.id, backend: backend})
-		b.rollup(rollupBackend, func(id *rollupID) { id.address, id.port = p.address, p.port })
-		b.rollup(rollupNodeBackend, func(id *rollupID) { id.address, id.port, id.node = p.address, p.port, s.id })
-		even := rollupID{kind: rollupNodeBackendEven, outcome: p.outcome, group: b.base.group, node: s.id, address: p.address, port: p.port}
-		if in.rollups.admitPair(s, even) {
-			b.rollup(even.kind, func(id *rollupID) { *id = even })
-		}
+	if id.gateway {
+		b.key(keyID{kind: kindEndpoint, group: base.group, method: p.method, route: p.route})
+		base.method, base.route = p.method, p.route
+		b.rollup(rollupEndpoint, base)
+		b.rollup(rollupEndpointEven, base)
 	}
-	s.targets[id] = b.t
+	in.endpointTargets[id] = b.t
+	return b.t
+}
+
+// callTarget returns a new target for the sender's calls at p.
+func (in *ingest) callTarget(p *place) *target {
+	s, b := in.sender, in.building(p.outcome)
+	if !s.managed && !s.info.Gateway || p.address == "" {
+		return b.t
+	}
+	backend := p.backend()
+	in.endpoints.add(backend, p.endpoint)
+	b.key(keyID{kind: kindBackend, backend: backend})
+	b.key(keyID{kind: kindNodeBackend, node: s.id, backend: backend})
+	id := in.baseID(p.outcome)
+	id.address, id.port = p.address, p.port
+	b.rollup(rollupBackend, id)
+	id.node = s.id
+	b.rollup(rollupNodeBackend, id)
+	id.kind, id.managed, id.revision = rollupNodeBackendEven, false, 0
+	if in.rollups.admitPair(s, id) {
+		b.rollup(id.kind, id)
+	}
 	return b.t
 }
 
@@ -43,37 +96,44 @@ func (in *ingest) shared(o binnacle.Outcome) *target {
 	if t := s.shared[id]; t != nil {
 		return t
 	}
-	b := in.building(o)
+	b, base := in.building(o), in.baseID(o)
 	b.key(keyID{kind: kindNode, node: s.id})
-	b.rollup(rollupNode, func(id *rollupID) { id.node = s.id })
-	b.rollup(rollupNodeEven, func(id *rollupID) { id.node, id.managed, id.revision = s.id, false, 0 })
+	node := base
+	node.node = s.id
+	b.rollup(rollupNode, node)
+	node.managed, node.revision = false, 0
+	b.rollup(rollupNodeEven, node)
 	if s.managed || s.info.Gateway {
 		b.t.cluster = true
 		b.key(keyID{kind: kindCluster})
-		b.key(keyID{kind: kindGroup, group: b.base.group})
+		b.key(keyID{kind: kindGroup, group: base.group})
 		if s.managed {
-			b.key(keyID{kind: kindRevision, group: b.base.group, revision: b.base.revision})
+			b.key(keyID{kind: kindRevision, group: base.group, revision: base.revision})
 		}
-		b.rollup(rollupGroup, func(*rollupID) {})
+		b.rollup(rollupGroup, base)
 	}
 	s.shared[id] = b.t
 	return b.t
 }
 
-// targetBuilder builds one target for the current batch's sender.
+// baseID returns the part of a roll-up's ID that follows from the current batch's sender.
+func (in *ingest) baseID(o binnacle.Outcome) rollupID {
+	if !in.sender.managed {
+		return rollupID{outcome: o}
+	}
+	return rollupID{outcome: o, managed: true, group: in.sender.group, revision: in.origin.Revision}
+}
+
+// targetBuilder builds one target.
 type targetBuilder struct {
-	in   *ingest
-	t    *target
-	base rollupID
+	in *ingest
+	t  *target
 }
 
 func (in *ingest) building(o binnacle.Outcome) targetBuilder {
-	s := in.sender
-	b := targetBuilder{in: in, t: &target{outcome: o}, base: rollupID{outcome: o}}
-	if s.managed {
-		b.base.managed, b.base.group, b.base.revision = true, s.group, in.origin.Revision
-	}
-	return b
+	t := &target{outcome: o}
+	t.keys, t.rollups = t.keyRoom[:0], t.rollupRoom[:0]
+	return targetBuilder{in, t}
 }
 
 func (b targetBuilder) key(id keyID) {
@@ -82,10 +142,8 @@ func (b targetBuilder) key(id keyID) {
 	}
 }
 
-func (b targetBuilder) rollup(kd rollupKind, set func(*rollupID)) {
-	id := b.base
+func (b targetBuilder) rollup(kd rollupKind, id rollupID) {
 	id.kind = kd
-	set(&id)
 	if r := b.in.rollups.rollupOf(id); r != nil {
 		b.t.rollups = append(b.t.rollups, r)
 	}

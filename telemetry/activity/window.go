@@ -90,7 +90,7 @@ func leaves(end, w int64) int64 {
 // addOpen adds the open slot if it lies in p, a part of a tier. Coarser tiers do
 // not hold it yet.
 func (s *sum) addOpen(o *openSlot, tier int, p span) {
-	if o.at == 0 {
+	if o == nil {
 		return
 	}
 	step := tiers[tier].step

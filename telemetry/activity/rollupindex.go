@@ -1,0 +1,69 @@
+package activity
+
+import (
+	"hash/maphash"
+	"iter"
+	"slices"
+)
+
+// rollupIndex holds all roll-ups. It finds them by the hash of their ID, because a map would
+// hold a second copy of each ID. The lists are in order of creation, which is also the order
+// in memory, here and in the store. The zero value is ready to use.
+type rollupIndex struct {
+	byHash map[uint64]*rollup
+	plain  []*rollup
+	flows  []*rollup // those that are written evenly
+}
+
+var rollupSeed = maphash.MakeSeed()
+
+func (x *rollupIndex) len() int { return len(x.plain) + len(x.flows) }
+
+// get returns the roll-up of id, or nil.
+func (x *rollupIndex) get(id rollupID) *rollup {
+	r := x.byHash[maphash.Comparable(rollupSeed, id)]
+	for r != nil && r.id != id {
+		r = r.sameHash
+	}
+	return r
+}
+
+// add adds a roll-up whose ID is new.
+func (x *rollupIndex) add(r *rollup) {
+	if x.byHash == nil {
+		x.byHash = map[uint64]*rollup{}
+	}
+	hash := maphash.Comparable(rollupSeed, r.id)
+	r.sameHash, x.byHash[hash] = x.byHash[hash], r
+	if r.flow != nil {
+		x.flows = append(x.flows, r)
+	} else {
+		x.plain = append(x.plain, r)
+	}
+}
+
+// all yields every roll-up.
+func (x *rollupIndex) all() iter.Seq[*rollup] {
+	return func(yield func(*rollup) bool) {
+		for _, list := range [][]*rollup{x.plain, x.flows} {
+			for _, r := range list {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// drop removes the roll-ups for which gone returns true, and reports whether there were any.
+func (x *rollupIndex) drop(gone func(*rollup) bool) bool {
+	kept := slices.DeleteFunc(slices.Concat(x.plain, x.flows), gone)
+	if len(kept) == x.len() {
+		return false
+	}
+	*x = rollupIndex{byHash: make(map[uint64]*rollup, len(kept))}
+	for _, r := range kept {
+		x.add(r)
+	}
+	return true
+}
