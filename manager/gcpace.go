@@ -8,30 +8,37 @@ import (
 	"time"
 )
 
-// The garbage collector lets the heap grow to twice what is alive before it
-// collects: with ten thousand polls held, of which nothing ever is garbage, that
-// is 300 MiB for them alone. So what polls take is left out of the doubling.
+// By default the heap grows to twice what is alive before the garbage collector runs. Most of a
+// large manager's heap lives long: held polls, series, streams and roll-ups. So the manager gives
+// it only as much headroom as keeps collections rare.
 const (
-	// pollBytes is what a held poll takes, with its TLS connection and stacks.
+	// collectEvery is the time that the headroom should last. A collection for 1,000 nodes then
+	// takes about one percent of a core.
+	collectEvery = 30 * time.Second
+	// leastHeadroom and leastShare bound the headroom from below, in bytes and as a divisor of
+	// what is alive. A burst of allocations gets more only after tuneEvery.
+	leastHeadroom, leastShare = 64 << 20, 8
+	// pollBytes is what a held poll takes, with its TLS connection and stacks. Polls make no
+	// garbage, so they get no headroom.
 	pollBytes = 26 << 10
-	// leastHeadroom is what the heap may grow by in any case: a push makes some
-	// 350 MiB of garbage with ten thousand nodes, and each collection looks at all
-	// that is alive.
-	leastHeadroom = 128 << 20
-	// doubled is what of the other memory that is alive may grow to twice its size.
+	// doubled is how much of the other memory may grow to twice its size. The rest may grow by
+	// half. So much headroom is allowed in any case, because a push to 10,000 nodes makes
+	// 350 MiB of garbage.
 	doubled = 128 << 20
 	// tuneEvery is how often the pace is set.
 	tuneEvery = 2 * time.Second
 )
 
-// memory is what a manager has alive, by its last garbage collection, and its
-// goroutines' stacks, in bytes.
-type memory struct{ live, stacks uint64 }
+// memory holds the runtime's figures, in bytes.
+type memory struct {
+	live, stacks uint64 // live is as of the last collection
+	allocated    uint64 // since the start
+}
 
 func (m memory) inUse() uint64 { return m.live + m.stacks }
 
 func readMemory() memory {
-	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	rm.Read(s)
 	at := func(i int) uint64 {
 		if s[i].Value.Kind() != rm.KindUint64 {
@@ -39,44 +46,40 @@ func readMemory() memory {
 		}
 		return s[i].Value.Uint64()
 	}
-	return memory{at(0), at(1)}
+	return memory{at(0), at(1), at(2)}
 }
 
-// gcPercent is the pace of the garbage collector for so many polls: 100, the
-// runtime's own, without any and for a small heap. What else is alive beyond
-// doubled may grow by half: that are series, streams and roll-ups of many nodes,
-// which live long. That costs a collector, which is a tenth of the manager's work, up
-// to a third more, and bounds what a thousand nodes of 110 points take to 1 GiB.
-func gcPercent(m memory, polls int) int {
+// gcPercent returns the pace of the garbage collector. recent is what was allocated in the last
+// collectEvery. A small heap gets 100, the runtime's default.
+func gcPercent(m memory, recent uint64, polls int) int {
 	all := int64(m.inUse())
 	if all == 0 {
 		return 100
 	}
-	other := all - int64(polls)*pollBytes
-	if other > doubled {
-		other = doubled + (other-doubled)/2
-	}
-	headroom := min(max(other, leastHeadroom), all)
-	return int(100 * headroom / all)
+	most := doubled + max(0, all-int64(polls)*pollBytes-doubled)/2
+	headroom := max(min(int64(recent), most), leastHeadroom, all/leastShare)
+	return int(100 * min(headroom, all) / all)
 }
 
-// tuneGC sets the pace of the garbage collector as polls come and go, unless GOGC
-// says it.
+// tuneGC sets the pace of the garbage collector as the load changes, unless GOGC is set.
 func (m *Manager) tuneGC(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
 	tick := time.NewTicker(tuneEvery)
 	defer tick.Stop()
-	was := 100
-	for {
+	var allocated [collectEvery / tuneEvery]uint64 // at the last ticks
+	for i, was := 0, 100; ; i = (i + 1) % len(allocated) {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		// Setting it stops the world for a moment: not for a trifle.
-		if p := gcPercent(readMemory(), m.nodeAPI.Polls()); p > was+5 || p < was-5 || p == 100 && was != 100 {
+		now := readMemory()
+		p := gcPercent(now, now.allocated-allocated[i], m.nodeAPI.Polls())
+		allocated[i] = now.allocated
+		// Setting it stops the world for a moment, so small changes are left out.
+		if p > was+5 || p < was-5 || p == 100 && was != 100 {
 			was = p
 			debug.SetGCPercent(p)
 		}

@@ -5,20 +5,22 @@ import "testing"
 func TestGCPercent(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
-		name  string
-		m     memory
-		polls int
-		want  int
+		name                 string
+		live, stacks, recent uint64 // MiB
+		polls, want          int
 	}{
-		{"just started", memory{}, 0, 100},
-		{"small", memory{40 * mib, 2 * mib}, 100, 100},
-		{"some telemetry", memory{240 * mib, 10 * mib}, 100, 75},
-		{"much telemetry, few nodes", memory{400 * mib, 20 * mib}, 100, 64},
-		{"ten thousand nodes", memory{232 * mib, 83 * mib}, 10_000, 40},
-		{"ten thousand nodes and much telemetry", memory{900 * mib, 100 * mib}, 10_000, 43},
-		{"more polls than memory", memory{300 * mib, 0}, 100_000, 42},
+		{"just started", 0, 0, 0, 0, 100},
+		{"small", 40, 2, 1, 100, 100},
+		{"some telemetry", 240, 10, 900, 100, 75},
+		{"much telemetry, few nodes", 400, 20, 900, 100, 64},
+		{"the same with less garbage", 400, 20, 105, 100, 25},
+		{"the same at rest", 400, 20, 1, 100, 15},
+		{"a large heap at rest", 4000, 20, 1, 100, 12},
+		{"a push to ten thousand nodes", 232, 83, 350, 10_000, 40},
+		{"ten thousand nodes and much telemetry", 900, 100, 9000, 10_000, 43},
+		{"more polls than memory", 300, 0, 900, 100_000, 42},
 	} {
-		if got := gcPercent(c.m, c.polls); got != c.want {
+		if got := gcPercent(memory{live: c.live * mib, stacks: c.stacks * mib}, c.recent*mib, c.polls); got != c.want {
 			t.Errorf("%s: got %d; want %d", c.name, got, c.want)
 		}
 	}

@@ -48,6 +48,9 @@ func (w *writer) counts(n []uint64) {
 
 // encodeLocked writes the checkpoint of the moment at (Unix ns) in b's memory.
 func (a *Aggregator) encodeLocked(at int64, b []byte) []byte {
+	if usual := 64*(a.streams+len(a.keys.byID)) + 160*a.rollups.len(); cap(b) < usual {
+		b = make([]byte, 0, usual+usual/4) // growing by append would copy it five times
+	}
 	w := &writer{b: append(b[:0], checkpointMagic...)}
 	w.int(at)
 	used := slices.Clip(a.layouts.numbered)

@@ -2,8 +2,8 @@ package activity
 
 import "time"
 
-// inflowSlack is how far the lengths of two periods may differ for a flow to spread their
-// increases as one.
+// inflowSlack is how far two periods may differ in length, or reach into different slots, for
+// a flow to spread their increases as one. Their mean is used, so most of the error cancels out.
 const inflowSlack = fineStep * int64(time.Second) / 8
 
 // inflow sums increases whose periods begin in one slot, end in one slot, and are about equally
@@ -22,8 +22,9 @@ func (in *inflow) empty() bool { return in.to == 0 }
 // fits reports whether an increase of (from, to] may be added.
 func (in *inflow) fits(from, to int64) bool {
 	const slot = fineStep * int64(time.Second)
-	longer := (to - from) - (in.to - in.from)
-	return in.empty() || from/slot == in.from/slot && (to-1)/slot == (in.to-1)/slot && max(longer, -longer) <= inflowSlack
+	near := func(a, b int64) bool { return max(a-b, b-a) <= inflowSlack }
+	together := func(a, b int64) bool { return near(a, b) || a/slot == b/slot }
+	return in.empty() || near(to-from, in.to-in.from) && together(from, in.from) && together(to, in.to)
 }
 
 func (in *inflow) add(inc *increase, from, to int64) {

@@ -41,6 +41,25 @@ type cache struct {
 	shards    [64]cacheShard
 	resources atomic.Int64
 	points    atomic.Int64
+	keys      [sharedKeys]atomic.Pointer[string] // of recent new points, by hash
+}
+
+// sharedKeys and maxSharedKey bound the number and the length of the keys that points share.
+const sharedKeys, maxSharedKey = 1 << 13, 512
+
+// shareKey returns a copy of a point's key, whose hash is h. The nodes of a fleet send the
+// same attributes. One copy for all saves memory, and stays in the processor's cache.
+func (c *cache) shareKey(h uint64, key []byte) string {
+	if len(key) > maxSharedKey {
+		return string(key)
+	}
+	slot := &c.keys[h%sharedKeys]
+	known := slot.Load()
+	if known == nil || *known != string(key) {
+		known = new(string(key))
+		slot.Store(known)
+	}
+	return *known
 }
 
 type cacheShard struct {
@@ -198,10 +217,9 @@ type family struct {
 
 // A point is one attribute set of a family, with its series and cached layout.
 type point struct {
-	next *point // of the family's pointSet, as are hash, key and in
+	next *point // of the family's pointSet, as are hash and key
 	hash uint64
 	key  string
-	in   bool
 
 	after *point // its successor in the last batch
 

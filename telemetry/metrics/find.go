@@ -94,6 +94,9 @@ func (w *writer) withScope(res *resource, key familyKey) []label {
 	if key.scope == "" && key.version == "" || res.owner.managed || res.owner.own || strings.HasPrefix(key.scope, krakendScope) {
 		return res.base
 	}
+	if prev := w.prevFamily; prev != nil && prev.key.scope == key.scope && prev.key.version == key.version {
+		return prev.base
+	}
 	return append(slices.Clip(res.base), label{scopeLabel, w.labels.clean(key.scope)}, label{scopeVersionLabel, w.labels.clean(key.version)})
 }
 
@@ -162,7 +165,7 @@ func (w *writer) findPoint(res *resource, fam *family, dp *wire.Point, shaped bo
 	case fam.passing:
 		w.uncached++
 	case res.owner.points.Load() < pointsPerSeries*res.owner.max:
-		fresh.hash, fresh.key = h, w.room.key(dp.Key)
+		fresh.hash, fresh.key = h, w.s.cache.shareKey(h, dp.Key)
 		fam.points.add(fresh)
 		w.linkPoint(fam, fresh)
 		res.points++

@@ -1,15 +1,14 @@
 package metrics
 
-import "strings"
+import "slices"
 
-// pointArena allocates new points and their keys in bulk. After a gateway restarts,
+// pointArena allocates new points in bulk. After a gateway restarts,
 // all its series are new, and single allocations would be much of the cost. A piece
 // lives as long as any of its points, which usually expire together. The zero value
 // is ready. It is not safe for concurrent use.
 type pointArena struct {
 	plain  []point
 	shaped []shapedPoint
-	keys   strings.Builder
 }
 
 // shapedPoint is a histogram or summary point, with its shape.
@@ -18,24 +17,23 @@ type shapedPoint struct {
 	its shape
 }
 
-const (
-	// pointPiece is how many points a piece has room for.
-	pointPiece = 16
-	// keyPiece is the size of a piece of keys.
-	keyPiece = 2 << 10
-)
+// newPiece returns room for 16 points, and as many more as fit into that allocation.
+func newPiece[T any]() []T {
+	piece := slices.Grow([]T(nil), 16)
+	return piece[:cap(piece)]
+}
 
 // next returns an empty point, the same one until taken is called.
 func (r *pointArena) next(shaped bool) *point {
 	if !shaped {
 		if len(r.plain) == 0 {
-			r.plain = make([]point, pointPiece)
+			r.plain = newPiece[point]()
 		}
 		r.plain[0] = point{}
 		return &r.plain[0]
 	}
 	if len(r.shaped) == 0 {
-		r.shaped = make([]shapedPoint, pointPiece)
+		r.shaped = newPiece[shapedPoint]()
 	}
 	r.shaped[0] = shapedPoint{}
 	p := &r.shaped[0]
@@ -50,15 +48,4 @@ func (r *pointArena) taken(p *point) {
 	} else {
 		r.shaped = r.shaped[1:]
 	}
-}
-
-// key returns a copy of key.
-func (r *pointArena) key(key []byte) string {
-	if r.keys.Cap()-r.keys.Len() < len(key) {
-		r.keys.Reset()
-		r.keys.Grow(max(keyPiece, len(key)))
-	}
-	begin := r.keys.Len()
-	r.keys.Write(key)
-	return r.keys.String()[begin:]
 }

@@ -46,7 +46,6 @@ func (ps *pointSet) add(p *point) {
 		ps.grow()
 	}
 	ps.link(p)
-	p.in = true
 	ps.n++
 }
 
@@ -58,7 +57,7 @@ func (ps *pointSet) link(p *point) {
 
 func (ps *pointSet) grow() {
 	old := ps.buckets
-	ps.buckets = make([]pointChain, max(4, 2*len(old)))
+	ps.buckets = make([]pointChain, max(1, 2*len(old))) // most families have one point
 	for _, chain := range old {
 		for p := chain.head; p != nil; {
 			next := p.next
@@ -75,7 +74,6 @@ func (ps *pointSet) drop(f func(*point) bool) (dropped int) {
 		for p := *at; p != nil; p = p.next {
 			if f(p) {
 				*at = p.next
-				p.in = false
 				dropped++
 			} else {
 				at = &p.next

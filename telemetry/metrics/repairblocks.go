@@ -274,20 +274,8 @@ type repairingQuery struct {
 // Exec implements promql.Query.
 func (q *repairingQuery) Exec(ctx context.Context) *promql.Result {
 	res := q.Query.Exec(ctx)
-	if res.Err == nil || ctx.Err() != nil || !q.s.repairer.suspicious() {
+	if res.Err == nil || !q.s.repairedAfterError(ctx) {
 		return res
-	}
-	// Finish the repair even if the client leaves, because the next query needs it
-	// too.
-	done := make(chan bool, 1)
-	q.s.repairer.wg.Go(func() { done <- q.s.repairSuspects(q.s.repairer.ctx) })
-	select {
-	case <-ctx.Done():
-		return res
-	case again := <-done:
-		if !again {
-			return res
-		}
 	}
 	next, err := q.again()
 	if err != nil {
@@ -296,4 +284,21 @@ func (q *repairingQuery) Exec(ctx context.Context) *promql.Result {
 	q.Query.Close()
 	q.Query = next
 	return next.Exec(ctx)
+}
+
+// repairedAfterError repairs the blocks that failed a read, and reports whether to repeat it.
+func (s *Store) repairedAfterError(ctx context.Context) bool {
+	if ctx.Err() != nil || !s.repairer.suspicious() {
+		return false
+	}
+	// Finish the repair even if the client leaves, because the next query needs it
+	// too.
+	done := make(chan bool, 1)
+	s.repairer.wg.Go(func() { done <- s.repairSuspects(s.repairer.ctx) })
+	select {
+	case <-ctx.Done():
+		return false
+	case again := <-done:
+		return again
+	}
 }

@@ -3,20 +3,24 @@ package metrics
 import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+
+	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
 )
 
 // unixMillis is a TSDB timestamp. The alias keeps vet from mistaking the iterators'
 // Seek for io.Seeker's.
 type unixMillis = int64
 
-// scalarSet turns native histogram series into their _count or _sum.
+// scalarSet turns native histogram series into their _count or _sum. It reads their chunks,
+// because the TSDB's iterator would build every histogram.
 type scalarSet struct {
-	storage.SeriesSet
-	name string
-	part part
+	storage.ChunkSeriesSet
+	name       string
+	part       part
+	mint, maxt int64
 
 	current *scalarSeries // nil until At is called; merging sets call it twice
 	labels  labels.ScratchBuilder
@@ -24,14 +28,14 @@ type scalarSet struct {
 
 func (s *scalarSet) Next() bool {
 	s.current = nil
-	return s.SeriesSet.Next()
+	return s.ChunkSeriesSet.Next()
 }
 
 // At returns the current series. One that holds no histogram (the quantiles of
 // a summary) has no samples.
 func (s *scalarSet) At() storage.Series {
 	if s.current == nil {
-		inner := s.SeriesSet.At()
+		inner := s.ChunkSeriesSet.At()
 		s.labels.Reset()
 		inner.Labels().Range(func(l labels.Label) {
 			if l.Name == nameLabel {
@@ -39,15 +43,15 @@ func (s *scalarSet) At() storage.Series {
 			}
 			s.labels.Add(l.Name, l.Value)
 		})
-		s.current = &scalarSeries{inner: inner, lbls: s.labels.Labels(), part: s.part}
+		s.current = &scalarSeries{set: s, inner: inner, lbls: s.labels.Labels()}
 	}
 	return s.current
 }
 
 type scalarSeries struct {
-	inner storage.Series
+	set   *scalarSet
+	inner storage.ChunkSeries
 	lbls  labels.Labels
-	part  part
 }
 
 func (s *scalarSeries) Labels() labels.Labels { return s.lbls }
@@ -57,52 +61,53 @@ func (s *scalarSeries) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	if !ok {
 		it = &scalarIterator{}
 	}
-	it.inner = s.inner.Iterator(it.inner)
-	it.part = s.part
-	it.t, it.v = 0, 0
+	it.set, it.chunks = s.set, s.inner.Iterator(it.chunks)
+	it.totals, it.at, it.err = it.totals[:0], -1, nil
 	return it
 }
 
-// scalarIterator reads one number of each histogram.
+// scalarIterator reads one number of each histogram, a chunk at a time.
 type scalarIterator struct {
-	inner chunkenc.Iterator
-	part  part
-	h     histogram.Histogram // memory for reading
-	fh    histogram.FloatHistogram
-	t     int64
-	v     float64
+	set    *scalarSet
+	chunks chunks.Iterator
+	reader histsum.TotalReader
+	totals []histsum.Total // of the current chunk
+	at     int             // in totals; -1 before the first sample
+	err    error
 }
 
-func (it *scalarIterator) Next() chunkenc.ValueType { return it.read(it.inner.Next()) }
+func (it *scalarIterator) Next() chunkenc.ValueType {
+	it.at++
+	return it.Seek(it.set.mint)
+}
 
-func (it *scalarIterator) Seek(t unixMillis) chunkenc.ValueType { return it.read(it.inner.Seek(t)) }
-
-// read reads the current sample, skipping ahead to the next histogram if it is a
-// float.
-func (it *scalarIterator) read(vt chunkenc.ValueType) chunkenc.ValueType {
-	for ; vt != chunkenc.ValNone; vt = it.inner.Next() {
-		if vt == chunkenc.ValFloat {
-			continue
+func (it *scalarIterator) Seek(t unixMillis) chunkenc.ValueType {
+	t, it.at = max(t, it.set.mint), max(it.at, 0)
+	for it.err == nil {
+		for ; it.at < len(it.totals); it.at++ {
+			if it.totals[it.at].T >= t {
+				return chunkenc.ValFloat
+			}
 		}
-		var sum float64
-		if vt == chunkenc.ValHistogram { // as stored: nothing is added up
-			var h *histogram.Histogram
-			it.t, h = it.inner.AtHistogram(&it.h)
-			it.v, sum = float64(h.Count), h.Sum
-		} else {
-			var h *histogram.FloatHistogram
-			it.t, h = it.inner.AtFloatHistogram(&it.fh)
-			it.v, sum = h.Count, h.Sum
+		if !it.chunks.Next() {
+			it.err = it.chunks.Err()
+			break
 		}
-		if it.part == partSum || value.IsStaleNaN(sum) {
-			it.v = sum // the sum carries the stale marker
+		if c := it.chunks.At(); c.MaxTime >= t {
+			it.totals, it.err = it.reader.Append(it.totals[:0], c.Chunk, it.set.maxt)
+			it.at = 0
 		}
-		return chunkenc.ValFloat
 	}
 	return chunkenc.ValNone
 }
 
-func (it *scalarIterator) At() (int64, float64) { return it.t, it.v }
+func (it *scalarIterator) At() (int64, float64) {
+	total := it.totals[it.at]
+	if it.set.part == partSum {
+		return total.T, total.Sum
+	}
+	return total.T, total.Count
+}
 
 func (it *scalarIterator) AtHistogram(*histogram.Histogram) (int64, *histogram.Histogram) {
 	panic("BUG: histogram asked of a float series")
@@ -112,8 +117,9 @@ func (it *scalarIterator) AtFloatHistogram(*histogram.FloatHistogram) (int64, *h
 	panic("BUG: histogram asked of a float series")
 }
 
-func (it *scalarIterator) AtT() int64 { return it.t }
+func (it *scalarIterator) AtT() int64 { return it.totals[it.at].T }
 
-func (it *scalarIterator) AtST() int64 { return it.inner.AtST() }
+// AtST returns 0, because the store keeps no start times.
+func (it *scalarIterator) AtST() int64 { return 0 }
 
-func (it *scalarIterator) Err() error { return it.inner.Err() }
+func (it *scalarIterator) Err() error { return it.err }

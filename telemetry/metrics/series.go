@@ -27,10 +27,10 @@ type Series struct {
 
 	// The rest is for series in the table: those made by senders.
 	owner  *owner
-	dead   atomic.Bool // the TSDB dropped it; points must ask the table again
-	shared atomic.Bool // more than one point leads to it
 	next   *Series     // of the table's chain, guarded by the table
 	hash   uint64      // of lbls
+	dead   atomic.Bool // the TSDB dropped it; points must ask the table again
+	shared atomic.Bool // more than one point leads to it
 	aged   bool        // survived a sweep without a sample, guarded by the table
 
 	mu    sync.Mutex

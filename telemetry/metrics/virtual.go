@@ -2,8 +2,10 @@ package metrics
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -50,6 +52,28 @@ type querier struct {
 	storage.Querier
 	q          *queryable
 	mint, maxt int64
+
+	mu     sync.Mutex
+	chunks storage.ChunkQuerier // nil until a scalarSet needs it
+}
+
+// chunkQuerier returns a querier over the same range, which Close closes.
+func (q *querier) chunkQuerier() (_ storage.ChunkQuerier, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.chunks == nil {
+		q.chunks, err = q.q.db.ChunkQuerier(q.mint, q.maxt)
+	}
+	return q.chunks, err
+}
+
+// Close implements storage.Querier.
+func (q *querier) Close() error {
+	err := q.Querier.Close()
+	if q.chunks != nil {
+		err = errors.Join(err, q.chunks.Close())
+	}
+	return err
 }
 
 // part is which classic series of a histogram a name asks for.
@@ -186,11 +210,15 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 		inner.End = min(inner.End, q.q.db.Head().MaxTime()) // the range of all time is asked for mostly
 		inner.Start = max(inner.Start, inner.End-lookupRange)
 	}
-	set := q.Querier.Select(ctx, true, &inner, matchers...)
 	if v.part == partBucket {
-		return newBucketSet(ctx, set, v.name, v.base, le, q.q.cells, lookup)
+		return newBucketSet(ctx, q.Querier.Select(ctx, true, &inner, matchers...), v.name, v.base, le, q.q.cells, lookup)
 	}
-	return &scalarSet{SeriesSet: set, name: v.name, part: v.part}
+	chunks, err := q.chunkQuerier()
+	if err != nil {
+		return storage.ErrSeriesSet(err)
+	}
+	inner.DisableTrimming = true // it would re-encode the first and last chunk
+	return &scalarSet{ChunkSeriesSet: chunks.Select(ctx, true, &inner, matchers...), name: v.name, part: v.part, mint: inner.Start, maxt: inner.End}
 }
 
 // LabelValues adds the names of virtual series, and their le values.

@@ -132,6 +132,7 @@ func (t *tracker) alarm(s subject) (alarm, bool) {
 type detector struct {
 	trackers  map[subject]*tracker
 	unmatched map[binnacle.Group]*tracker
+	raised    int // alarms of the last sample
 }
 
 func newDetector() *detector {
@@ -155,7 +156,7 @@ func (d *detector) observe(s, past sample) []alarm {
 	}
 	d.countUnmatched(s)
 
-	var alarms []alarm
+	alarms := slices.Grow([]alarm(nil), d.raised)
 	for sub, t := range d.trackers {
 		w, ok := s.windows[sub]
 		if !ok {
@@ -173,6 +174,7 @@ func (d *detector) observe(s, past sample) []alarm {
 			delete(d.trackers, sub)
 		}
 	}
+	d.raised = len(alarms)
 	alarms = d.narrow(alarms)
 	slices.SortFunc(alarms, func(a, b alarm) int { return a.subject.compare(b.subject) })
 	return alarms

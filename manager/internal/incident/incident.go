@@ -69,6 +69,9 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, alarms []alarm, clu
 		w.update(ctx, now, in, c)
 		news = news || in.Severity != before
 	}
+	if len(left) == 0 {
+		return news
+	}
 
 	// An alarm without findings waits for its cause, as all do after a restart.
 	waiting := map[subject]api.IncidentKind{}

@@ -43,10 +43,16 @@ type investigation struct {
 // Alarms whose cause cannot be read keep their last findings, or get one without a cause.
 func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (findings []finding, err error) {
 	failing := map[binnacle.Group][]alarm{}
+	nodeAlarms := map[binnacle.Group]int{}
 	slow := w.slowParts(alarms)
 	for _, a := range alarms {
 		switch {
 		case a.kind == api.IncidentFailing:
+			if a.subject.Node != "" {
+				if nodeAlarms[a.subject.Group]++; nodeAlarms[a.subject.Group] > maxNodeAlarms {
+					continue // so many show at the endpoints
+				}
+			}
 			failing[a.subject.Group] = append(failing[a.subject.Group], a)
 		case a.kind == api.IncidentSlow:
 			findings = append(findings, finding{alarm: a, endpoint: a.subject, cause: cause{backends: slow.backends[subject{Group: a.subject.Group, Route: a.subject.Route}]}, nodes: slow.nodes[a.subject.Group]})
@@ -79,7 +85,6 @@ func (w *Watcher) explain(ctx context.Context, now time.Time, alarms []alarm) (f
 
 // investigate diagnoses the alarms of one group: new ones at once, and all when that is due.
 func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigation, alarms []alarm) (findings []finding, err error) {
-	alarms = worthDiagnosing(alarms)
 	earlier := in.cases
 	in.cases = map[subject]*diagnosis{}
 	var due []alarm
@@ -126,17 +131,6 @@ func (w *Watcher) investigate(ctx context.Context, now time.Time, in *investigat
 		}
 	}
 	return findings, err
-}
-
-// worthDiagnosing drops the alarms of nodes beyond maxNodeAlarms. So many show at the endpoints.
-func worthDiagnosing(alarms []alarm) []alarm {
-	nodes := 0
-	return slices.DeleteFunc(alarms, func(a alarm) bool {
-		if a.subject.Node != "" {
-			nodes++
-		}
-		return a.subject.Node != "" && nodes > maxNodeAlarms
-	})
 }
 
 // gather reads the evidence on the alarms of one group. It reads all nodes if a sample may have

@@ -216,8 +216,8 @@ func (r *reading) routesOfBackends(ctx context.Context, calls []failure) (map[bi
 	if len(addresses) == 0 {
 		return nil, nil
 	}
-	pairs, err := r.instant(ctx, fmt.Sprintf("count by (%s,%s,%s) (last_over_time(%s[%s]))", labelRoute, labelAddress, labelPort,
-		r.selector(client, durations[client]+"_count", ofGateways, oneOf(labelAddress, addresses)), promDuration(r.length())), r.Until)
+	pairs, err := r.query(ctx, fmt.Sprintf("count by (%s,%s,%s) (last_over_time(%s[%s]))", labelRoute, labelAddress, labelPort,
+		r.selector(client, durations[client]+"_count", ofGateways, oneOf(labelAddress, addresses)), promDuration(r.length())))
 	routes := map[binnacle.BackendID][]string{}
 	for _, s := range pairs {
 		p := placeOf(s.Metric)

@@ -3,6 +3,8 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 const (
@@ -24,36 +27,53 @@ const (
 )
 
 // counter is one series of a counter within the range.
-type counter struct {
-	labels   labels.Labels
-	increase float64
-	last     float64
-}
+type counter = metrics.Increase
 
 // counters holds counters by their labels without the metric name, which PromQL's functions
 // may drop.
 type counters map[string]*counter
 
+// localStore is the embedded store without a remote engine. It reads increases in one pass.
+type localStore interface {
+	Increases(ctx context.Context, selector string, since, until time.Time) ([]metrics.Increase, error)
+}
+
 func idOf(l labels.Labels) string { return string(l.BytesWithoutLabels(nil, "__name__")) }
 
 // increases returns the exact increase of each selected series that has a sample in the range.
+// Callers must not change the result.
 //
 // PromQL's increase() extrapolates, and misses a series' first value. So this subtracts from
 // the last value the one before the range. A series that has none, because it is new or has
 // paused, counts from its first sample: the store begins a new series with a zero, and a roll-up
 // repeats its old value after a pause.
-func (r *reading) increases(ctx context.Context, selector string) (counters, error) {
+func (r *reading) increases(ctx context.Context, selector string) ([]counter, error) {
+	return shared(ctx, r, selector, func() (all []counter, err error) {
+		if local, ok := r.metrics.(localStore); ok {
+			all, err = local.Increases(ctx, selector, r.Since, r.Until)
+		} else {
+			all, err = r.queryIncreases(ctx, selector)
+		}
+		if err == nil && strings.HasPrefix(selector, gatewayPrefix) {
+			err = r.countFirstValues(ctx, selector, all)
+		}
+		return all, err
+	})
+}
+
+// queryIncreases is metrics.Store.Increases in PromQL.
+func (r *reading) queryIncreases(ctx context.Context, selector string) ([]counter, error) {
 	inRange := selector + "[" + promDuration(r.length()) + "]"
 	ends, err := r.instant(ctx, "last_over_time("+inRange+")", r.Until)
 	if err != nil || len(ends) == 0 {
 		return nil, err
 	}
-	all, open := counters{}, counters{} // open has those whose first value is not known yet
-	for _, s := range ends {
-		id, c := idOf(s.Metric), &counter{labels: s.Metric, last: s.F}
-		all[id], open[id] = c, c
+	list, all := make([]counter, len(ends)), counters{}
+	open := map[string]float64{} // the last values of those whose first is not known yet
+	for i, s := range ends {
+		id := idOf(s.Metric)
+		list[i].Labels, all[id], open[id] = s.Metric, &list[i], s.F
 	}
-	var begun []*counter // within the range, and above zero
 	for i, first := range []struct {
 		expr string
 		at   time.Time
@@ -73,36 +93,37 @@ func (r *reading) increases(ctx context.Context, selector string) (counters, err
 		}
 		for _, s := range firsts {
 			id := idOf(s.Metric)
-			if c := open[id]; c != nil {
-				c.increase = growth(s.F, c.last)
+			if last, ok := open[id]; ok {
+				all[id].By = growth(s.F, last)
 				delete(open, id)
-				if i > 0 && s.F > 0 {
-					begun = append(begun, c)
+				if i > 0 {
+					all[id].First = s.F
 				}
 			}
 		}
 	}
-	if strings.HasPrefix(selector, gatewayPrefix) && len(begun) > 0 {
-		if err := r.countFirstValues(ctx, inRange, begun); err != nil {
-			return nil, err
-		}
-	}
-	return all, r.countResets(ctx, selector, all)
+	return list, r.countResets(ctx, selector, all)
 }
 
 // countFirstValues counts from zero the series that appeared after an earlier export of their
 // process. The store gives no zero to the first series of a metric if its start time is missing
 // or more than an hour old.
-func (r *reading) countFirstValues(ctx context.Context, inRange string, begun []*counter) error {
-	later, err := r.instant(ctx, fmt.Sprintf("count_over_time(%s) < on (%s) group_left () max by (%[2]s) (count_over_time(%s{%s}[%s]))",
-		inRange, binnacle.LabelInstance+","+binnacle.LabelProcess, everyExport, ofSenders(begun), promDuration(r.length()+lookback)), r.Until)
-	isLater := map[string]bool{}
-	for _, s := range later {
-		isLater[idOf(s.Metric)] = true
+func (r *reading) countFirstValues(ctx context.Context, selector string, all []counter) error {
+	begun := counters{}
+	for i, c := range all {
+		if c.First > 0 {
+			begun[idOf(c.Labels)] = &all[i]
+		}
 	}
-	for _, c := range begun {
-		if isLater[idOf(c.labels)] {
-			c.increase = c.last
+	if len(begun) == 0 {
+		return nil
+	}
+	later, err := r.instant(ctx, fmt.Sprintf("count_over_time(%s[%s]) < on (%s) group_left () max by (%[3]s) (count_over_time(%s{%s}[%s]))",
+		selector, promDuration(r.length()), binnacle.LabelInstance+","+binnacle.LabelProcess,
+		everyExport, ofSenders(slices.Collect(maps.Values(begun))), promDuration(r.length()+lookback)), r.Until)
+	for _, s := range later {
+		if c := begun[idOf(s.Metric)]; c != nil {
+			c.By += c.First
 		}
 	}
 	return err
@@ -136,11 +157,11 @@ func (r *reading) countResets(ctx context.Context, selector string, all counters
 		byID[idOf(s.Metric)] = s.Floats
 	}
 	for _, c := range reset {
-		points := byID[idOf(c.labels)]
-		c.increase = 0
+		points := byID[idOf(c.Labels)]
+		c.By = 0
 		for i := 1; i < len(points); i++ {
 			if points[i].T > r.Since.UnixMilli() {
-				c.increase += growth(points[i-1].F, points[i].F)
+				c.By += growth(points[i-1].F, points[i].F)
 			}
 		}
 	}
@@ -159,7 +180,7 @@ func growth(before, after float64) float64 {
 func ofSenders(series []*counter) string {
 	ids := make([]string, len(series))
 	for i, c := range series {
-		ids[i] = c.labels.Get(binnacle.LabelInstance)
+		ids[i] = c.Labels.Get(binnacle.LabelInstance)
 	}
 	return oneOf(binnacle.LabelInstance, ids)
 }

@@ -29,7 +29,7 @@ func (r *reading) readLatency(ctx context.Context, rollup string) error {
 	sums := map[key]*histogram.FloatHistogram{}
 	for _, selector := range selectors {
 		// The extra step brings in the sample before the range. Extrapolation does not move quantiles.
-		v, err := r.instant(ctx, fmt.Sprintf("sum by (%s) (increase(%s[%s]))", r.latencyLabels(), selector, promDuration(r.length()+step)), r.Until)
+		v, err := r.query(ctx, fmt.Sprintf("sum by (%s) (increase(%s[%s]))", r.latencyLabels(), selector, promDuration(r.length()+step)))
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (r *reading) readSplit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	exporting, err := r.instant(ctx, fmt.Sprintf("last_over_time(%s[%s])", r.selector(client, everyExport), promDuration(r.length())), r.Until)
+	exporting, err := r.query(ctx, fmt.Sprintf("last_over_time(%s[%s])", r.selector(client, everyExport), promDuration(r.length())))
 	if err != nil {
 		return err
 	}

@@ -23,35 +23,43 @@ type Recent struct {
 }
 
 type recentKey struct {
-	expr      string
-	at, since int64 // since selects the store
+	query string
+	since int64
 }
 
 type recentResult struct {
-	turn   chan struct{} // holds a token while a query runs; guards what follows
-	known  bool
-	vector promql.Vector
+	turn  chan struct{} // holds a token while a query runs; guards value
+	value any           // nil until it is known
 }
 
-// sharing wraps the queries of a read from since to until. Callers must not change the results.
-func (r *Recent) sharing(query instantQuery, since, until time.Time) instantQuery {
-	return func(ctx context.Context, expr string, at time.Time) (_ promql.Vector, err error) {
-		result := r.place(recentKey{expr, at.UnixMilli(), since.UnixMilli()}, until)
-		if result == nil {
-			return query(ctx, expr, at)
-		}
-		select {
-		case result.turn <- struct{}{}:
-			defer func() { <-result.turn }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-		if !result.known {
-			result.vector, err = query(ctx, expr, at)
-			result.known = err == nil
-		}
-		return result.vector, err
+// shared returns the result of read, which other readings of the same range may have computed.
+// query identifies it. Callers must not change the result.
+func shared[T any](ctx context.Context, r *reading, query string, read func() (T, error)) (value T, err error) {
+	var result *recentResult
+	if r.recent != nil {
+		result = r.recent.place(recentKey{query, r.Since.UnixMilli()}, r.Until)
 	}
+	if result == nil {
+		return read()
+	}
+	select {
+	case result.turn <- struct{}{}:
+		defer func() { <-result.turn }()
+	case <-ctx.Done():
+		return value, ctx.Err()
+	}
+	if known, ok := result.value.(T); ok {
+		return known, nil
+	}
+	if value, err = read(); err == nil {
+		result.value = value
+	}
+	return value, err
+}
+
+// query evaluates expr at the end of the range. Callers must not change the result.
+func (r *reading) query(ctx context.Context, expr string) (promql.Vector, error) {
+	return shared(ctx, r, expr, func() (promql.Vector, error) { return r.instant(ctx, expr, r.Until) })
 }
 
 // place returns where a result is kept, or nil. A later step drops those of earlier ones.

@@ -164,10 +164,10 @@ func (r *reading) selects(s side, p place) bool {
 // it is zero.
 func (r *reading) counts(ctx context.Context, s side, metric string, matchers ...string) ([]count, error) {
 	all, err := r.increases(ctx, r.selector(s, metric, matchers...))
-	var counts []count
+	counts := make([]count, 0, len(all))
 	for _, c := range all {
-		if p := placeOf(c.labels); r.selects(s, p) {
-			counts = append(counts, count{p, c.increase})
+		if p := placeOf(c.Labels); r.selects(s, p) {
+			counts = append(counts, count{p, c.By})
 		}
 	}
 	return counts, err
@@ -184,7 +184,11 @@ func (r *reading) responses(ctx context.Context, s side, onlyFailed bool) (all [
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, counts...)
+		if len(all) == 0 { // most fleets have only one of the two
+			all = counts
+		} else {
+			all = append(all, counts...)
+		}
 	}
 	return all, nil
 }

@@ -1,5 +1,5 @@
 // Package traffic reads requests, errors, latency and the reasons of failures from the stored
-// metrics, for any time range. It uses only PromQL, so it also works over remote engines.
+// metrics, for any time range. It also works over remote engines, where it uses only PromQL.
 //
 // Totals and latency come from the roll-ups where these have the labels needed, and reasons
 // and status codes from the gateways' own series. For gateways that report no reasons, it
@@ -37,6 +37,8 @@ type Reader struct {
 	Metrics measure.Telemetry
 	// Recent serves the calls of Read with a zero Until. It may be nil.
 	Recent *Recent
+	// NoLatency leaves out the quantiles, which take long to read.
+	NoLatency bool
 }
 
 // Read returns the traffic that q selects. Since must be set, and a zero Until means now.
@@ -90,10 +92,12 @@ type reading struct {
 	api.TrafficQuery
 	metrics measure.Telemetry
 	// instant evaluates in one store, because stores agree on increases but not on counts.
-	instant instantQuery
-	fresh   bool
-	nodes   []binnacle.NodeID // nil selects all
-	rows    map[key]*row
+	instant   instantQuery
+	recent    *Recent // nil unless results are shared
+	fresh     bool
+	noLatency bool
+	nodes     []binnacle.NodeID // nil selects all
+	rows      map[key]*row
 }
 
 func (r Reader) read(ctx context.Context, q api.TrafficQuery, fresh bool, nodes []binnacle.NodeID) (api.TrafficList, error) {
@@ -101,12 +105,12 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery, fresh bool, nodes 
 	if err := check(q); err != nil {
 		return api.TrafficList{}, err
 	}
-	rd := &reading{TrafficQuery: q, metrics: r.Metrics, instant: r.Metrics.Query, fresh: fresh, nodes: nodes, rows: map[key]*row{}}
+	rd := &reading{TrafficQuery: q, metrics: r.Metrics, instant: r.Metrics.Query, fresh: fresh, noLatency: r.NoLatency, nodes: nodes, rows: map[key]*row{}}
 	if several, ok := r.Metrics.(measure.Sources); ok {
 		rd.instant = several.Source(q.Since)
 	}
-	if r.Recent != nil && !fresh {
-		rd.instant = r.Recent.sharing(rd.instant, q.Since, q.Until)
+	if !fresh {
+		rd.recent = r.Recent
 	}
 	if err := rd.fill(ctx); err != nil {
 		return api.TrafficList{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)
@@ -162,7 +166,7 @@ func (r *reading) fill(ctx context.Context) error {
 			r.row(c.place).statuses[c.status] += c.n
 		}
 	}
-	if err := r.readFailures(ctx, responses); err != nil || len(r.rows) == 0 {
+	if err := r.readFailures(ctx, responses); err != nil || len(r.rows) == 0 || r.noLatency {
 		return err
 	}
 	if r.By == api.ByEndpoint && r.Route != "" {

@@ -49,6 +49,7 @@ func TestRead(t *testing.T) {
 			defer store.Close()
 			if !classic {
 				t.Run("embedded", func(t *testing.T) { checkFleet(t, Reader{Metrics: store}, begin) })
+				t.Run("embedded, by PromQL", func(t *testing.T) { checkFleet(t, Reader{Metrics: struct{ measure.Telemetry }{store}}, begin) })
 			}
 
 			engine := remotetest.Start(t)

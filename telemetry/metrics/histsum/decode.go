@@ -177,6 +177,32 @@ func (d *decoder) layout(chunk []byte) (schema int32, err error) {
 	return int32(s), nil
 }
 
+// header is what a sample has before its buckets, with the state that the next one needs.
+type header struct {
+	t                             int64
+	count, zero                   uint64
+	sum                           uint64 // bits of a float64
+	tDelta, countDelta, zeroDelta int64
+	leading, trailing             uint8
+}
+
+func (h *header) stale() bool { return value.IsStaleNaN(math.Float64frombits(h.sum)) }
+
+// readHeader advances h to the next sample.
+func (d *decoder) readHeader(h *header, first bool) {
+	if first {
+		*h = header{t: d.int(), count: d.uint(), zero: d.uint(), sum: d.readBits(64)}
+		return
+	}
+	h.tDelta += d.int()
+	h.t += h.tDelta
+	h.countDelta += d.int()
+	h.count = uint64(int64(h.count) + h.countDelta)
+	h.zeroDelta += d.int()
+	h.zero = uint64(int64(h.zero) + h.zeroDelta)
+	h.sum ^= d.xor(&h.leading, &h.trailing)
+}
+
 // read appends the samples from mint to maxt to r, optionally with buckets. more is
 // false if it met a sample after maxt.
 func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, cells int) (more bool, err error) {
@@ -191,24 +217,11 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 	if err != nil {
 		return false, err
 	}
-	var t, tDelta, countDelta, zeroDelta int64
-	var count, zero uint64
-	var sum uint64
-	var leading, trailing uint8
+	var h header
 	last := -1 // the row that d.diff describes
 	for i := range n {
-		if i == 0 {
-			t, count, zero, sum = d.int(), d.uint(), d.uint(), d.readBits(64)
-		} else {
-			tDelta += d.int()
-			t += tDelta
-			countDelta += d.int()
-			count = uint64(int64(count) + countDelta)
-			zeroDelta += d.int()
-			zero = uint64(int64(zero) + zeroDelta)
-			sum ^= d.xor(&leading, &trailing)
-		}
-		stale := value.IsStaleNaN(math.Float64frombits(sum))
+		d.readHeader(&h, i == 0)
+		t, count, zero, sum, stale := h.t, h.count, h.zero, h.sum, h.stale()
 		wanted := !stale && t >= mint && t <= maxt
 		var row []float64
 		if wanted && buckets {

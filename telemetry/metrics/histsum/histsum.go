@@ -14,6 +14,8 @@
 // If the data is unusual, such as floats among histograms, negative buckets, mixed
 // layouts or gauges, the engine runs the whole query.
 //
+// The decoder also serves the _count and _sum series of native histograms (totals.go).
+//
 // It is imported by package metrics only.
 package histsum
 
