@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/rawtcp"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/peering"
 )
@@ -29,7 +30,7 @@ func (m *Manager) openState(ctx context.Context) error {
 	}); err != nil {
 		return errors.Join(err, raw.Close())
 	}
-	m.nodeLn, m.admitNodes = nodeapi.Listen(raw, serverTLS, m.group, o.MaxPolls, m.log, m.set)
+	m.nodeLn, m.admitNodes = nodeapi.Listen(rawtcp.Listener{Listener: raw}, serverTLS, m.group, o.MaxPolls, m.log, m.set)
 	m.onStop("manager group", func(context.Context) error { return errors.Join(m.group.Close(), m.nodeLn.Close()) })
 
 	if m.store, err = m.group.OpenState(ctx); err != nil {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle/internal/rawtcp"
 )
 
 // Connection limits of each listener. A sender needs one or two, but a fleet behind
@@ -54,7 +56,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		}
 		peer := addrPort(c.RemoteAddr()).Addr().Unmap()
 		if l.admit(peer) {
-			return &limitedConn{Conn: c, leave: sync.OnceFunc(func() { l.leave(peer) })}, nil
+			return &limitedConn{Conn: rawtcp.Wrap(c), leave: sync.OnceFunc(func() { l.leave(peer) })}, nil
 		}
 		_ = c.Close()
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
+	"github.com/binnacle-project/binnacle/internal/rawtcp"
 )
 
 // quietGrace is how long a drain waits for a client to use its idle connection. A busy
@@ -45,7 +46,7 @@ type trafficListener struct {
 func (l trafficListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if t, ok := c.(*net.TCPConn); ok && err == nil {
-		return &trafficConn{TCPConn: t, since: time.Now(), header: budget.Account{Pool: l.pool}}, nil
+		return &trafficConn{Conn: rawtcp.New(t), since: time.Now(), header: budget.Account{Pool: l.pool}}, nil
 	}
 	return c, err
 }
@@ -55,7 +56,7 @@ func (l trafficListener) Accept() (net.Conn, error) {
 // read is made to return io.EOF, and only when nothing waits to be read. What
 // remains is the time that a packet travels, as with every idle timeout.
 type trafficConn struct {
-	*net.TCPConn
+	*rawtcp.Conn
 	ending atomic.Bool    // the read deadline is ours
 	read   atomic.Int64   // bytes read
 	header budget.Account // of the current request
@@ -157,7 +158,7 @@ func (c *trafficConn) endIfQuiet(began, now time.Time) (quiet, h2 bool) {
 // and nothing waits.
 func (c *trafficConn) Read(b []byte) (int, error) {
 	for {
-		n, err := c.TCPConn.Read(b)
+		n, err := c.Conn.Read(b)
 		if n > 0 && !c.admit(b[:n]) {
 			return 0, &net.OpError{Op: "read", Net: "tcp", Err: budget.ErrExhausted}
 		}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/binnacle-project/binnacle/internal/rawtcp"
 )
 
 // errStale says that a request may be sent on another connection. One from the pool has
@@ -46,7 +48,7 @@ func newConn(p *pool, to target, tcp net.Conn) (*conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, tcp.Close())
 	}
-	s := &socket{Conn: tcp, raw: raw}
+	s := &socket{Conn: rawtcp.Wrap(tcp), raw: raw}
 	return &conn{pool: p, to: to, socket: s, stream: s}, nil
 }
 
@@ -107,7 +109,7 @@ func (c *conn) send(req *http.Request, wire *bytes.Buffer) error {
 		if sent {
 			return true
 		}
-		silent := isSilent(fd)
+		silent := rawtcp.IsSilent(fd)
 		if silent || !wasIdle {
 			begun = true
 			if writeErr = writeBody(wire, req); writeErr == nil {

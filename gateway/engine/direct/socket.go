@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"github.com/binnacle-project/binnacle/internal/rawtcp"
 )
 
 // readMode says what a socket may read.
@@ -50,14 +52,6 @@ func (s *socket) readArrived(p []byte) (n int, err error) {
 
 // isUsable reports whether an idle socket can take a request.
 func (s *socket) isUsable() (usable bool) {
-	err := s.raw.Control(func(fd uintptr) { usable = isSilent(fd) })
+	err := s.raw.Control(func(fd uintptr) { usable = rawtcp.IsSilent(fd) })
 	return err == nil && usable
-}
-
-// isSilent reports whether the peer of a non-blocking socket has neither sent
-// anything nor closed it.
-func isSilent(fd uintptr) bool {
-	var b [1]byte
-	_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
-	return errors.Is(err, syscall.EAGAIN)
 }
