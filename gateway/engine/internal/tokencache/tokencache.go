@@ -5,6 +5,7 @@ package tokencache
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"sync"
 )
 
@@ -15,7 +16,8 @@ type key struct {
 }
 
 // Cache holds values up to a total size. When it is full, it forgets those that have not
-// been used since it was half full. It is safe for concurrent use.
+// been used since it was half full. Beyond a sixteenth of its size, it takes a token only the
+// second time, so that tokens for a single request need no memory. It is safe for concurrent use.
 type Cache[V any] struct {
 	maxBytes int
 
@@ -23,7 +25,8 @@ type Cache[V any] struct {
 	validators uint64
 	recent     map[key]entry[V]
 	earlier    map[key]entry[V]
-	bytes      int // of recent
+	bytes      int              // of recent
+	offered    *[1 << 15]uint32 // fingerprints of tokens that were not taken
 }
 
 type entry[V any] struct {
@@ -64,7 +67,7 @@ func (v *Validator[V]) Get(token string) (value V, ok bool) {
 	return e.value, ok
 }
 
-// Add remembers a value that takes so many bytes, unless that is over a hundredth of the cache.
+// Add offers a value that takes so many bytes. One that takes over a hundredth of the cache is never kept.
 func (v *Validator[V]) Add(token string, value V, bytes int) {
 	c, k := v.cache, v.key(token)
 	if bytes > c.maxBytes/100 {
@@ -72,7 +75,21 @@ func (v *Validator[V]) Add(token string, value V, bytes int) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.addLocked(k, entry[V]{value, bytes})
+	if c.bytes < c.maxBytes/16 || c.offeredBeforeLocked(k) {
+		c.addLocked(k, entry[V]{value, bytes})
+	}
+}
+
+// offeredBeforeLocked records k, and reports whether it was recorded already.
+func (c *Cache[V]) offeredBeforeLocked(k key) bool {
+	if c.offered == nil {
+		c.offered = new([1 << 15]uint32)
+	}
+	hash := binary.LittleEndian.Uint64(k.sum[:]) + k.validator
+	slot, fingerprint := &c.offered[hash%uint64(len(c.offered))], uint32(hash>>32)
+	before := *slot == fingerprint
+	*slot = fingerprint
+	return before
 }
 
 func (c *Cache[V]) addLocked(k key, e entry[V]) {

@@ -25,6 +25,10 @@ func TestFloodKeepsSizeAndBusyTokens(t *testing.T) {
 	v.Add(busy, -1, each)
 	for i := range 10_000 {
 		v.Add(fmt.Sprint(i), i, each)
+		v.Add(fmt.Sprint(i), i, each)
+		if _, ok := v.Get(fmt.Sprint(i)); !ok {
+			t.Fatalf("token %d is not kept after it came twice", i)
+		}
 		if held := (len(c.recent) + len(c.earlier)) * each; held > maxBytes {
 			t.Fatalf("after %d tokens the cache holds %d bytes; want at most %d", i, held, maxBytes)
 		}
@@ -37,5 +41,17 @@ func TestFloodKeepsSizeAndBusyTokens(t *testing.T) {
 	v.Add("huge", 0, maxBytes/10)
 	if _, ok := v.Get("huge"); ok {
 		t.Error("a huge value is kept")
+	}
+}
+
+func TestTokensThatComeOnceLeaveTheCacheSmall(t *testing.T) {
+	const maxBytes, each = 16_000, 10
+	c := New[int](maxBytes)
+	v := c.NewValidator()
+	for i := range 100_000 {
+		v.Add(fmt.Sprint(i), i, each)
+	}
+	if held := (len(c.recent) + len(c.earlier)) * each; held != maxBytes/16 {
+		t.Errorf("the cache holds %d bytes; want %d", held, maxBytes/16)
 	}
 }
