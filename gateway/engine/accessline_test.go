@@ -17,7 +17,7 @@ func TestAccessLineIsGins(t *testing.T) {
 			for method, path := range map[string]string{"GET": "/a", "PROPPATCH": "/%22%0A%C3%A9%FF" + strings.Repeat("/long", 100)} {
 				var got, want strings.Builder
 				r := gin.New()
-				r.Use(gin.LoggerWithWriter(&want), gin.LoggerWithConfig(gin.LoggerConfig{Output: &got, Formatter: formatAccessLine}))
+				r.Use(gin.LoggerWithWriter(&want), textAccessLog(&got, nil))
 				r.NoRoute(func(c *gin.Context) {
 					if time.Sleep(took); took > time.Second {
 						_ = c.Error(http.ErrHandlerTimeout)

@@ -34,18 +34,27 @@ func (b *builder) logAccess(r *gin.Engine) {
 		r.Use(b.jsonAccessLog(w))
 		return
 	}
-	format := formatAccessLine
-	if _, ok := w.(*os.File); ok { // gin writes colors to a terminal
-		format = nil
+	if _, ok := w.(*os.File); !ok { // gin writes colors to a terminal
+		r.Use(textAccessLog(w, b.router.LoggerSkipPaths))
+		return
 	}
 	r.Use(gin.LoggerWithConfig(gin.LoggerConfig{
-		Output: w, Formatter: format, SkipPaths: b.router.LoggerSkipPaths,
+		Output: w, SkipPaths: b.router.LoggerSkipPaths,
 		SkipQueryString: true, // it may hold keys and tokens
 		Skip:            isProbe,
 	}))
 }
 
 func isProbe(c *gin.Context) bool { return c.Request.RemoteAddr == ProbeAddr }
+
+// loggedClient returns the client's address. Finding it takes 1 % of a request's CPU time, so it
+// takes Lura's result if there is one.
+func loggedClient(c *gin.Context) string {
+	if t, ok := c.Writer.(*transfer); ok && t.clientIP != "" {
+		return t.clientIP
+	}
+	return c.ClientIP()
+}
 
 // asksForJSONAccessLog reads access_log_format, a key of KrakenD Enterprise.
 func (b *builder) asksForJSONAccessLog() bool {
@@ -84,7 +93,7 @@ func (b *builder) jsonAccessLog(w io.Writer) gin.HandlerFunc {
 		t, now, id := transferOf(c), time.Now(), c.GetHeader("X-Request-Id")
 		line := accessLine{
 			Time: now, Level: "INFO", Message: "request", Status: t.Status(), Seconds: now.Sub(start).Seconds(),
-			Client: c.ClientIP(), Method: c.Request.Method, Path: path,
+			Client: loggedClient(c), Method: c.Request.Method, Path: path,
 			TraceID: telemetry.TraceID(t), RequestID: id[:min(len(id), maxLoggedRequestID)],
 		}
 		if !slices.Contains(gen.health, path) { // its 503 during a drain is no failure

@@ -54,10 +54,10 @@ func TestCostOfARequest(t *testing.T) {
 		name, line, rest string
 		maxAllocations   float64
 	}{
-		{"JSON", "GET /json", "\r\n", 73},
-		{"no-op", "GET /noop", "\r\n", 77},
-		{"POST", "POST /noop", "Content-Length: 2\r\n\r\n{}", 85},
-		{"returning token", "GET /private", "Authorization: Bearer " + signWithSecret(t, "/secret", nil) + "\r\n\r\n", 82},
+		{"JSON", "GET /json", "\r\n", 68},
+		{"no-op", "GET /noop", "\r\n", 72},
+		{"POST", "POST /noop", "Content-Length: 2\r\n\r\n{}", 77},
+		{"returning token", "GET /private", "Authorization: Bearer " + signWithSecret(t, "/secret", nil) + "\r\n\r\n", 77},
 	} {
 		conn, in := dialEngine(t, url)
 		request, allocations := []byte(c.line+" HTTP/1.1\r\nHost: gateway\r\n"+c.rest), math.Inf(1)

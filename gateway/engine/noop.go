@@ -12,6 +12,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
+	"github.com/binnacle-project/binnacle/gateway/engine/direct"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
@@ -36,8 +37,9 @@ func (b *builder) passThrough(remote *config.Backend) proxy.HTTPResponseParser {
 	return func(ctx context.Context, resp *http.Response) (*proxy.Response, error) {
 		hopbyhop.Remove(resp.Header)
 		p := &passingBody{body: resp.Body, request: resp.Request, held: heldBody(ctx, resp, rule), streams: streams(resp)}
-		// The request's end closes what nobody read to its end.
-		p.stop = context.AfterFunc(ctx, func() { p.body.Close() })
+		if !direct.EndsWithRequest(p.body) { // close what nobody read to its end
+			p.stop = context.AfterFunc(ctx, func() { p.body.Close() })
+		}
 		p.response = proxy.Response{
 			Data: map[string]any{}, IsComplete: true, Io: p,
 			Metadata: proxy.Metadata{StatusCode: resp.StatusCode, Headers: resp.Header},
@@ -64,7 +66,7 @@ func streams(resp *http.Response) bool {
 type passingBody struct {
 	body     io.ReadCloser
 	held     budget.Reader // reads body
-	stop     func() bool
+	stop     func() bool   // may be nil
 	streams  bool
 	request  *http.Request  // to the backend; may be nil
 	err      error          // why the body could not be read to its end
@@ -92,7 +94,7 @@ func (b *passingBody) noteEnd(n int, err error) (int, error) {
 		if err != io.EOF { //nolint:errorlint // a wrapped EOF is a failure
 			b.err = err
 		}
-		if b.stop() {
+		if b.stop == nil || b.stop() {
 			b.body.Close()
 		}
 	}

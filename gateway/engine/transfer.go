@@ -41,10 +41,11 @@ const (
 // Shadows outlive the handler, and may use only upload.
 type transfer struct {
 	gin.ResponseWriter
-	account budget.Account
-	values  transferValues
-	upload  *upload          // nil if the request has no body
-	session *wsproxy.Session // nil unless the request opens a WebSocket
+	account  budget.Account
+	values   transferValues
+	upload   *upload          // nil if the request has no body
+	session  *wsproxy.Session // nil unless the request opens a WebSocket
+	clientIP string           // as Lura has computed it, or empty
 
 	failure *failure.Failure // nil while nothing has failed; only handlers use it
 	calls   atomic.Pointer[failedCall]

@@ -152,6 +152,9 @@ func forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 		c := ctx.Value(gin.ContextKey).(*gin.Context)
 		t := transferOf(c)
 		t.account.Deadline, _ = ctx.Deadline()
+		if ip := r.Headers["X-Forwarded-For"]; len(ip) == 1 {
+			t.clientIP = ip[0]
+		}
 		if len(e.HeadersToPass) > 0 {
 			hopbyhop.RemoveStandard(r.Headers)
 		}
@@ -179,21 +182,24 @@ func forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 // then take the rest from under the transport, unless the connection ends with
 // the answer. HTTP/2 has no such trouble.
 func (u *upload) pass(ctx context.Context, c *gin.Context, p proxy.Proxy, r *proxy.Request) (*proxy.Response, error) {
-	u.cutting.Add(1)
-	stop := context.AfterFunc(ctx, func() {
-		defer u.cutting.Done()
-		if u.underWay() && ctx.Err() == context.DeadlineExceeded {
-			// The transport does not return before its Read does. Without
-			// deadlines it waits for the client.
-			_ = http.NewResponseController(c.Writer).SetReadDeadline(time.Unix(1, 0))
-		}
-	})
+	var stop func() bool
+	if !u.short { // reading a short body never waits
+		u.cutting.Add(1)
+		stop = context.AfterFunc(ctx, func() {
+			defer u.cutting.Done()
+			if u.underWay() && ctx.Err() == context.DeadlineExceeded {
+				// The transport does not return before its Read does. Without
+				// deadlines it waits for the client.
+				_ = http.NewResponseController(c.Writer).SetReadDeadline(time.Unix(1, 0))
+			}
+		})
+	}
 	resp, err := p(ctx, r)
-	if !stop() {
+	if stop != nil && !stop() {
 		u.cutting.Wait()
-		if ctx.Err() == context.DeadlineExceeded {
-			telemetry.SetTimedOut(c.Writer)
-		}
+	}
+	if ctx.Err() == context.DeadlineExceeded {
+		telemetry.SetTimedOut(c.Writer)
 	}
 	// A streamed response can arrive before the transport's first Read.
 	pending := resp != nil && resp.Io != nil && !u.ended.Load()

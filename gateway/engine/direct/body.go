@@ -28,6 +28,13 @@ type body struct {
 	closed, released atomic.Bool
 }
 
+// EndsWithRequest reports whether the end of its request frees all that a response body holds,
+// so that nobody has to close it.
+func EndsWithRequest(r io.Reader) bool {
+	_, ok := r.(*body)
+	return ok
+}
+
 // Read releases the connection at the end of the body.
 func (b *body) Read(p []byte) (int, error) {
 	b.reading.Lock()
