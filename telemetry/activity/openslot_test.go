@@ -30,6 +30,7 @@ func TestWindowsHoldWhatWasBooked(t *testing.T) {
 			start = int64(1_800_000_000)
 			now   = start
 		)
+		k.id.node = rapid.SampledFrom([]binnacle.NodeID{"", "n"}).Draw(t, "single sender")
 		for range rapid.IntRange(1, 60).Draw(t, "bookings") {
 			now += rapid.Int64Range(0, 45).Draw(t, "pause")
 			b := one{
@@ -41,6 +42,9 @@ func TestWindowsHoldWhatWasBooked(t *testing.T) {
 			i := indexOf(rapid.Float64Range(0.001, 10).Draw(t, "seconds"))
 			k.touch(b.at)
 			k.record(b.o, &increase{count: b.n, buckets: []bucket{{i, b.n}}}, b.at, now, &ws)
+			if rapid.Bool().Draw(t, "the batch ends") {
+				ws.sealOpened(now)
+			}
 
 			read := (now + rapid.Int64Range(0, 40).Draw(t, "wait")) / fineStep * fineStep
 			for i, w := range Windows {

@@ -180,6 +180,7 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		compare(t, chunk)
+		compareTotals(t, chunk, math.MaxInt64)
 	})
 }
 
