@@ -8,7 +8,7 @@ import { CallError, listEvents, queryExemplars, queryRange, send, whoAmI } from 
 import { exemplarQuery, pickExemplars, spansToRead } from "./exemplars";
 import { LOADING, type Need, needs } from "./resources";
 import { parseWindow, sameWindow, type Window } from "./routes";
-import { chartData, chartFromRecent, failuresQuery, queries, rangeOf, refreshEvery, type Scope, scopeOf } from "./series";
+import { chartData, chartFromRecent, failuresQuery, type Kept, type Matrix, queries, rangeOf, readOn, refreshEvery, type Scope, scopeOf } from "./series";
 import { managerNow, NO_CHARTS, type State, type Store } from "./store";
 
 /** A stream that says nothing for so long is taken as dead: five steps. */
@@ -50,6 +50,7 @@ export class Live {
   #watchdog: number | undefined;
   #hide: number | undefined;
   #paused = false;
+  #failures: Kept | undefined;
   #chartsTimer: number | undefined;
   #eventsTimer: number | undefined;
   #abortCharts = new AbortController();
@@ -242,7 +243,11 @@ export class Live {
         return [];
       };
       const read = (query: string) => queryRange(query, r, abort.signal);
-      const [rates, quantiles, failures] = await Promise.all([read(q.rates), read(q.quantiles), read(failuresQuery(r.step, scope)).catch(unread)]);
+      const readFailures = async (query: string): Promise<Matrix[]> => {
+        this.#failures = await readOn(this.#failures, query, r, now, (part) => queryRange(query, part, abort.signal));
+        return [{ metric: {}, values: this.#failures.values }];
+      };
+      const [rates, quantiles, failures] = await Promise.all([read(q.rates), read(q.quantiles), readFailures(failuresQuery(r.step, scope)).catch(unread)]);
       if (abort.signal.aborted) return;
       const data = chartData(rates, quantiles, r, w, now, failures);
       this.#store.set({ charts: { state: "ready", data, problem, exemplars: this.#store.state.charts.exemplars } });

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { activity } from "./fixtures";
 import sent from "../testdata/queries.json";
 import { parseRoute } from "./routes";
-import { chartData, chartFromRecent, extent, logTicks, needsLog, onGrid, queries, rangeOf, scopeOf, SPARK_QUERY, stack, stepFor } from "./series";
+import { chartData, chartFromRecent, extent, logTicks, needsLog, onGrid, queries, type Range, rangeOf, readOn, scopeOf, SPARK_QUERY, stack, stepFor } from "./series";
 
 const FLEET = { rollup: "group:http_server_request_duration_seconds", matchers: "" };
 
@@ -81,4 +81,24 @@ describe("drawing", () => {
     expect(d.time).toEqual([50]);
     expect([d.ok[0], d.clientError[0], d.error[0], d.errorRatio[0]]).toEqual([7, 2, 1, 0.1]);
   });
+});
+
+test("a refresh reads only the points that can have changed", async () => {
+  const starts: number[] = [];
+  const read = (r: Range) => {
+    starts.push(r.start);
+    const values = Array.from({ length: (r.end - r.start) / r.step + 1 }, (_, i): [number, string] => [r.start + i * r.step, "1"]);
+    return Promise.resolve([{ metric: {}, values }]);
+  };
+  const until = (end: number, length = 900): Range => ({ start: end - length, end, step: 10 });
+  const first = await readOn(undefined, "a", until(1000), 1000, read);
+  const next = await readOn(first, "a", until(1020), 1020, read);
+  expect(starts).toEqual([100, 970]);
+  expect(next.values).toEqual((await read(until(1020)))[0]?.values);
+
+  starts.length = 0;
+  await readOn(next, "another query", until(1030), 1030, read);
+  await readOn(next, "a", until(1030, 1000), 1030, read);
+  await readOn(next, "a", until(1120), 1120, read);
+  expect(starts).toEqual([130, 30, 220]);
 });

@@ -148,6 +148,30 @@ export interface Matrix {
   values?: [number, string][];
 }
 
+/** The result of a query with at most one series, kept so that a refresh need not read all of it again. */
+export interface Kept {
+  query: string;
+  range: Range;
+  values: [number, string][];
+  /** When the whole range was last read. */
+  wholeAt: number;
+}
+
+/** Points can change for this many seconds, while nodes report. */
+const UNSETTLED = 30;
+/** The whole range is read this often, for what nodes send late after an outage. */
+const WHOLE_EVERY = 120;
+
+/** Reads a query with at most one series over r. It takes the settled points from kept if it can. */
+export async function readOn(kept: Kept | undefined, query: string, r: Range, now: number, read: (r: Range) => Promise<Matrix[]>): Promise<Kept> {
+  const fits = kept?.query === query && kept.range.step === r.step && kept.range.start <= r.start && kept.range.end <= r.end;
+  const old = fits && Math.abs(now - kept.wholeAt) < WHOLE_EVERY ? kept : undefined;
+  const start = old ? Math.max(r.start, old.range.end - Math.ceil(UNSETTLED / r.step) * r.step) : r.start;
+  const [fresh] = await read({ ...r, start });
+  const settled = old?.values.filter(([t]) => t >= r.start && t < start) ?? [];
+  return { query, range: r, values: [...settled, ...(fresh?.values ?? [])], wholeAt: old?.wholeAt ?? now };
+}
+
 /** Puts a matrix on the range's grid, one column for each value of label. NaN and missing points are null. */
 export function onGrid(matrix: readonly Matrix[], label: string, r: Range): Map<string, (number | null)[]> {
   const n = gridLength(r);
