@@ -25,40 +25,46 @@ const (
 	// half. So much headroom is allowed in any case, because a push to 10,000 nodes makes
 	// 350 MiB of garbage.
 	doubled = 128 << 20
+	// liveSeriesBytes is about what stays alive of the allocations for a new series. A heap that
+	// grows by new series gets room to go on, because collecting it would free little.
+	liveSeriesBytes = 2500
 	// tuneEvery is how often the pace is set.
 	tuneEvery = 2 * time.Second
 )
 
-// memory holds the runtime's figures, in bytes.
+// memory is the state of the heap at one time. Sizes are in bytes.
 type memory struct {
-	live, stacks uint64 // live is as of the last collection
-	allocated    uint64 // since the start
+	live, stacks int64 // live is as of the last collection
+	allocated    int64 // since the start
+	series       int64 // in the metrics store
 }
 
-func (m memory) inUse() uint64 { return m.live + m.stacks }
+func (m memory) inUse() int64 { return m.live + m.stacks }
 
 func readMemory() memory {
 	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	rm.Read(s)
-	at := func(i int) uint64 {
+	at := func(i int) int64 {
 		if s[i].Value.Kind() != rm.KindUint64 {
 			return 0
 		}
-		return s[i].Value.Uint64()
+		return int64(s[i].Value.Uint64())
 	}
-	return memory{at(0), at(1), at(2)}
+	return memory{live: at(0), stacks: at(1), allocated: at(2)}
 }
 
-// gcPercent returns the pace of the garbage collector. recent is what was allocated in the last
-// collectEvery. A small heap gets 100, the runtime's default.
-func gcPercent(m memory, recent uint64, polls int) int {
-	all := int64(m.inUse())
+// gcPercent returns the pace of the garbage collector. earlier is the state of collectEvery ago.
+// A small heap gets 100, the runtime's default.
+func gcPercent(now, earlier memory, polls int) int {
+	all := now.inUse()
 	if all == 0 {
 		return 100
 	}
+	grown := max(0, now.series-earlier.series) * liveSeriesBytes
+	garbage := now.allocated - earlier.allocated - grown
 	most := doubled + max(0, all-int64(polls)*pollBytes-doubled)/2
-	headroom := max(min(int64(recent), most), leastHeadroom, all/leastShare)
-	return int(100 * min(headroom, all) / all)
+	headroom := max(min(garbage, most), leastHeadroom, all/leastShare)
+	return int(100 * (min(headroom, all) + grown) / all)
 }
 
 // tuneGC sets the pace of the garbage collector as the load changes, unless GOGC is set.
@@ -68,16 +74,17 @@ func (m *Manager) tuneGC(ctx context.Context) error {
 	}
 	tick := time.NewTicker(tuneEvery)
 	defer tick.Stop()
-	var allocated [collectEvery / tuneEvery]uint64 // at the last ticks
-	for i, was := 0, 100; ; i = (i + 1) % len(allocated) {
+	var past [collectEvery / tuneEvery]memory
+	for i, was := 0, 100; ; i = (i + 1) % len(past) {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
 		now := readMemory()
-		p := gcPercent(now, now.allocated-allocated[i], m.nodeAPI.Polls())
-		allocated[i] = now.allocated
+		now.series = int64(m.metrics.SeriesInMemory())
+		p := gcPercent(now, past[i], m.nodeAPI.Polls())
+		past[i] = now
 		// Setting it stops the world for a moment, so small changes are left out.
 		if p > was+5 || p < was-5 || p == 100 && was != 100 {
 			was = p

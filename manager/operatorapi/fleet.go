@@ -120,8 +120,9 @@ func (a *API) withSeries(n api.Node) api.Node {
 
 // unmanaged returns the gateways that only send telemetry.
 func (a *API) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []api.Node {
-	var nodes []api.Node
-	for _, s := range a.Activity.Unmanaged() {
+	senders := a.Activity.Unmanaged()
+	nodes := slices.Grow([]api.Node(nil), len(senders))
+	for _, s := range senders {
 		if !s.Gateway {
 			continue // sends telemetry, but is no gateway
 		}

@@ -1,12 +1,12 @@
 package activity
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -111,13 +111,17 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 func (a *Aggregator) Unmanaged() []Sender {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	out := []Sender{}
+	var senders []*sender
 	for _, s := range a.senders {
 		if !s.managed {
-			out = append(out, s.info)
+			senders = append(senders, s)
 		}
 	}
-	slices.SortFunc(out, func(x, y Sender) int { return strings.Compare(string(x.ID), string(y.ID)) })
+	slices.SortFunc(senders, func(x, y *sender) int { return cmp.Compare(x.info.ID, y.info.ID) })
+	out := make([]Sender, len(senders))
+	for i, s := range senders {
+		out[i] = s.info
+	}
 	return out
 }
 

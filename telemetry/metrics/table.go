@@ -247,6 +247,9 @@ func (t *table) dropUnborn() {
 	}
 }
 
+// SeriesInMemory returns how many series the TSDB holds in memory, with the manager's own.
+func (s *Store) SeriesInMemory() int { return int(s.db.Head().NumSeries()) }
+
 // Sender is how many series a sender has in memory, and how many it may have.
 type Sender struct {
 	Instance string
