@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -170,7 +172,7 @@ func (r *reader) rollup() *rollup {
 		p.flow = restored(&p.cum, waiting)
 	}
 	if r.err == nil {
-		p.series = RollupSeries{Labels: p.id.labels()}
+		p.series = RollupSeries{Labels: p.id.labels(new(labels.ScratchBuilder))}
 	}
 	return p
 }

@@ -162,7 +162,7 @@ func (s *spread) distributeMany(n uint64, inc *increase) {
 	for j, c := range s.cum {
 		upTo := n
 		if j < len(s.cum)-1 {
-			upTo = min(n, uint64(math.Floor(float64(n)*c+0.5)))
+			upTo = min(n, uint64(int64(float64(n)*c+0.5)))
 		}
 		if upTo > given {
 			inc.buckets = append(inc.buckets, bucket{s.from + j, upTo - given})

@@ -30,7 +30,7 @@ func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {
 		defer a.mu.Unlock()
 		for r := range a.rollups.all() {
 			if r.id.node != "" {
-				t.Errorf("%s is still in memory", r.id.labels())
+				t.Errorf("%s is still in memory", r.series.Labels)
 			}
 		}
 		if len(a.rollups.forgotten) != 0 {

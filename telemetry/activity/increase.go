@@ -1,6 +1,10 @@
 package activity
 
-import "github.com/binnacle-project/binnacle/otlp/wire"
+import (
+	"cmp"
+
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
 
 // known returns the stream that is cached in a point's cell, or nil. The
 // aggregator's mutex guards the cell's contents.
@@ -119,8 +123,9 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 		if delta {
 			form |= 2
 		}
+		attrs := in.places.attributesOf(how, dp.Key)
 		var hash uint64
-		hash, in.buf = streamHash(in.procID, m.Scope, m.Name, form, dp.Key, in.buf)
+		hash, in.buf = streamHash(in.procID, m.Scope, m.Name, form, attrs.hash, in.buf)
 		if m.ScopeVersion != "" && !in.sender.managed {
 			hash = in.withVersion(hash, m.ScopeVersion, delta)
 		}
@@ -137,9 +142,10 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 		if dp.Cell != nil {
 			dp.Cell.Of = st
 		}
-	}
-	if st.place == nil {
-		st.place = in.places.of(how, dp.Key)
+		if attrs.place == nil {
+			attrs.place = in.places.intern(placeOf(how, dp.Key))
+		}
+		st.place = cmp.Or(st.place, attrs.place)
 	}
 	if st.target == nil || st.revision != in.origin.Revision {
 		in.setTargets(st)

@@ -9,31 +9,36 @@ import (
 // ready to use.
 type places struct {
 	all  map[place]*place
-	sent map[sentPlace]*place // a cache that spares reading the attributes
+	sent map[sentAttributes]*attributes // a cache, because a fleet sends the same ones
 }
 
-// sentPlace is what placeOf reads.
-type sentPlace struct {
+type sentAttributes struct {
 	how   metric
 	attrs string
 }
 
-// maxSentPlaces and maxSentBytes bound the cache and each of its keys.
-const maxSentPlaces, maxSentBytes = 4096, 512
+// attributes is what is known of the attributes of a point.
+type attributes struct {
+	hash  uint64 // see attributesHash
+	place *place // nil until a stream with them is admitted
+}
 
-// of returns the place of a stream.
-func (ps *places) of(how metric, attrs wire.PointAttrs) *place {
-	if p := ps.sent[sentPlace{how, string(attrs)}]; p != nil {
-		return p
+// maxSent and maxSentBytes bound the cache and each of its keys.
+const maxSent, maxSentBytes = 4096, 512
+
+// attributesOf returns the cached entry of attrs, or a new one.
+func (ps *places) attributesOf(how metric, attrs wire.PointAttrs) *attributes {
+	if known := ps.sent[sentAttributes{how, string(attrs)}]; known != nil {
+		return known
 	}
-	p := ps.intern(placeOf(how, attrs))
+	a := &attributes{hash: attributesHash(attrs)}
 	if len(attrs) <= maxSentBytes {
-		if ps.sent == nil || len(ps.sent) >= maxSentPlaces {
-			ps.sent = map[sentPlace]*place{}
+		if ps.sent == nil || len(ps.sent) >= maxSent {
+			ps.sent = map[sentAttributes]*attributes{}
 		}
-		ps.sent[sentPlace{how, string(attrs)}] = p
+		ps.sent[sentAttributes{how, string(attrs)}] = a
 	}
-	return p
+	return a
 }
 
 func (ps *places) intern(p place) *place {

@@ -60,23 +60,24 @@ type rollupID struct {
 	port     int
 }
 
-// labels returns the series' labels, without those that are empty.
-func (id rollupID) labels() labels.Labels {
-	b := labels.NewScratchBuilder(8)
+// labels returns the series' labels, without those that are empty. b is scratch memory.
+func (id rollupID) labels(b *labels.ScratchBuilder) labels.Labels {
+	b.Reset()
 	add := func(name, value string) {
 		if value != "" {
 			b.Add(name, value)
 		}
 	}
+	// Sorting is quickest in this order.
 	add("__name__", rollupNames[id.kind])
 	add(binnacle.LabelGroup, string(id.group))
+	add(labelMethod, id.method)
+	add(labelRoute, id.route)
+	add(binnacle.LabelInstance, string(id.node))
+	add(binnacle.LabelOutcome, id.outcome.String())
 	if id.managed {
 		add(binnacle.LabelRevision, id.revision.String())
 	}
-	add(binnacle.LabelOutcome, id.outcome.String())
-	add(binnacle.LabelInstance, string(id.node))
-	add(labelMethod, id.method)
-	add(labelRoute, id.route)
 	add(labelAddress, id.address)
 	if id.port != 0 {
 		add(labelPort, strconv.Itoa(id.port))

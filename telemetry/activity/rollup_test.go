@@ -25,7 +25,7 @@ func TestRollupLabels(t *testing.T) {
 		{rollupID{kind: rollupBackend, managed: true, group: "g", revision: 7, outcome: binnacle.Limited, address: "b", port: 80}, `{__name__="backend:http_client_request_duration_seconds", group="g", outcome="limited", revision="7", server_address="b", server_port="80"}`},
 		{rollupID{kind: rollupNodeBackend, node: "k@::1", address: "b"}, `{__name__="node_backend:http_client_request_duration_seconds", instance="k@::1", outcome="ok", server_address="b"}`},
 	} {
-		l := tc.id.labels()
+		l := tc.id.labels(new(labels.ScratchBuilder))
 		if got := l.String(); got != tc.want {
 			t.Errorf("labels: got %s; want %s", got, tc.want)
 		}

@@ -3,6 +3,8 @@ package activity
 import (
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/binnacle-project/binnacle"
 )
 
@@ -17,6 +19,7 @@ type rollupSet struct {
 	forgotten map[binnacle.NodeID]bool // nodes whose roll-ups go once they have ended
 	holding   watermarker              // set while charts are held, see holdCharts
 	settling  bool                     // the store has not been read yet
+	labels    labels.ScratchBuilder
 }
 
 func newRollupSet(t *tables) rollupSet {
@@ -40,7 +43,7 @@ func (rs *rollupSet) rollupOf(id rollupID) *rollup {
 			rs.self.overKeys.Inc()
 			return nil
 		}
-		r = &rollup{id: id, series: RollupSeries{Labels: id.labels()}}
+		r = &rollup{id: id, series: RollupSeries{Labels: id.labels(&rs.labels)}}
 		if id.kind.flows() {
 			r.flow = &flow{}
 		}

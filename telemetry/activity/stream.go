@@ -120,12 +120,17 @@ func (d *deltaTimes) newest() int64 {
 	return slices.Max(d[:])
 }
 
-// streamHash identifies a stream within its sender. Attributes count in any
-// order. The hash is in the checkpoint, so it must not change between builds.
-func streamHash(process, scope, metric string, kind byte, attrs wire.PointAttrs, buf []byte) (uint64, []byte) {
+// streamHash identifies a stream within its sender, given its attributesHash. The hash is in
+// the checkpoint, so it must not change between builds.
+func streamHash(process, scope, metric string, kind byte, attrs uint64, buf []byte) (uint64, []byte) {
 	buf = append(append(append(buf[:0], process...), 0), scope...)
 	buf = append(append(append(buf, 0), metric...), 0, kind)
-	h := xxhash.Sum64(buf)
+	return mix(xxhash.Sum64(buf) + attrs), buf
+}
+
+// attributesHash is the same for attributes in any order.
+func attributesHash(attrs wire.PointAttrs) (h uint64) {
+	buf := make([]byte, 0, 256)
 	for a := range attrs.All() {
 		v := a.Value
 		buf = append(append(append(buf[:0], a.Key...), 0), byte(v.Type))
@@ -145,7 +150,7 @@ func streamHash(process, scope, metric string, kind byte, attrs wire.PointAttrs,
 		}
 		h += mix(xxhash.Sum64(buf))
 	}
-	return mix(h), buf
+	return h
 }
 
 // withVersion adds the scope's version to a stream's hash, because a process can hold two
