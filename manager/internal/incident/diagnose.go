@@ -67,6 +67,24 @@ func (e *evidence) rises(endpoint subject) (list []rise) {
 	return list
 }
 
+// byShareOfGroup returns evidence in which an endpoint's failures are usual only in their earlier
+// share of the whole group's requests. Those of a broken endpoint then rise with its traffic.
+func (e evidence) byShareOfGroup() *evidence {
+	var recent, before float64
+	for _, row := range e.recent {
+		recent += float64(row.Requests)
+	}
+	for _, row := range e.before {
+		before += float64(row.Requests)
+	}
+	e.before = maps.Clone(e.before)
+	for endpoint, row := range e.before {
+		row.Requests = uint64(before * float64(e.recent[endpoint].Requests) / max(recent, 1))
+		e.before[endpoint] = row
+	}
+	return &e
+}
+
 // diagnose returns the findings of a failing alarm, for the reason that rose most. It returns none
 // if the evidence shows no rise. The last reason counts double, so that two do not take turns.
 func diagnose(a alarm, e *evidence, last reason.Reason) []finding {
@@ -177,6 +195,9 @@ func (d *diagnosis) revise(a alarm, e *evidence, now time.Time) {
 	}
 	d.unmatched = e.hasUnmatched()
 	found := diagnose(a, e, last)
+	if len(found) == 0 && last == "" && !d.waits(now) && a.class == serverErrors && !a.harmless {
+		found = diagnose(a, e.byShareOfGroup(), last)
+	}
 	if len(found) == 0 || last != "" && found[0].reason == reason.BreakerOpen && found[0].callReason == "" {
 		return
 	}

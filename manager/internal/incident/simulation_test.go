@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -356,6 +357,22 @@ func TestStoppedTrafficOutlastsARestart(t *testing.T) {
 		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].Until.IsZero() || h[0].Requests < 400 || h[0].Requests > 900 {
 			f.t.Errorf("got %+v; want one critical incident that has ended, with about 630 requests", h)
 		}
+	})
+}
+
+// The endpoint's failures do not rise above their earlier share, which was all requests.
+func TestBrokenEndpointIsNamedAgainAfterAPause(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		good, bad := f.route("/ok", 30), f.route("/bad", 3)
+		bad.fail = f.share(1, scriptError)
+		f.run(30 * time.Second)
+		bad.rate = 0
+		f.await(0, 20*time.Minute)
+		f.restart()
+		f.run(time.Minute)
+		good.rate, bad.rate = 30, 15
+		f.run(time.Minute)
+		f.want(strings.Join(f.lines(), "\n"), "^All requests to GET /bad .* script error[^\n]*$")
 	})
 }
 
