@@ -137,9 +137,12 @@ export function queries(step: number, scope: Pick<Scope, "rollup" | "before" | "
   };
 }
 
-/** The query for the requests or calls that were not served in full, per second. Stock gateways do not count them. */
+/**
+ * The query for the requests or calls that were not served in full, per second. Stock gateways do not count them.
+ * The offset matches the roll-ups, which show a request after 11 s, while an export has it after 5 s on average.
+ */
 export function failuresQuery(step: number, { calls, matchers }: Pick<Scope, "calls" | "matchers">): string {
-  return `sum(rate(binnacle_gateway_${calls ? "backend" : "request"}_failures_total{${matchers}}[${rateRange(step)}]))`;
+  return `sum(rate(binnacle_gateway_${calls ? "backend" : "request"}_failures_total{${matchers}}[${rateRange(step)}] offset 6s))`;
 }
 
 /** The answer of query_range, as Prometheus gives it. */
