@@ -434,7 +434,7 @@ func TestActivityAtTheBorder(t *testing.T) {
 					}
 				}
 			}
-			getJSON(t, m, "/v1/nodes?window=300", &list)
+			getJSON(t, m, "/v1/nodes?window=5m", &list)
 			for _, n := range list.Items {
 				if n.ID == "stock-1" && n.Activity != nil {
 					total, within = n.Activity.RequestsTotal, n.Activity.Requests

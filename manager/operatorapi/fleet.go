@@ -193,14 +193,17 @@ func (a *API) handleNode(w http.ResponseWriter, r *http.Request) error {
 	return httpkit.WriteJSON(w, n)
 }
 
-// windowOf reads ?window= in seconds; the activity package has the list.
+// windowOf reads ?window= in seconds or as a duration; the activity package has the list.
 func windowOf(r *http.Request, def time.Duration) (time.Duration, error) {
 	s := r.URL.Query().Get("window")
 	if s == "" {
 		return def, nil
 	}
-	n, err := strconv.Atoi(s)
-	if d := time.Duration(n) * time.Second; err == nil && slices.Contains(activity.Windows, d) {
+	d, err := time.ParseDuration(s)
+	if n, notSeconds := strconv.Atoi(s); notSeconds == nil {
+		d, err = time.Duration(n)*time.Second, nil
+	}
+	if err == nil && slices.Contains(activity.Windows, d) {
 		return d, nil
 	}
 	return 0, httpkit.Fail(http.StatusBadRequest, "window=%q: want 30, 60, 300 or 3600 seconds (30s, 1m, 5m or 1h); use PromQL for longer windows", s)
