@@ -12,7 +12,6 @@ import (
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/direct"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
@@ -37,7 +36,7 @@ func (b *builder) passThrough(remote *config.Backend) proxy.HTTPResponseParser {
 	return func(ctx context.Context, resp *http.Response) (*proxy.Response, error) {
 		hopbyhop.Remove(resp.Header)
 		p := &passingBody{body: resp.Body, request: resp.Request, held: heldBody(ctx, resp, rule), streams: streams(resp)}
-		if !direct.EndsWithRequest(p.body) { // close what nobody read to its end
+		if _, ends := p.body.(interface{ EndsWithRequest() }); !ends { // close what nobody read to its end
 			p.stop = context.AfterFunc(ctx, func() { p.body.Close() })
 		}
 		p.response = proxy.Response{

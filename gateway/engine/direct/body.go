@@ -28,12 +28,9 @@ type body struct {
 	closed, released atomic.Bool
 }
 
-// EndsWithRequest reports whether the end of its request frees all that a response body holds,
-// so that nobody has to close it.
-func EndsWithRequest(r io.Reader) bool {
-	_, ok := r.(*body)
-	return ok
-}
+// EndsWithRequest marks a body that nobody has to close, because the end of its request frees
+// all that it holds.
+func (*body) EndsWithRequest() {}
 
 // Read releases the connection at the end of the body.
 func (b *body) Read(p []byte) (int, error) {
