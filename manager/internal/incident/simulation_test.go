@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -372,7 +371,9 @@ func TestBrokenEndpointIsNamedAgainAfterAPause(t *testing.T) {
 		f.run(time.Minute)
 		good.rate, bad.rate = 30, 15
 		f.run(time.Minute)
-		f.want(strings.Join(f.lines(), "\n"), "^All requests to GET /bad .* script error[^\n]*$")
+		f.want(f.await(1, tick)[0], "script error")
+		open := f.watcher.Current()
+		f.want(fmt.Sprint(open[len(open)-1].Endpoints), "/bad")
 	})
 }
 
