@@ -26,7 +26,7 @@ const (
 	// 350 MiB of garbage.
 	doubled = 128 << 20
 	// liveSeriesBytes is about what stays alive of the allocations for a new series. A heap that
-	// grows by new series gets room to go on, because collecting it would free little.
+	// grows more by these than by garbage gets room to go on, because collecting would free little.
 	liveSeriesBytes = 2500
 	// tuneEvery is how often the pace is set.
 	tuneEvery = 2 * time.Second
@@ -64,7 +64,7 @@ func gcPercent(now, earlier memory, polls int) int {
 	garbage := now.allocated - earlier.allocated - grown
 	most := doubled + max(0, all-int64(polls)*pollBytes-doubled)/2
 	headroom := max(min(garbage, most), leastHeadroom, all/leastShare)
-	return int(100 * (min(headroom, all) + grown) / all)
+	return int(100 * (min(headroom, all) + max(0, grown-garbage)) / all)
 }
 
 // tuneGC sets the pace of the garbage collector as the load changes, unless GOGC is set.

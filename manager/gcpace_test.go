@@ -34,6 +34,10 @@ func TestNewSeriesAreNoGarbage(t *testing.T) {
 	if got := gcPercent(now, before, 0); got != 12+50 {
 		t.Errorf("while the series grow by half: got %d; want the least headroom and 50", got)
 	}
+	now.allocated *= 2
+	if got := gcPercent(now, before, 0); got != 50 {
+		t.Errorf("with as much garbage: got %d; want the headroom of that alone", got)
+	}
 	if got := gcPercent(before, now, 0); got != 12 {
 		t.Errorf("after series have left: got %d; want the least headroom", got)
 	}
