@@ -21,10 +21,9 @@ import (
 // read-only.
 type Aggregator struct {
 	tables
-	in      ingest     // adds batches to the tables and the roll-ups
-	rollups rollupSet  // what goes to the metrics store
-	views   views      // what readers get
-	due     dueSamples // only tick uses it
+	in      ingest    // adds batches to the tables and the roll-ups
+	rollups rollupSet // what goes to the metrics store
+	views   views     // what readers get
 
 	refilled     sync.Once
 	checkpointed atomic.Int64 // the time of the newest checkpoint written, Unix ns

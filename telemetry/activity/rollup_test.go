@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -160,6 +161,32 @@ func TestBakeWritesEveryTwoSeconds(t *testing.T) {
 		}
 		a.SetBake("canary", false)
 	})
+}
+
+// keptRollups keeps what it is given, as a follower does for a remote engine.
+type keptRollups struct {
+	memRollups
+	kept, copies [][]RollupSample
+}
+
+func (k *keptRollups) Append(samples []RollupSample) error {
+	k.kept, k.copies = append(k.kept, samples), append(k.copies, slices.Clone(samples))
+	return nil
+}
+
+func TestStoreMayKeepItsSamples(t *testing.T) {
+	store, n := &keptRollups{}, newFakeNode("n1")
+	a := open(t, Options{Rollups: store})
+	for i := range 3 {
+		at := time.Now().Add(time.Duration(i) * rollupStep)
+		a.in.now = func() time.Time { return at }
+		n.serve("/a", 200, 1, 0.01)
+		feed(t, a, managed(n.id, "default", 1), n.export(at))
+		a.tick(at, writes{all: true}, nil)
+	}
+	if len(store.kept) < 2 || !slices.EqualFunc(store.kept, store.copies, slices.Equal) {
+		t.Errorf("got %v; want several appends, unchanged: %v", store.kept, store.copies)
+	}
 }
 
 func TestStoreRefusesForAWhile(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 type Rollups interface {
 	// Append stores samples, each series' oldest first, all or none. A single
 	// sample that the store will never take is left out, which is no error.
+	// The store may keep samples.
 	Append(samples []RollupSample) error
 	// Select calls f for each stored sample of a metric with from <= t <= to
 	// (Unix ms), series after series, oldest first, until f returns false.

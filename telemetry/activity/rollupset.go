@@ -65,13 +65,6 @@ func (d *dueSamples) extend(r *rollup, samples []RollupSample) {
 	}
 }
 
-// reset empties d and keeps its memory.
-func (d *dueSamples) reset() {
-	clear(d.samples)
-	clear(d.of)
-	d.samples, d.of = d.samples[:0], d.of[:0]
-}
-
 // collectLocked adds the samples that are due at time at to due.
 func (rs *rollupSet) collectLocked(at time.Time, what writes, due *dueSamples) {
 	if rs.o.Rollups == nil {

@@ -80,9 +80,9 @@ func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
 	for _, r := range a.rollups.flows {
 		r.flow.flush(r.id.kind.every(), &a.in.space.dealer)
 	}
-	a.rollups.collectLocked(at, what, &a.due)
-	defer a.due.reset()
-	samples, of := a.due.samples, a.due.of
+	var due dueSamples
+	a.rollups.collectLocked(at, what, &due)
+	samples, of := due.samples, due.of
 	var pairs []byte
 	if what.checkpoint {
 		buf, pairs = a.encodeLocked(at.UnixNano(), buf), a.rollups.encodePairsLocked(at.UnixNano())
