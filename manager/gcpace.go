@@ -60,8 +60,9 @@ func gcPercent(now, earlier memory, polls int) int {
 	if all == 0 {
 		return 100
 	}
-	grown := max(0, now.series-earlier.series) * liveSeriesBytes
-	garbage := now.allocated - earlier.allocated - grown
+	allocated := now.allocated - earlier.allocated
+	grown := min(max(0, now.series-earlier.series)*liveSeriesBytes, allocated)
+	garbage := allocated - grown
 	most := doubled + max(0, all-int64(polls)*pollBytes-doubled)/2
 	headroom := max(min(garbage, most), leastHeadroom, all/leastShare)
 	return int(100 * (min(headroom, all) + max(0, grown-garbage)) / all)
