@@ -350,7 +350,8 @@ func TestQueueAndSupersede(t *testing.T) {
 		if _, err := b.StartRollout(ctx, def, api.NewRollout{Revision: 1, Strategy: "steps", Steps: []api.NewStep{{Nodes: 2, Bake: 20}}}, "bob"); err != nil {
 			t.Fatal(err)
 		}
-		if b.on(2) != "" || b.on(3) != "n1 n2 n3 n4 n5" {
+		// The controller may have begun the new rollout's first step already.
+		if b.on(2) != "" || !strings.HasSuffix(b.on(3), "n3 n4 n5") {
 			t.Errorf("superseded: on 2 %q, on 3 %q", b.on(2), b.on(3))
 		}
 		b.live(t, 2*time.Second)
