@@ -87,7 +87,7 @@ func (b *builder) observable(remote *config.Backend, next http.RoundTripper) htt
 	name, _, _ := strings.Cut(backendTemplate(remote), "?")
 	backend := preview.Backend{
 		Name: name, Hosts: remote.Host, Discovered: remote.SD == "dns", HeaderTimeout: b.cfg.ResponseHeaderTimeout,
-		TLS: jsonText([]any{b.cfg.ClientTLS, b.cfg.AllowInsecureConnections}), Shadow: isShadow(remote),
+		TLS: jsonText([]any{b.cfg.ClientTLS, b.cfg.AllowInsecureConnections}), Shadow: isShadow(remote), Concurrent: remote.ConcurrentCalls > 1,
 	}
 	if b.candidate {
 		backend.Parallel = slices.ContainsFunc(b.cfg.Endpoints, func(e *config.EndpointConfig) bool {

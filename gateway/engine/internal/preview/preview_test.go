@@ -87,6 +87,34 @@ func FuzzDiffResponses(f *testing.F) {
 	})
 }
 
+// Any of the concurrent calls of a replay can win, so all must get the same response.
+func TestResponsesOfEqualCalls(t *testing.T) {
+	f := func(concurrent bool, want string) {
+		t.Helper()
+		newEqual := func() *call {
+			return newCall(Backend{Concurrent: concurrent}, httptest.NewRequest(http.MethodGet, "/", nil))
+		}
+		responded := func(text string, status int, header, rest time.Duration) *call {
+			c := newEqual()
+			c.Status, c.Latency, c.Response = status, header, body{Data: []byte(text), Complete: true, Time: rest}
+			return c
+		}
+		canceled := newEqual()
+		canceled.Err = fault{Text: "canceled"}
+		r := &replay{sample: &sample{Calls: []*call{responded("a", 200, 1, 9), responded("b", 200, 2, 2), responded("c", 503, 1, 0), canceled}}}
+		got := ""
+		for range r.sample.Calls {
+			recorded, _ := r.match(newEqual())
+			got += string(recorded.Response.Data)
+		}
+		if got != want {
+			t.Errorf("with concurrent calls %v: got the responses %q, want %q", concurrent, got, want)
+		}
+	}
+	f(true, "bbbb")
+	f(false, "abcb")
+}
+
 func TestTally(t *testing.T) {
 	rare, moved := differs(api.DiffFieldLost, "ann", true), differs(api.DiffCallHost, "", true)
 	rare.unsure, moved.host = true, "http://new"

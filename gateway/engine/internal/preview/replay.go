@@ -207,14 +207,18 @@ func isNeverNoise(d difference) bool {
 	return d.Kind == api.DiffCallMethod || d.Kind == api.DiffCallHost || d.Kind == api.DiffCallPath
 }
 
-// winner returns c, or an equal call that succeeded if c did not. Concurrent calls cancel all
-// but the first that succeeds.
+// winner returns c, or the best of the equal calls if c got no whole response. The best has the
+// lowest class of status, and then came first. Concurrent calls all get the best, because any of
+// them can finish first in a replay.
 func winner(c *call, equal []*call) *call {
-	succeeded := func(c *call) bool { return c.Err == fault{} && c.Response.whole() }
-	if i := slices.IndexFunc(equal, succeeded); i >= 0 && !succeeded(c) {
-		return equal[i]
+	failed := func(c *call) bool { return c.Err != fault{} || !c.Response.whole() }
+	whole := slices.DeleteFunc(slices.Clone(equal), failed)
+	if len(whole) == 0 || !failed(c) && !c.Backend.Concurrent {
+		return c
 	}
-	return c
+	return slices.MinFunc(whole, func(a, b *call) int {
+		return cmp.Or(cmp.Compare(a.Status/100, b.Status/100), cmp.Compare(a.Latency+a.Response.Time, b.Latency+b.Response.Time))
+	})
 }
 
 // respond repeats a recorded response, with its latency and its failure.

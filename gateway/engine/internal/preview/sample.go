@@ -84,6 +84,8 @@ type Backend struct {
 	HeaderTimeout time.Duration
 	// Shadow calls are neither recorded nor sent.
 	Shadow bool
+	// Concurrent says that concurrent_calls repeats each call, and uses the first good response.
+	Concurrent bool
 	// Parallel says that the endpoint calls other backends at the same time. Only replays know it.
 	Parallel bool
 }
