@@ -28,6 +28,7 @@ var (
 	binnacleClassic = manager("binnacle classic", "classic")
 	promClassic     = prometheus("prometheus", false)
 	promNative      = prometheus("prometheus nhcb", true)
+	promZeros       = withZeros(prometheus("prometheus nhcb, zeros", true))
 	victoria        = victoriaMetrics("victoriametrics")
 
 	binnacleExpo = ofExponential(manager("binnacle, exponential", "native"))
@@ -38,6 +39,16 @@ var (
 // ofExponential returns c, set to receive exponential histograms.
 func ofExponential(c contender) contender {
 	c.histograms = exponentialHistograms
+	return c
+}
+
+// withZeros returns the Prometheus c, set to store a zero before each new counter, as we do.
+func withZeros(c contender) contender {
+	setup := c.setup
+	c.setup = func(s *server) ([]string, error) {
+		args, err := setup(s)
+		return append(args, "--enable-feature=created-timestamp-zero-ingestion"), err
+	}
 	return c
 }
 

@@ -13,6 +13,9 @@ type turns struct {
 	fleet *fleet
 	first float64   // CPU seconds per million points in the first turn, which creates the series
 	each  []float64 // the same for each later turn
+	// whole is the CPU time from the first turn of any server to the last. It includes the
+	// periodic work that falls between the server's own turns.
+	whole time.Duration
 }
 
 // ingest measures the CPU time for known series, with explicit or exponential
@@ -26,7 +29,7 @@ func ingest(ctx context.Context, o options) error {
 
 // churn measures the CPU time when every round brings new nodes.
 func churn(ctx context.Context, o options) error {
-	return byTurns(ctx, o, "each series new", (*fleet).restart, binnacleNative, binnacleClassic, promNative, promClassic, victoria)
+	return byTurns(ctx, o, "each series new", (*fleet).restart, binnacleNative, binnacleClassic, promNative, promZeros, promClassic, victoria)
 }
 
 // byTurns runs the servers in turns, in changing order, and prints their cost.
@@ -55,6 +58,13 @@ func byTurns(ctx context.Context, o options, what string, before func(*fleet), c
 
 // takeTurns measures each server o.reps times after a first turn, in changing order.
 func takeTurns(o options, all []*turns, turn func(*turns) (float64, error)) error {
+	begin := make([]time.Duration, len(all))
+	for i, t := range all {
+		var err error
+		if begin[i], err = t.s.cpu(); err != nil {
+			return err
+		}
+	}
 	for rep := range o.reps + 1 {
 		for i := range all {
 			t := all[(i+rep)%len(all)]
@@ -68,6 +78,13 @@ func takeTurns(o options, all []*turns, turn func(*turns) (float64, error)) erro
 				t.each = append(t.each, used)
 			}
 		}
+	}
+	for i, t := range all {
+		end, err := t.s.cpu()
+		if err != nil {
+			return err
+		}
+		t.whole = end - begin[i]
 	}
 	return nil
 }
@@ -105,7 +122,7 @@ func (t *turns) sendRounds(ctx context.Context, o options, before func(*fleet)) 
 }
 
 // printTurns prints each server's cost, and its ratio to each peer's in the same
-// turn.
+// turn and over the whole run.
 func printTurns(all []*turns, items string) {
 	table := newTable("server", "first turn", "CPU s / M "+items, "RSS MiB", "peak", "disk MiB")
 	for _, t := range all {
@@ -113,7 +130,7 @@ func printTurns(all []*turns, items string) {
 		table.row(t.s.name, fmt.Sprintf("%.2f", t.first), spread("%.2f", t.each), mib(now), mib(peak), mib(t.s.disk()))
 	}
 	table.print()
-	ratios := newTable("ours", "peer", "ours / peer")
+	ratios := newTable("ours", "peer", "ours / peer", "whole run")
 	for _, our := range all {
 		for _, peer := range all {
 			if our.s.ours && our.s.bin == "" && (!peer.s.ours || peer.s.bin != "") {
@@ -126,7 +143,7 @@ func printTurns(all []*turns, items string) {
 				if m < 1 {
 					ratio += fmt.Sprintf(" = 1/%.1f", 1/m)
 				}
-				ratios.row(our.s.name, peer.s.name, ratio)
+				ratios.row(our.s.name, peer.s.name, ratio, fmt.Sprintf("%.3f", float64(our.whole)/float64(peer.whole)))
 			}
 		}
 	}
