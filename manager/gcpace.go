@@ -25,24 +25,27 @@ const (
 	// half. So much headroom is allowed in any case, because a push to 10,000 nodes makes
 	// 350 MiB of garbage.
 	doubled = 128 << 20
-	// liveSeriesBytes is about what stays alive of the allocations for a new series. A heap that
-	// grows more by these than by garbage gets room to go on, because collecting would free little.
+	// liveSeriesBytes is about what stays alive of the allocations for a new series. That does not
+	// count against the headroom, because a collection would not free it.
 	liveSeriesBytes = 2500
-	// tuneEvery is how often the pace is set.
-	tuneEvery = 2 * time.Second
+	// mostGrowth bounds that estimate for a small heap. A larger heap may double by it.
+	mostGrowth = 256 << 20
+	// tuneEvery is how often the pace is set. New series can fill the least headroom in half a second.
+	tuneEvery = 200 * time.Millisecond
 )
 
 // memory is the state of the heap at one time. Sizes are in bytes.
 type memory struct {
 	live, stacks int64 // live is as of the last collection
 	allocated    int64 // since the start
+	collections  int64
 	series       int64 // in the metrics store
 }
 
 func (m memory) inUse() int64 { return m.live + m.stacks }
 
 func readMemory() memory {
-	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	s := []rm.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}
 	rm.Read(s)
 	at := func(i int) int64 {
 		if s[i].Value.Kind() != rm.KindUint64 {
@@ -50,22 +53,21 @@ func readMemory() memory {
 		}
 		return int64(s[i].Value.Uint64())
 	}
-	return memory{live: at(0), stacks: at(1), allocated: at(2)}
+	return memory{live: at(0), stacks: at(1), allocated: at(2), collections: at(3)}
 }
 
-// gcPercent returns the pace of the garbage collector. earlier is the state of collectEvery ago.
-// A small heap gets 100, the runtime's default.
-func gcPercent(now, earlier memory, polls int) int {
-	all := now.inUse()
-	if all == 0 {
+// gcPercent returns the pace of the garbage collector. earlier is the state of collectEvery ago,
+// and collected the first one after the last collection. A small heap gets 100, the runtime's default.
+func gcPercent(now, earlier, collected memory, polls int) int {
+	known := now.inUse()
+	if known == 0 {
 		return 100
 	}
-	allocated := now.allocated - earlier.allocated
-	grown := min(max(0, now.series-earlier.series)*liveSeriesBytes, allocated)
-	garbage := allocated - grown
+	grown := min(max(0, now.series-collected.series)*liveSeriesBytes, now.allocated-collected.allocated, max(known, mostGrowth))
+	all := known + grown
 	most := doubled + max(0, all-int64(polls)*pollBytes-doubled)/2
-	headroom := max(min(garbage, most), leastHeadroom, all/leastShare)
-	return int(100 * (min(headroom, all) + max(0, grown-garbage)) / all)
+	headroom := max(min(now.allocated-earlier.allocated, most), leastHeadroom, all/leastShare)
+	return int(100 * (grown + min(headroom, all)) / known)
 }
 
 // tuneGC sets the pace of the garbage collector as the load changes, unless GOGC is set.
@@ -76,6 +78,7 @@ func (m *Manager) tuneGC(ctx context.Context) error {
 	tick := time.NewTicker(tuneEvery)
 	defer tick.Stop()
 	var past [collectEvery / tuneEvery]memory
+	var collected memory
 	for i, was := 0, 100; ; i = (i + 1) % len(past) {
 		select {
 		case <-ctx.Done():
@@ -84,7 +87,10 @@ func (m *Manager) tuneGC(ctx context.Context) error {
 		}
 		now := readMemory()
 		now.series = int64(m.metrics.SeriesInMemory())
-		p := gcPercent(now, past[i], m.nodeAPI.Polls())
+		if now.collections != collected.collections {
+			collected = now
+		}
+		p := gcPercent(now, past[i], collected, m.nodeAPI.Polls())
 		past[i] = now
 		// Setting it stops the world for a moment, so small changes are left out.
 		if p > was+5 || p < was-5 || p == 100 && was != 100 {

@@ -21,24 +21,30 @@ func TestGCPercent(t *testing.T) {
 		{"more polls than memory", 300, 0, 900, 100_000, 42},
 	} {
 		now := memory{live: c.live * mib, stacks: c.stacks * mib, allocated: c.recent * mib}
-		if got := gcPercent(now, memory{}, c.polls); got != c.want {
+		if got := gcPercent(now, memory{}, memory{}, c.polls); got != c.want {
 			t.Errorf("%s: got %d; want %d", c.name, got, c.want)
 		}
 	}
 }
 
 func TestNewSeriesAreNoGarbage(t *testing.T) {
-	const live, created = 1000 * 1000 * liveSeriesBytes, 500_000
-	before := memory{live: live, series: 1_000_000}
-	now := memory{live: live, series: before.series + created, allocated: created * liveSeriesBytes}
-	if got := gcPercent(now, before, 0); got != 12+50 {
-		t.Errorf("while the series grow by half: got %d; want the least headroom and 50", got)
-	}
-	now.allocated *= 2
-	if got := gcPercent(now, before, 0); got != 50 {
-		t.Errorf("with as much garbage: got %d; want the headroom of that alone", got)
-	}
-	if got := gcPercent(before, now, 0); got != 12 {
-		t.Errorf("after series have left: got %d; want the least headroom", got)
+	const mib, seriesInMiB = 1 << 20, 1<<20/liveSeriesBytes + 1
+	for _, c := range []struct {
+		name                   string
+		live, grown, allocated int64 // MiB; the last two since the last collection
+		want                   int
+	}{
+		{"no new series", 800, 0, 0, 12},
+		{"series have left", 800, -400, 0, 12},
+		{"the series have grown by half", 800, 400, 400, 50 + 18},
+		{"they took less than expected", 800, 400, 80, 10 + 13},
+		{"a large heap may double", 800, 4000, 4000, 100 + 25},
+		{"a small one may grow further", 64, 4000, 4000, 400 + 100},
+	} {
+		collected := memory{live: c.live * mib, series: 1_000_000}
+		now := memory{live: collected.live, series: collected.series + c.grown*seriesInMiB, allocated: c.allocated * mib}
+		if got := gcPercent(now, now, collected, 0); got != c.want {
+			t.Errorf("%s: got %d; want %d", c.name, got, c.want)
+		}
 	}
 }
