@@ -57,7 +57,7 @@ func Open(o Options) (*Aggregator, error) {
 		started:   time.Now(),
 	}}
 	a.rollups = newRollupSet(&a.tables)
-	a.in = ingest{tables: &a.tables, rollups: &a.rollups, now: time.Now, endpointTargets: map[endpointID]*target{}}
+	a.in = ingest{tables: &a.tables, rollups: &a.rollups, now: time.Now, placeTargets: map[placeID]*target{}}
 	a.views.tables = &a.tables
 	a.self = newCounters(o.Metrics, a)
 	if o.Dir != "" {

@@ -70,6 +70,7 @@ type place struct {
 	// of a client stream
 	address string
 	port    int
+	backend binnacle.BackendID // of address and port; empty without an address
 	// endpoint is the gateway's route whose request called the backend, if the
 	// sender says so.
 	endpoint string
@@ -99,6 +100,9 @@ func placeOf(m metric, attrs wire.PointAttrs) place {
 	if p.port < 0 || p.port > math.MaxUint16 {
 		p.port = 0
 	}
+	if p.address != "" {
+		p.backend = binnacle.MakeBackendID(p.address, p.port)
+	}
 	// Our gateway names its own route; krakend-otel's http.route of a call is
 	// the backend's pattern.
 	p.endpoint = route.Template(strAttr(attrs, "krakend.endpoint.route"))
@@ -106,15 +110,6 @@ func placeOf(m metric, attrs wire.PointAttrs) place {
 		p.endpoint = route.Template(strAttr(attrs, "http.route"))
 	}
 	return p
-}
-
-// backend returns the id of the backend that p calls; empty when the sender
-// does not say.
-func (p place) backend() binnacle.BackendID {
-	if p.address == "" {
-		return ""
-	}
-	return binnacle.MakeBackendID(p.address, p.port)
 }
 
 // method maps unknown HTTP methods to _OTHER, because not all senders do.

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
-
-	"github.com/binnacle-project/binnacle"
 )
 
 // maxEvenPairs bounds the pairs of node and backend that get an even roll-up for
@@ -23,10 +21,8 @@ func isEvenPair(r *rollup) bool { return r.id.kind == rollupNodeBackendEven }
 // outcomes or for none, since a chart would take a part for the whole. For that reason
 // a sender that was refused once gets no new pair later.
 func (rs *rollupSet) admitPair(s *sender, id rollupID) bool {
-	for id.outcome = range binnacle.NumOutcomes {
-		if rs.get(id) != nil {
-			return true
-		}
+	if rs.hasAnyOutcome(id) {
+		return true
 	}
 	if s.pairsRefused = s.pairsRefused || rs.evenPairs >= maxEvenPairs; !s.pairsRefused {
 		rs.evenPairs++

@@ -14,7 +14,7 @@ type ingest struct {
 	*tables
 	rollups *rollupSet
 
-	endpointTargets map[endpointID]*target // a cache
+	placeTargets map[placeID]*target // a cache
 
 	scratch scratch
 	space   space

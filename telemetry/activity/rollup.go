@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -216,10 +217,11 @@ func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSam
 		if early && !news {
 			return out
 		}
+		now := r.sample(at)
 		if r.wrote < prev && (r.ended || r.wrote < at-rest) {
 			out = append(out, RollupSample{Series: &r.series, T: prev, Histogram: r.before()})
 		}
-		return append(out, r.sample(at))
+		return append(out, now)
 	}
 	switch {
 	case r.ended || r.wrote == 0:
@@ -238,14 +240,17 @@ func (r *rollup) sample(at int64) RollupSample {
 	return RollupSample{Series: &r.series, T: at, Histogram: r.sending}
 }
 
-// before repeats the newest stored value, in the layout of the next sample.
+// before repeats the newest stored value, in the layout of the one being written.
 func (r *rollup) before() *histogram.Histogram {
-	c := &cumulative{}
-	if r.last != nil {
-		c, _ = fromNative(r.last)
+	if h := r.sending; r.last == nil {
+		return &histogram.Histogram{Schema: h.Schema, PositiveSpans: h.PositiveSpans, PositiveBuckets: slices.Clip(noCounts[:len(h.PositiveBuckets)])}
 	}
+	c, _ := fromNative(r.last)
 	return c.native(&r.cum)
 }
+
+// noCounts are the buckets of all empty samples. Nothing writes to them.
+var noCounts [numIndexes]int64
 
 // sent records that the samples from next are being written. Call stored or refused
 // afterwards.

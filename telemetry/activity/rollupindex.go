@@ -7,8 +7,9 @@ import (
 )
 
 // rollupIndex holds all roll-ups. It finds them by the hash of their ID, because a map would
-// hold a second copy of each ID. The lists are in order of creation, which is also the order
-// in memory, here and in the store. The zero value is ready to use.
+// hold a second copy of each ID. IDs that differ only in their outcome have the same hash. The
+// lists are in order of creation, which is also the order in memory, here and in the store. The
+// zero value is ready to use.
 type rollupIndex struct {
 	byHash map[uint64]*rollup
 	plain  []*rollup
@@ -17,15 +18,30 @@ type rollupIndex struct {
 
 var rollupSeed = maphash.MakeSeed()
 
+func (id rollupID) hash() uint64 {
+	id.outcome = 0
+	return maphash.Comparable(rollupSeed, id)
+}
+
 func (x *rollupIndex) len() int { return len(x.plain) + len(x.flows) }
 
 // get returns the roll-up of id, or nil.
 func (x *rollupIndex) get(id rollupID) *rollup {
-	r := x.byHash[maphash.Comparable(rollupSeed, id)]
+	r := x.byHash[id.hash()]
 	for r != nil && r.id != id {
 		r = r.sameHash
 	}
 	return r
+}
+
+// hasAnyOutcome reports whether there is a roll-up of id with any outcome.
+func (x *rollupIndex) hasAnyOutcome(id rollupID) bool {
+	for r := x.byHash[id.hash()]; r != nil; r = r.sameHash {
+		if id.outcome = r.id.outcome; r.id == id {
+			return true
+		}
+	}
+	return false
 }
 
 // add adds a roll-up whose ID is new.
@@ -33,7 +49,7 @@ func (x *rollupIndex) add(r *rollup) {
 	if x.byHash == nil {
 		x.byHash = map[uint64]*rollup{}
 	}
-	hash := maphash.Comparable(rollupSeed, r.id)
+	hash := r.id.hash()
 	r.sameHash, x.byHash[hash] = x.byHash[hash], r
 	if r.flow != nil {
 		x.flows = append(x.flows, r)

@@ -162,7 +162,7 @@ func (a *Aggregator) sweep(now time.Time) {
 	a.places.keepUsed(a.senders)
 	a.demands.forgetOld(now)
 	a.rollups.countPairsLocked(now)
-	clear(a.in.endpointTargets) // streams keep those that are in use
+	clear(a.in.placeTargets) // streams keep those that are in use
 	if gone {                   // targets hold pointers to what was dropped
 		for _, s := range a.senders {
 			s.forgetTargets()

@@ -25,8 +25,8 @@ func (t *target) count(n uint64) {
 	}
 }
 
-// endpointID identifies the target of an endpoint, which all senders of a revision have in common.
-type endpointID struct {
+// placeID identifies the target of a place, which all senders of a revision have in common.
+type placeID struct {
 	place            *place
 	gateway, managed bool
 	group            binnacle.Group
@@ -45,42 +45,46 @@ func (in *ingest) setTargets(st *stream) {
 	if st.place.client {
 		st.target = in.callTarget(st.place)
 	} else {
-		st.shared, st.target = in.shared(st.place.outcome), in.endpointTarget(st.place)
+		st.shared, st.target = in.shared(st.place.outcome), in.placeTarget(st.place)
 	}
 }
 
-// endpointTarget returns the target of the requests at p.
-func (in *ingest) endpointTarget(p *place) *target {
+// placeTarget returns what the requests or calls at p add to for all senders of a revision.
+func (in *ingest) placeTarget(p *place) *target {
 	base := in.baseID(p.outcome)
-	id := endpointID{p, in.sender.managed || in.sender.info.Gateway, base.managed, base.group, base.revision}
-	if t := in.endpointTargets[id]; t != nil {
+	id := placeID{p, in.sender.managed || in.sender.info.Gateway, base.managed, base.group, base.revision}
+	if t := in.placeTargets[id]; t != nil {
 		return t
 	}
 	b := in.building(p.outcome)
-	if id.gateway {
+	switch {
+	case !id.gateway:
+	case !p.client:
 		b.key(keyID{kind: kindEndpoint, group: base.group, method: p.method, route: p.route})
 		base.method, base.route = p.method, p.route
 		b.rollup(rollupEndpoint, base)
 		b.rollup(rollupEndpointEven, base)
+	case p.address != "":
+		in.endpoints.add(p.backend, p.endpoint)
+		b.key(keyID{kind: kindBackend, backend: p.backend})
+		base.address, base.port = p.address, p.port
+		b.rollup(rollupBackend, base)
 	}
-	in.endpointTargets[id] = b.t
+	in.placeTargets[id] = b.t
 	return b.t
 }
 
-// callTarget returns a new target for the sender's calls at p.
+// callTarget returns the target of the sender's calls at p.
 func (in *ingest) callTarget(p *place) *target {
-	s, b := in.sender, in.building(p.outcome)
+	s, common := in.sender, in.placeTarget(p)
 	if !s.managed && !s.info.Gateway || p.address == "" {
-		return b.t
+		return common
 	}
-	backend := p.backend()
-	in.endpoints.add(backend, p.endpoint)
-	b.key(keyID{kind: kindBackend, backend: backend})
-	b.key(keyID{kind: kindNodeBackend, node: s.id, backend: backend})
+	b := in.building(p.outcome)
+	b.t.keys, b.t.rollups = append(b.t.keys, common.keys...), append(b.t.rollups, common.rollups...)
+	b.key(keyID{kind: kindNodeBackend, node: s.id, backend: p.backend})
 	id := in.baseID(p.outcome)
-	id.address, id.port = p.address, p.port
-	b.rollup(rollupBackend, id)
-	id.node = s.id
+	id.node, id.address, id.port = s.id, p.address, p.port
 	b.rollup(rollupNodeBackend, id)
 	id.kind, id.managed, id.revision = rollupNodeBackendEven, false, 0
 	if in.rollups.admitPair(s, id) {
