@@ -90,7 +90,7 @@ type resource struct {
 // familyKey identifies a metric within a resource. Its strings point into the
 // payload until a family copies them.
 type familyKey struct {
-	scope, version, name, unit string
+	name, unit, scope, version string // the one that differs most is compared first
 	kind                       kind
 }
 

@@ -183,21 +183,18 @@ func (t *table) largest(o *owner) *owner {
 	})
 }
 
-// census counts the series of o. It goes through the whole table, a shard at a
-// time: some tens of milliseconds at a million series, once an hour at most.
+// census counts the series of o. It holds the lock of their shard meanwhile, once an hour at most.
 func (t *table) census(o *owner) *census {
 	c := &census{metrics: map[string]int{}, values: map[string]map[string]map[string]struct{}{}}
-	for i := range t.shards {
-		sh := &t.shards[i]
-		sh.mu.Lock()
-		for _, chain := range sh.buckets {
-			for s := chain.head; s != nil; s = s.next {
-				if s.owner == o {
-					c.add(s.lbls)
-				}
+	sh := t.shardOf(o.instance)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, chain := range sh.buckets {
+		for s := chain.head; s != nil; s = s.next {
+			if s.owner == o {
+				c.add(s.lbls)
 			}
 		}
-		sh.mu.Unlock()
 	}
 	return c
 }

@@ -1,5 +1,7 @@
 package metrics
 
+import "math/bits"
+
 // pointSet holds the points of one family by the bytes of their attributes. It
 // is a hash table whose chains run through the points: a new point costs one
 // allocation and one probe, where a map of pointers costs two of each, and
@@ -38,6 +40,13 @@ func (ps *pointSet) get(h uint64, key []byte) *point {
 		}
 	}
 	return nil
+}
+
+// reserve spares a new set its growth to n points. It allocates little, because they may all be refused.
+func (ps *pointSet) reserve(n int) {
+	if ps.buckets == nil {
+		ps.buckets = make([]pointChain, 1<<bits.Len(uint(min(n, 64)-1)))
+	}
 }
 
 // add inserts a new point, whose hash and key must be set.

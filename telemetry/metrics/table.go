@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunks"
@@ -91,7 +92,7 @@ type table struct {
 // tableShard is a hash table whose chains run through the series.
 type tableShard struct {
 	mu      sync.Mutex
-	buckets []seriesChain // a power of two; by label hash, without the bits that chose the shard
+	buckets []seriesChain // a power of two; by label hash
 	n       int
 }
 
@@ -100,14 +101,17 @@ type seriesChain struct {
 	marks
 }
 
-const (
-	tableShards    = 64
-	tableShardBits = 6
-)
+const tableShards = 1024
+
+// shardOf returns the shard with all series of an instance. It stays in the processor's cache
+// while a batch creates them.
+func (t *table) shardOf(instance string) *tableShard {
+	return &t.shards[xxhash.Sum64String(instance)%tableShards]
+}
 
 // at returns the chain for a label hash.
 func (sh *tableShard) at(hash uint64) *seriesChain {
-	return &sh.buckets[hash>>tableShardBits&uint64(len(sh.buckets)-1)]
+	return &sh.buckets[hash&uint64(len(sh.buckets)-1)]
 }
 
 func (sh *tableShard) add(s *Series) {
@@ -179,7 +183,7 @@ func (t *table) ownerOf(from binnacle.Origin, instance string) *owner {
 // and stored in room, which must be empty.
 func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, error) {
 	hash := lbls.Hash()
-	sh := &t.shards[hash%tableShards]
+	sh := t.shardOf(lbls.Get(binnacle.LabelInstance))
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	chain := sh.at(hash)
@@ -206,7 +210,7 @@ func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, err
 // remove removes the series of lbls if its reference is ref, and marks it dead.
 func (t *table) remove(lbls labels.Labels, ref uint64) {
 	hash := lbls.Hash()
-	sh := &t.shards[hash%tableShards]
+	sh := t.shardOf(lbls.Get(binnacle.LabelInstance))
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	at := &sh.at(hash).head

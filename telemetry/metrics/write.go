@@ -162,11 +162,12 @@ func (w *writer) metric(res *resource, m *wire.Metric) int64 {
 		w.rejected.add(n, m.Name, errors.New("metric has no aggregation temporality: want cumulative or delta"))
 		return math.MinInt64
 	}
-	fam, err := w.family(res, familyKey{m.Scope, m.ScopeVersion, m.Name, m.Unit, k}, m.Description)
+	fam, err := w.family(res, familyKey{m.Name, m.Unit, m.Scope, m.ScopeVersion, k}, m.Description)
 	if err != nil {
 		w.rejected.add(n, m.Name, err)
 		return math.MinInt64
 	}
+	fam.points.reserve(n)
 	before := fam.at
 	w.prevPoint = nil
 	store := (*writer).number
