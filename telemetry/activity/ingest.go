@@ -58,10 +58,14 @@ func (in *ingest) resource(rm *wire.Resource) {
 	if service != binnacle.ServiceAgent {
 		in.demands.noteExport(in.origin, in.wall)
 	}
-	if service == binnacle.ServiceAgent || service == binnacle.ServiceManager || !hasDuration(rm) {
+	points, found := durationPoints(rm)
+	if service == binnacle.ServiceAgent || service == binnacle.ServiceManager || !found {
 		return
 	}
 	in.sender = in.senderOf(attrs, service)
+	if len(in.sender.streams) == 0 { // spares the map its growth
+		in.sender.streams = make(map[uint64]*stream, min(points, 256))
+	}
 	in.procID = service + "\x00" + strAttr(attrs, binnacle.AttrProcess)
 	in.process = in.sender.processes[in.procID]
 	if in.process == nil {
@@ -89,14 +93,15 @@ func (in *ingest) resource(rm *wire.Resource) {
 	}
 }
 
-// hasDuration tells cheaply whether there is anything to read.
-func hasDuration(rm *wire.Resource) bool {
+// durationPoints counts the points of duration histograms, and reports whether there is such a metric.
+func durationPoints(rm *wire.Resource) (n int, found bool) {
 	for i := range rm.Metrics {
-		if _, ok := metricOf(rm.Metrics[i].Name, rm.Metrics[i].Unit); ok {
-			return true
+		m := &rm.Metrics[i]
+		if _, ok := metricOf(m.Name, m.Unit); ok {
+			n, found = n+len(m.Points), true
 		}
 	}
-	return false
+	return n, found
 }
 
 // senderOf finds or makes the sender of a resource.
@@ -142,9 +147,6 @@ func (in *ingest) metric(how metric, m *wire.Metric) {
 	default:
 		in.self.malformed.Inc()
 		return
-	}
-	if len(in.sender.streams) == 0 { // spares the map its growth
-		in.sender.streams = make(map[uint64]*stream, min(len(m.Points), 256))
 	}
 	in.self.points.Add(len(m.Points))
 	for i := range m.Points {
