@@ -134,7 +134,7 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 				in.self.overStreams.Inc()
 				return
 			}
-			st, known = &stream{}, false
+			st, known = &stream{sender: in.sender}, false
 			in.sender.streams[hash] = st
 			in.streams++
 		}

@@ -182,13 +182,12 @@ func (e *bucketEncoder) encode(schema int32, pos, neg dense, shift int32, l *lay
 
 	var room []int64
 	if n := np + nn; n <= len(small.room) {
-		small = e.recycler.get()
+		small = e.recycler.get(schema)
 		h, room = &small.Histogram, small.room[:n:n]
 	} else {
-		h, room = &histogram.Histogram{}, make([]int64, n)
+		h, room = &histogram.Histogram{Schema: schema}, make([]int64, n)
 	}
 	copy(room, e.deltas)
-	h.Schema = schema
 	h.PositiveSpans, h.NegativeSpans = ps, ns
 	if np > 0 {
 		h.PositiveBuckets = room[:np:np]

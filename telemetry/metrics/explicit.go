@@ -171,13 +171,12 @@ func (e *explicit) encode(enc *bucketEncoder, s *shape) (*histogram.Histogram, *
 	var h *histogram.Histogram
 	var small *smallHistogram
 	if len(e.counts) <= len(small.room) {
-		small = enc.recycler.get()
+		small = enc.recycler.get(histogram.CustomBucketsSchema)
 		h = &small.Histogram
 		var err error
 		if h.PositiveBuckets, err = appendDeltas(small.room[:0], e.counts); err != nil {
 			return nil, nil, err
 		}
-		h.Schema = histogram.CustomBucketsSchema
 		h.PositiveSpans = wholeSpans[len(e.counts)]
 	} else {
 		row := dense{counts: e.counts}

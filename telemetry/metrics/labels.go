@@ -231,7 +231,10 @@ func (b *labelBuilder) inOrder(o *labelOrder) (labels.Labels, error) {
 		if count++; count > maxLabels {
 			return labels.EmptyLabels(), errTooManyLabels
 		}
-		b.scratch.Add(o.names[first], b.clean(value))
+		if first < o.attrs { // the other values are clean already
+			value = b.clean(value)
+		}
+		b.scratch.Add(o.names[first], value)
 	}
 	return b.scratch.Labels(), nil
 }

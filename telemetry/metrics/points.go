@@ -100,7 +100,7 @@ func (w *writer) native(fam *family, p *point, t int64, start uint64, e nativeFo
 	}
 	var empty *smallHistogram
 	if zero, ok := w.zeroAt(fam, p.series, start, t); ok {
-		empty = w.buckets.recycler.get()
+		empty = w.buckets.recycler.get(h.Schema)
 		if err := p.series.appendZero(w.app, zero, &empty.Histogram, h); err != nil {
 			return err
 		}

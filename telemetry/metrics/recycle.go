@@ -53,16 +53,17 @@ func (r *recycler) begin(on bool, now time.Time, known int64) {
 	r.on, r.after = on, max(known, now.Add(-recent).UnixMilli())
 }
 
-// get returns an empty histogram.
-func (r *recycler) get() *smallHistogram {
+// get returns an empty histogram of that schema.
+func (r *recycler) get(schema int32) *smallHistogram {
 	if n := len(r.free); n > 0 {
 		h := r.free[n-1]
 		r.free[n-1] = nil
 		r.free = r.free[:n-1]
-		h.Histogram = histogram.Histogram{}
+		h.Histogram = histogram.Histogram{Schema: schema}
 		return h
 	}
-	return new(smallHistogram)
+	// Memory that is read before its first write takes two page faults instead of one.
+	return &smallHistogram{Histogram: histogram.Histogram{Schema: schema}}
 }
 
 // hold records that h was appended to p at t, after zero if that is not nil. h is
