@@ -163,7 +163,7 @@ func (a *Aggregator) sweep(now time.Time) {
 	a.demands.forgetOld(now)
 	a.rollups.countPairsLocked(now)
 	clear(a.in.placeTargets) // streams keep those that are in use
-	if gone {                   // targets hold pointers to what was dropped
+	if gone {                // targets hold pointers to what was dropped
 		for _, s := range a.senders {
 			s.forgetTargets()
 		}
