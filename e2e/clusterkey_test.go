@@ -213,7 +213,7 @@ func TestKeyRotationInGroup(t *testing.T) {
 
 	t.Log("the member returns, and the leader dies")
 	c.runManager()
-	c.awaitNotMoved()
+	testkit.WaitFor(t, "the manager that was down to learn of the rotation", func() bool { return c.awaitNotMoved().Old != "" })
 	leader := g.await("any one may fail", "a", "b", "c")
 	g.by[leader].manager.kill(t)
 	next := g.await("one more failure", g.except(leader)...)

@@ -42,7 +42,11 @@ func (g *Group) AtLeader(prefix string, h httpkit.HandlerFunc) httpkit.HandlerFu
 
 // HandleForwarded gives h the requests that followers pass on, as they got them.
 func (g *Group) HandleForwarded(prefix string, h http.Handler) {
+	h = httpkit.BodyDeadline(h)
 	g.Handle(prefix+"/", http.StripPrefix(prefix, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if g.o.Authority.Rotating() { // the old key may end during this request, or by it
+			g.closeAfter(w, r)
+		}
 		r.RemoteAddr, r.TLS = r.Header.Get(headerClient), nil
 		if r.Header.Get(headerTLS) == "true" {
 			r.TLS = &tls.ConnectionState{HandshakeComplete: true}
@@ -116,7 +120,7 @@ func (g *Group) forward(w http.ResponseWriter, r *http.Request, leader Peer, pre
 			return nil
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-			g.log.Debug("the leader did not respond to a forwarded change", "leader", leader.Name, "path", r.URL.Path, "err", err)
+			g.log.Warn("the leader did not respond to a forwarded change", "leader", leader.Name, "path", r.URL.Path, "err", err)
 			failed = httpkit.Fail(http.StatusServiceUnavailable, "the leader %s stopped responding during this request: check whether it took effect before you retry", leader.Name)
 		},
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -157,4 +158,27 @@ func TestRecordAndKeysDiffer(t *testing.T) {
 		t.Errorf("after a restore of the open rotation: got %+v; want it ended", k)
 	}
 	noError(t, a.StartRotation(ctx, false))
+}
+
+// A follower that has just returned learns of a rotation later than it can reach the leader.
+func TestForwardedEndGetsItsResponse(t *testing.T) {
+	ctx, leader := t.Context(), listening(t, "leader", newAuthority(t))
+	follower := sharing(t, leader, "follower")
+	leader.members = []member{asMember(leader), asMember(follower)}
+	noError(t, leader.StartRotation(ctx, false))
+	leader.HandleForwarded("/forwarded", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := leader.EndRotation(r.Context()); err != nil {
+			t.Error(err)
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	follower.hear(ctx, leader.Self()) // leaves a connection that shows only the old key
+	w := httptest.NewRecorder()
+	err := follower.forward(w, httptest.NewRequestWithContext(ctx, http.MethodPost, "/end-old", nil), leader.Self(), "/forwarded")
+	if err != nil || w.Code != http.StatusNoContent {
+		t.Errorf("got status %d, %v; want 204", w.Code, err)
+	}
+	if _, err := follower.fetchHeartbeat(ctx, leader.o.Addr); !errors.Is(err, pki.ErrOtherKey) {
+		t.Errorf("the next request with the old key: got %v; want ErrOtherKey", err)
+	}
 }

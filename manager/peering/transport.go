@@ -62,6 +62,9 @@ func newTransport(o Options, id string) (*transport, error) {
 			peers.forget(c.(*tls.Conn).NetConn())
 		}
 	}
+	t.server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		return context.WithValue(ctx, connKey{}, c.(*tls.Conn).NetConn())
+	}
 	strangers := t.server.Handler
 	t.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if Caller(r) == "" {
@@ -78,6 +81,16 @@ func newTransport(o Options, id string) (*transport, error) {
 	})
 	go t.server.Serve(t.conns) // until Close
 	return t, nil
+}
+
+// connKey finds the connection of a request in its context.
+type connKey struct{}
+
+// closeAfter makes r the last request of its connection. In return, the end of a cluster key does
+// not interrupt it.
+func (t *transport) closeAfter(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Connection", "close")
+	t.peers.forget(r.Context().Value(connKey{}).(net.Conn))
 }
 
 var dialer = &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}}
