@@ -12,7 +12,7 @@ import (
 )
 
 // replay makes the exports of many nodes from one recording. In each interval, a counter
-// or bucket grows by its recorded value on average. It is not safe for concurrent use.
+// or histogram grows by its recorded value on average. It is not safe for concurrent use.
 type replay struct {
 	*recording
 	begin pcommon.Timestamp
@@ -78,6 +78,25 @@ func (s *step) buckets(counts, was pcommon.UInt64Slice) (total uint64) {
 	return total
 }
 
+// scatter is how many buckets a replayed duration may be from a recorded one.
+const scatter = 8
+
+// scattered is buckets for an exponential histogram, whose buckets are narrow. One interval fills
+// few of them, and a real node fills those between over time, which costs a TSDB much.
+func (s *step) scattered(counts, was pcommon.UInt64Slice) (total uint64) {
+	increases := make([]float64, was.Len())
+	for i, n := range was.All() {
+		for range rand.N(2*n + 1) {
+			increases[min(max(i+rand.N(2*scatter+1)-scatter, 0), len(increases)-1)]++
+		}
+	}
+	for i, increase := range increases {
+		counts.SetAt(i, uint64(s.add(increase)))
+		total += counts.At(i)
+	}
+	return total
+}
+
 type timedPoint interface {
 	SetTimestamp(pcommon.Timestamp)
 	SetStartTimestamp(pcommon.Timestamp)
@@ -111,7 +130,7 @@ func (s *step) advance(m, was pmetric.Metric) {
 			old := was.ExponentialHistogram().DataPoints().At(i)
 			s.stamp(dp)
 			dp.SetZeroCount(s.count(old.ZeroCount()))
-			dp.SetCount(dp.ZeroCount() + s.buckets(dp.Positive().BucketCounts(), old.Positive().BucketCounts()))
+			dp.SetCount(dp.ZeroCount() + s.scattered(dp.Positive().BucketCounts(), old.Positive().BucketCounts()))
 			dp.SetSum(s.add(2 * rand.Float64() * old.Sum()))
 		}
 	}
