@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 )
 
-const costPoints = 110
+const costPoints, costBuckets = 110, 40
 
 // costExport returns export number n of a node with 60 request histograms, 20 of backend calls and 30 numbers.
 func costExport(t *testing.T, begin time.Time, n uint64) []byte {
@@ -37,9 +38,9 @@ func costExport(t *testing.T, begin time.Time, n uint64) []byte {
 			p.Attributes().PutStr("server.address", fmt.Sprint("backend-", i))
 			p.Attributes().PutInt("http.response.status_code", 200)
 			p.SetScale(3)
-			p.SetCount(4 * (n + 1))
+			p.SetCount(costBuckets * (n + 1))
 			p.Positive().SetOffset(-50)
-			p.Positive().BucketCounts().FromRaw([]uint64{n + 1, 2 * (n + 1), n + 1})
+			p.Positive().BucketCounts().FromRaw(slices.Repeat([]uint64{n + 1}, costBuckets))
 		}
 	}
 	for i := range 30 {

@@ -119,81 +119,77 @@ type bucketEncoder struct {
 	recycler recycler
 }
 
-// maxGap is the longest run of empty buckets within a span. A new span would cost as
-// much. Prometheus uses the same value.
-const maxGap = 2
+// blockSize is how many neighboring buckets are stored together, even if only one has a count.
+// An empty bucket costs about a bit in each sample, while one that appears later makes the TSDB
+// rewrite the chunk. A gateway's histograms gain buckets for hours.
+const blockSize = 8
 
-// side encodes the positive or negative buckets into e.deltas, and returns their
-// spans and the number of deltas. It reuses known if the spans are equal. shift is
-// added to each index: OTLP's exponential bucket i is Prometheus's i+1.
-func (e *bucketEncoder) side(d dense, shift int32, known []histogram.Span) ([]histogram.Span, int, error) {
-	if len(d.counts) == 0 {
-		return nil, 0, nil
-	}
-	if int64(d.offset)+int64(len(d.counts))+int64(shift) > math.MaxInt32 {
-		return nil, 0, fmt.Errorf("histogram bucket index %d is out of range", int64(d.offset)+int64(len(d.counts)))
-	}
-	e.spans = append(e.spans[:0], histogram.Span{Offset: d.offset + shift})
-	begin := len(e.deltas)
-	var prev int64
-	empty := 0
-	for _, c := range d.counts {
-		if c == 0 {
-			empty++
-			continue
-		}
-		if c > math.MaxInt64 {
-			return nil, 0, fmt.Errorf("histogram bucket count %d is out of range", c)
-		}
-		if empty > maxGap {
-			e.spans = append(e.spans, histogram.Span{Offset: int32(empty)})
-		} else {
-			for range empty {
-				e.deltas = append(e.deltas, -prev)
-				prev = 0
-				e.spans[len(e.spans)-1].Length++
-			}
-		}
-		empty = 0
-		e.deltas = append(e.deltas, int64(c)-prev)
-		prev = int64(c)
-		e.spans[len(e.spans)-1].Length++
-	}
-	n := len(e.deltas) - begin
-	if slices.Equal(e.spans, known) {
-		return known, n, nil
-	}
-	return slices.Clone(e.spans), n, nil
+// numbering relates the indexes of OTLP's buckets to those of a stored histogram.
+type numbering struct {
+	shift int32 // is added to each index
+	end   int32 // OTLP's indexes are below this
 }
 
-// encode builds a histogram at the given schema and saves its layout in l. small is
-// its recyclable storage, or nil if it is too large for that.
-func (e *bucketEncoder) encode(schema int32, pos, neg dense, shift int32, l *layout) (h *histogram.Histogram, small *smallHistogram, err error) {
-	e.deltas = e.deltas[:0]
-	ps, np, err := e.side(pos, shift, l.pos)
-	if err != nil {
-		return nil, nil, err
+// exponentialNumbering follows from OTLP's bucket i being Prometheus's i+1.
+var exponentialNumbering = numbering{shift: 1, end: math.MaxInt32 - 1}
+
+// side encodes the positive or negative buckets into e.deltas, and returns their
+// spans. It reuses known if the spans are equal.
+func (e *bucketEncoder) side(d dense, by numbering, known []histogram.Span) ([]histogram.Span, error) {
+	first, end := int64(d.offset), int64(d.offset)+int64(len(d.counts))
+	if len(d.counts) == 0 {
+		return nil, nil
+	} else if end > int64(by.end) {
+		return nil, fmt.Errorf("histogram bucket index %d is out of range", end)
 	}
-	ns, nn, err := e.side(neg, shift, l.neg)
+	e.spans = e.spans[:0]
+	var prev int64
+	next := -int64(by.shift) // the index after the last span
+	for from := first &^ (blockSize - 1); from < end; from += blockSize {
+		var block [blockSize]uint64
+		if copy(block[max(first-from, 0):], d.counts[max(from-first, 0):]); block == [blockSize]uint64{} {
+			continue
+		}
+		if len(e.spans) == 0 || from != next {
+			e.spans = append(e.spans, histogram.Span{Offset: int32(from - next)})
+		}
+		next = min(from+blockSize, int64(by.end))
+		e.spans[len(e.spans)-1].Length += uint32(next - from)
+		for _, c := range block[:next-from] {
+			if c > math.MaxInt64 {
+				return nil, fmt.Errorf("histogram bucket count %d is out of range", c)
+			}
+			e.deltas, prev = append(e.deltas, int64(c)-prev), int64(c)
+		}
+	}
+	if slices.Equal(e.spans, known) {
+		return known, nil
+	}
+	return slices.Clone(e.spans), nil
+}
+
+// encode builds a histogram at the given schema and saves its layout in l.
+func (e *bucketEncoder) encode(schema int32, pos, neg dense, by numbering, l *layout) (*recyclable, error) {
+	e.deltas = e.deltas[:0]
+	ps, err := e.side(pos, by, l.pos)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	positives := len(e.deltas)
+	ns, err := e.side(neg, by, l.neg)
+	if err != nil {
+		return nil, err
 	}
 	l.pos, l.neg = ps, ns
 
-	var room []int64
-	if n := np + nn; n <= len(small.room) {
-		small = e.recycler.get(schema)
-		h, room = &small.Histogram, small.room[:n:n]
-	} else {
-		h, room = &histogram.Histogram{Schema: schema}, make([]int64, n)
-	}
-	copy(room, e.deltas)
+	h := e.recycler.get(schema, len(e.deltas))
+	all := copy(h.room, e.deltas)
 	h.PositiveSpans, h.NegativeSpans = ps, ns
-	if np > 0 {
-		h.PositiveBuckets = room[:np:np]
+	if positives > 0 {
+		h.PositiveBuckets = h.room[:positives:positives]
 	}
-	if nn > 0 {
-		h.NegativeBuckets = room[np:]
+	if all > positives {
+		h.NegativeBuckets = h.room[positives:all:all]
 	}
-	return h, small, nil
+	return h, nil
 }

@@ -97,7 +97,7 @@ func TestEncode(t *testing.T) {
 	var l layout
 	for range 2000 {
 		pos, neg := randomRow(r), randomRow(r)
-		h, _, err := enc.encode(0, pos, neg, 1, &l)
+		h, err := enc.encode(0, pos, neg, exponentialNumbering, &l)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,7 @@ func TestEncode(t *testing.T) {
 			t.Fatalf("negative: got %v; want %v", got, want)
 		}
 		// A second sample of the same layout shares the spans.
-		again, _, err := enc.encode(0, pos, neg, 1, &l)
+		again, err := enc.encode(0, pos, neg, exponentialNumbering, &l)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,10 +136,59 @@ func TestEncode(t *testing.T) {
 	}
 }
 
+// Each change of the layout makes the TSDB rewrite a chunk.
+func TestLayoutChangesOnceForEachBlock(t *testing.T) {
+	const buckets = 160
+	var enc bucketEncoder
+	var l layout
+	counts, changes := make([]uint64, buckets), 0
+	for _, i := range rand.New(rand.NewPCG(7, 8)).Perm(buckets) {
+		counts[i]++
+		before := l.pos
+		if _, err := enc.encode(5, dense{offset: -203, counts: counts}, dense{}, exponentialNumbering, &l); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(before, l.pos) {
+			changes++
+		}
+	}
+	if changes != 21 {
+		t.Errorf("filling %d buckets one by one changed the layout %d times; want 21", buckets, changes)
+	}
+}
+
+// The empty buckets of a block must not show in results, nor lie beyond a histogram's last bucket.
+func TestBlocksAtTheEnds(t *testing.T) {
+	s := openStore(t)
+	md, ms := payloadOf("service.name", "x")
+	exponential(ms, "usual", now, now, 0, 2, []uint64{1, 0, 1}, 30)
+	exponential(ms, "lowest", now, now, 8, math.MinInt32, []uint64{3}, 0)
+	exponential(ms, "highest", now, now, 8, math.MaxInt32-2, []uint64{4}, 1)
+	bounds, counts := make([]float64, 18), make([]uint64, 19)
+	for i := range bounds {
+		bounds[i] = float64(i + 1)
+	}
+	explicitHistogram(ms, "empty", now, now, bounds, counts, 0)
+	counts[2], counts[18] = 1, 1
+	explicitHistogram(ms, "explicit", now, now, bounds, counts, 50)
+	write(t, s, node1, md)
+	for expr, want := range map[string]string{
+		"histogram_quantile(0, usual_seconds)":        "4",
+		"histogram_quantile(1, usual_seconds)":        "32",
+		"histogram_count(lowest_seconds)":             "3",
+		"histogram_count(highest_seconds)":            "4",
+		"histogram_count(empty_seconds)":              "0",
+		"histogram_quantile(0, explicit_seconds)":     "2",
+		"histogram_fraction(0, 18, explicit_seconds)": "0.5",
+	} {
+		wantQuery(t, s, expr, now, `{job="x"} `+want)
+	}
+}
+
 func TestEncodeOutOfRange(t *testing.T) {
 	var enc bucketEncoder
 	for _, d := range []dense{{offset: math.MaxInt32, counts: []uint64{1}}, {counts: []uint64{math.MaxUint64}}} {
-		if h, _, err := enc.encode(0, d, dense{}, 1, &layout{}); err == nil {
+		if h, err := enc.encode(0, d, dense{}, exponentialNumbering, &layout{}); err == nil {
 			t.Errorf("encode of %v: got %v; want an error", d, h)
 		}
 	}

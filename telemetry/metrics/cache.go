@@ -234,13 +234,13 @@ type point struct {
 
 // A shape is the cached layout of a histogram or summary point.
 type shape struct {
-	layout    *layout         // of native histograms whose buckets vary
-	held      *smallHistogram // the newest sample, see native
-	newest    int64           // its time, Unix ms
-	cell      wire.Cell       // lent to live activity
-	bounds    *bounds         // of explicit histograms
-	quantiles []float64       // of summaries
-	classic   []*Series       // classic series: see classicSeries, summarySeries
+	layout    *layout     // of native histograms whose buckets vary
+	held      *recyclable // the newest sample, see native
+	newest    int64       // its time, Unix ms
+	cell      wire.Cell   // lent to live activity
+	bounds    *bounds     // of explicit histograms
+	quantiles []float64   // of summaries
+	classic   []*Series   // classic series: see classicSeries, summarySeries
 }
 
 // alive reports whether all the point's series are still in the table.

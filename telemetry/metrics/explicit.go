@@ -144,7 +144,7 @@ func (e *explicit) clone() *explicit {
 }
 
 // wholeSpans are the spans of histograms that are stored with all their buckets.
-var wholeSpans = func() (spans [len(smallHistogram{}.room) + 1][]histogram.Span) {
+var wholeSpans = func() (spans [roomStep + 1][]histogram.Span) {
 	for n := range spans {
 		spans[n] = []histogram.Span{{Length: uint32(n)}}
 	}
@@ -164,35 +164,23 @@ func appendDeltas(to []int64, counts []uint64) ([]int64, error) {
 	return to, nil
 }
 
-// encode returns a native histogram with custom buckets. A small one includes its
-// empty buckets. Each costs a bit, while a bucket that appears later makes the TSDB
-// rewrite the chunk.
-func (e *explicit) encode(enc *bucketEncoder, s *shape) (*histogram.Histogram, *smallHistogram, error) {
-	var h *histogram.Histogram
-	var small *smallHistogram
-	if len(e.counts) <= len(small.room) {
-		small = enc.recycler.get(histogram.CustomBucketsSchema)
-		h = &small.Histogram
-		var err error
-		if h.PositiveBuckets, err = appendDeltas(small.room[:0], e.counts); err != nil {
-			return nil, nil, err
-		}
-		h.PositiveSpans = wholeSpans[len(e.counts)]
+// encode returns a native histogram with custom buckets. A small one includes all its
+// empty buckets, for the reason given at blockSize.
+func (e *explicit) encode(enc *bucketEncoder, s *shape) (h *recyclable, err error) {
+	if n := len(e.counts); n <= roomStep {
+		h = enc.recycler.get(histogram.CustomBucketsSchema, n)
+		h.PositiveSpans = wholeSpans[n]
+		h.PositiveBuckets, err = appendDeltas(h.room[:0], e.counts)
 	} else {
-		row := dense{counts: e.counts}
-		for len(row.counts) > 0 && row.counts[0] == 0 {
-			row.counts = row.counts[1:]
-			row.offset++
-		}
-		var err error
-		if h, small, err = enc.encode(histogram.CustomBucketsSchema, row, dense{}, 0, s.laidOut()); err != nil {
-			return nil, nil, err
-		}
+		h, err = enc.encode(histogram.CustomBucketsSchema, dense{counts: e.counts}, dense{}, numbering{end: int32(n)}, s.laidOut())
+	}
+	if err != nil {
+		return nil, err
 	}
 	h.CustomValues = e.bounds.upper
 	h.Count = e.count
 	h.Sum = e.sum
-	return h, small, nil
+	return h, nil
 }
 
 // formatBound writes a bound as the le label has it.

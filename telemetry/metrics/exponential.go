@@ -108,14 +108,14 @@ func (e *expo) clone() *expo {
 // encode returns the stored form. The reset hint stays unknown, which is
 // always safe: the TSDB does not check a claim of "no reset" and breaks on a
 // false one.
-func (e *expo) encode(enc *bucketEncoder, s *shape) (*histogram.Histogram, *smallHistogram, error) {
-	h, small, err := enc.encode(e.scale, e.pos, e.neg, 1, s.laidOut())
+func (e *expo) encode(enc *bucketEncoder, s *shape) (*recyclable, error) {
+	h, err := enc.encode(e.scale, e.pos, e.neg, exponentialNumbering, s.laidOut())
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	h.ZeroThreshold = e.threshold
 	h.ZeroCount = e.zero
 	h.Count = e.count
 	h.Sum = e.sum
-	return h, small, nil
+	return h, nil
 }

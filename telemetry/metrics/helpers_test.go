@@ -215,7 +215,25 @@ func query(t testing.TB, s *Store, expr string, at time.Time) []string {
 
 // histogramText leaves out the reset hint, which is the engine's business.
 func histogramText(h *histogram.FloatHistogram) string {
+	h = h.Copy()
+	h.PositiveSpans, h.PositiveBuckets = oneSpan(h.PositiveSpans, h.PositiveBuckets)
+	h.NegativeSpans, h.NegativeBuckets = oneSpan(h.NegativeSpans, h.NegativeBuckets)
 	return strings.ReplaceAll(h.TestExpression(), " counter_reset_hint:not_reset", "")
+}
+
+// oneSpan fills the gaps between spans. TestExpression misplaces buckets when it merges three.
+func oneSpan(spans []histogram.Span, counts []float64) ([]histogram.Span, []float64) {
+	if len(spans) == 0 {
+		return nil, nil
+	}
+	var all []float64
+	for i, s := range spans {
+		if i > 0 {
+			all = append(all, make([]float64, s.Offset)...)
+		}
+		all, counts = append(all, counts[:s.Length]...), counts[s.Length:]
+	}
+	return []histogram.Span{{Offset: spans[0].Offset, Length: uint32(len(all))}}, all
 }
 
 // wantQuery checks what expr gives at time at.

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 
@@ -89,27 +88,27 @@ func (w *writer) exponential(res *resource, fam *family, dp *wire.Point) error {
 
 // nativeForm is a decoded histogram that can become a native one.
 type nativeForm interface {
-	encode(*bucketEncoder, *shape) (*histogram.Histogram, *smallHistogram, error)
+	encode(*bucketEncoder, *shape) (*recyclable, error)
 }
 
 // native appends one native histogram sample, with a zero before a new one.
 func (w *writer) native(fam *family, p *point, t int64, start uint64, e nativeForm, exs []wire.Exemplar) error {
-	h, small, err := e.encode(&w.buckets, p.shape)
+	h, err := e.encode(&w.buckets, p.shape)
 	if err != nil {
 		return err
 	}
-	var empty *smallHistogram
+	var empty *recyclable
 	if zero, ok := w.zeroAt(fam, p.series, start, t); ok {
-		empty = w.buckets.recycler.get(h.Schema)
-		if err := p.series.appendZero(w.app, zero, &empty.Histogram, h); err != nil {
+		empty = w.buckets.recycler.get(h.Schema, 0)
+		if err := p.series.appendZero(w.app, zero, &empty.Histogram, &h.Histogram); err != nil {
 			return err
 		}
 	}
-	err = p.series.appendHistogram(w.app, t, h, storage.AppendV2Options{Exemplars: w.exemplars(exs, p, t)})
+	err = p.series.appendHistogram(w.app, t, &h.Histogram, storage.AppendV2Options{Exemplars: w.exemplars(exs, p, t)})
 	if err := w.stored(err); err != nil {
 		return err
 	}
-	w.buckets.recycler.hold(p, t, small, empty)
+	w.buckets.recycler.hold(p, t, h, empty)
 	fam.stamp(t)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,7 +56,8 @@ func TestRecyclingChangesNothing(t *testing.T) {
 					if r.IntN(20) == 0 {
 						ms.At(ms.Len() - 1).Histogram().DataPoints().At(0).SetFlags(pmetric.DefaultDataPointFlags.WithNoRecordedValue(true))
 					}
-					exponential(ms, "e", now.Add(-3*time.Hour), when, 2, int32(r.IntN(3)), []uint64{uint64(r.IntN(3)), 1, 5}, 1, order...)
+					counts := append([]uint64{uint64(r.IntN(3)), 1}, slices.Repeat([]uint64{r.Uint64N(9)}, r.IntN(3)*r.IntN(100))...)
+					exponential(ms, "e", now.Add(-3*time.Hour), when, 2, int32(r.IntN(3)), counts, 1, order...)
 				}
 				part.ResourceMetrics().MoveAndAppendTo(md.ResourceMetrics())
 			}
