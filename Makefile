@@ -231,9 +231,8 @@ load-replication: ## Three managers: one killed for a minute, one paused; PromQL
 	@scripts/load ./e2e TestTelemetryOfAGroup
 
 .PHONY: bench-scaling
-bench-scaling: binaries ## Disk, network and control writes of a node, for docs/sizing.md.
-	$(GO) run ./bench pace -nodes 250 -interval 10s -for 70s -only '^binnacle( remote)?$$' $(BENCH_ARGS)
-	$(GO) run ./bench bytes -nodes 5 -interval 10s
+bench-scaling: binaries ## A node's bytes for a remote engine and its control writes, for docs/sizing.md; needs Chromium.
+	$(GO) run ./bench enrolled -nodes 50 -for 10m -only '^binnacle remote$$' $(BENCH_ARGS)
 	@scripts/load ./e2e TestControlWrites
 
 .PHONY: bench-query

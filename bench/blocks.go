@@ -48,3 +48,5 @@ func blockBytes(dir string) (int64, error) {
 	}
 	return int64(dirBytes(block)), nil
 }
+
+func dirBytes(dir string) float64 { return float64((&server{dir: dir}).disk()) }

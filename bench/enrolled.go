@@ -27,7 +27,9 @@ func enrolled(ctx context.Context, o options) error {
 	fmt.Printf("A node serves %d requests a second, and sends %v every %v.\n", recordedRate, recorded, exportInterval)
 	ours, traced := defaultManager("binnacle"), defaultManager("binnacle with traces")
 	traced.getsSpans = true
-	servers, stop, err := startAll(ctx, o, slices.Concat([]contender{ours, traced}, besides(o, ours), []contender{promNative})...)
+	engine := absentEngine()
+	defer engine.Close()
+	servers, stop, err := startAll(ctx, o, slices.Concat([]contender{ours, traced, forwardingManager(engine.URL)}, besides(o, ours), []contender{promNative})...)
 	if err != nil {
 		return err
 	}
@@ -44,7 +46,12 @@ func enrolled(ctx context.Context, o options) error {
 		}
 	}
 	o.pace = exportInterval
-	p := newReplay(recorded)
+	p, started := newReplay(recorded), time.Now()
+	defer func() {
+		for _, s := range servers {
+			printQueues(s, o.nodes, time.Since(started))
+		}
+	}()
 	return paced(ctx, o, servers, func(node int) (func(*server) error, error) {
 		worker, err1 := p.nextMetrics(node, binnacle.ServiceGateway)
 		own, err2 := p.nextMetrics(node, binnacle.ServiceAgent)

@@ -40,9 +40,9 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "enrolled": enrolled, "traces": traces, "group": group, "query": query, "rollups": rollups, "bytes": nodeBytes, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"ingest": ingest, "churn": churn, "pace": pace, "enrolled": enrolled, "traces": traces, "group": group, "query": query, "rollups": rollups, "floor-server": floorServer}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of ingest, churn, pace, enrolled, traces, group, query, rollups or bytes")
+		return fmt.Errorf("want one of ingest, churn, pace, enrolled, traces, group, query or rollups")
 	}
 	o := options{rounds: 40, settle: 6 * time.Second}
 	switch args[0] {

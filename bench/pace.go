@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,9 +12,7 @@ import (
 // pace sends the exports of a synthetic fleet at the real interval, each node with its own
 // connection.
 func pace(ctx context.Context, o options) error {
-	away := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
-	defer away.Close()
-	ours := []contender{binnacleNative, forwardingManager(away.URL), binnacleClassic}
+	ours := []contender{binnacleNative, binnacleClassic}
 	servers, stop, err := startAll(ctx, o, slices.Concat(ours, besides(o, binnacleNative), []contender{victoria, promClassic, promNative})...)
 	if err != nil {
 		return err
@@ -25,16 +21,12 @@ func pace(ctx context.Context, o options) error {
 	for _, s := range servers {
 		s.ownConnections(o.nodes)
 	}
-	f, started := o.fleet(explicitHistograms), time.Now()
+	f := o.fleet(explicitHistograms)
 	fmt.Printf("A node sends %d points every %v.\n", pointsPerNode, o.pace)
-	err = paced(ctx, o, servers, func(node int) (func(*server) error, error) {
+	return paced(ctx, o, servers, func(node int) (func(*server) error, error) {
 		body, err := f.exportNode(node, time.Now())
 		return func(s *server) error { return s.sendOne(node, body) }, err
 	})
-	for _, s := range servers {
-		printQueue(s, o.nodes, time.Since(started))
-	}
-	return err
 }
 
 // paced has each node export once in each interval, at its own phase. export returns what sends
