@@ -26,13 +26,13 @@ const self = "bench"
 var (
 	binnacleNative  = manager("binnacle", "native")
 	binnacleClassic = manager("binnacle classic", "classic")
-	promClassic     = prometheus("prometheus", false)
-	promNative      = prometheus("prometheus nhcb", true)
-	promZeros       = withZeros(prometheus("prometheus nhcb, zeros", true))
+	promClassic     = prometheus("prometheus")
+	promNative      = prometheus("prometheus nhcb", convertHistograms)
+	promSameData    = withZeros(prometheus("prometheus nhcb, same data", convertHistograms, scopeLabels))
 	victoria        = victoriaMetrics("victoriametrics")
 
 	binnacleExpo = ofExponential(manager("binnacle, exponential", "native"))
-	promExpo     = ofExponential(prometheus("prometheus, exponential", false))
+	promExpo     = ofExponential(prometheus("prometheus, exponential"))
 	victoriaExpo = ofExponential(victoriaMetrics("victoriametrics, exponential"))
 )
 
@@ -87,13 +87,19 @@ func defaultManager(name string, flags ...string) contender {
 	}}
 }
 
-// prometheus runs Prometheus as its guide to OpenTelemetry advises: the OTLP
-// receiver, a window for late samples, and the labels that ours has.
-func prometheus(name string, nhcb bool) contender {
+// These switches of Prometheus's OTLP receiver make it store what a manager does by default.
+const (
+	convertHistograms = "convert_histograms_to_nhcb"
+	scopeLabels       = "promote_scope_metadata"
+)
+
+// prometheus runs Prometheus as its guide to OpenTelemetry advises, with the OTLP receiver and a
+// window for late samples. It turns on the given switches of that receiver.
+func prometheus(name string, switches ...string) contender {
 	return contender{name: name, binary: "prometheus", setup: func(s *server) ([]string, error) {
 		config := "global:\n  scrape_interval: 15s\nstorage:\n  tsdb:\n    out_of_order_time_window: 30m\notlp:\n  translation_strategy: UnderscoreEscapingWithSuffixes\n"
-		if nhcb {
-			config += "  convert_histograms_to_nhcb: true\n"
+		for _, key := range switches {
+			config += "  " + key + ": true\n"
 		}
 		file := filepath.Join(s.dir, "prometheus.yml")
 		if err := os.WriteFile(file, []byte(config), 0o644); err != nil {

@@ -29,7 +29,7 @@ func ingest(ctx context.Context, o options) error {
 
 // churn measures the CPU time when every round brings new nodes.
 func churn(ctx context.Context, o options) error {
-	return byTurns(ctx, o, "each series new", (*fleet).restart, binnacleNative, binnacleClassic, promNative, promZeros, promClassic, victoria)
+	return byTurns(ctx, o, "each series new", (*fleet).restart, binnacleNative, binnacleClassic, promNative, promSameData, promClassic, victoria)
 }
 
 // byTurns runs the servers in turns, in changing order, and prints their cost.
