@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,4 +28,12 @@ func TestPointsOnOneSeriesAreReported(t *testing.T) {
 		refused(t, s, stranger, md, 3, "another point of this request")
 	}
 	wantQuery(t, s, `sum(by_attribute) + sum(by_name) + sum(twice_count)`, now, `{} 6`)
+}
+
+func TestValuesThatAreEqualOnceTruncatedAreReported(t *testing.T) {
+	md, ms := payloadOf("service.name", "quay")
+	for _, end := range []string{"a", "b"} {
+		gauge(ms, "by_url", now, 1, "url", strings.Repeat("x", maxValueBytes)+end)
+	}
+	refused(t, openStore(t), stranger, md, 1, "values that differ only after 2048 bytes")
 }

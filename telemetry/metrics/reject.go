@@ -95,7 +95,8 @@ func (r *rejections) message(o Options) string {
 		case duplicate:
 			what = "another value is stored for the same time, two senders may share one identity"
 			if errors.Is(r.first[why], errCollision) {
-				what = "another point of this request has the same series and time, check for names that differ only in punctuation"
+				what = fmt.Sprintf("another point of this request has the same series and time, "+
+					"check for names that differ only in punctuation and for values that differ only after %d bytes", maxValueBytes)
 			}
 		case lateDelta:
 			what = "delta points out of order or sent twice"
