@@ -81,7 +81,7 @@ func TestDrillServiceCertificate(t *testing.T) {
 			return nil
 		})
 	}
-	t.Logf("five days before the expiry: %s", s.waitStatus(2*time.Minute, "cert.pem", "expiry"))
+	t.Logf("five days before the expiry: %s", s.waitStatus(2*time.Minute, "cert.pem", "expires"))
 
 	write(certFile, newCert)
 	waitListed("renewal ignored")
