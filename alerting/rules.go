@@ -102,13 +102,13 @@ func Rules() []Rule {
 		},
 		{
 			Name: "BinnacleCertificateEnds", Expr: `binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400`, Severity: Warning,
-			Summary:     "The certificate of the manager {{ $labels.instance }} expires within two weeks or has expired",
+			Summary:     "The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks",
 			Description: "Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.",
 		},
 		{
 			Name: "BinnacleNodeCertificateEnds", Severity: Warning,
 			Expr:        `min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400`,
-			Summary:     "The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks or has expired",
+			Summary:     "The certificate {{ $labels.file }} of node {{ $labels.node }} has expired or expires within two weeks",
 			Description: "Replace the certificate and its key on the node, which reloads them automatically. Run `binnacle nodes show` to see the expiry date.",
 		},
 		{
@@ -149,7 +149,7 @@ func Rules() []Rule {
 		},
 		{
 			Name: "BinnacleLicenseEnds", Expr: `min by (job) (binnacle_license_expires_seconds) < 14 * 86400`, Severity: Warning,
-			Summary:     "The license expires within two weeks or has expired",
+			Summary:     "The license has expired or expires within two weeks",
 			Description: "Run `binnacle license` to see the date, and `binnacle license simulate` to see what will happen. Nodes keep serving, but are eventually limited to the fallback rate.",
 		},
 		{

@@ -80,7 +80,7 @@ func TestAlertsReachPeople(t *testing.T) {
 		o.Alerts.Webhooks, o.Alerts.Alertmanagers = []string{direct.url}, []string{"http://" + addr}
 	})
 	expiry := m.set.NewGauge("binnacle_certificate_expiry_timestamp_seconds", nil)
-	summary := "The certificate of the manager " + m.name + " expires within two weeks or has expired"
+	summary := "The certificate of the manager " + m.name + " has expired or expires within two weeks"
 	direct.await(t, "firing prod: "+summary)
 
 	for _, c := range [][2]string{

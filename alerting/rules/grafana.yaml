@@ -331,7 +331,7 @@ groups:
           severity: warning
         annotations:
           description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
-          summary: The certificate of the manager {{ $labels.instance }} expires within two weeks or has expired
+          summary: The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -366,7 +366,7 @@ groups:
           severity: warning
         annotations:
           description: Replace the certificate and its key on the node, which reloads them automatically. Run `binnacle nodes show` to see the expiry date.
-          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks or has expired
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} has expired or expires within two weeks
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -611,7 +611,7 @@ groups:
           severity: warning
         annotations:
           description: Run `binnacle license` to see the date, and `binnacle license simulate` to see what will happen. Nodes keep serving, but are eventually limited to the fallback rate.
-          summary: The license expires within two weeks or has expired
+          summary: The license has expired or expires within two weeks
         data:
           - refId: situation
             datasourceUid: binnacle-metrics

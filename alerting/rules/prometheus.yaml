@@ -81,14 +81,14 @@ groups:
           severity: warning
         annotations:
           description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
-          summary: The certificate of the manager {{ $labels.instance }} expires within two weeks or has expired
+          summary: The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks
       - alert: BinnacleNodeCertificateEnds
         expr: min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels:
           severity: warning
         annotations:
           description: Replace the certificate and its key on the node, which reloads them automatically. Run `binnacle nodes show` to see the expiry date.
-          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} expires within two weeks or has expired
+          summary: The certificate {{ $labels.file }} of node {{ $labels.node }} has expired or expires within two weeks
       - alert: BinnacleNodeCertificateIgnored
         expr: max by (job, group, node, file) (binnacle_node_certificate_ignored) > 0
         for: 1m
@@ -141,7 +141,7 @@ groups:
           severity: warning
         annotations:
           description: Run `binnacle license` to see the date, and `binnacle license simulate` to see what will happen. Nodes keep serving, but are eventually limited to the fallback rate.
-          summary: The license expires within two weeks or has expired
+          summary: The license has expired or expires within two weeks
       - alert: BinnacleLicenseProblem
         expr: binnacle_license_problem == 1
         for: 10m
