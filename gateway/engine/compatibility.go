@@ -66,7 +66,7 @@ var namespaces = []namespace{
 
 	// Authentication.
 	{name: "auth/validator", module: jose.ValidatorNamespace, levels: atService | atEndpoint, shape: validatorShape{},
-		note: "an unknown algorithm or an insecure `jwk_url` is refused, because no token could pass. Unlike in KrakenD, [keys are cached by their source](outside-services.md#key-sets), briefly also without `cache`, and stay valid while the provider is down. Keys of unknown types are skipped"},
+		note: "an unknown algorithm or an insecure `jwk_url` is refused, because no token could pass. Unlike in KrakenD, [keys are cached by their source](outside-services.md#key-sets), briefly also without `cache`, and stay valid while the provider is down. Keys of unknown types are skipped. `leeway` is at least 1 s"},
 	{name: "auth/signer", module: jose.SignerNamespace, levels: atEndpoint, shape: jose.SignerConfig{},
 		note: "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries"},
 	{name: "auth/revoker", module: revokerconfig.Namespace, levels: atService, shape: revokerconfig.Config{},
