@@ -74,9 +74,7 @@ func (a *Aggregator) Demand(e Endpoint, nodes []binnacle.NodeID) map[binnacle.No
 		}
 		var newest int64
 		if s := a.senders[id]; s != nil {
-			for _, p := range s.processes {
-				newest = max(newest, p.last)
-			}
+			newest = s.newest().last
 		}
 		rates[id] = demandOf(d.nodes[id], newest, now.Sub(d.since))
 	}

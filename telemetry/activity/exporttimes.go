@@ -14,12 +14,7 @@ import (
 // exportBefore estimates when s sent the increase between two roll-up samples, by
 // counting intervals back from its newest export. All times are in Unix ns.
 func (s *sender) exportBefore(previous, sample int64) int64 {
-	newest := &process{}
-	for _, p := range s.processes {
-		if p.last > newest.last {
-			newest = p
-		}
-	}
+	newest := s.newest()
 	interval := newest.interval()
 	if interval == 0 {
 		return sample

@@ -212,9 +212,9 @@ func (in *ingest) cumulative(st *stream, known bool) (inc increase, from int64, 
 		from = max(cur.start, in.began)
 		if in.began == 0 {
 			from = in.firstFrom(cur)
-			if in.countedBefore(cur) { // it is only the base of the next point
-				inc, _ = subtract(cur, cur, &in.scratch)
-			}
+		}
+		if in.began == 0 && in.countedBefore(cur) || in.process.resumes(cur.t) { // it is only the base of the next point
+			inc, _ = subtract(cur, cur, &in.scratch)
 		}
 	} else {
 		var grown bool

@@ -17,7 +17,7 @@ const (
 	checkpointRate = 512 << 10
 	// forgetAfter is when silent unmanaged senders, processes, backends and
 	// endpoints are forgotten. It is far beyond what a spool holds, because a
-	// stream that is forgotten and comes back counts anew.
+	// stream that is forgotten and comes back counts anew. See also endProcesses.
 	forgetAfter = 7 * 24 * time.Hour
 	// sweepEvery is how often silent entries are looked for.
 	sweepEvery = 10 * time.Minute
@@ -129,14 +129,16 @@ func (a *Aggregator) sweep(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	old := now.Add(-forgetAfter).UnixNano()
+	crowded := a.crowded()
 	for id, s := range a.senders {
+		ended := s.endProcesses(now.UnixNano(), crowded)
 		for pid, p := range s.processes {
 			if p.last < old {
 				delete(s.processes, pid)
 			}
 		}
 		for hash, st := range s.streams {
-			if st.t < old {
+			if st.t < old || ended.include(st) {
 				delete(s.streams, hash)
 				st.sender = nil
 				a.streams--

@@ -36,11 +36,25 @@ func (s *sender) forgetTargets() {
 	}
 }
 
+// newest returns the process with the newest point, or an empty one.
+func (s *sender) newest() *process {
+	newest := &process{}
+	for _, p := range s.processes {
+		if p.last > newest.last {
+			newest = p
+		}
+	}
+	return newest
+}
+
 // process is one run of a sender's program. A draining worker and its successor
 // export concurrently, so each has its own interval.
 type process struct {
 	last int64    // time of the newest point, Unix ns
 	gaps [3]int64 // the latest export intervals, ns; 0 is unknown
+
+	ended   bool  // its streams were freed; see endProcesses
+	resumed int64 // time of its first point after that, Unix ns
 }
 
 // minLimit is the lowest result of process.limit: three intervals of 10 s. Nodes
