@@ -41,18 +41,27 @@ func enrolled(ctx context.Context, o options) error {
 	for _, s := range servers {
 		if !s.ours {
 			s.ownConnections(o.nodes)
-		} else if err := errors.Join(s.enroll(ctx, o.nodes, serving.Listener.Addr().String(), fail), s.openPage(ctx, fail)); err != nil {
+			continue
+		}
+		err := s.enroll(ctx, o.nodes, serving.Listener.Addr().String(), fail)
+		if err == nil && o.page {
+			err = s.openPage(ctx, fail)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
 	o.pace = exportInterval
-	p, started := newReplay(recorded), time.Now()
+	p, started := newReplay(recorded, o.nodes), time.Now()
 	defer func() {
 		for _, s := range servers {
 			printQueues(s, o.nodes, time.Since(started))
 		}
 	}()
 	return paced(ctx, o, servers, func(node int) (func(*server) error, error) {
+		if o.restarts {
+			p.restart(node)
+		}
 		worker, err1 := p.nextMetrics(node, binnacle.ServiceGateway)
 		own, err2 := p.nextMetrics(node, binnacle.ServiceAgent)
 		spans, err3 := p.nextSpans(node)

@@ -27,6 +27,8 @@ type options struct {
 
 	healthy     bool   // ingest, churn, pace: no request fails
 	exponential bool   // ingest: send exponential histograms
+	restarts    bool   // enrolled: each export comes from a new process
+	page        bool   // enrolled: a browser shows the manager's page
 	listen      string // floor-server: its address
 }
 
@@ -69,6 +71,8 @@ func run(ctx context.Context, args []string) (err error) {
 	f.DurationVar(&o.length, "for", 2*time.Minute, "how long pace, enrolled and group measure")
 	f.BoolVar(&o.healthy, "healthy", false, "let all requests succeed; otherwise a third of them fail (ingest, churn, pace)")
 	f.BoolVar(&o.exponential, "exponential", false, "send exponential histograms (ingest)")
+	f.BoolVar(&o.restarts, "restarts", false, "restart each node before each export, so that all series are new (enrolled)")
+	f.BoolVar(&o.page, "page", true, "keep each manager's page open in Chromium (enrolled)")
 	f.StringVar(&o.listen, "listen", "", "address of floor-server, which ingest starts itself")
 	if err := f.Parse(args[1:]); err != nil {
 		return err

@@ -15,18 +15,27 @@ import (
 // or histogram grows by its recorded value on average. It is not safe for concurrent use.
 type replay struct {
 	*recording
-	begin pcommon.Timestamp
 	work  map[string]pmetric.Metrics // a copy of the recorded metrics, which each export overwrites
-	sums  map[replayKey][]float64    // the cumulative values of each export, in the order of its points
+	lives []life                     // the current one of each node
 }
 
-type replayKey struct {
-	node    int
-	service string
+// life is the time from a node's start to its restart.
+type life struct {
+	number int
+	begin  pcommon.Timestamp
+	sums   map[string][]float64 // the cumulative values of each service, in the order of its points
 }
 
-func newReplay(r *recording) *replay {
-	p := &replay{recording: r, begin: pcommon.NewTimestampFromTime(time.Now()), work: map[string]pmetric.Metrics{}, sums: map[replayKey][]float64{}}
+func newLife(number int, begin time.Time) life {
+	return life{number, pcommon.NewTimestampFromTime(begin), map[string][]float64{}}
+}
+
+func newReplay(r *recording, nodes int) *replay {
+	p := &replay{recording: r, work: map[string]pmetric.Metrics{}}
+	begin := time.Now()
+	for range nodes {
+		p.lives = append(p.lives, newLife(0, begin))
+	}
 	for service, md := range r.metrics {
 		p.work[service] = pmetric.NewMetrics()
 		md.CopyTo(p.work[service])
@@ -34,18 +43,23 @@ func newReplay(r *recording) *replay {
 	return p
 }
 
+// restart replaces a node's processes by ones that began an interval ago. All their series are new.
+func (p *replay) restart(node int) {
+	p.lives[node] = newLife(p.lives[node].number+1, time.Now().Add(-exportInterval))
+}
+
 // nextMetrics returns the next export of a node's service.
 func (p *replay) nextMetrics(node int, service string) ([]byte, error) {
-	md, key := p.work[service], replayKey{node, service}
-	md.ResourceMetrics().At(0).Resource().Attributes().PutStr("service.instance.id", nodeName(node, 0))
-	s := step{sums: p.sums[key], begin: p.begin, now: pcommon.NewTimestampFromTime(time.Now())}
+	md, l := p.work[service], p.lives[node]
+	md.ResourceMetrics().At(0).Resource().Attributes().PutStr("service.instance.id", nodeName(node, l.number))
+	s := step{sums: l.sums[service], begin: l.begin, now: pcommon.NewTimestampFromTime(time.Now())}
 	recorded, stop := iter.Pull(metricsOf(p.metrics[service]))
 	defer stop()
 	for m := range metricsOf(md) {
 		was, _ := recorded()
 		s.advance(m, was)
 	}
-	p.sums[key] = s.sums
+	l.sums[service] = s.sums
 	return new(pmetric.ProtoMarshaler).MarshalMetrics(md)
 }
 
@@ -166,7 +180,7 @@ func (p *replay) nextSpans(node int) ([]byte, error) {
 		span.SetParentSpanID(renamedSpan(span.ParentSpanID(), salt))
 	}
 	for _, rs := range p.spans.ResourceSpans().All() {
-		rs.Resource().Attributes().PutStr("service.instance.id", nodeName(node, 0))
+		rs.Resource().Attributes().PutStr("service.instance.id", nodeName(node, p.lives[node].number))
 	}
 	return new(ptrace.ProtoMarshaler).MarshalTraces(p.spans)
 }

@@ -56,7 +56,7 @@ func traces(ctx context.Context, o options) error {
 	for span := range spansOf(recorded.spans) {
 		span.Attributes().RemoveIf(reserved)
 	}
-	p, perTurn := newReplay(recorded), o.rounds*o.nodes*recorded.spans.SpanCount()
+	p, perTurn := newReplay(recorded, o.nodes), o.rounds*o.nodes*recorded.spans.SpanCount()
 	all := make([]*turns, len(servers))
 	for i, s := range servers {
 		all[i] = &turns{s: s}
