@@ -79,7 +79,8 @@ func newAPI(o Options) *v1.API {
 		func(f http.HandlerFunc) http.HandlerFunc { return f },
 		adminStats{o.DB},
 		"",
-		false, // no admin calls
+		false,    // no admin calls
+		false, 0, // search, which is not routed
 		o.Log.With("part", "api"),
 		func(context.Context) v1.RulesRetriever { return ruleGroups(o.Rules) },
 		0, 0, 0, // remote read, which is not routed
