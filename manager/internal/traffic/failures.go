@@ -62,13 +62,14 @@ func (r *reading) readFailures(ctx context.Context, responses []count) error {
 // reported returns the failures in one of the counters by reason, and the processes that have it.
 func (r *reading) reported(ctx context.Context, s side, metric string) ([]failure, map[process]bool, error) {
 	counts, err := r.counts(ctx, s, metric)
-	var failed []failure
 	reports := map[process]bool{}
 	for _, c := range counts {
 		reports[c.process] = true
-		if c.n > 0 && c.reason != "" {
-			failed = append(failed, failure{count: c})
-		}
+	}
+	counts = slices.DeleteFunc(counts, func(c count) bool { return !(c.n > 0) || c.reason == "" })
+	failed := make([]failure, len(counts))
+	for i, c := range counts {
+		failed[i].count = c
 	}
 	return failed, reports, err
 }

@@ -93,17 +93,18 @@ func placeOf(l labels.Labels) place {
 		route:     route.Template(cmp.Or(l.Get(labelStockRoute), l.Get(labelRoute))),
 		errorType: l.Get(labelErrorType), reason: reason.Reason(l.Get(reason.Label)),
 	}
-	p.status, _ = strconv.Atoi(cmp.Or(l.Get(labelStatus), l.Get(labelOldStatus))) // 0 without a response
+	p.status = numberOf(cmp.Or(l.Get(labelStatus), l.Get(labelOldStatus))) // 0 without a response
 	p.outcome = binnacle.OutcomeOf(p.status, p.errorType)
+	outcome := l.Get(binnacle.LabelOutcome)
 	for o := range binnacle.NumOutcomes {
-		if o.String() == l.Get(binnacle.LabelOutcome) {
+		if o.String() == outcome {
 			p.outcome = o
 		}
 	}
 	if !slices.Contains(knownMethods, p.method) {
 		p.method = "_OTHER"
 	}
-	port, _ := strconv.Atoi(l.Get(labelPort))
+	port := numberOf(l.Get(labelPort))
 	if port < 0 || port == 80 && l.Has(labelStockRoute) {
 		port = 0 // krakend-otel reports 80 for every port
 	}
@@ -111,6 +112,15 @@ func placeOf(l labels.Labels) place {
 		p.backend = binnacle.MakeBackendID(address, port)
 	}
 	return p
+}
+
+// numberOf returns the number in a label, or 0 if there is none.
+func numberOf(label string) int {
+	if label == "" {
+		return 0 // Atoi would allocate an error
+	}
+	n, _ := strconv.Atoi(label)
+	return n
 }
 
 var knownMethods = []string{"", "GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH", "QUERY"}
