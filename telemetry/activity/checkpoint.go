@@ -101,6 +101,7 @@ func (a *Aggregator) adopt(c *checkpoint) {
 	for _, s := range c.senders {
 		a.senders[s.id] = s
 		a.streams += len(s.streams)
+		s.restoreFreed()
 		for _, st := range s.streams {
 			if st.bounds != nil { // share them with what comes in
 				st.bounds, _ = a.layouts.of(st.bounds.upper)

@@ -11,35 +11,44 @@ import (
 // crowded reports whether streams are scarce enough to take them from silent senders.
 func (t *tables) crowded() bool { return t.streams > t.o.MaxStreams/4*3 }
 
-// endProcesses marks the processes of s that have been silent for maxLimit while another one
-// has exported. If crowded is true, silence is enough. It returns the times of their last exports.
-func (s *sender) endProcesses(now int64, crowded bool) (ended lastExports) {
+// endProcesses marks and returns the processes of s that have been silent for maxLimit while
+// another one has exported. If crowded is true, silence is enough.
+func (s *sender) endProcesses(now int64, crowded bool) (ended []*process) {
 	if !crowded {
 		now = min(now, s.newest().last)
 	}
 	for _, p := range s.processes {
-		if !p.ended && p.last != 0 && now-p.last > maxLimit {
-			p.ended = true
-			ended = append(ended, p.last)
+		if p.freed != p.last && now-p.last > maxLimit {
+			p.freed = p.last
+			ended = append(ended, p)
 		}
 	}
 	return ended
 }
 
-// lastExports holds times of last exports, in Unix ns. They identify the streams of a process,
-// because a checkpoint does not say to which one a stream belongs.
-type lastExports []int64
-
-// include reports whether the newest point of st was part of one of the exports.
-func (l lastExports) include(st *stream) bool {
-	return slices.ContainsFunc(l, func(last int64) bool { return st.t <= last && last-st.t < int64(time.Second) })
+// isOf reports whether st belongs to one of the processes. A checkpoint does not say that, so a
+// restored stream belongs to the process whose last export had its newest point.
+func (st *stream) isOf(processes []*process) bool {
+	return slices.ContainsFunc(processes, func(p *process) bool {
+		return st.process == p || st.process == nil && sameExport(st.t, p.last)
+	})
 }
 
-// resumes notes the first point of a stream at time t. It reports whether that is part of the first
-// export since p was taken for ended, whose counts include what the freed streams have counted.
-func (p *process) resumes(t int64) bool {
-	if p.ended {
-		p.ended, p.resumed = false, t
+// sameExport reports whether a point of time t can be part of the export whose newest point is of time last.
+func sameExport(t, last int64) bool { return t <= last && last-t < int64(time.Second) }
+
+// restoreFreed marks the processes from a checkpoint that have no stream from their last export.
+func (s *sender) restoreFreed() {
+	kept := map[int64]bool{} // by Unix second
+	for _, st := range s.streams {
+		kept[st.t/int64(time.Second)] = true
 	}
-	return p.resumed != 0 && t-p.resumed < int64(time.Second)
+	for _, p := range s.processes {
+		if second := p.last / int64(time.Second); !kept[second] && !kept[second-1] {
+			p.freed = p.last
+		}
+	}
 }
+
+// mayRepeat reports whether the first point of a stream can include what a freed stream has counted.
+func (p *process) mayRepeat(first *point) bool { return p.freed != 0 && first.start < p.freed }

@@ -2,6 +2,8 @@ package activity
 
 import (
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,23 +57,112 @@ func TestEndedProcessesLeaveRoomForNewOnes(t *testing.T) {
 	}
 }
 
-func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
+func TestNodeAtItsLimitIsCountedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, Options{})
-		defer run(t, a)()
-		suspended, successor := newFakeNode("n1"), newFakeNode("n1")
+		var log strings.Builder
+		store := &memRollups{}
+		a := open(t, Options{MaxStreamsPerSender: 5, Rollups: store, Log: slog.New(slog.NewTextHandler(&log, nil))})
+		stop := run(t, a)
+		serveEachRoute(t, a, newFakeNode("n1"))
+		successor := newFakeNode("n1")
 		successor.process = "p2"
-		serveEachRoute(t, a, suspended)
 		for range 180 {
 			serveEachRoute(t, a, successor)
 		}
-		time.Sleep(time.Second)
-		feed(t, a, managed("n1", "default", 1), suspended.export(time.Now()))
+		stop()
 		wantClusterTotal(t, a, 181*5)
+		// The sweep after 20 minutes made room. Earlier requests must not show as a burst.
+		if got := store.increase(rollupNames[rollupNode], nil); got < 55*5 || got > 62*5 {
+			t.Errorf("the roll-up has %d requests; want about those of 60 exports", got)
+		}
+		if got := log.String(); !strings.Contains(got, "miss requests") || !strings.Contains(got, "example=n1") {
+			t.Errorf("got the log %q; want a warning about n1", got)
+		}
+	})
+}
 
-		suspended.serve("/new", 200, 1, 0.01)
-		serveEachRoute(t, a, suspended)
-		wantClusterTotal(t, a, 182*5+1)
+func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
+	type scene struct {
+		suspended *fakeNode
+		send      func(at time.Time)
+		restart   func()
+	}
+	for name, resume := range map[string]func(scene){
+		"whole export": func(s scene) { s.send(time.Now()) },
+		"after a restart of the manager": func(s scene) {
+			s.restart()
+			s.send(time.Now())
+		},
+		"one stream at first": func(s scene) {
+			all := s.suspended.streams
+			s.suspended.streams = all[:1]
+			s.send(time.Now())
+			s.suspended.streams = all
+			time.Sleep(time.Minute)
+			s.send(time.Now())
+		},
+		"old exports again": func(s scene) {
+			first := *s.suspended.streams[0]
+			s.suspended.streams[0].values = nil
+			s.send(s.suspended.start.Add(time.Second))
+			*s.suspended.streams[0] = first
+			s.send(s.suspended.start.Add(10 * time.Second))
+			s.send(time.Now())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := Options{Dir: t.TempDir()}
+				a := open(t, o)
+				stop := run(t, a)
+				defer func() { stop() }()
+				suspended, successor := newFakeNode("n1"), newFakeNode("n1")
+				successor.process = "p2"
+				serveEachRoute(t, a, suspended)
+				for range 180 {
+					serveEachRoute(t, a, successor)
+				}
+				resume(scene{
+					suspended: suspended,
+					send:      func(at time.Time) { feed(t, a, managed("n1", "default", 1), suspended.export(at)) },
+					restart: func() {
+						stop()
+						a = open(t, o)
+						stop = run(t, a)
+					},
+				})
+				wantClusterTotal(t, a, 181*5)
+				serveEachRoute(t, a, suspended)
+				wantClusterTotal(t, a, 182*5)
+			})
+		})
+	}
+}
+
+func TestStreamsAreFreedByProcessNotByTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, Options{})
+		stop := run(t, a)
+		old, running := newFakeNode("n1"), newFakeNode("n1")
+		running.process = "p2"
+		serveEachRoute(t, a, old)
+		serveEachRoute(t, a, running)
+		// From now on, both leave out some of their streams.
+		old.streams, running.streams = old.streams[:1], running.streams[:1]
+		feed(t, a, managed("n1", "default", 1), old.export(time.Now()))
+		for range 30 {
+			time.Sleep(time.Minute)
+			feed(t, a, managed("n1", "default", 1), running.export(time.Now()))
+		}
+		stop()
+		if a.streams != 5 {
+			t.Errorf("got %d streams; want the 5 of the running process", a.streams)
+		}
+		for _, st := range a.senders["n1"].streams {
+			if st.process.freed != 0 {
+				t.Error("a stream of the ended process was kept")
+			}
+		}
 	})
 }
 

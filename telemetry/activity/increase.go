@@ -130,15 +130,14 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 			hash = in.withVersion(hash, m.ScopeVersion, delta)
 		}
 		if st = in.sender.streams[hash]; st == nil {
-			if len(in.sender.streams) >= in.o.MaxStreamsPerSender || in.streams >= in.o.MaxStreams {
-				in.self.overStreams.Inc()
+			if !in.admitsStream() {
 				return
 			}
 			st, known = &stream{sender: in.sender}, false
 			in.sender.streams[hash] = st
 			in.streams++
 		}
-		st.sender = in.sender
+		st.sender, st.process = in.sender, in.process
 		if dp.Cell != nil {
 			dp.Cell.Of = st
 		}
@@ -180,6 +179,20 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 	}
 }
 
+// admitsStream reports whether in.cur may begin a stream, and otherwise counts why not.
+func (in *ingest) admitsStream() bool {
+	switch {
+	case in.process.freed != 0 && in.cur.t <= in.process.freed:
+		in.self.verdicts[outOfOrder].Inc()
+		return false
+	case len(in.sender.streams) >= in.o.MaxStreamsPerSender || in.streams >= in.o.MaxStreams:
+		in.self.overStreams.Inc()
+		in.newest, in.process.refused = max(in.newest, in.cur.t), in.cur.t
+		return false
+	}
+	return true
+}
+
 // newDelta records a delta point's time, and reports whether the point is new.
 func (st *stream) newDelta(t int64) bool {
 	if st.deltas == nil {
@@ -212,8 +225,10 @@ func (in *ingest) cumulative(st *stream, known bool) (inc increase, from int64, 
 		from = max(cur.start, in.began)
 		if in.began == 0 {
 			from = in.firstFrom(cur)
+		} else if sameExport(in.process.refused, in.began) { // it may be older, and have waited for room
+			from = 0
 		}
-		if in.began == 0 && in.countedBefore(cur) || in.process.resumes(cur.t) { // it is only the base of the next point
+		if in.began == 0 && in.countedBefore(cur) || in.process.mayRepeat(cur) { // it is only the base of the next point
 			inc, _ = subtract(cur, cur, &in.scratch)
 		}
 	} else {

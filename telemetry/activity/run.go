@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 const (
@@ -130,15 +132,19 @@ func (a *Aggregator) sweep(now time.Time) {
 	defer a.mu.Unlock()
 	old := now.Add(-forgetAfter).UnixNano()
 	crowded := a.crowded()
+	var refused binnacle.NodeID
 	for id, s := range a.senders {
 		ended := s.endProcesses(now.UnixNano(), crowded)
 		for pid, p := range s.processes {
+			if now.UnixNano()-p.refused < int64(sweepEvery) {
+				refused = id
+			}
 			if p.last < old {
 				delete(s.processes, pid)
 			}
 		}
 		for hash, st := range s.streams {
-			if st.t < old || ended.include(st) {
+			if st.t < old || st.isOf(ended) {
 				delete(s.streams, hash)
 				st.sender = nil
 				a.streams--
@@ -147,6 +153,10 @@ func (a *Aggregator) sweep(now time.Time) {
 		if len(s.streams) == 0 && s.info.LastSeen.UnixNano() < old {
 			delete(a.senders, id)
 		}
+	}
+	if refused != "" {
+		a.log.Warn("live activity and rollout gates miss requests, because senders have too many attribute sets; reduce their endpoints or attributes",
+			"example", refused, "limit_per_sender", a.o.MaxStreamsPerSender, "limit", a.o.MaxStreams)
 	}
 	gone := false
 	for id, k := range a.keys.byID {

@@ -53,8 +53,8 @@ type process struct {
 	last int64    // time of the newest point, Unix ns
 	gaps [3]int64 // the latest export intervals, ns; 0 is unknown
 
-	ended   bool  // its streams were freed; see endProcesses
-	resumed int64 // time of its first point after that, Unix ns
+	freed   int64 // last, as of when its streams were freed; see endProcesses
+	refused int64 // time of the newest point that found no room for its stream, Unix ns
 }
 
 // minLimit is the lowest result of process.limit: three intervals of 10 s. Nodes
@@ -114,8 +114,9 @@ func (p *process) exported(t int64) {
 // stream is one set of attributes of one metric of one process.
 type stream struct {
 	point
-	sender *sender // nil once it was forgotten, or until the first point
-	place  *place  // nil until the first point after a restart
+	sender  *sender  // nil once it was forgotten, or until the first point
+	process *process // nil until the first point after a restart, as is place
+	place   *place
 	// target and shared are where increases go while the sender runs revision. Only requests
 	// have a shared target, which collects the increases of a batch in its pending.
 	target, shared *target
