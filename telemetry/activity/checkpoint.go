@@ -30,11 +30,16 @@ import (
 //	keys     uvarint count, then each: id, total, last fed
 //	roll-ups uvarint count, then each: id, value, when written
 //	crc32c   of all before, 4 bytes little-endian; every version ends with it
+//
+// Two fields can be negative, which has no effect on the first readers of version 3. A process
+// whose streams were freed has that time, negated, in place of its oldest gap. A cumulative
+// stream that its process has left out has leftOutMark in place of the time of a delta point.
 const (
 	checkpointFile   = "activity.checkpoint"
 	checkpointMagic  = "binnacle-activity-3\n"
 	checkpointMagic2 = "binnacle-activity-2\n" // of the same length, as is
 	checkpointMagic1 = "binnacle-activity-1\n"
+	leftOutMark      = -1
 	// maxCheckpoint bounds what is read back: a million streams are some 150 MB.
 	maxCheckpoint = 1 << 30
 )
@@ -101,7 +106,6 @@ func (a *Aggregator) adopt(c *checkpoint) {
 	for _, s := range c.senders {
 		a.senders[s.id] = s
 		a.streams += len(s.streams)
-		s.restoreFreed()
 		for _, st := range s.streams {
 			if st.bounds != nil { // share them with what comes in
 				st.bounds, _ = a.layouts.of(st.bounds.upper)

@@ -99,7 +99,8 @@ func (r *reader) sender(layouts []*bounds) *sender {
 	for range r.len(5) {
 		id, p := r.str(), &process{last: r.int()}
 		for i := range p.gaps {
-			p.gaps[i] = max(0, r.int())
+			gap := r.int()
+			p.gaps[i], p.freed = max(0, gap), max(0, -gap)
 		}
 		s.processes[id] = p
 	}
@@ -123,8 +124,11 @@ func (r *reader) sender(layouts []*bounds) *sender {
 		if len(st.n) > maxBuckets || st.bounds != nil && len(st.n) != len(st.bounds.upper)+1 {
 			r.fail("a stream has the wrong number of buckets")
 		}
-		if t := r.int(); t != 0 { // nothing older is accepted: it may have been seen
-			st.deltas = &deltaTimes{t, t, t, t}
+		if t := r.int(); t != leftOutMark {
+			st.process = s.processAt(st.t)
+			if t != 0 { // nothing older is accepted: it may have been seen
+				st.deltas = &deltaTimes{t, t, t, t}
+			}
 		}
 		s.streams[hash] = st
 	}

@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"math"
@@ -154,9 +155,9 @@ func (w *writer) sender(s *sender) {
 	for id, p := range s.processes {
 		w.str(id)
 		w.int(p.last)
-		for _, g := range p.gaps {
-			w.int(g)
-		}
+		w.int(p.gaps[0])
+		w.int(p.gaps[1])
+		w.int(cmp.Or(-p.freed, p.gaps[2]))
 	}
 	w.uint(uint64(len(s.streams)))
 	for hash, st := range s.streams {
@@ -171,6 +172,10 @@ func (w *writer) sender(s *sender) {
 			w.int(int64(st.offset))
 		}
 		w.counts(st.n)
-		w.int(st.deltas.newest())
+		if st.deltas == nil && st.leftOut() {
+			w.int(leftOutMark)
+		} else {
+			w.int(st.deltas.newest())
+		}
 	}
 }

@@ -1,9 +1,6 @@
 package activity
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Each restart of a gateway begins new streams. This file frees those of the process before,
 // which would otherwise count against the limits until forgetAfter.
@@ -26,28 +23,25 @@ func (s *sender) endProcesses(now int64, crowded bool) (ended []*process) {
 	return ended
 }
 
-// isOf reports whether st belongs to one of the processes. A checkpoint does not say that, so a
-// restored stream belongs to the process whose last export had its newest point.
-func (st *stream) isOf(processes []*process) bool {
-	return slices.ContainsFunc(processes, func(p *process) bool {
-		return st.process == p || st.process == nil && sameExport(st.t, p.last)
-	})
-}
-
 // sameExport reports whether a point of time t can be part of the export whose newest point is of time last.
 func sameExport(t, last int64) bool { return t <= last && last-t < int64(time.Second) }
 
-// restoreFreed marks the processes from a checkpoint that have no stream from their last export.
-func (s *sender) restoreFreed() {
-	kept := map[int64]bool{} // by Unix second
-	for _, st := range s.streams {
-		kept[st.t/int64(time.Second)] = true
-	}
+// leftOut reports whether the process of st may have exported without it. The stream's time
+// then says nothing about its process.
+func (st *stream) leftOut() bool { return st.process == nil || !sameExport(st.t, st.process.last) }
+
+// processAt returns the process that has streams and whose last export includes the time t.
+// It returns nil unless there is exactly one.
+func (s *sender) processAt(t int64) (found *process) {
 	for _, p := range s.processes {
-		if second := p.last / int64(time.Second); !kept[second] && !kept[second-1] {
-			p.freed = p.last
+		if p.freed != p.last && sameExport(t, p.last) {
+			if found != nil {
+				return nil
+			}
+			found = p
 		}
 	}
+	return found
 }
 
 // mayRepeat reports whether the first point of a stream can include what a freed stream has counted.

@@ -101,6 +101,15 @@ func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
 			time.Sleep(time.Minute)
 			s.send(time.Now())
 		},
+		"one stream, then a restart of the manager": func(s scene) {
+			all := s.suspended.streams
+			s.suspended.streams = all[:1]
+			s.send(time.Now())
+			s.suspended.streams = all
+			s.restart()
+			time.Sleep(time.Minute)
+			s.send(time.Now())
+		},
 		"old exports again": func(s scene) {
 			first := *s.suspended.streams[0]
 			s.suspended.streams[0].values = nil
@@ -164,6 +173,43 @@ func TestStreamsAreFreedByProcessNotByTime(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Two processes export in the same second. Then one falls silent, and the other leaves out
+// most of its streams. In the end both send everything again.
+func TestLeftOutStreamsAreNotCountedTwice(t *testing.T) {
+	for _, restartAfter := range []int{0, 1, 29} {
+		t.Run(fmt.Sprintf("manager restarts after %d minutes", restartAfter), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				o := Options{Dir: t.TempDir()}
+				a := open(t, o)
+				stop := run(t, a)
+				defer func() { stop() }()
+				send := func(n *fakeNode) { feed(t, a, managed("n1", "default", 1), n.export(time.Now())) }
+				old, running := newFakeNode("n1"), newFakeNode("n1")
+				running.process = "p2"
+				serveEachRoute(t, a, old)
+				serveEachRoute(t, a, running)
+				send(old)
+				all := running.streams
+				running.streams = all[:1]
+				for minute := range 30 {
+					if minute == restartAfter {
+						stop()
+						a = open(t, o)
+						stop = run(t, a)
+					}
+					time.Sleep(time.Minute)
+					send(running)
+				}
+				running.streams = all
+				time.Sleep(time.Minute)
+				send(running)
+				send(old)
+				wantClusterTotal(t, a, 2*5)
+			})
+		})
+	}
 }
 
 func TestStreamsOutlastAnOutageOfTheirNode(t *testing.T) {

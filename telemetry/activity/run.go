@@ -3,6 +3,7 @@ package activity
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -144,7 +145,7 @@ func (a *Aggregator) sweep(now time.Time) {
 			}
 		}
 		for hash, st := range s.streams {
-			if st.t < old || st.isOf(ended) {
+			if st.t < old || slices.Contains(ended, st.process) {
 				delete(s.streams, hash)
 				st.sender = nil
 				a.streams--
@@ -155,7 +156,8 @@ func (a *Aggregator) sweep(now time.Time) {
 		}
 	}
 	if refused != "" {
-		a.log.Warn("live activity and rollout gates miss requests, because senders have too many attribute sets; reduce their endpoints or attributes",
+		a.log.Warn("live activity and rollout gates miss requests, because senders have too many streams; "+
+			"unless they have restarted in the last 25 minutes, reduce their endpoints or attributes",
 			"example", refused, "limit_per_sender", a.o.MaxStreamsPerSender, "limit", a.o.MaxStreams)
 	}
 	gone := false

@@ -115,8 +115,8 @@ func (p *process) exported(t int64) {
 type stream struct {
 	point
 	sender  *sender  // nil once it was forgotten, or until the first point
-	process *process // nil until the first point after a restart, as is place
-	place   *place
+	process *process // nil if a checkpoint does not tell it
+	place   *place   // nil until the first point after a restart
 	// target and shared are where increases go while the sender runs revision. Only requests
 	// have a shared target, which collects the increases of a batch in its pending.
 	target, shared *target
