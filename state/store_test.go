@@ -214,32 +214,27 @@ func TestWatch(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		all, some := s.Watch(ctx, ""), s.Watch(ctx, "b/")
+		wantBatch := func(ch <-chan []state.Change, want string) {
+			t.Helper()
+			var got strings.Builder
+			for _, c := range <-ch {
+				fmt.Fprintf(&got, "%s=%s deleted=%t;", c.Key, c.Value, c.Deleted)
+			}
+			if got.String() != want {
+				t.Fatalf("Watch: got %q; want %q", got.String(), want)
+			}
+		}
+		// Each commit is read before the next, because a batch may hold several.
 		if err := s.Txn(ctx, nil, []state.Op{state.OpPut("a", []byte("1")), state.OpPut("b/1", []byte("2"))}); err != nil {
 			t.Fatal(err)
 		}
+		wantBatch(all, "a=1 deleted=false;b/1=2 deleted=false;")
+		wantBatch(some, "b/1=2 deleted=false;")
 		if err := s.Delete(ctx, "b/1"); err != nil {
 			t.Fatal(err)
 		}
-		show := func(cs []state.Change) string {
-			var b strings.Builder
-			for _, c := range cs {
-				fmt.Fprintf(&b, "%s=%s deleted=%t;", c.Key, c.Value, c.Deleted)
-			}
-			return b.String()
-		}
-		for _, f := range []struct {
-			ch   <-chan []state.Change
-			want string
-		}{
-			{all, "a=1 deleted=false;b/1=2 deleted=false;"},
-			{all, "b/1= deleted=true;"},
-			{some, "b/1=2 deleted=false;"},
-			{some, "b/1= deleted=true;"},
-		} {
-			if got := show(<-f.ch); got != f.want {
-				t.Errorf("Watch: got %q; want %q", got, f.want)
-			}
-		}
+		wantBatch(all, "b/1= deleted=true;")
+		wantBatch(some, "b/1= deleted=true;")
 		cancel()
 		for range all {
 		}
