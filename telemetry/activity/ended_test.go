@@ -87,6 +87,12 @@ func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
 		send      func(at time.Time)
 		restart   func()
 	}
+	sendOneStream := func(s scene) {
+		all := s.suspended.streams
+		s.suspended.streams = all[:1]
+		s.send(time.Now())
+		s.suspended.streams = all
+	}
 	for name, resume := range map[string]func(scene){
 		"whole export": func(s scene) { s.send(time.Now()) },
 		"after a restart of the manager": func(s scene) {
@@ -94,20 +100,13 @@ func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
 			s.send(time.Now())
 		},
 		"one stream at first": func(s scene) {
-			all := s.suspended.streams
-			s.suspended.streams = all[:1]
-			s.send(time.Now())
-			s.suspended.streams = all
+			sendOneStream(s)
 			time.Sleep(time.Minute)
 			s.send(time.Now())
 		},
 		"one stream, then a restart of the manager": func(s scene) {
-			all := s.suspended.streams
-			s.suspended.streams = all[:1]
-			s.send(time.Now())
-			s.suspended.streams = all
+			sendOneStream(s)
 			s.restart()
-			time.Sleep(time.Minute)
 			s.send(time.Now())
 		},
 		"old exports again": func(s scene) {
@@ -203,7 +202,6 @@ func TestLeftOutStreamsAreNotCountedTwice(t *testing.T) {
 					send(running)
 				}
 				running.streams = all
-				time.Sleep(time.Minute)
 				send(running)
 				send(old)
 				wantClusterTotal(t, a, 2*5)
