@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
@@ -89,6 +90,7 @@ func (b *builder) observable(_ *module.Env, remote *config.Backend, next http.Ro
 	backend := preview.Backend{
 		Name: name, Hosts: remote.Host, Discovered: remote.SD == "dns", HeaderTimeout: b.Config.ResponseHeaderTimeout,
 		TLS: module.JSONText([]any{b.Config.ClientTLS, b.Config.AllowInsecureConnections}), Shadow: routing.IsShadow(remote), Concurrent: remote.ConcurrentCalls > 1,
+		SideEffects: httpbackend.HasSideEffects(remote),
 	}
 	if b.candidate {
 		backend.Parallel = slices.ContainsFunc(b.Config.Endpoints, func(e *config.EndpointConfig) bool {

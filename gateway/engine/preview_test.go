@@ -164,6 +164,7 @@ func TestPreview(t *testing.T) {
 			{"alg": "HS256", "jwk_url": "SHOP/keys", "disable_jwk_security": true, "cache": true, "roles_key": "roles", "roles": ["admin"]}}},
 		{"endpoint": "/merged", "backend": [{"url_pattern": "/a", "group": "a"}, {"url_pattern": "/b", "allow": ["id"]}]},
 		{"endpoint": "/files/*", "backend": [{"url_pattern": "/files"}]},
+		{"endpoint": "/redeem", "backend": [{"url_pattern": "/voucher", "extra_config": {"@side_effects": true}}]},
 		{"endpoint": "/slow", "backend": [{"url_pattern": "/slow"}]},
 		{"endpoint": "/large", "backend": [{"url_pattern": "/large"}]},
 		{"endpoint": "/table", "backend": [{"url_pattern": "/table"}]},
@@ -211,6 +212,8 @@ func TestPreview(t *testing.T) {
 		{name: "another host", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["TWIN"]`, verdict: compatible, want: "go to a different host", sends: true},
 		{name: "added field", request: "GET /merged", old: `["id"]`, new: `["id", "items"]`, verdict: compatible, want: "gain `items`"},
 		{name: "added header", request: "POST /orders", old: `"/orders", "method": "POST",`, new: `"/orders", "method": "POST", "input_headers": ["X-Tenant", "Content-Type"],`, verdict: compatible, want: "gain the header `X-Tenant` (not sent)"},
+		{name: "read with side effects", request: "GET /redeem", old: `"/redeem", "backend"`, new: `"/redeem", "input_headers": ["X-Tenant", "Content-Type"], "backend"`, verdict: compatible, want: "gain the header `X-Tenant` (not sent)"},
+		{name: "lost mark", request: "GET /redeem", old: `"/voucher", "extra_config": {"@side_effects": true}`, new: `"/vouchers"`, verdict: breaking, want: "have a different path (not sent)"},
 		{name: "added endpoint", request: "GET /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "backend": [{"url_pattern": "/new"}]},`, verdict: compatible, want: "404 becomes 200", sends: true},
 		{name: "limit", request: "GET /limited", old: `"max_rate": 1000, "capacity": 1000`, new: `"max_rate": 1, "capacity": 1`, verdict: partial, want: "cannot test the change to qos/ratelimit/router"},
 

@@ -12,6 +12,8 @@ type Settings struct {
 	Failover    Failover
 	Retry       Retry
 	HealthCheck HealthCheck
+	// SideEffects says that no call is idempotent, whatever its method.
+	SideEffects bool
 }
 
 // Failover says when a call goes to another host, and when a host is ejected for its calls.

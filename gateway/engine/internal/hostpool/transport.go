@@ -103,13 +103,15 @@ func (c *call) prepare() (err error) {
 	}
 	c.o.Budget.earn(c.o.Retry.Budget)
 	c.retries = c.o.Retry.Max
-	if c.stream != nil && isIdempotent(c.req.Method) {
+	if c.stream != nil && c.idempotent() {
 		c.held, c.stream, err = holdBody(c.req)
 	}
 	return err
 }
 
-func (c *call) replayable() bool { return c.stream == nil && isIdempotent(c.req.Method) }
+func (c *call) idempotent() bool { return isIdempotent(c.req.Method) && !c.o.SideEffects }
+
+func (c *call) replayable() bool { return c.stream == nil && c.idempotent() }
 
 // newAttempt gives an attempt timeouts only if another one can follow.
 func (c *call) newAttempt() *attempt {

@@ -136,7 +136,7 @@ func (r *replay) callDifferences() (out []difference, comparable bool) {
 	comparable = true
 	var paired []otherCall
 	for _, o := range others {
-		if slices.ContainsFunc(paired, func(p otherCall) bool { return isRead(o.Method) && len(diffCall(p.call, o.call)) == 0 }) {
+		if slices.ContainsFunc(paired, func(p otherCall) bool { return o.isRead() && len(diffCall(p.call, o.call)) == 0 }) {
 			continue
 		}
 		paired = append(paired, o)
@@ -155,7 +155,7 @@ func (r *replay) callDifferences() (out []difference, comparable bool) {
 		}
 	}
 	for _, c := range left {
-		d := differs(api.DiffCallLost, "", !isRead(c.Method))
+		d := differs(api.DiffCallLost, "", !c.isRead())
 		d.Backend = c.Backend.Name
 		out = append(out, d)
 	}
@@ -174,7 +174,7 @@ func gap(recorded []*call, c *call) int {
 // before, or if the running configuration did not let the request through.
 func (r *replay) added(o otherCall) difference {
 	status := r.sample.Outcome.Status
-	d := differs(api.DiffCallAdded, "", !isRead(o.Method) && status < http.StatusBadRequest || isRefusal(status))
+	d := differs(api.DiffCallAdded, "", !o.isRead() && status < http.StatusBadRequest || isRefusal(status))
 	d.Backend, d.Unsent = o.Backend.Name, !o.sent
 	return d
 }

@@ -16,7 +16,7 @@ func diffOrder(was, is []*call) (out []difference) {
 			swapped := slices.Index(is, after[i]) > slices.Index(is, after[j])
 			switch {
 			case !wasParallel && (!isParallel && swapped || isParallelCall(after[i]) && isParallelCall(after[j])):
-				out = append(out, orderDiffers(api.DiffCallOrderLost, before[i], before[j], !isRead(before[i].Method) || !isRead(before[j].Method)))
+				out = append(out, orderDiffers(api.DiffCallOrderLost, before[i], before[j], !before[i].isRead() || !before[j].isRead()))
 			case isParallel || !isParallelCall(before[i]) || !isParallelCall(before[j]):
 			case swapped:
 				out = append(out, orderDiffers(api.DiffCallOrderAdded, after[j], after[i], false))

@@ -181,7 +181,7 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 		return winner(unused[0], equal), false
 	}
 	if len(equal) > 0 {
-		if !isRead(c.Method) {
+		if !c.isRead() {
 			r.other = append(r.other, otherCall{call: c, repeated: true, standIn: equal[0]})
 		}
 		return winner(equal[0], equal), false
@@ -194,7 +194,7 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 		}
 	}
 	// A backend with client credentials would need a token, which takes a POST.
-	if r.live != nil && isRead(r.sample.Method) && isRead(c.Method) && c.Backend.Credentials == "" {
+	if r.live != nil && isRead(r.sample.Method) && c.isRead() && c.Backend.Credentials == "" && (nearest == nil || !nearest.Backend.SideEffects) {
 		r.other = append(r.other, otherCall{call: c, sent: true})
 		return nil, true
 	}

@@ -86,6 +86,8 @@ type Backend struct {
 	Shadow bool
 	// Concurrent says that concurrent_calls repeats each call, and uses the first good response.
 	Concurrent bool
+	// SideEffects says that its reads count as writes.
+	SideEffects bool
 	// Parallel says that the endpoint calls other backends at the same time. Only replays know it.
 	Parallel bool
 }
@@ -140,5 +142,8 @@ func newCall(b Backend, req *http.Request) *call {
 func (c *call) isEmpty() bool { return c.BodySum == sha256.Sum256(nil) }
 
 func hasBody(req *http.Request) bool { return req.Body != nil && req.Body != http.NoBody }
+
+// isRead reports whether c may be repeated.
+func (c *call) isRead() bool { return isRead(c.Method) && !c.Backend.SideEffects }
 
 func isRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }

@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/discovery"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
@@ -85,6 +86,7 @@ func hostSettings(service, backend config.ExtraConfig) hostpool.Settings {
 // backend with one host and no settings.
 func pooled(env *module.Env, remote *config.Backend, next http.RoundTripper) http.RoundTripper {
 	s := hostSettings(env.Config.ExtraConfig, remote.ExtraConfig)
+	s.SideEffects = httpbackend.HasSideEffects(remote)
 	several := remote.SD == "dns" || slices.ContainsFunc(remote.Host, func(h string) bool { return h != remote.Host[0] })
 	if (!several || s.Failover.Off) && s.Retry.Max == 0 && s.HealthCheck.Path == "" {
 		return next

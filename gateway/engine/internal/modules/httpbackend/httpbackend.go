@@ -13,7 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 )
 
-const clientName = "backend/http/client"
+const clientName, sideEffectsName = "backend/http/client", "@side_effects"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -27,6 +27,9 @@ var Module = module.Module{
 		EnterpriseKeys: []string{"client_tls", "proxy_address"},
 		Note:           "`send_body_on_redirect`, and Enterprise's [`no_redirect`](routes.md#redirects)",
 		Preview:        module.Contained, Traits: module.Fast,
+	}, {
+		Name: sideEffectsName, Levels: module.AtBackend, Preview: module.Contained, Traits: module.Fast, Check: checkSideEffects,
+		Note: "Marks a backend whose GETs change something. [Previews](preview.md#reads-with-side-effects) and retries treat them as writes.",
 	}},
 }
 
@@ -45,6 +48,20 @@ func errorsPitfalls(s *module.Survey, path string, _ module.Level, block any) {
 	if _, details := m["return_error_details"]; details && m["return_error_code"] == true {
 		s.Warn(path+"/return_error_code", "return_error_code is ignored while the block has the key return_error_details, as in KrakenD")
 	}
+}
+
+func checkSideEffects(s *module.Survey, path string, l module.Level, value any) {
+	if l != module.AtBackend {
+		s.Warn(path, "@side_effects is ignored here; move it to the extra_config of a backend")
+	} else if _, isBool := value.(bool); !isBool {
+		s.Warn(path, "@side_effects should be true or false; any other value counts as true")
+	}
+}
+
+// HasSideEffects reports whether a backend is marked so that its reads must not be repeated.
+func HasSideEffects(remote *config.Backend) bool {
+	value, marked := remote.ExtraConfig[sideEffectsName]
+	return marked && value != false
 }
 
 // RedirectPolicy reads no_redirect, which is on by default for the catch-all. Nil is the default policy, which follows redirects.
