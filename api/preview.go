@@ -130,6 +130,8 @@ type PreviewEndpoint struct {
 	// Untested lists changed settings that a preview cannot try, such as qos/ratelimit/router.
 	Untested    []string            `json:"untested,omitempty"`
 	Differences []PreviewDifference `json:"differences,omitempty"`
+	// Examples are the results of the candidate's @examples.
+	Examples []ExampleResult `json:"examples,omitempty"`
 	// Outcome is breaking, different, identical, not_previewed or no_traffic. Notes are sentences
 	// about what was not compared. The manager sets both.
 	Outcome string   `json:"outcome,omitempty"`

@@ -44,6 +44,7 @@ func add(sum *api.PreviewEndpoint, e api.PreviewEndpoint) {
 	sum.Change, sum.NotPreviewed = cmp.Or(sum.Change, e.Change), cmp.Or(sum.NotPreviewed, e.NotPreviewed)
 	sum.Compared, sum.Different = sum.Compared+e.Compared, sum.Different+e.Different
 	sum.Untested = union(sum.Untested, e.Untested)
+	sum.Examples = api.MergeExamples(sum.Examples, e.Examples)
 	for cause, n := range e.Skipped {
 		if sum.Skipped == nil {
 			sum.Skipped = map[string]int{}
