@@ -30,7 +30,8 @@ type PreviewVerdict string
 
 // The verdicts.
 const (
-	// PreviewIdentical means that all compared requests had the same responses and backend calls.
+	// PreviewIdentical means that each change was tried, and that all compared requests had the same
+	// responses and backend calls.
 	PreviewIdentical PreviewVerdict = "identical"
 	// PreviewCompatible means that there are differences, and none of them is breaking.
 	PreviewCompatible PreviewVerdict = "compatible"
@@ -123,6 +124,8 @@ type PreviewEndpoint struct {
 	// Compared counts the requests that were compared, and Different those with a difference.
 	Compared  int `json:"compared"`
 	Different int `json:"different"`
+	// Failed counts the compared requests that the candidate rejects or does not serve in full.
+	Failed int `json:"failed,omitempty"`
 	// Skipped counts the copied requests that could not be compared, by cause.
 	Skipped map[string]int `json:"skipped,omitempty"`
 	// NotPreviewed says why no request to the endpoint is copied.
@@ -132,8 +135,8 @@ type PreviewEndpoint struct {
 	Differences []PreviewDifference `json:"differences,omitempty"`
 	// Examples are the results of the candidate's @examples.
 	Examples []ExampleResult `json:"examples,omitempty"`
-	// Outcome is breaking, different, identical, not_previewed or no_traffic. Notes are sentences
-	// about what was not compared. The manager sets both.
+	// Outcome is breaking, different, identical, examples_passed, not_previewed or no_traffic. Notes are
+	// sentences about what was not compared. The manager sets both.
 	Outcome string   `json:"outcome,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
 }
@@ -145,6 +148,8 @@ const (
 	OutcomeIdentical    = "identical"
 	OutcomeNotPreviewed = "not_previewed"
 	OutcomeNoTraffic    = "no_traffic"
+	// OutcomeExamplesPassed is that of an added endpoint without traffic.
+	OutcomeExamplesPassed = "examples_passed"
 )
 
 // The kinds of differences. Those that begin with call are about backend calls.
@@ -160,6 +165,10 @@ const (
 	DiffHeaderValue     = "header_value"
 	DiffCookieLost      = "cookie_lost"
 	DiffAuthLost        = "auth_lost"
+	DiffFilterLost      = "filter_lost"
+	DiffCachePublic     = "cache_public"
+	DiffExample         = "example"
+	DiffUnreachable     = "unreachable"
 	DiffCallOrderLost   = "call_order_lost"
 	DiffCallOrderAdded  = "call_order_added"
 	DiffCallLost        = "call_lost"
@@ -181,20 +190,21 @@ const (
 type PreviewDifference struct {
 	Kind string `json:"kind"`
 	// Name is the path of a field, the name of a header, cookie, query parameter or auth block, the
-	// new method, or the url_pattern of the earlier call. A * stands for a name that may be data.
+	// new method, the url_pattern of the earlier call, an example, or what is unreachable.
+	// A * stands for a name that may be data.
 	Name string `json:"name,omitempty"`
 	// Backend is the url_pattern of the backend whose call differs.
 	Backend string `json:"backend,omitempty"`
 	// From and To are statuses. Reason and Detail say why the candidate fails the request.
-	// For DiffAuthLost, Detail is the setting that is lost, or empty if the whole block is.
+	// For DiffAuthLost and DiffFilterLost, Detail is the setting that is lost, or empty if the whole block is.
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	Detail string `json:"detail,omitempty"`
 	// Unsent marks a different call that was not sent.
 	Unsent bool `json:"unsent,omitempty"`
-	// Count is the number of compared requests that have the difference. It is 0 for DiffAuthLost,
-	// which follows from the configurations alone.
+	// Count is the number of compared requests that have the difference. It is 0 for one
+	// that is found without requests.
 	Count int `json:"count"`
 	// Breaking differences stop a rollout until they are accepted.
 	Breaking bool `json:"breaking"`

@@ -86,7 +86,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			if err != nil {
 				return err
 			}
-			for _, name := range []string{"preview-duration", "preview-samples", "live-calls", "accept"} {
+			for _, name := range []string{"preview-duration", "preview-samples", "preview-wait", "live-calls", "accept", "fail-on", "markdown"} {
 				if !preview && cmd.Flags().Changed(name) {
 					return usageError{fmt.Errorf("--%s requires --preview", name)}
 				}

@@ -75,10 +75,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, errRollout):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitRollout
-	case errors.Is(err, errBreaking):
+	case errors.Is(err, errBreaking), errors.Is(err, errDifferent):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitBreaking
-	case errors.Is(err, errInconclusive):
+	case errors.Is(err, errInconclusive), errors.Is(err, errPartial):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitInconclusive
 	}

@@ -230,6 +230,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.steps = b.withModules(b.chain())
 	b.gen.router, b.gen.outer = withCapitalMethods(b.Config.Endpoints, b.newRouter()), b.outer()
 	b.gen.hostStates, b.gen.quotas = failover.States(b.Env), quota.LedgerOf(b.Env)
+	b.gen.probes = b.Probes
 	discovery.Wait(b.Env)
 	go b.addresses.Run(b.Context, discovery.TTL(b.Env))
 	return b.gen, nil

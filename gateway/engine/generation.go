@@ -45,6 +45,8 @@ type generation struct {
 	// sampler is nil unless a preview runs; Engine.entry guards it. observed says the same to requests.
 	sampler  *preview.Sampler
 	observed atomic.Bool
+	// probes is empty except in a preview.
+	probes []preview.Probe
 	// serverCerts are those of tls, and clientCerts those of client_tls.
 	serverCerts, clientCerts certificates
 	// hostStates lists the hosts of the backends that have a pool.

@@ -25,7 +25,8 @@ func isolationOf(key string) *module.Namespace {
 
 // isolated is what isolate found in the service or in one endpoint.
 type isolated struct {
-	name string
+	name   string
+	config *config.EndpointConfig // nil for the service
 	// text has the settings that a preview tries, and stateful those that it cannot fully try, by name.
 	text       string
 	stateful   map[string]string
@@ -48,6 +49,8 @@ func (i *isolated) strip(extra config.ExtraConfig) {
 			}
 			if ok && n.Auth != nil {
 				i.auth[n.Name] = block
+			} else if n.Is(module.Restricts) || strings.HasPrefix(n.Name, "validation/") {
+				i.stateful[n.Name+" for requests that were not sampled"] += module.JSONText(extra[key])
 			}
 			continue
 		case module.Stateful:
@@ -123,7 +126,7 @@ func isolate(cfg *config.ServiceConfig) (service isolated, endpoints map[string]
 	service.text = module.JSONText([]any{cfg.ExtraConfig, cfg.ClientTLS, cfg.AllowInsecureConnections, cfg.Debug, cfg.Echo, cfg.WriteTimeout, cfg.ResponseHeaderTimeout})
 	endpoints = map[string]isolated{}
 	for _, e := range cfg.Endpoints {
-		i := isolated{name: previewName(e), reachesOut: service.reachesOut}
+		i := isolated{name: previewName(e), config: e, reachesOut: service.reachesOut}
 		i.strip(e.ExtraConfig)
 		for _, remote := range e.Backend {
 			if routing.IsShadow(remote) {
@@ -172,7 +175,8 @@ func isolateBoth(running, candidate *Config) (endpoints []api.PreviewEndpoint, u
 		}
 		if existed && exists {
 			e.Differences, e.Untested = diffAuth(before, after)
-			e.Untested = append(e.Untested, before.untested(after)...)
+			exposed, lost := diffSettings(before, after)
+			e.Differences, e.Untested = append(e.Differences, exposed...), slices.Concat(e.Untested, lost, before.untested(after))
 		}
 		if block := max(before.reachesOut, after.reachesOut); block != "" {
 			e.NotPreviewed = block + " cannot be isolated"

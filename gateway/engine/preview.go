@@ -96,6 +96,9 @@ func (b *builder) observable(_ *module.Env, remote *config.Backend, next http.Ro
 		backend.Parallel = slices.ContainsFunc(b.Config.Endpoints, func(e *config.EndpointConfig) bool {
 			return slices.Contains(e.Backend, remote) && proxyblock.CallsInParallel(e)
 		})
+		if !backend.Shadow {
+			b.addHostProbes(remote, backend)
+		}
 	}
 	for n, block := range table.Blocks(remote.ExtraConfig, module.AtBackend) {
 		if n.Credentials != nil && n.Credentials(block) != nil {
@@ -196,7 +199,7 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 	}
 	g.observed.Store(true)
 	g.begin()
-	return preview.Side{Handler: g.handler(nil), WriteTimeout: parsed.Server.WriteTimeout}, nil
+	return preview.Side{Handler: g.handler(nil), WriteTimeout: parsed.Server.WriteTimeout, Probes: g.probes}, nil
 }
 
 // PreviewBudget limits the CPU time of a Preview. Begin waits until a sample of that many bytes
@@ -211,5 +214,6 @@ type PreviewBudget interface {
 func (p *Preview) Run(ctx context.Context, conn io.ReadWriteCloser, o api.PreviewOrder, budget PreviewBudget, report func(api.PreviewFindings)) error {
 	c := p.comparer
 	c.Samples, c.LiveCalls, c.Duration, c.Budget = o.Samples, o.LiveCalls, time.Duration(o.Seconds*float64(time.Second)), budget
+	probeNew(ctx, &c)
 	return c.Run(ctx, conn, report)
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -81,6 +82,16 @@ func newPreviewShop(t *testing.T) *previewShop {
 			} else {
 				fmt.Fprint(w, `{"id": 1}`)
 			}
+			return
+		case "/lively", "/lively/v2":
+			jobs := []string{`[]`, `[{"n": 1}]`, `[{"n": 2, "due": true}, {"n": 3}]`}[mathrand.IntN(3)]
+			if mathrand.IntN(2) == 0 {
+				jobs += `, "discount": 5`
+			}
+			fmt.Fprintf(w, `{"ref": %q, "jobs": %s}`, rand.Text(), jobs)
+			return
+		case "/stock":
+			fmt.Fprintf(w, `{"ref": %q, "depot": %q}`, rand.Text(), s.URL)
 			return
 		case "/missing":
 			w.WriteHeader(http.StatusNotFound)
@@ -165,6 +176,8 @@ func TestPreview(t *testing.T) {
 		{"endpoint": "/merged", "backend": [{"url_pattern": "/a", "group": "a"}, {"url_pattern": "/b", "allow": ["id"]}]},
 		{"endpoint": "/files/*", "backend": [{"url_pattern": "/files"}]},
 		{"endpoint": "/redeem", "backend": [{"url_pattern": "/voucher", "extra_config": {"@side_effects": true}}]},
+		{"endpoint": "/lively", "backend": [{"url_pattern": "/lively"}]},
+		{"endpoint": "/stock", "backend": [{"url_pattern": "/stock"}]},
 		{"endpoint": "/slow", "backend": [{"url_pattern": "/slow"}]},
 		{"endpoint": "/large", "backend": [{"url_pattern": "/large"}]},
 		{"endpoint": "/table", "backend": [{"url_pattern": "/table"}]},
@@ -225,7 +238,7 @@ func TestPreview(t *testing.T) {
 		{name: "encoding", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "encoding": "string"`, verdict: breaking, want: "lose `customer`"},
 		{name: "wildcard", request: "GET /files/a/b", old: `"url_pattern": "/files"`, new: `"url_pattern": "/filez"`, verdict: breaking, want: "GET /files/*: 3 of 3 calls", sends: true},
 		{name: "catch-all", request: "GET /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/__catchall", "backend": [{"url_pattern": "/"}]},`, verdict: compatible, want: "other requests: 404 becomes 200", sends: true},
-		{name: "port", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["DEAD"]`, verdict: breaking, want: "200 becomes 500 (connection"},
+		{name: "port", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "host": ["DEAD"]`, verdict: breaking, want: "200 becomes 500 (connection", sends: true},
 		{name: "path", request: order, old: `"/o/{id}"`, new: `"/missing"`, verdict: breaking, want: "status 404", sends: true},
 		{name: "path with other data", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have a different path", sends: true},
 		{name: "path without live calls", request: order, old: `"/o/{id}"`, new: `"/o/1"`, verdict: breaking, want: "have a different path (not sent)", offline: true},
@@ -274,10 +287,27 @@ func TestPreview(t *testing.T) {
 		{name: "type of a write", request: "POST /orders", old: `"/orders",`, new: `"/orders", "input_headers": ["X-Tenant"],`, verdict: breaking, want: "lose the header `Content-Type`"},
 
 		{name: "type of a read", request: "GET /xml", old: `"output_encoding": "xml",`, new: `"output_encoding": "xml", "input_headers": ["X-Tenant"],`, verdict: compatible, want: "lose the header `Content-Type`", sends: true},
-		{name: "yaml gains", request: "GET /yaml", old: `"deny": ["items"]`, new: `"deny": []`, verdict: compatible, want: "gain `items`"},
+		{name: "yaml gains", request: "GET /yaml", old: `"deny": ["items"]`, new: `"deny": []`, verdict: breaking, want: "`deny` no longer removes `items` from the response of /yaml"},
 		{name: "yaml loses", request: "GET /yaml", old: `"deny": ["items"]`, new: `"deny": ["items", "id"]`, verdict: breaking, want: "lose `id`"},
 		{name: "gzip", request: "GET /gzip", old: `"no-op", "input_headers": [`, new: `"no-op", "input_headers": ["Accept-Encoding", `, verdict: compatible, want: "gain the header `Content-Encoding`", sends: true},
 		{name: "values of each call", request: "GET /versioned", old: `"/v1"`, new: `"/v2"`, verdict: compatible, want: "have a different path", sends: true},
+
+		{name: "deny becomes allow", request: "GET /yaml", old: `"deny": ["items"]`, new: `"allow": ["id", "at", "customer"]`, verdict: partial, want: "allow (`*` no longer returned)"},
+		{name: "lost allow", request: order, old: `, "allow": ["id"]`, new: ``, verdict: breaking, want: "GET /merged: `allow` no longer limits the fields of /b"},
+		{name: "rare field", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "deny": ["discount"]`, verdict: partial, want: "deny (`discount` no longer returned)"},
+		{name: "rare parameter", request: "GET /orders/7", old: `["page"]`, new: `["pages"]`, verdict: partial, want: "input_query_strings (`page` no longer forwarded)"},
+		{name: "shorter timeout", request: order, old: `"/orders/{id}",`, new: `"/orders/{id}", "timeout": "50s",`, verdict: partial, want: "timeout for slower requests"},
+		{name: "public cache", request: "GET /cart", old: `"endpoint": "/cart",`, new: `"endpoint": "/cart", "cache_ttl": "60s",`, verdict: breaking, want: "shared caches"},
+		{name: "only refusals", request: "GET /admin", old: `"url_pattern": "/admin"`, new: `"url_pattern": "/admim"`, verdict: partial, want: "serves none of 3"},
+		{name: "new and untried", request: order, old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "backend": [{"url_pattern": "/new"}]},`, verdict: partial, want: "added and untested"},
+		{name: "new and dead", request: order, old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "method": "POST", "backend": [{"host": ["DEAD"], "url_pattern": "/new"}]},`, verdict: breaking, want: "POST /new: the host of /new cannot be reached (connection refused)"},
+		{name: "new without TLS", request: order, old: `"url_pattern": "/large"`, new: `"url_pattern": "/large", "host": ["TLSSHOP"]`, verdict: breaking, want: "cannot be reached (TLS"},
+		{name: "new key set", request: order, old: `SHOP/keys`, new: `DEAD/keys`, verdict: breaking, want: "GET /cart: the key set at jwk_url cannot be reached"},
+		{name: "wrong value", request: order, old: `"/o/{id}"`, new: `"/o/{id}", "extra_config": {"modifier/lua-backend": {"post": "response.load():data():set('id', '12')"}}`, verdict: breaking, want: "have a different value in `id`"},
+		{name: "host with other data", request: "GET /stock", old: `"url_pattern": "/stock"`, new: `"url_pattern": "/stock", "host": ["TWIN"]`, verdict: breaking, want: "have a different value in `depot`", sends: true},
+		{name: "varying data", request: "GET /lively", old: `"endpoint": "/lively",`, new: `"endpoint": "/lively", "input_headers": ["X-Tenant"],`, verdict: compatible, want: "gain the header `X-Tenant`", sends: true},
+		{name: "varying data elsewhere", request: "GET /lively", old: `"url_pattern": "/lively"`, new: `"url_pattern": "/lively/v2", "host": ["TWIN"]`, verdict: compatible, want: "go to a different host", sends: true},
+		{name: "wrong value that varies", request: "GET /lively", old: `"backend": [{"url_pattern": "/lively"`, new: `"input_headers": ["X-Tenant"], "backend": [{"url_pattern": "/lively", "extra_config": {"modifier/lua-backend": {"post": "response.load():data():set('ref', 'x')"}}`, verdict: breaking, want: "have a different value in `ref`", sends: true},
 
 		{name: "large", request: "GET /large", old: `"url_pattern": "/large"`, new: `"url_pattern": "/large", "group": "g"`, verdict: inconclusive, want: "larger than 1 MiB"},
 		{name: "stream", request: "GET /events", old: `"url_pattern": "/events"`, new: `"url_pattern": "/other"`, verdict: inconclusive, want: "streams are not copied"},
@@ -293,7 +323,7 @@ func TestPreview(t *testing.T) {
 					t.Run("fast="+fast, func(t *testing.T) {
 						shop, twin := newPreviewShop(t), newPreviewShop(t)
 						dead := fmt.Sprintf("http://127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
-						fill := strings.NewReplacer("SHOP", shop.URL, "TWIN", twin.URL, "DEAD", dead, "FAST", fast).Replace
+						fill := strings.NewReplacer("TLSSHOP", strings.Replace(shop.URL, "http", "https", 1), "SHOP", shop.URL, "TWIN", twin.URL, "DEAD", dead, "FAST", fast).Replace
 						if !strings.Contains(base, c.old) {
 							t.Fatalf("the configuration has no %s", c.old)
 						}

@@ -21,20 +21,28 @@ func judged(list endpoints, nodeStates ...string) *api.Preview {
 func TestVerdictAndWaiting(t *testing.T) {
 	busy, idle := api.PreviewEndpoint{Endpoint: "GET /busy", Compared: 10}, api.PreviewEndpoint{Endpoint: "GET /idle", Change: api.PreviewChanged}
 	with := func(e api.PreviewEndpoint, change string) api.PreviewEndpoint { e.Change = change; return e }
+	example := func(change, outcome string) api.PreviewEndpoint {
+		return api.PreviewEndpoint{Endpoint: "GET /e", Change: change, Examples: []api.ExampleResult{{Name: "#1", Outcome: outcome}}}
+	}
 	const sampling = api.PreviewNodeSampling
 	for name, c := range map[string]struct {
 		p       *api.Preview
 		verdict api.PreviewVerdict
 		waiting string
 	}{
-		"no node":            {judged(nil), api.PreviewInconclusive, ""},
-		"only health checks": {judged(endpoints{{Endpoint: api.PreviewOtherRequests, Compared: 99}}, sampling), api.PreviewInconclusive, "requests to any endpoint (0 of 10)"},
-		"change untried":     {judged(endpoints{busy, idle}, sampling), api.PreviewInconclusive, "requests to GET /idle (0 of 10)"},
-		"one of two tried":   {judged(endpoints{with(busy, api.PreviewChanged), idle}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
-		"added":              {judged(endpoints{busy, with(idle, api.PreviewAdded)}, sampling), api.PreviewIdentical, ""},
-		"removed and unused": {judged(endpoints{busy, with(idle, api.PreviewRemoved)}, sampling), api.PreviewIdentical, "requests to GET /idle (0 of 10)"},
-		"a node is late":     {judged(endpoints{busy}, sampling, api.PreviewNodeStarting), api.PreviewIdentical, "1 node to start the candidate"},
-		"a node refuses":     {judged(endpoints{busy, idle}, sampling, api.PreviewNodeFailed), api.PreviewBreaking, ""},
+		"no node":                     {judged(nil), api.PreviewInconclusive, ""},
+		"only health checks":          {judged(endpoints{{Endpoint: api.PreviewOtherRequests, Compared: 99}}, sampling), api.PreviewInconclusive, "requests to any endpoint (0 of 10)"},
+		"change untried":              {judged(endpoints{busy, idle}, sampling), api.PreviewInconclusive, "requests to GET /idle (0 of 10)"},
+		"one of two tried":            {judged(endpoints{with(busy, api.PreviewChanged), idle}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
+		"added":                       {judged(endpoints{busy, with(idle, api.PreviewAdded)}, sampling), api.PreviewPartial, ""},
+		"removed and unused":          {judged(endpoints{busy, with(idle, api.PreviewRemoved)}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
+		"a repair fails":              {judged(endpoints{{Endpoint: "GET /a", Change: api.PreviewChanged, Compared: 10, Failed: 10}}, sampling), api.PreviewPartial, ""},
+		"an example passes":           {judged(endpoints{example(api.PreviewAdded, api.ExamplePassed)}, api.PreviewNodeDone), api.PreviewCompatible, ""},
+		"an example fails":            {judged(endpoints{busy, example("", api.ExampleFailed)}, sampling), api.PreviewBreaking, ""},
+		"an example is untested":      {judged(endpoints{busy, example(api.PreviewAdded, api.ExampleUntested)}, sampling), api.PreviewPartial, ""},
+		"only an example of a change": {judged(endpoints{example(api.PreviewChanged, api.ExamplePassed)}, api.PreviewNodeDone), api.PreviewPartial, ""},
+		"a node is late":              {judged(endpoints{busy}, sampling, api.PreviewNodeStarting), api.PreviewIdentical, "1 node to start the candidate"},
+		"a node refuses":              {judged(endpoints{busy, idle}, sampling, api.PreviewNodeFailed), api.PreviewBreaking, ""},
 	} {
 		if waiting := Waiting(c.p); c.p.Verdict != c.verdict || waiting != c.waiting {
 			t.Errorf("%s: got %s, waiting for %q; want %s, %q", name, c.p.Verdict, waiting, c.verdict, c.waiting)

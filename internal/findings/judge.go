@@ -22,6 +22,12 @@ func Judge(p *api.Preview) {
 			e.Outcome = api.OutcomeNotPreviewed
 		}
 		e.Notes = notes(*e)
+		for _, x := range e.Examples {
+			d := api.PreviewDifference{Kind: api.DiffExample, Name: x.Name, Detail: x.Detail, Breaking: true}
+			if x.Outcome == api.ExampleFailed && !slices.ContainsFunc(e.Differences, func(have api.PreviewDifference) bool { return identity(have) == identity(d) }) {
+				e.Differences = append(e.Differences, d)
+			}
+		}
 		for j := range e.Differences {
 			e.Differences[j].Text = describe(e.Differences[j], e.Compared)
 		}
@@ -32,16 +38,46 @@ func Judge(p *api.Preview) {
 
 func outcome(e api.PreviewEndpoint) string {
 	switch {
-	case slices.ContainsFunc(e.Differences, func(d api.PreviewDifference) bool { return d.Breaking }):
+	case slices.ContainsFunc(e.Differences, func(d api.PreviewDifference) bool { return d.Breaking }), hasExample(e, api.ExampleFailed):
 		return api.OutcomeBreaking
 	case len(e.Differences) > 0:
 		return api.OutcomeDifferent
 	case e.Compared > 0:
 		return api.OutcomeIdentical
+	case e.Change == api.PreviewAdded && hasExample(e, api.ExamplePassed):
+		return api.OutcomeExamplesPassed
 	case e.NotPreviewed != "" || len(e.Skipped) > 0:
 		return api.OutcomeNotPreviewed
 	}
 	return api.OutcomeNoTraffic
+}
+
+func hasExample(e api.PreviewEndpoint, outcome string) bool {
+	return slices.ContainsFunc(e.Examples, func(x api.ExampleResult) bool { return x.Outcome == outcome })
+}
+
+// Untested reports whether a change of e was not tested, in whole or in part.
+func Untested(e api.PreviewEndpoint) bool {
+	return len(e.Untested) > 0 || untried(e) || e.Change != "" && hasExample(e, api.ExampleUntested)
+}
+
+// ServiceUntested reports the same of the changes that belong to no listed endpoint.
+func ServiceUntested(p *api.Preview) bool {
+	return len(p.Untested) > 0 || p.Omitted > 0 && p.Endpoints[len(p.Endpoints)-1].Change != ""
+}
+
+// untried reports whether a change of e has met no request that the candidate serves. Examples
+// stand in for requests only where no client depends on more than they state.
+func untried(e api.PreviewEndpoint) bool {
+	switch {
+	case e.Change == "":
+		return false
+	case e.Change == api.PreviewRemoved:
+		return e.Compared == 0
+	case e.Change == api.PreviewAdded && hasExample(e, api.ExamplePassed):
+		return false
+	}
+	return e.Failed == e.Compared
 }
 
 // needsEvidence reports whether the candidate may break the clients of e. An endpoint that is
@@ -57,21 +93,23 @@ func isEvidence(e api.PreviewEndpoint) bool {
 
 func verdict(p *api.Preview) api.PreviewVerdict {
 	var compared, tested, missing, different bool
-	partial := len(p.Untested) > 0
+	partial := ServiceUntested(p)
 	for _, e := range p.Endpoints {
 		if e.Outcome == api.OutcomeBreaking {
 			return api.PreviewBreaking
 		}
-		compared, different = compared || isEvidence(e) && e.Compared > 0, different || e.Outcome == api.OutcomeDifferent
-		tested, missing = tested || needsEvidence(e) && e.Compared > 0, missing || needsEvidence(e) && e.Compared == 0
-		partial = partial || len(e.Untested) > 0 || e.Change == api.PreviewAffected && e.Compared == 0
+		tried := e.Compared > 0 || e.Change != "" && hasExample(e, api.ExamplePassed)
+		compared = compared || isEvidence(e) && tried
+		different = different || e.Outcome == api.OutcomeDifferent || e.Outcome == api.OutcomeExamplesPassed
+		tested, missing = tested || needsEvidence(e) && tried, missing || needsEvidence(e) && !tried
+		partial = partial || Untested(e)
 	}
 	switch {
 	case countNodes(p, api.PreviewNodeFailed) > 0:
 		return api.PreviewBreaking
 	case !compared || missing && !tested:
 		return api.PreviewInconclusive
-	case missing || partial:
+	case partial:
 		return api.PreviewPartial
 	case different:
 		return api.PreviewCompatible

@@ -14,6 +14,7 @@ const (
 	maxEndpoints           = 1000
 	maxDifferences         = 500
 	maxEndpointDifferences = 20
+	maxExamples            = 500
 )
 
 // Merge adds up the findings of several nodes, sorts them by importance, and drops the least
@@ -43,6 +44,7 @@ func union(a, b []string) []string {
 func add(sum *api.PreviewEndpoint, e api.PreviewEndpoint) {
 	sum.Change, sum.NotPreviewed = cmp.Or(sum.Change, e.Change), cmp.Or(sum.NotPreviewed, e.NotPreviewed)
 	sum.Compared, sum.Different = sum.Compared+e.Compared, sum.Different+e.Different
+	sum.Failed += e.Failed
 	sum.Untested = union(sum.Untested, e.Untested)
 	sum.Examples = api.MergeExamples(sum.Examples, e.Examples)
 	for cause, n := range e.Skipped {
@@ -79,7 +81,7 @@ func trim(f *api.PreviewFindings) {
 	if n := len(f.Endpoints) - maxEndpoints; n > 0 {
 		f.Endpoints, f.Omitted = f.Endpoints[:maxEndpoints], f.Omitted+n
 	}
-	left := maxDifferences
+	left, examplesLeft := maxDifferences, maxExamples
 	for i := range f.Endpoints {
 		e := &f.Endpoints[i]
 		slices.SortFunc(e.Differences, func(a, b api.PreviewDifference) int {
@@ -89,6 +91,14 @@ func trim(f *api.PreviewFindings) {
 		// Each endpoint keeps its worst difference, so that its outcome stays the same.
 		e.Differences = e.Differences[:min(len(e.Differences), maxEndpointDifferences, max(left, 1))]
 		left -= len(e.Differences)
+		if len(e.Examples) > max(examplesLeft, 1) { // likewise
+			worst := func(x api.ExampleResult) int {
+				return slices.Index([]string{api.ExampleUntested, api.ExampleFailed}, x.Outcome)
+			}
+			slices.SortStableFunc(e.Examples, func(a, b api.ExampleResult) int { return worst(b) - worst(a) })
+			e.Examples = e.Examples[:max(examplesLeft, 1)]
+		}
+		examplesLeft -= len(e.Examples)
 	}
 }
 
@@ -109,10 +119,14 @@ func rank(e api.PreviewEndpoint) int {
 		return 0
 	case o == api.OutcomeDifferent:
 		return 1
-	case e.Change != "" && e.Change != api.PreviewAffected:
+	case (e.Change != "" && e.Change != api.PreviewAffected || len(e.Untested) > 0) && e.Compared > 0:
 		return 2
-	case o != api.OutcomeNoTraffic:
+	case e.Change != "" && e.Change != api.PreviewAffected || len(e.Untested) > 0:
 		return 3
+	case o != api.OutcomeNoTraffic:
+		return 4
+	case e.Change != "":
+		return 5
 	}
-	return 4
+	return 6
 }

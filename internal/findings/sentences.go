@@ -56,6 +56,18 @@ func describe(d api.PreviewDifference, compared int) string {
 		return "the endpoint no longer checks `" + d.Detail + "` in `" + d.Name + "`"
 	case d.Kind == api.DiffAuthLost:
 		return "the endpoint no longer checks `" + d.Name + "`"
+	case d.Kind == api.DiffFilterLost && d.Name != "":
+		return "`" + d.Detail + "` no longer removes `" + d.Name + "` from the response of " + d.Backend
+	case d.Kind == api.DiffFilterLost:
+		return "`" + d.Detail + "` no longer limits the fields of " + d.Backend
+	case d.Kind == api.DiffExample:
+		return "the example " + d.Name + " fails: " + d.Detail
+	case d.Kind == api.DiffCachePublic:
+		return "`cache_ttl` lets shared caches store responses that need authentication"
+	case d.Kind == api.DiffUnreachable && d.Reason != "":
+		return d.Name + " cannot be reached (" + reason.Reason(d.Reason).Describe().Text + ")"
+	case d.Kind == api.DiffUnreachable:
+		return d.Name + " gives no usable response"
 	case d.Name == "." && wholePredicates[d.Kind] != "":
 		return share + " responses " + wholePredicates[d.Kind]
 	}
@@ -105,8 +117,22 @@ func notes(e api.PreviewEndpoint) (out []string) {
 	if len(e.Untested) > 0 {
 		out = append(out, "a preview cannot test the change to "+strings.Join(e.Untested, ", "))
 	}
-	if e.Outcome == api.OutcomeNoTraffic && e.Change != "" && e.Change != api.PreviewAffected {
+	for _, x := range e.Examples {
+		if x.Outcome == api.ExampleUntested {
+			out = append(out, "the example "+x.Name+" is untested: "+x.Detail)
+		}
+	}
+	switch {
+	case !untried(e) || e.Outcome == api.OutcomeBreaking:
+	case e.Compared > 0:
+		out = append(out, "untested, because the candidate serves none of "+words.Count(e.Compared, "compared request"))
+	case e.Outcome == api.OutcomeNoTraffic && e.Change == api.PreviewAdded && len(e.Examples) == 0:
+		out = append(out, "added and untested, because it had no traffic and has no @examples")
+	case e.Outcome == api.OutcomeNoTraffic && e.Change != api.PreviewAffected:
 		out = append(out, e.Change+", and had no traffic")
+	}
+	if slices.ContainsFunc(e.Differences, func(d api.PreviewDifference) bool { return strings.Contains(d.Name, "*") && d.Count > 0 }) {
+		out = append(out, "a `*` stands for a name that may be data; binnacle try shows the whole response")
 	}
 	return out
 }
@@ -148,6 +174,7 @@ func countOutcomes(endpoints []api.PreviewEndpoint) string {
 		{api.OutcomeBreaking, "has breaking differences", "have breaking differences"},
 		{api.OutcomeDifferent, "has compatible differences", "have compatible differences"},
 		{api.OutcomeIdentical, "is identical", "are identical"},
+		{api.OutcomeExamplesPassed, "is new and passes its examples", "are new and pass their examples"},
 		{api.OutcomeNotPreviewed, "was not previewed", "were not previewed"},
 		{api.OutcomeNoTraffic, "had no traffic", "had no traffic"},
 	} {

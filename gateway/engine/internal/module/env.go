@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/httpcache"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/luralog"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
@@ -63,6 +64,9 @@ type Env struct {
 	// HTTP builds the client of a backend, and the proxy that calls through it.
 	HTTP func(*config.Backend) (client.HTTPRequestExecutor, proxy.Proxy)
 
+	// Probes are those of the build so far.
+	Probes []preview.Probe
+
 	grants     Grants
 	file       *krakendfile.File
 	paths      map[any]string // of endpoints and backends
@@ -81,6 +85,13 @@ type Grants struct {
 	Node *node.Access
 	// Elsewhere says that the configuration is for other machines.
 	Elsewhere bool
+}
+
+// AddProbe adds a probe if env builds for a preview. e is nil for an async agent, which has none.
+func (env *Env) AddProbe(e *config.EndpointConfig, name, target string, run func(context.Context) error) {
+	if env.Scripts.Preview && e != nil {
+		env.Probes = append(env.Probes, preview.Probe{Endpoint: e, Name: name, Target: target, Run: run})
+	}
 }
 
 // Generation is the configuration that is being built, as it will be served.

@@ -30,9 +30,11 @@ func (n noise) with(more []difference) noise { return slices.Concat(n, more) }
 
 // filter removes the noise from differences, in place.
 func (n noise) filter(differences []difference) []difference {
-	return slices.DeleteFunc(differences, func(d difference) bool {
-		return slices.ContainsFunc(n, func(known difference) bool { return known.Kind == d.Kind && known.Name == d.Name })
-	})
+	return slices.DeleteFunc(differences, n.has)
+}
+
+func (n noise) has(d difference) bool {
+	return slices.ContainsFunc(n, func(known difference) bool { return known.Kind == d.Kind && known.Name == d.Name })
 }
 
 // diffCall compares a call with a recorded one. Only losses are marked as breaking here.
@@ -192,6 +194,12 @@ func replacesInput(d difference) bool {
 		return d.Name == "Host" // it replaces the host of the URL
 	}
 	return d.Kind == api.DiffCallHeaderValue && !namesGateway(d.Name)
+}
+
+// asksElsewhere reports whether the response comes from another source. Unlike one more header or
+// parameter, that is no reason for other data.
+func asksElsewhere(d difference) bool {
+	return replacesInput(d) || d.Kind == api.DiffCallHost || d.Kind == api.DiffCallAdded
 }
 
 func (r *replay) sentCalls() bool {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/luraproject/lura/v2/config"
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -33,6 +34,16 @@ const (
 type Side struct {
 	Handler      http.Handler
 	WriteTimeout time.Duration
+	Probes       []Probe
+}
+
+// A Probe tries something outside the node that an endpoint depends on. A preview runs those that
+// only the candidate has.
+type Probe struct {
+	Endpoint *config.EndpointConfig
+	// Name is shown, and has no values. Target is not shown, and is equal for equal probes.
+	Name, Target string
+	Run          func(context.Context) error
 }
 
 // Budget limits the CPU time of a Comparer.
@@ -54,7 +65,8 @@ type Comparer struct {
 	Duration  time.Duration
 	Budget    Budget
 
-	live *rate.Limiter // nil without LiveCalls
+	live   *rate.Limiter // nil without LiveCalls
+	scores *scoreboard
 }
 
 // Run compares until Duration has passed, ctx ends or the Sampler closes conn. It calls report at
@@ -68,7 +80,7 @@ func (c *Comparer) Run(ctx context.Context, conn io.ReadWriteCloser, report func
 	if err := encoder.Encode(c.plan()); err != nil {
 		return fmt.Errorf("send the plan to the worker: %w", err)
 	}
-	if c.LiveCalls {
+	if c.scores = new(scoreboard); c.LiveCalls {
 		c.live = rate.NewLimiter(liveCallsPerSecond, liveCallsPerSecond)
 	}
 	results, samples := newTally(c.Endpoints, c.Untested), make(chan *sample)
@@ -146,8 +158,15 @@ func (c *Comparer) compareWithin(ctx context.Context, pace *rate.Limiter, s *sam
 	if s.Skip != "" {
 		return result{skipped: s.Skip}, true
 	}
+	r = c.compare(ctx, s)
+	return r, ctx.Err() == nil
+}
+
+// paced runs a few replays of s once the limits on calls and CPU time allow it. It returns false
+// if ctx has ended.
+func (c *Comparer) paced(ctx context.Context, s *sample, replays func()) bool {
 	if c.live != nil && sleep.For(ctx, c.live.ReserveN(time.Now(), 0).Delay()) != nil {
-		return r, false
+		return false
 	}
 	bytes := len(s.Body.Data)
 	for _, call := range s.Calls {
@@ -155,18 +174,35 @@ func (c *Comparer) compareWithin(ctx context.Context, pace *rate.Limiter, s *sam
 	}
 	end, ok := c.Budget.Begin(ctx, bytes)
 	if !ok {
-		return r, false
+		return false
 	}
 	defer end()
-	r = c.compare(ctx, s)
-	return r, ctx.Err() == nil
+	replays()
+	return ctx.Err() == nil
 }
 
-// compare runs the three steps that the package's comment describes.
+// comparison is one sample on its way through the steps that the package's comment describes.
+type comparison struct {
+	control, candidate *replay
+	calls, responses   []difference
+	skipped            string
+}
+
 func (c *Comparer) compare(ctx context.Context, s *sample) result {
+	var x comparison
+	if !c.paced(ctx, s, func() { x = c.replayBoth(ctx, s) }) || x.skipped != "" {
+		return result{skipped: x.skipped}
+	}
+	x.responses = c.causedByCandidate(ctx, x)
+	c.Names.maskParameters(s, x.calls)
+	return judge(x.candidate, x.calls, x.responses)
+}
+
+// replayBoth runs the first three steps.
+func (c *Comparer) replayBoth(ctx context.Context, s *sample) comparison {
 	control := (&replay{sample: s, control: true}).run(ctx, c.Running)
 	if cause := control.deviation(); cause != "" {
-		return result{skipped: cause}
+		return comparison{skipped: cause}
 	}
 	try := func() *replay { return (&replay{sample: s, noise: control.noise, live: c.live}).run(ctx, c.Candidate) }
 	candidate := try()
@@ -174,30 +210,40 @@ func (c *Comparer) compare(ctx context.Context, s *sample) result {
 		candidate = try() // a pause of this process must not count as a timeout
 	}
 	if candidate.skipped != "" {
-		return result{skipped: candidate.skipped}
+		return comparison{skipped: candidate.skipped}
 	}
 	calls, comparable := candidate.callDifferences()
-	calls = append(calls, diffOrder(control.made, candidate.made)...)
-	var responses []difference
+	x := comparison{control: control, candidate: candidate, calls: append(calls, diffOrder(control.made, candidate.made)...)}
 	if comparable {
-		responses = diffResponses(control, candidate, c.Names)
+		x.responses = diffResponses(control, candidate, c.Names)
 	}
-	if len(calls)+len(responses) == 0 {
-		return result{}
+	if len(x.calls)+len(x.responses) > 0 {
+		again := (&replay{sample: s, control: true}).run(ctx, c.Running)
+		x.calls = again.noise.with(diffOrder(control.made, again.made)).filter(x.calls)
+		x.responses, x.skipped = noise(diffResponses(control, again, c.Names)).filter(x.responses), again.deviation()
 	}
-	again := (&replay{sample: s, control: true}).run(ctx, c.Running)
-	if cause := again.deviation(); cause != "" {
-		return result{skipped: cause}
+	return x
+}
+
+// causedByCandidate runs the fourth step, and returns the differences of the response that are left.
+func (c *Comparer) causedByCandidate(ctx context.Context, x comparison) (caused []difference) {
+	if !x.candidate.sentCalls() { // a script can be random, and parallel backends race for a field
+		values := slices.DeleteFunc(slices.Clone(x.responses), func(d difference) bool { return !isOtherData(d) })
+		return append(slices.DeleteFunc(x.responses, isOtherData), c.withoutVariation(ctx, x.control, x.candidate, values)...)
 	}
-	calls = again.noise.with(diffOrder(control.made, again.made)).filter(calls)
-	responses = noise(diffResponses(control, again, c.Names)).filter(responses)
-	if candidate.sentCalls() && slices.ContainsFunc(calls, replacesInput) && slices.ContainsFunc(responses, isOtherData) {
-		// Other data would make the call breaking, unless the backend changes it with each call.
-		varying := diffResponses(candidate, try(), c.Names)
-		responses = slices.DeleteFunc(responses, func(d difference) bool { return !d.Breaking && isOtherData(d) && slices.Contains(varying, d) })
+	if len(x.control.made) == 0 { // no backend had a part in the response before
+		return x.responses
 	}
-	c.Names.maskParameters(s, calls)
-	return judge(candidate, calls, responses)
+	if len(x.responses) > 0 && !slices.ContainsFunc(x.calls, asksElsewhere) {
+		// What also happens to the recorded response is the candidate's doing, however much the field varies.
+		offline := comparison{control: x.control, candidate: &replay{sample: x.control.sample, noise: x.control.noise}}
+		c.paced(ctx, x.control.sample, func() {
+			all := diffResponses(x.control, offline.candidate.run(ctx, c.Candidate), c.Names)
+			offline.responses = slices.DeleteFunc(all, func(d difference) bool { return !noise(x.responses).has(d) })
+		})
+		caused = c.causedByCandidate(ctx, offline)
+	}
+	return append(caused, c.withoutVariation(ctx, x.control, x.candidate, noise(caused).filter(x.responses))...)
 }
 
 // deviation says why a finished control is no basis for a comparison, or returns "".
@@ -223,16 +269,19 @@ func judge(candidate *replay, calls, responses []difference) (r result) {
 		if d.Kind == api.DiffCallLost && otherStatus && candidate.outcome.Status >= http.StatusBadRequest {
 			continue // the failure says it all
 		}
-		d.Breaking = d.Breaking || otherData && replacesInput(d)
+		d.Breaking = d.Breaking || otherData && asksElsewhere(d)
 		r.differences = append(r.differences, d)
 	}
 	r.differences = append(r.differences, responses...)
-	served := candidate.outcome.Reason == "" && candidate.outcome.Status < http.StatusBadRequest
-	if served && !slices.ContainsFunc(r.differences, func(d difference) bool { return d.Breaking }) {
-		for _, d := range calls {
-			if d.host != "" && !d.Unsent {
-				r.proven = append(r.proven, d.host)
-			}
+	r.failed = candidate.outcome.Reason != "" || candidate.outcome.Status >= http.StatusBadRequest
+	broke := slices.ContainsFunc(r.differences, func(d difference) bool { return d.Breaking })
+	for _, d := range calls {
+		switch {
+		case d.host == "" || d.Unsent:
+		case broke:
+			r.disproven = append(r.disproven, d.host)
+		case !r.failed:
+			r.proven = append(r.proven, d.host)
 		}
 	}
 	return r

@@ -9,6 +9,8 @@
 //  2. The candidate gets it. An equal call gets the recorded response, after the recorded time.
 //  3. If the two differ, the control gets it again. Whatever differs between its two responses is
 //     noise as well, such as the time of day.
+//  4. Other values, and all differences after a call that was sent, can still be chance. Both
+//     configurations get the request in further rounds, until that is decided; see variation.go.
 //
 // Package engine builds the two isolated configurations. Package findings judges the result.
 package preview

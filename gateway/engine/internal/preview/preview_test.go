@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/gob"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -129,6 +130,35 @@ func TestTally(t *testing.T) {
 	tally.add("GET /b", result{proven: []string{"http://new"}})
 	if got = tally.findings().Endpoints[0].Differences; got[1].Kind != api.DiffCallHost || got[1].Breaking {
 		t.Errorf("got %+v; want the move to be compatible once a read has proven the host", got)
+	}
+	tally.add("GET /b", result{disproven: []string{"http://new"}})
+	tally.add("GET /b", result{proven: []string{"http://new"}})
+	if got = tally.findings().Endpoints[0].Differences; got[0].Kind != api.DiffCallHost || !got[0].Breaking {
+		t.Errorf("got %+v; want the move to be breaking once a read has shown other data", got)
+	}
+}
+
+// TestScores plays rounds in which each side shows a difference with some probability.
+func TestScores(t *testing.T) {
+	random, d := rand.New(rand.NewPCG(1, 2)), []difference{differs(api.DiffFieldLost, "a", true)}
+	confirmed := func(running, candidate float64) (n int) {
+		shows := func(p float64) []difference { return d[:min(1, int(random.Float64()+p))] }
+		for range 1000 {
+			var b scoreboard
+			for range 100 {
+				b.add(scoreKey{}, d, shows(running), shows(candidate))
+			}
+			n += len(b.filter(scoreKey{}, d, score.holds))
+		}
+		return n
+	}
+	for _, p := range []float64{0.1, 0.5, 0.9, 1} {
+		if n := confirmed(p, p); n > 0 {
+			t.Errorf("both sides show it with the probability %v: confirmed %d of 1000 times; want never", p, n)
+		}
+	}
+	if n := confirmed(0.5, 1); n < 990 {
+		t.Errorf("the candidate never has an optional field: confirmed %d of 1000 times; want at least 990", n)
 	}
 }
 

@@ -33,6 +33,8 @@ type replay struct {
 	control bool
 	// live paces the calls that are really sent. If it is nil, none is.
 	live *rate.Limiter
+	// resend has recorded calls that are sent again, if that is safe.
+	resend []*call
 
 	// Only the request's goroutine uses these.
 	outcome Outcome
@@ -178,6 +180,10 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 	unused := slices.DeleteFunc(slices.Clone(equal), r.isUsedLocked)
 	if len(unused) > 0 {
 		r.used = append(r.used, unused[0])
+		if slices.Contains(r.resend, unused[0]) && r.maySend(c) {
+			r.other = append(r.other, otherCall{call: c, sent: true})
+			return nil, true
+		}
 		return winner(unused[0], equal), false
 	}
 	if len(equal) > 0 {
@@ -193,13 +199,18 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 			return nearest, false
 		}
 	}
-	// A backend with client credentials would need a token, which takes a POST.
-	if r.live != nil && isRead(r.sample.Method) && c.isRead() && c.Backend.Credentials == "" && (nearest == nil || !nearest.Backend.SideEffects) {
+	if r.maySend(c) && (nearest == nil || !nearest.Backend.SideEffects) {
 		r.other = append(r.other, otherCall{call: c, sent: true})
 		return nil, true
 	}
 	r.other = append(r.other, otherCall{call: c, standIn: nearest})
 	return nearest, false
+}
+
+// maySend reports whether c is safe to send. A backend with client credentials would need a token,
+// which takes a POST.
+func (r *replay) maySend(c *call) bool {
+	return r.live != nil && isRead(r.sample.Method) && c.isRead() && c.Backend.Credentials == ""
 }
 
 func (r *replay) isUsedLocked(c *call) bool { return slices.Contains(r.used, c) }

@@ -118,6 +118,7 @@ type fieldDiffer struct {
 	known  Names
 	sample *sample
 	// live says that the two bodies come from different calls, so times and the like may differ.
+	// Otherwise only the configuration can have changed a value.
 	live  bool
 	found []difference
 	seen  map[difference]bool
@@ -161,7 +162,7 @@ func (f *fieldDiffer) compare(at fieldPath, was, is any) {
 		f.compareLists(at, was, is.([]any))
 	default:
 		if !sameScalar(was, is) && (!f.live || !isVolatile(at.last, was, is)) {
-			f.add(api.DiffFieldValue, at, false)
+			f.add(api.DiffFieldValue, at, !f.live && was != nil)
 		}
 	}
 }
@@ -202,7 +203,7 @@ func (f *fieldDiffer) compareLists(at fieldPath, was, is []any) {
 	case len(was) > 0 && len(is) == 0:
 		f.add(api.DiffFieldLost, element, true)
 	case len(was) != len(is):
-		f.add(api.DiffFieldValue, at, false)
+		f.add(api.DiffFieldValue, at, !f.live)
 	}
 	for i := range min(len(was), len(is)) {
 		f.compare(element, was[i], is[i])

@@ -14,7 +14,8 @@ type tally struct {
 
 	mu        sync.Mutex // guards what follows
 	endpoints map[string]*endpointTally
-	// proven has the hosts whose live responses broke nothing. Calls that are not sent may go there.
+	// proven has the hosts with live responses, and is true for those of which none broke anything.
+	// Calls that are not sent may go there.
 	proven map[string]bool
 }
 
@@ -25,9 +26,10 @@ type endpointTally struct {
 
 // result is the result of one sample.
 type result struct {
-	skipped     string
-	differences []difference
-	proven      []string
+	skipped           string
+	differences       []difference
+	failed            bool // under the candidate
+	proven, disproven []string
 }
 
 func newTally(endpoints []api.PreviewEndpoint, untested []string) *tally {
@@ -56,6 +58,9 @@ func (t *tally) add(endpoint string, r result) {
 	if e.Compared++; len(r.differences) > 0 {
 		e.Different++
 	}
+	if r.failed {
+		e.Failed++
+	}
 	for i, d := range r.differences {
 		room := len(e.counts) < maxDifferences || d.Breaking && len(e.counts) < 2*maxDifferences
 		if (room || e.counts[d] > 0) && !slices.Contains(r.differences[:i], d) {
@@ -63,7 +68,12 @@ func (t *tally) add(endpoint string, r result) {
 		}
 	}
 	for _, host := range r.proven {
-		t.proven[host] = true
+		if _, known := t.proven[host]; !known {
+			t.proven[host] = true
+		}
+	}
+	for _, host := range r.disproven {
+		t.proven[host] = false
 	}
 }
 

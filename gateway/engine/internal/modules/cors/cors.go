@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Module is the row of the table.
@@ -65,7 +66,7 @@ func isPreflight(r *http.Request) bool {
 func endpointCORS(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 	var policy corsPolicy
 	env.Tightened(func() { policy = policyOf(env, e) })
-	if policy == nil {
+	if warnOfMethod(env, e); policy == nil {
 		return nil
 	}
 	module.Once(env, newOwnPolicies)[e] = policy
@@ -82,6 +83,29 @@ func endpointCORS(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 		addHeaders.ServeHTTP(c.Writer, c.Request)
 	}
 }
+
+// warnOfMethod warns if the policy that covers e does not allow its method.
+func warnOfMethod(env *module.Env, e *config.EndpointConfig) {
+	var c shape
+	path, ok := env.Read(e, nsCORS, &c)
+	if !ok {
+		path, ok = env.Read(nil, nsCORS, &c)
+	}
+	if len(c.AllowMethods) == 0 { // the library's default
+		c.AllowMethods = []string{http.MethodGet, http.MethodPost, http.MethodHead}
+	}
+	method := strings.ToUpper(e.Method)
+	allows := func(m string) bool { return strings.EqualFold(m, method) || env.Unresolved(m) }
+	if seen := module.Once(env, newWarned); ok && !routing.IsCatchAll(e) && !slices.ContainsFunc(c.AllowMethods, allows) && !seen[path+method] {
+		seen[path+method] = true
+		env.Warn(env.Path(e), "browsers on other origins cannot call this endpoint, because allow_methods of security/cors lacks %s", krakendfile.Known(method))
+	}
+}
+
+// warned has each policy and method once, because a file may have hundreds of such endpoints.
+type warned map[string]bool
+
+func newWarned(*module.Env) warned { return warned{} }
 
 // crossOrigin returns what stands before the router, or nil if there is no policy. The endpoints
 // must have been built.
@@ -142,12 +166,12 @@ func (*foundEndpoint) Header() http.Header         { return http.Header{} }
 func (*foundEndpoint) Write(p []byte) (int, error) { return len(p), nil }
 func (*foundEndpoint) WriteHeader(int)             {}
 
-// preflightSettings returns the settings that only preflight requests show.
+// preflightSettings returns the settings that only preflight requests, or those of some origins, show.
 func preflightSettings(block map[string]any) (name, settings string) {
-	for _, key := range []string{"allow_methods", "allow_headers", "max_age", "allow_private_network", "options_passthrough", "options_success_status"} {
+	for _, key := range []string{"allow_origins", "allow_methods", "allow_headers", "max_age", "allow_private_network", "options_passthrough", "options_success_status"} {
 		settings += module.JSONText(block[key])
 	}
-	return nsCORS + " for preflights that were not sampled", settings
+	return nsCORS + " for preflights and origins that were not sampled", settings
 }
 
 type shape struct {

@@ -4,6 +4,8 @@ package httpsecurity
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 	httpsecure "github.com/krakend/krakend-httpsecure/v2"
@@ -22,6 +24,7 @@ var Module = module.Module{
 		Unread:  []module.Unread{module.Ignore("KrakenD sends no such header either", "hpkp_public_key")},
 		Note:    "a request must pass the service's block and then the endpoint's, whose headers take precedence",
 		Preview: module.Contained, Traits: module.Fast | module.Restricts,
+		Check: pitfalls,
 	}},
 	Steps: []module.Step{
 		{Phase: module.SecureService, Router: forService},
@@ -67,6 +70,18 @@ type shape struct {
 	SSLRedirect          bool              `json:"ssl_redirect"`
 	SSLHost              string            `json:"ssl_host"`
 	SSLProxyHeaders      map[string]string `json:"ssl_proxy_headers"`
+}
+
+func pitfalls(s *module.Survey, path string, _ module.Level, block any) {
+	var c shape
+	if module.Decode(block, &c) != nil {
+		return
+	}
+	for i, host := range c.AllowedHosts {
+		if strings.Contains(host, "://") {
+			s.Warn(fmt.Sprintf("%s/allowed_hosts/%d", path, i), "no request matches this, because a Host header has no scheme; write only the name, and the port if clients send one")
+		}
+	}
 }
 
 func forService(env *module.Env, r *gin.Engine) {

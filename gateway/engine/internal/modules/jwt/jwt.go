@@ -91,7 +91,7 @@ func validator(env *module.Env, e *config.EndpointConfig, handler gin.HandlerFun
 	if !ok {
 		return handler
 	}
-	keys, keysErr := keysOf(env, path, block)
+	keys, keysErr := keysOf(env, e, path, block)
 	c, err := jose.GetSignatureConfig(e)
 	if err = cmp.Or(keysErr, err); err != nil {
 		env.Fault(path, "invalid JWT validation settings: %v", err)
@@ -390,6 +390,10 @@ func validatorPitfalls(s *module.Survey, path string, l module.Level, block any)
 	}
 	if leeway, _ := time.ParseDuration(c.Leeway); leeway > credentials.Retention {
 		s.Warn(path+"/leeway", "with a leeway over 15 minutes, a revoked token can be accepted after its exp; extend revocations by the leeway")
+	}
+	start, _, _ := strings.Cut(strings.ToLower(c.URI), "/")
+	if c.URI != "" && c.LocalPath == "" && start != "http:" && start != "https:" && !module.IsReference(start) {
+		s.Warn(path+"/jwk_url", "every token is rejected, because jwk_url does not begin with https:// or http://")
 	}
 	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
 		s.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")

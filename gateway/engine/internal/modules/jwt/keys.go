@@ -10,6 +10,7 @@ import (
 	gojose "github.com/go-jose/go-jose/v3"
 	"github.com/krakend/krakend-jose/v2"
 	josesecrets "github.com/krakend/krakend-jose/v2/secrets"
+	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
@@ -60,7 +61,7 @@ func (s *keySource) get(ctx context.Context, id jwks.ID, cooldown time.Duration)
 
 // keysOf returns the keys of a block. They are nil without an
 // error if a fault was recorded at path, or if env cannot reach them.
-func keysOf(env *module.Env, path string, block any) (*keySource, error) {
+func keysOf(env *module.Env, e *config.EndpointConfig, path string, block any) (*keySource, error) {
 	object, _ := block.(map[string]any)
 	if key, _ := object["cypher_key"].(string); env.Unresolved(key) {
 		delete(object, "cypher_key") // the placeholder is not base64
@@ -92,6 +93,13 @@ func keysOf(env *module.Env, path string, block any) (*keySource, error) {
 	if c.LocalPath != "" {
 		return fileKeys(env, files, c)
 	}
+	env.AddProbe(e, "the key set at jwk_url", module.JSONText(p), func(ctx context.Context) error {
+		set, err := p.Download(ctx, p.Client())
+		if err == nil && len(set) == 0 {
+			return jwks.ErrUnknownKey
+		}
+		return err
+	})
 	return providerKeys(env, p), nil
 }
 

@@ -33,7 +33,7 @@ func signed(env *module.Env, e *config.EndpointConfig, p proxy.Proxy) gin.Handle
 		return nil
 	}
 	var err error
-	switch s.keys, err = keysOf(env, path, block); {
+	switch s.keys, err = keysOf(env, e, path, block); {
 	case s.keys == nil:
 	case s.keys.provider != nil:
 		s.keys.provider.Refresh() // a swap picks up a replaced key
