@@ -141,10 +141,14 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	// To all at once, then back.
 	p.open(c.base + "/config/default?rollout=3")
 	p.click("strategy-all")
+	p.typeInto("expect", "rate_limit, slow")
 	p.click("start-rollout")
 	p.confirm("3 nodes")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/')`)
 	state(api.RolloutCompleted)
+	if got := rollout().Expect; !slices.Equal(got, []string{"rate_limit", "slow"}) {
+		t.Errorf("the rollout expects %q; want what the form had", got)
+	}
 	p.open(c.base + "/config/default")
 	p.wait("3 is desired", shows("group-desired", "revision 3"))
 	p.click("rollback")

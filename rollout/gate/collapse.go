@@ -31,13 +31,13 @@ type Collapse struct {
 func FindCollapse(l Look, stuck, length float64) Collapse {
 	withRequests := served(l, nil)
 	out := Collapse{Untested: l.Changes.untested(withRequests)}
-	check := func(after, before Counts, where string, s Sides) {
+	check := func(after, before Counts, where string, s Sides, peers float64) {
 		// A burst of bad requests from some other client leaves the successful ones as many as before.
 		displaced := after.Requests-after.Bad < length*(before.Requests-before.Bad)/2
 		if out.Reason != "" || !displaced || !mostFail(after, before) {
 			return
 		}
-		e := fixedEvidence(after, before)
+		e := exactEvidence(after, before) - math.Log(peers)
 		if after.Requests >= collapseRequests && e >= math.Log(collapseEvidence) {
 			out.Reason = describeCollapse(after, where, s)
 		}
@@ -45,16 +45,18 @@ func FindCollapse(l Look, stuck, length float64) Collapse {
 	}
 	all := l.All
 	after := all.Canary.harmed(all).plus(Counts{stuck, stuck})
-	check(after, all.Baseline.harmed(all), "", all)
+	check(after, all.Baseline.harmed(all), "", all, 1)
 	if out.Reason != "" && stuck > after.Bad/2 {
 		out.Reason = fmt.Sprintf("%.0f of %.0f requests are still waiting for a response", stuck, after.Requests) + advice(whatSlow99, all)
 	}
-	for _, name := range l.Changes.watched(withRequests) {
+	watched := l.Changes.watched(withRequests)
+	peers := l.Changes.peers(watched)
+	for _, name := range watched {
 		now, baseline := l.harmOn(name)
 		if l.Changes.adds(name) { // no rate is known for it, so use the canary's
 			baseline = withRequestsOf(baseline, now.Canary.Requests/length)
 		}
-		check(now.Canary, baseline, " to "+name, l.Endpoints[name])
+		check(now.Canary, baseline, " to "+name, l.Endpoints[name], peers(name))
 	}
 	// Errors need no baseline to be harm.
 	if errs := all.Canary.of(whatErrors); out.Reason == "" && errs.Requests >= minRequests && mostFail(errs, all.Baseline.of(whatErrors)) {

@@ -111,8 +111,8 @@ func grossLimits(what string) limits {
 // onlyGross reports whether the gate stops only gross harm.
 func (g *State) onlyGross() bool { return g.Before && g.Proven }
 
-// compare evaluates one comparison on all looks so far.
-func (g *State) compare(r *run, s Sides) api.Comparison {
+// compare evaluates one comparison on all looks so far. peers is that of its endpoint.
+func (g *State) compare(r *run, s Sides, peers float64) api.Comparison {
 	canary := r.Canary.since(r.Begin[0])
 	control := r.Control.since(r.Begin[1])
 	baseline := s.Baseline.of(r.What)
@@ -174,6 +174,8 @@ func (g *State) compare(r *run, s Sides) api.Comparison {
 	case worse && c.Evidence*suspicion >= c.Needed:
 		c.Result = api.VerdictInconclusive
 		c.Note = strings.TrimPrefix(c.Note+"; it looks worse, but the difference is not significant", "; ")
+	case r.Endpoint != "" && c.Evidence < peers-1:
+		// Among many endpoints, some always have too few requests for a narrow bound.
 	case g.enough(r.Endpoint, canary.Requests, control.Requests) && c.Upper > margin(lim, r.Endpoint, control.Share()):
 		c.Result = api.VerdictInconclusive
 	}

@@ -21,7 +21,7 @@ const (
 	budgetSlow      = 0.0001  // each of two quantiles
 	budgetEndpoints = 0.0002  // all endpoints together, and 6 % more for the kinds of ofResponses
 	budgetResponses = 0.00001 // each kind of ofResponses
-	budgetWatched   = 0.00004 // all watched endpoints together
+	budgetWatched   = 0.00004 // the endpoints that a revision names, and again all others
 	budgetConsumers = 0.00001 // all consumers together
 )
 
@@ -49,6 +49,8 @@ const (
 type Sides struct {
 	Canary, Control, Baseline Tally
 	Spell                     float64
+	// Past counts the harmed requests of a longer time, for an endpoint with a thin baseline.
+	Past Counts
 }
 
 // Look is the data for one interim analysis.
@@ -140,9 +142,9 @@ func (g *State) Judge(l Look) api.Verdict {
 	if g.Before {
 		v.Control, v.Test = controlBefore, testBefore
 	}
-	all := make([]api.Comparison, 0, len(g.Runs))
+	all, peers := make([]api.Comparison, 0, len(g.Runs)), l.Changes.peers(g.Endpoints)
 	for _, r := range g.Runs {
-		c := g.compare(r, l.sides(r.Endpoint))
+		c := g.compare(r, l.sides(r.Endpoint), peers(r.Endpoint))
 		if c.Result != api.VerdictPass && g.slowdownIsShared(r, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because unchanged endpoints are slower too"
 		}

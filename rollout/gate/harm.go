@@ -50,6 +50,9 @@ func (t Tally) harmed(s Sides) Counts {
 	return c
 }
 
+// Harmed counts the requests of a baseline that were not served as usual.
+func (t Tally) Harmed() Counts { return t.harmed(Sides{Baseline: t}) }
+
 func (c Counts) plus(d Counts) Counts { return Counts{c.Requests + d.Requests, c.Bad + d.Bad} }
 
 // cause returns what the canary has most in excess of its control, as a value of --expect and

@@ -74,6 +74,19 @@ func fixedEvidence(canary, control Counts) float64 {
 	return r.log()
 }
 
+// exactEvidence is like fixedEvidence, for a canary that is far worse. Given the number of bad
+// requests, the canary's part of them is hypergeometric if both are equally good. The alternative
+// makes each possible part equally likely. Unlike a relative risk, this keeps growing while every
+// request fails, however small the control is.
+//
+// Source: Gûnel, Dickey, "Bayes factors for independence in contingency tables" (1974).
+func exactEvidence(canary, control Counts) float64 {
+	whole := func(x float64) int { return int(math.Round(x)) }
+	n, m, x, y := whole(canary.Requests), whole(control.Requests), whole(canary.Bad), whole(control.Bad)
+	possible := min(n, m, x+y, n+m-x-y) + 1
+	return logChoose(n+m, x+y) - logChoose(n, x) - logChoose(m, y) - math.Log(float64(possible))
+}
+
 // upperZ is the z-score of the bound that a pass needs. It is a one-sided 97.5 %,
 // because an extended bake checks the bound more than once.
 const upperZ = 1.96

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -14,7 +15,10 @@ import (
 const (
 	// grossHarm is the excess share of harmed requests that fails a watched endpoint.
 	grossHarm = 0.5
-	// maxWatched bounds the endpoints whose counts are stored with a rollout.
+	// An endpoint that worked is dead if deadShare of at least deadRequests are harmed. Each doubling
+	// of the watched endpoints adds deadPerDoubling. This needs no more of its past than one request.
+	deadShare, deadRequests, deadPerDoubling = 0.95, 24, 4
+	// maxWatched bounds the endpoints whose counts are stored with a rollout. The most suspect stay.
 	maxWatched = 500
 	// maxUntested bounds the endpoints that a verdict lists as untested.
 	maxUntested = 50
@@ -41,18 +45,19 @@ func (c Changes) names(endpoint string) bool {
 // Affects reports whether the revision can change how an endpoint responds.
 func (c Changes) Affects(endpoint string) bool { return !c.Confined || c.names(endpoint) }
 
-// watched returns the endpoints to watch among those with requests, the named ones first.
+// watched returns the affected endpoints among those with requests.
 func (c Changes) watched(withRequests []string) []string {
-	var named, others []string
-	for _, name := range withRequests {
-		if c.names(name) {
-			named = append(named, name)
-		} else if !c.Confined {
-			others = append(others, name)
-		}
+	return slices.DeleteFunc(slices.Clone(withRequests), func(name string) bool { return !c.Affects(name) })
+}
+
+// peers returns a function that says among how many of the endpoints chance can single one out.
+// Those that the revision names are counted apart from the others.
+func (c Changes) peers(endpoints []string) func(endpoint string) float64 {
+	count := map[bool]float64{}
+	for _, name := range endpoints {
+		count[c.names(name)]++
 	}
-	all := append(named, others...)
-	return all[:min(len(all), maxWatched)]
+	return func(endpoint string) float64 { return count[c.names(endpoint)] }
 }
 
 // untested returns the named endpoints that are not among those with requests, which are sorted.
@@ -100,44 +105,63 @@ type watch struct {
 func (g *State) watchChanges(l Look) (found []api.Comparison, untested []string) {
 	withRequests := served(l, g.Earlier)
 	names := l.Changes.watched(withRequests)
-	watched := make(map[string]watch, len(names))
+	watched, peers := make(map[string]watch, len(names)), l.Changes.peers(names)
 	// Among many endpoints, chance makes some suspect. So a step is held by the mean of their
-	// e-values, which is an e-value too. Named endpoints have a mean of their own.
-	count, evidence := map[bool]float64{}, map[bool]float64{}
+	// e-values, which is an e-value too.
+	evidence := map[bool]float64{}
 	for _, name := range names {
-		count[l.Changes.names(name)]++
 		now, baseline := l.harmOn(name)
-		earlier := g.Earlier[name]
+		earlier, past := g.Earlier[name], l.Endpoints[name].Past
 		w := watch{Total: pair{earlier.Canary.plus(now.Canary), earlier.Control.plus(now.Control)}}
+		if past.Requests > baseline.Requests && !l.Changes.adds(name) {
+			baseline = past
+		}
 		canary, usual := w.Total.Canary, w.Total.Control.plus(baseline)
-		if g.Before && baseline.Requests > 0 { // it overlaps with the control of earlier steps
+		if g.Before && baseline.Requests > w.Total.Control.Requests { // it overlaps with the control of earlier steps
 			usual = baseline
+		} else if g.Before {
+			usual = w.Total.Control
 		}
 		if canary.Share()-max(usual.Share(), w.Total.Control.Share(), l.Endpoints[name].Spell) >= grossHarm {
 			w.Looks = g.Watched[name].Looks + 1
 		}
 		watched[name] = w
-		e := fixedEvidence(canary, usual)
-		if w.Looks == 0 || e < suspectEvidence {
+		e := exactEvidence(canary, usual)
+		dead := usual.Requests > 0 && canary.Share() >= deadShare && canary.Bad >= deadRequests+deadPerDoubling*math.Log2(peers(name))
+		if w.Looks == 0 || e < suspectEvidence && !dead {
 			continue
 		}
 		c := api.Comparison{
 			What: whatHarmed, Endpoint: name, Canary: api.Sample(canary), Control: api.Sample(usual),
-			Evidence: math.Exp(min(e, 700)), Needed: float64(len(names)) / budgetWatched, Result: api.VerdictInconclusive,
-			Note: "includes earlier steps, and the control includes the minutes before the rollout",
+			Evidence: math.Exp(min(e, 700)), Needed: peers(name) / budgetWatched, Result: api.VerdictInconclusive,
+			Note: "includes earlier steps, and the control includes the time before the rollout",
 		}
-		if w.Looks > forgivenLooks && c.Evidence >= c.Needed {
+		if dead && c.Evidence < c.Needed {
+			c.Note += "; the endpoint worked, and has failed too often to wait for more evidence"
+		}
+		if w.Looks > forgivenLooks && (dead || c.Evidence >= c.Needed) {
 			c.Result = api.VerdictFail
 		}
 		evidence[l.Changes.names(name)] += c.Evidence
 		found = append(found, c)
 	}
 	found = slices.DeleteFunc(found, func(c api.Comparison) bool {
-		named := l.Changes.names(c.Endpoint)
-		return math.Log(evidence[named]/count[named]) < suspectEvidence
+		return c.Result != api.VerdictFail && math.Log(evidence[l.Changes.names(c.Endpoint)]/peers(c.Endpoint)) < suspectEvidence
 	})
-	g.Watched = watched
+	g.Watched = mostSuspect(watched, names, l.Changes)
 	return found, l.Changes.untested(withRequests)
+}
+
+// mostSuspect removes all but maxWatched endpoints. It reorders names.
+func mostSuspect(watched map[string]watch, names []string, c Changes) map[string]watch {
+	slices.SortStableFunc(names, func(a, b string) int {
+		return cmp.Or(cmp.Compare(watched[b].Looks, watched[a].Looks),
+			cmp.Compare(indicator(c.names(b)), indicator(c.names(a))), cmp.Compare(watched[b].Total.Canary.Bad, watched[a].Total.Canary.Bad))
+	})
+	for _, name := range names[min(len(names), maxWatched):] {
+		delete(watched, name)
+	}
+	return watched
 }
 
 // Carry returns the state with which the next gate of the rollout begins. passed says that
@@ -147,7 +171,9 @@ func (g *State) Carry(passed bool) *State {
 		return nil
 	}
 	next := &State{Proven: g.Proven || passed && !g.Before, Earlier: make(map[string]pair, len(g.Watched))}
-	maps.Copy(next.Earlier, g.Earlier)
+	if g.Looks == 0 {
+		maps.Copy(next.Earlier, g.Earlier)
+	}
 	for name, w := range g.Watched {
 		next.Earlier[name] = w.Total
 	}

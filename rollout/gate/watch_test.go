@@ -3,6 +3,7 @@ package gate
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -143,6 +144,69 @@ func TestChanceAmongManyEndpoints(t *testing.T) {
 	if v := try(200, Changes{}); v.Result == api.VerdictPass {
 		t.Errorf("with 200 suspects: got a pass: %s", v.Reason)
 	}
+}
+
+// Right after another rollout, an endpoint has had few requests or none under the previous revision.
+func TestDeadEndpointWithLittlePast(t *testing.T) {
+	failsAfter := func(before Tally, past Counts) (requests int) {
+		s := bakeOf{traffic{"GET /a": good(1000), "GET /b": with(1, rejected)}, nil, traffic{"GET /a": good(1000), "GET /b": before}, changesB}
+		for g := (&State{Before: true}); requests < 100; {
+			requests++
+			l := s.look(requests)
+			b := l.Endpoints["GET /b"]
+			b.Past = past
+			l.Endpoints["GET /b"], l.All = b, Sides{Canary: good(1000), Baseline: good(1000)}
+			if g.Judge(l).Result == api.VerdictFail {
+				break
+			}
+		}
+		return requests
+	}
+	for name, c := range map[string]struct{ got, want int }{
+		"eight requests":      {failsAfter(good(0.08), Counts{}), 14},
+		"one request":         {failsAfter(good(0.01), Counts{}), deadRequests},
+		"only earlier ones":   {failsAfter(Tally{}, Counts{Requests: 500}), 3},
+		"it has never worked": {failsAfter(with(0.08, rejected), Counts{}), 100},
+		"nothing is known":    {failsAfter(Tally{}, Counts{}), 100},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s: the gate failed after %d requests; want %d", name, c.got, c.want)
+		}
+	}
+}
+
+// TestWideFleet plays bakes of 1,500 endpoints with Zipf traffic, where a tenth of all requests is rejected.
+func TestWideFleet(t *testing.T) {
+	const bakes, last = 10, "GET /999" // the last in order
+	play := func(seed uint64, dead string) (v api.Verdict) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		popular := rand.NewZipf(random, 1.05, 5, 1499)
+		l := Look{Endpoints: map[string]Sides{}}
+		send := func(n int, side func(*Sides) *Tally, dead string) {
+			for i := range n {
+				name := fmt.Sprint("GET /", popular.Uint64())
+				if i%500 == 0 {
+					name = last
+				}
+				s := l.Endpoints[name]
+				bad := indicator(random.IntN(10) == 0 || name == dead)
+				for _, t := range []*Tally{side(&s), side(&l.All)} {
+					t.Requests, t.Client = t.Requests+1, t.Client+bad
+				}
+				l.Endpoints[name] = s
+			}
+		}
+		send(30_000, func(s *Sides) *Tally { return &s.Baseline }, "")
+		for g := new(State); g.Looks < 12 && v.Result != api.VerdictFail; v = g.Judge(l) {
+			send(1500, func(s *Sides) *Tally { return &s.Canary }, dead)
+			send(3000, func(s *Sides) *Tally { return &s.Control }, "")
+		}
+		return v
+	}
+	for seed := range uint64(bakes) {
+		wantVerdict(t, play(seed, ""), api.VerdictPass)
+	}
+	wantVerdict(t, play(0, last), api.VerdictFail, last)
 }
 
 func TestAddedEndpoint(t *testing.T) {

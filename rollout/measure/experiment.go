@@ -12,6 +12,10 @@ import (
 // BaselineFor is how long before a rollout its baseline begins.
 const BaselineFor = 10 * time.Minute
 
+// An endpoint with fewer than thinBaseline requests in that time is also compared with pastFor.
+// pastTimeout leaves most of an evaluation's time to the other queries.
+const thinBaseline, pastFor, pastTimeout = 20, time.Hour, 5 * time.Second
+
 // Experiment describes the cohorts and windows that a gate reads from telemetry.
 type Experiment struct {
 	Canary, Control Cohort
@@ -42,6 +46,8 @@ type Experiment struct {
 type Baseline struct {
 	All       gate.Tally            `json:"all"`
 	Endpoints map[string]gate.Tally `json:"endpoints,omitempty"`
+	// Past has a longer time for the affected endpoints that had few requests.
+	Past map[string]gate.Counts `json:"past,omitempty"`
 	// Spells holds the peak error rates, shortest window first. It is set only if the
 	// baseline is the control.
 	Spells []gate.Spell `json:"spells,omitempty"`

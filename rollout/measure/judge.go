@@ -3,10 +3,12 @@ package measure
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
@@ -71,6 +73,9 @@ func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[
 		return b, nil, err
 	}
 	b.All, b.Endpoints, err = r.readCohort(ctx, q, q.Baseline, q.BaselineFrom, q.BaselineTo, slow)
+	if !q.ByNode && err == nil {
+		b.Past = r.readPast(ctx, q, b.Endpoints)
+	}
 	if q.Before && err == nil {
 		b.Spells, err = r.peakErrors(ctx, q.Baseline, q.BaselineTo.Sub(q.BaselineFrom), q.BaselineTo)
 	}
@@ -91,6 +96,32 @@ func (r *Reader) readBaseline(ctx context.Context, q Experiment) (Baseline, map[
 		}
 	}
 	return b, slow, err
+}
+
+// readPast reads how the affected endpoints with a thin baseline did in the last hour: under the
+// previous revision, or under any if that had no request. A gate can do without this, so a store
+// that refuses so long a range does not stop it.
+func (r *Reader) readPast(ctx context.Context, q Experiment, baseline map[string]gate.Tally) map[string]gate.Counts {
+	thin := func(name string) bool { return q.Changes.Affects(name) && baseline[name].Requests < thinBaseline }
+	if q.Changes.Confined && !slices.ContainsFunc(q.Changes.Changed, thin) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pastTimeout)
+	defer cancel()
+	past := map[string]gate.Counts{}
+	for _, scope := range []tally.Scope{q.Baseline.scope(), {Group: q.Baseline.Group}} {
+		all, err := r.tallyEndpoints(ctx, scope, q.BaselineTo.Add(-pastFor), q.BaselineTo, nil, q.Intent)
+		if err != nil {
+			break
+		}
+		for name, t := range all {
+			if _, known := past[name]; !known && t.Requests > 0 && thin(name) {
+				past[name] = t.Harmed()
+			}
+		}
+	}
+	maps.DeleteFunc(past, func(name string, c gate.Counts) bool { return c.Requests <= baseline[name].Requests })
+	return past
 }
 
 // readCohorts reads both cohorts as of q.At.
@@ -118,7 +149,7 @@ func (r *Reader) readCohorts(ctx context.Context, q Experiment, b Baseline, slow
 		l.All.Spell = gate.WorstSpell(b.Spells, "", bake)
 	}
 	for name, e := range l.Endpoints {
-		e.Baseline, e.Spell = b.Endpoints[name], b.Own
+		e.Baseline, e.Spell, e.Past = b.Endpoints[name], b.Own, b.Past[name]
 		if q.Before {
 			e.Spell = gate.WorstSpell(b.Spells, name, bake)
 		}

@@ -57,7 +57,10 @@ func (r *Reader) tally(ctx context.Context, s Cohort, from, at time.Time, slow [
 
 // tallyByEndpoint reads the traffic of a cohort's revision by endpoint, on all its nodes.
 func (r *Reader) tallyByEndpoint(ctx context.Context, s Cohort, from, at time.Time, slow map[string][2]float64, in Intent) (map[string]gate.Tally, error) {
-	scope := s.scope()
+	return r.tallyEndpoints(ctx, s.scope(), from, at, slow, in)
+}
+
+func (r *Reader) tallyEndpoints(ctx context.Context, scope tally.Scope, from, at time.Time, slow map[string][2]float64, in Intent) (map[string]gate.Tally, error) {
 	scope.Nodes = nil
 	rows, err := r.read(ctx, tally.Query{Scope: scope, By: tally.ByEndpoint, Since: from, Until: at, Reasons: true, Latency: len(slow) > 0})
 	out := make(map[string]gate.Tally, len(rows))

@@ -48,7 +48,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
         {result && !result.ended
           ? <button type="button" class="button" onClick={() => session.stopPreview()} data-testid="preview">Stop the preview</button>
           : <button type="button" class="button" disabled={saving || preview === "starting"} onClick={() => void session.preview(group)} data-testid="preview">{preview === "starting" ? "Starting the preview…" : "Preview on live traffic"}</button>}
-        <span class="aside">Nodes test the draft on copies of live requests for up to a minute. Clients are not affected.</span>
+        <span class="aside">Nodes test the draft on copies of live requests for up to a minute. Clients get only the running revision's responses. Changed GETs are sent to backends again, except those marked with @side_effects.</span>
       </div>
       {previewProblem && <p class="problem" role="alert">Preview error: {previewProblem}.</p>}
       {result && <PreviewResult preview={result} />}

@@ -137,7 +137,9 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
   const steps = edited ?? reaching(DEFAULT_STEPS, size);
   const diff = useStore(store, (s) => (desired > 0 ? loaded(s.data, structuralDiffPath(group, desired, revision.number)) : undefined));
   const problem = strategy === "steps" ? stepsProblem(steps) : "";
-  const action = startRollout(group, strategy === "steps" ? { revision: revision.number, strategy, steps: [...steps] } : { revision: revision.number, strategy });
+  const [expected, setExpected] = useState("");
+  const expect = expected.split(/[\s,]+/).filter(Boolean);
+  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }) });
   const change = (i: number, s: NewStep): void => setSteps(steps.with(i, s));
   return (
     <section class="panel" aria-labelledby="form-title" data-testid="rollout-form">
@@ -180,6 +182,10 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
       ) : (
         <p class="note">All nodes are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Nodes refuse a revision that they cannot build.</p>
       )}
+      <label class="field">Expected effects, which do not fail the rollout
+        <input type="text" value={expected} placeholder="none" onInput={(e) => setExpected(e.currentTarget.value)} data-testid="expect" />
+      </label>
+      <p class="aside">List reasons such as rate_limit, or authentication, empty, redirects, slow, failed_calls or anything. A failed rollout names the value that would have accepted it.</p>
       {problem && <p class="problem" role="status">{problem}</p>}
       <div class="actions">
         <div class="row">
@@ -193,6 +199,7 @@ function RolloutForm({ store, revision, desired, size, traffic, running }: { sto
                 </p>
                 {diff?.body?.removes_traffic && <p class="tone-bad">{removed(diff.body)}</p>}
                 {diff?.body && <Impacts of={diff.body} />}
+                {expect.length > 0 && <p>Expected effects: {expect.join(", ")}.</p>}
                 {running && <p class="tone-warn">This replaces the running rollout of revision {running.to}.</p>}
               </>
             }
