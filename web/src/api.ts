@@ -648,6 +648,23 @@ export interface ExactTest {
   power?: number;
 }
 
+/** ExampleResult is the result of one item of an endpoint's @examples. It holds no values of requests or responses. */
+export interface ExampleResult {
+  /** `endpoint` is as in PreviewEndpoint. */
+  endpoint: string;
+  /** `name` is the example's name, or else its number, such as "#2". */
+  name: string;
+  outcome: string;
+  /** `detail` says why the example has failed or is untested. */
+  detail?: string;
+  /** `live` says that a backend has really responded. */
+  live?: boolean;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template. */
+  line?: number;
+}
+
 /** Fault is one reason why a configuration is refused. */
 export interface Fault {
   /** `stage` is parse, schema, init or build, or advice for a warning that no check fails on. */
@@ -1250,21 +1267,21 @@ export interface Preview {
 /** PreviewDifference is one way in which the candidate differs from the running revision. */
 export interface PreviewDifference {
   kind: string;
-  /** `name` is the path of a field, the name of a header, cookie, query parameter or auth block, the new method, or the url_pattern of the earlier call. A * stands for a name that may be data. */
+  /** `name` is the path of a field, the name of a header, cookie, query parameter or auth block, the new method, the url_pattern of the earlier call, an example, or what is unreachable. A * stands for a name that may be data. */
   name?: string;
   /** `backend` is the url_pattern of the backend whose call differs. */
   backend?: string;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   from?: number;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   to?: number;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   reason?: string;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   detail?: string;
   /** `unsent` marks a different call that was not sent. */
   unsent?: boolean;
-  /** `count` is the number of compared requests that have the difference. It is 0 for "auth_lost", which follows from the configurations alone. */
+  /** `count` is the number of compared requests that have the difference. It is 0 for one that is found without requests. */
   count: number;
   /** `breaking` differences stop a rollout until they are accepted. */
   breaking: boolean;
@@ -1282,6 +1299,8 @@ export interface PreviewEndpoint {
   compared: number;
   /** `compared` counts the requests that were compared, and `different` those with a difference. */
   different: number;
+  /** `failed` counts the compared requests that the candidate rejects or does not serve in full. */
+  failed?: number;
   /** `skipped` counts the copied requests that could not be compared, by cause. */
   skipped?: Record<string, number>;
   /** `not_previewed` says why no request to the endpoint is copied. */
@@ -1289,9 +1308,11 @@ export interface PreviewEndpoint {
   /** `untested` lists changed settings that a preview cannot try, such as qos/ratelimit/router. */
   untested?: string[];
   differences?: PreviewDifference[];
-  /** `outcome` is breaking, different, identical, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
+  /** `examples` are the results of the candidate's @examples. */
+  examples?: ExampleResult[];
+  /** `outcome` is breaking, different, identical, examples_passed, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
   outcome?: string;
-  /** `outcome` is breaking, different, identical, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
+  /** `outcome` is breaking, different, identical, examples_passed, not_previewed or no_traffic. `notes` are sentences about what was not compared. The manager sets both. */
   notes?: string[];
 }
 
