@@ -61,7 +61,7 @@ func backendAnswers(g *grid) {
 	g.add(series("Responses by status code", "Responses per second of the selected backends.", "reqps", true,
 		query(calls.count("http_response_status_code", window), "{{status}}")).byStatus(), 16, 9)
 	g.add(statusShares("Status codes", calls), 8, 9)
-	orZero := " or " + calls.count("", window) + " * 0"
+	orZero := " or " + perSecond(binnacle.RollupBackend, `{group=~"$group",group!=""`+ofBackend+`}`, "") + " * 0"
 	g.add(series("Calls without a response", "The failed calls include those that timed out or were interrupted. A canceled call is not a failure.", "reqps", false,
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type!~"[0-9]*"}`, "")+orZero, "failed"),
 		query(perSecond(clientDuration, `{`+calledByWorkers+`,error_type="timeout"}`, "")+orZero, "timed out"),

@@ -68,7 +68,7 @@ func statusShares(title string, m measure) Panel {
 	return table(title, "Over the whole time range.",
 		[]column{{"status", "Status", ""}, {"Value #A", "Total", "short"}, {"Value #B", "Share", "percent"}},
 		query("round("+total(m, status)+" > 0)", "{{status}}"),
-		query("100 * "+m.count(status, wholeRange)+" / scalar("+m.count("", wholeRange)+") > 0", "{{status}}")).hide(status).sortedBy("Total")
+		query("100 * "+m.count(status, wholeRange)+" / scalar(sum("+m.count(status, wholeRange)+")) > 0", "{{status}}")).hide(status).sortedBy("Total")
 }
 
 // percentiles draws the mean and six percentiles of a duration.

@@ -89,9 +89,9 @@ func (p Panel) logScale() Panel {
 
 // exemplars shows the traces of some requests as dots on the panel. Grafana looks for them in the series
 // that a query names, and roll-ups have none. So the query gets a clause that names the nodes' own
-// series, and changes nothing.
+// series, changes nothing, and is skipped by the manager.
 func (p Panel) exemplars(matchers string) Panel {
-	p.Targets[0].Expr = "(" + p.Targets[0].Expr + ") unless on () " + answers(matchers, "") + " < 0"
+	p.Targets[0].Expr = "(" + p.Targets[0].Expr + ") unless on () (" + answers(matchers, "") + " < 0 and on () vector(1) < 0)"
 	p.Targets[0].Exemplar = true
 	return p
 }

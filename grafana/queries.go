@@ -29,6 +29,10 @@ var even = map[string]string{
 	binnacle.RollupNodeBackend: binnacle.RollupNodeBackendEven,
 }
 
+// atShortSteps follows a query of an even roll-up. From a step of two minutes on, the other roll-up draws
+// the same line from fewer samples, and the manager skips the even one.
+const atShortSteps = " and on () vector($__interval_ms) < 120000"
+
 // rates adds the rates of a roll-up up.
 func rates(metric, matchers, by string) string { return ofRates("(", metric, matchers, by) }
 
@@ -44,7 +48,7 @@ func ofRates(function, metric, matchers, by string) string {
 		return function + "sum" + by + "(rate(" + metric + matchers + window + ")))"
 	}
 	if even := even[metric]; even != "" {
-		return "(" + of(even) + " and count" + by + "(" + even + matchers + " offset $__rate_interval) or " + of(metric) + ")"
+		return "(" + of(even) + " and count" + by + "(" + even + matchers + " offset $__rate_interval)" + atShortSteps + " or " + of(metric) + ")"
 	}
 	return of(metric)
 }
@@ -63,7 +67,7 @@ func pairCalls(matchers, nodes, by string) string {
 	}
 	uneven := plain(binnacle.RollupNodeBackend, matchers, by)
 	scale := perSecond(binnacle.RollupNode, nodes, "instance") + " / (" + plain(binnacle.RollupNode, nodes, "instance") + " > 0)"
-	return "(" + plain(binnacle.RollupNodeBackendEven, matchers, by) + " and count by (" + by + ") (" + binnacle.RollupNodeBackendEven + matchers + " offset $__rate_interval)" +
+	return "(" + plain(binnacle.RollupNodeBackendEven, matchers, by) + " and count by (" + by + ") (" + binnacle.RollupNodeBackendEven + matchers + " offset $__rate_interval)" + atShortSteps +
 		" or " + uneven + " * on (instance) group_left () (" + scale + ") or " + uneven + ")"
 }
 

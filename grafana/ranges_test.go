@@ -124,7 +124,7 @@ func (v view) request(t testing.TB, q Target) (expr string, step time.Duration) 
 	}
 	step = max(v.interval, scrape)
 	return Substitute(strings.NewReplacer(
-		"$__rate_interval", model.Duration(max(step+scrape, 4*scrape)).String(), "$__interval", model.Duration(step).String(),
+		"$__rate_interval", model.Duration(max(step+scrape, 4*scrape)).String(), "$__interval_ms", fmt.Sprint(step.Milliseconds()), "$__interval", model.Duration(step).String(),
 		"$__range_s", fmt.Sprint(v.span.Seconds()), "$__range", model.Duration(v.span).String(),
 	).Replace(q.Expr)), step
 }

@@ -6,7 +6,7 @@ import "strings"
 // outside of Grafana.
 func Substitute(expr string) string {
 	return strings.NewReplacer(
-		"$__rate_interval", "2m", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
+		"$__rate_interval", "2m", "$__interval_ms", "10000", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
 		"$service", ".*", "$route", ".*",
 		"$group", ".*", "$node", ".*", "$backend", ".*", "$port", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
 	).Replace(expr)

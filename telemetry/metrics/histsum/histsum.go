@@ -14,6 +14,8 @@
 // of windows (samples.go), sums groups in parallel (helpers.go), and caches results of unchanged chunks
 // (cache.go). It evaluates a long or wide query in slices of time (split.go).
 //
+// It does not evaluate x in "x and on () vector(a) < b" if a is not below b. Dashboards turn off a part of a query so.
+//
 // Results are bit-identical to the engine's, except for the rounding of a quantile over different
 // schemas. If the data is unusual, such as floats among histograms, negative buckets or gauges, the
 // engine runs the whole query. So it does for a quantile over different schemas at several steps.

@@ -238,6 +238,11 @@ func TestWithin(t *testing.T) {
 		`label_replace(histogram_count(sum by (a) (rate(x[1m]))), "c", "$1", "a", "(.*)")`:             1,
 		`timestamp(histogram_count(sum by (a) (rate(x[1m]))))`:                                         1,
 		`histogram_count(sum by (a) (rate(x[1m]))) and on (a) sum by (a) (rate(x{n="3"}[5m]))`:         1,
+		`histogram_sum(sum(rate(x[1m]))) and on () vector(1) < 2`:                                      1,
+		`histogram_sum(sum(rate(x[1m]))) and on () vector(2) < bool 2`:                                 1,
+		`histogram_sum(sum(rate(x[1m]))) unless on () vector(2) < 2`:                                   1,
+		`histogram_sum(sum(rate(x[1m]))) and on () vector(2) < 2 or histogram_count(sum(rate(x[1m])))`: 1,
+		`histogram_sum(sum(rate(x[1m]))) and on () vector(2) < 2`:                                      0, // It has no part left.
 		`max_over_time(histogram_count(sum(rate(x[1m])))[5m:1m])`:                                      0,
 		`histogram_count(sum(rate(x[1m] offset 5m)))`:                                                  0,
 		`histogram_count(sum(rate(x[1m] @ 1700000000)))`:                                               0,

@@ -70,6 +70,9 @@ func (x *extractor) replace(e parser.Expr) parser.Expr {
 	case *parser.UnaryExpr:
 		n.Expr = x.replace(n.Expr)
 	case *parser.BinaryExpr:
+		if m := n.VectorMatching; n.Op == parser.LAND && m.On && len(m.MatchingLabels) == 0 && never(n.RHS) {
+			return n.RHS
+		}
 		n.LHS, n.RHS = x.replace(n.LHS), x.replace(n.RHS)
 	case *parser.AggregateExpr:
 		n.Expr = x.replace(n.Expr)
@@ -79,6 +82,21 @@ func (x *extractor) replace(e parser.Expr) parser.Expr {
 		}
 	}
 	return e
+}
+
+// never reports whether e is vector(a) < b, with numbers for which that is false.
+func never(e parser.Expr) bool {
+	less, ok := unparen(e).(*parser.BinaryExpr)
+	if !ok || less.Op != parser.LSS || less.ReturnBool {
+		return false
+	}
+	call, ok := less.LHS.(*parser.Call)
+	if !ok || call.Func.Name != "vector" {
+		return false
+	}
+	a, _ := call.Args[0].(*parser.NumberLiteral)
+	b, _ := less.RHS.(*parser.NumberLiteral)
+	return a != nil && b != nil && a.Val >= b.Val
 }
 
 // partOf returns e as a part, if the fast path supports it.

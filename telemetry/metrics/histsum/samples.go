@@ -45,9 +45,11 @@ func (r *rows) place(end int) {
 		if i+1 < len(r.t) {
 			next = min(next, r.t[i+1])
 		}
-		for info.to = info.from; int(info.to) < len(r.marks) && r.marks[info.to].T < next && r.marks[info.to].Full <= r.t[i]; {
-			info.to++
+		marks, t, to := r.marks, r.t[i], int(info.from)
+		for to < len(marks) && marks[to].T < next && marks[to].Full <= t {
+			to++
 		}
+		info.to = int32(to)
 	}
 }
 
