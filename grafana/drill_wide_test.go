@@ -34,6 +34,8 @@ var (
 	wideDir    = flag.String("wide.dir", "", "keep the store of the wide fleet here, and use it again")
 	wideLength = flag.Duration("wide.for", time.Hour, "how much of the wide fleet's time to play")
 	wideRoute  = flag.String("wide.endpoint", ".*", "select the endpoints that match this regular expression")
+	wideDays   = flag.Int("wide.days", 0, "play no changes, and repeat the hour for so many days; each takes 3.2 GB")
+	wideNames  = flag.String("wide.metrics", "", "repeat only the metrics that match this regular expression")
 	widePanels = flag.String("wide.panels", "", "ask only for the panels that match this regular expression")
 )
 
@@ -51,8 +53,16 @@ func TestDrillWideFleet(t *testing.T) {
 	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	o := metrics.Options{Dir: cmp.Or(*wideDir, t.TempDir()), Query: metrics.QueryLimits{MaxSamples: wideSamples, Timeout: time.Hour}}
 	if files, _ := os.ReadDir(o.Dir); len(files) == 0 {
-		synctest.Test(t, func(t *testing.T) { playWide(t, o) })
+		hour := o
+		if *wideDays > 0 {
+			hour.Dir = t.TempDir()
+		}
+		synctest.Test(t, func(t *testing.T) { playWide(t, hour) })
+		if *wideDays > 0 {
+			tile(t, hour.Dir, o.Dir, *wideDays, regexp.MustCompile(*wideNames).MatchString)
+		}
 	}
+	*wideLength = cmp.Or(time.Duration(*wideDays)*24*time.Hour, *wideLength)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(*wideLength)
 		store, err := metrics.Open(o)
@@ -137,6 +147,9 @@ func playWide(t *testing.T, o metrics.Options) {
 	}
 	defer nodes.Close()
 	changes := reference.Changes(*wideLength, int(5*wideLength.Hours()), int(10*wideLength.Hours()))
+	if *wideDays > 0 {
+		changes = nil
+	}
 	if _, err := nodes.Run(ctx, *wideLength, changes...); err != nil {
 		t.Fatal(err)
 	}
