@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -34,6 +36,21 @@ type steadyNode struct {
 	next     time.Time     // export
 	life     int           // of its process
 	start    time.Time
+	before   uint64 // requests at earlier rates; see speed
+	since    time.Time
+	failing  bool // one request and one call in twenty fail
+}
+
+func (n *steadyNode) served(now time.Time) uint64 {
+	if n.since.After(n.start) {
+		return n.before + uint64(now.Sub(n.since).Seconds()*float64(n.rate))
+	}
+	return uint64(now.Sub(n.start).Seconds() * float64(n.rate))
+}
+
+// speed changes the rate.
+func (n *steadyNode) speed(now time.Time, rate int) {
+	n.before, n.since, n.rate = n.served(now), now, rate
 }
 
 // export tells how much was served since the start of the process.
@@ -44,8 +61,7 @@ func (n *steadyNode) export(now time.Time) pmetric.Metrics {
 	ra.PutStr("service.name", binnacle.ServiceGateway)
 	ra.PutStr("service.instance.id", n.id)
 	ra.PutStr(binnacle.AttrProcess, fmt.Sprint(n.id, "-", n.life))
-	served := uint64(now.Sub(n.start).Seconds() * float64(n.rate))
-	point := func(name string, attrs map[string]any) {
+	point := func(name string, served uint64, attrs map[string]any) {
 		m := rm.ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
 		m.SetName(name)
 		m.SetUnit("s")
@@ -61,8 +77,31 @@ func (n *steadyNode) export(now time.Time) pmetric.Metrics {
 		dp.SetSum(float64(served) * 0.014)
 		_ = dp.Attributes().FromRaw(attrs)
 	}
-	point("http.server.request.duration", map[string]any{"http.request.method": "GET", "http.route": "/a", "http.response.status_code": 200})
-	point("http.client.request.duration", map[string]any{"server.address": "b", "server.port": 81, "http.response.status_code": 200})
+	answered := func(served uint64, status int) {
+		point("http.server.request.duration", served, map[string]any{"http.request.method": "GET", "http.route": "/a", "http.response.status_code": status})
+		point("http.client.request.duration", served, map[string]any{"server.address": "b", "server.port": 81, "http.response.status_code": status})
+	}
+	served := n.served(now)
+	if failed := served / 20; n.failing && failed > 0 {
+		answered(failed, 503)
+		served -= failed
+		for name, attrs := range map[string]map[string]any{
+			reason.MetricRequests: {"http.request.method": "GET", "http.route": "/a", "http.response.status_code": 503},
+			reason.MetricCalls:    {"server.address": "b", "server.port": 81},
+		} {
+			m := rm.ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
+			m.SetName(name)
+			m.SetEmptySum().SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
+			m.Sum().SetIsMonotonic(true)
+			dp := m.Sum().DataPoints().AppendEmpty()
+			dp.SetStartTimestamp(pcommon.NewTimestampFromTime(n.start))
+			dp.SetTimestamp(pcommon.NewTimestampFromTime(now))
+			dp.SetIntValue(int64(failed))
+			attrs[reason.Attribute] = string(reason.BackendStatus)
+			_ = dp.Attributes().FromRaw(attrs)
+		}
+	}
+	answered(served, 200)
 	return md
 }
 
@@ -121,6 +160,12 @@ func (f *steadyFleet) tell(n *steadyNode) {
 		o = binnacle.Origin{}
 	}
 	md := n.export(f.now)
+	if n.failing { // The page reads the node's own series of failures too.
+		m, _ := onWire(f.t, md)
+		if rejected, why, err := f.store.WriteMetrics(f.t.Context(), o, m); rejected > 0 || err != nil {
+			f.t.Fatalf("%d points were rejected: %s, %v", rejected, why, err)
+		}
+	}
 	tell := func() { feedBytes(f.t, f.a, o, md, nil) }
 	if f.a == nil {
 		f.spool = append(f.spool, tell)
@@ -178,16 +223,21 @@ type drawn struct {
 	node bool // of n0, not of all
 }
 
-// drawnByPage are the queries of the page, at 5 and at 15 minutes.
-func drawnByPage(t *testing.T) (out []drawn) {
+// pageQueries returns the queries of the page by their names.
+func pageQueries(t *testing.T) (sent map[string]string) {
 	b, err := os.ReadFile("../../web/testdata/queries.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var sent map[string]string
 	if err := json.Unmarshal(b, &sent); err != nil {
 		t.Fatal(err)
 	}
+	return sent
+}
+
+// drawnByPage are the queries of the page, at 5 and at 15 minutes.
+func drawnByPage(t *testing.T) (out []drawn) {
+	sent := pageQueries(t)
 	for _, name := range []string{"fleet", "node", "backend", "nodes"} {
 		for _, step := range []time.Duration{2 * time.Second, 5 * time.Second} {
 			out = append(out, drawn{sent[name], step, name == "node"})
@@ -340,6 +390,33 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 		}
 		if err := store.Close(); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// TestShareOfFailuresIsDrawnSteady: one request in twenty fails, while the traffic begins, leaps and falls.
+func TestShareOfFailuresIsDrawnSteady(t *testing.T) {
+	sent := pageQueries(t)
+	for phase := 500 * time.Millisecond; phase < 10*time.Second; phase += 3 * time.Second {
+		f := newSteadyFleet(t)
+		begin := f.now
+		n := &steadyNode{id: "n0", managed: true, revision: 1, failing: true, every: 10 * time.Second, start: begin, next: begin.Add(phase)}
+		f.nodes = []*steadyNode{n}
+		f.pass(7 * time.Second)
+		for _, rate := range []int{100, 5000, 100} {
+			n.speed(f.now, rate)
+			f.pass(93 * time.Second)
+		}
+		for _, name := range []string{"fleetFailed", "endpointFailed", "backendFailed"} {
+			m, err := f.store.QueryRange(t.Context(), sent[name], begin, f.now, 2*time.Second)
+			if err != nil || len(m) != 1 || len(m[0].Floats) < 130 {
+				t.Fatalf("%s: got %v, %v; want a point at most steps", name, m, err)
+			}
+			for _, p := range m[0].Floats {
+				if !(math.Abs(p.F-0.05) < 0.025) { // PromQL extrapolates a new series differently.
+					t.Errorf("%s, exports at %v: a share of 0.05 is drawn as %.3f %v after the begin", name, phase, p.F, time.UnixMilli(p.T).Sub(begin))
+				}
+			}
 		}
 	}
 }

@@ -403,6 +403,19 @@ func feed(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metrics) {
 // batch are overwritten afterwards, as those of a request are.
 func feedBytes(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metrics, c cells) {
 	t.Helper()
+	m, body := onWire(t, md)
+	if c != nil {
+		c.lend(o, m)
+	}
+	a.WriteMetrics(t.Context(), o, m)
+	for i := range body {
+		body[i] = 0xff
+	}
+}
+
+// onWire returns md as a receiver reads it, and the bytes that it refers to.
+func onWire(t testing.TB, md pmetric.Metrics) (*wire.Metrics, []byte) {
+	t.Helper()
 	body, err := pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
 	if err != nil {
 		t.Fatal(err)
@@ -411,13 +424,7 @@ func feedBytes(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metric
 	if err := m.Read(body, wire.Limits{Elements: 1 << 30, Attributes: 1 << 30, Depth: 100}); err != nil {
 		t.Fatal(err)
 	}
-	if c != nil {
-		c.lend(o, &m)
-	}
-	a.WriteMetrics(t.Context(), o, &m)
-	for i := range body {
-		body[i] = 0xff
-	}
+	return &m, body
 }
 
 // activity is what a reader of the key alone would see.

@@ -214,7 +214,7 @@ func comparedRequests(r *rand.Rand, begin time.Time) (requests []string) {
 		`resets(took[1m])`, `absent(calls_total{route="35"})`, `absent_over_time(size{route="25"}[20s])`,
 		`histogram_quantile(0.9, sum by (route) (rate(took[1m])))`, `histogram_quantile(0.9, sum by (route) (rate(size[1m])))`,
 		`sum by (route) (rate(calls_total[1m]))`, `histogram_count(sum by (route) (increase(took[25s])))`, `histogram_sum(sum by (route) (rate(size[1m])))`,
-		`histogram_quantile(0.5, sum by (le, route) (rate(size_bucket[1m])))`,
+		`histogram_quantile(0.5, sum by (le, route) (rate(size_bucket[1m])))`, `sum(rate(calls_total[30s] offset 11s))`,
 	} {
 		add("query_range", "query", expr, "start", begin.Unix(), "end", begin.Unix()+280, "step", 7)
 		add("query_range", "query", expr, "start", begin.Unix()+480, "end", begin.Unix()+1800, "step", 31)

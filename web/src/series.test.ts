@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { activity } from "./fixtures";
 import sent from "../testdata/queries.json";
 import { parseRoute } from "./routes";
-import { chartData, chartFromRecent, extent, logTicks, needsLog, onGrid, queries, type Range, rangeOf, readOn, scopeOf, SPARK_QUERY, stack, stepFor } from "./series";
+import { chartData, chartFromRecent, extent, failuresQuery, logTicks, needsLog, onGrid, queries, type Range, rangeOf, readOn, scopeOf, SPARK_QUERY, stack, stepFor } from "./series";
 
 const FLEET = { rollup: "group:http_server_request_duration_seconds", matchers: "" };
 
@@ -22,7 +22,11 @@ describe("steps and ranges", () => {
 // telemetry/activity asks them of a real store, under steady traffic.
 test("the queries of the page are those that are tested", () => {
   const rates = (path: string): string => queries(2, scopeOf(parseRoute(path)) ?? FLEET).rates;
-  expect({ fleet: rates("/"), group: rates("/config/default"), node: rates("/nodes/n0"), backend: rates("/backends/b%3A81"), nodes: SPARK_QUERY }).toEqual(sent);
+  const failed = (path: string): string => failuresQuery(2, scopeOf(parseRoute(path)) ?? { ...FLEET, calls: false });
+  expect({
+    fleet: rates("/"), group: rates("/config/default"), node: rates("/nodes/n0"), backend: rates("/backends/b%3A81"), nodes: SPARK_QUERY,
+    fleetFailed: failed("/"), endpointFailed: failed("/endpoint?route=%2Fa"), backendFailed: failed("/backends/b%3A81"),
+  }).toEqual(sent);
 });
 
 describe("the grid", () => {
@@ -44,7 +48,7 @@ describe("the grid", () => {
   });
   test("what is not served is at least the errors, and at most all", () => {
     const flat = (outcome: string, v: string) => ({ metric: { outcome }, values: [100, 102, 104].map((t): [number, string] => [t, v]) });
-    const d = chartData([flat("ok", "9"), flat("error", "1")], [], r, { kind: "live", seconds: 10 }, 109, [{ metric: {}, values: [[102, "5"], [104, "11"]] }]);
+    const d = chartData([flat("ok", "9"), flat("error", "1")], [], r, { kind: "live", seconds: 10 }, 109, [{ metric: {}, values: [[102, "0.5"], [104, "1.1"]] }]);
     expect(d.failedRatio).toEqual([0.1, 0.5, 1, null, null]);
   });
   test("limited requests are not counted in the error ratio", () => {

@@ -138,11 +138,18 @@ export function queries(step: number, scope: Pick<Scope, "rollup" | "before" | "
 }
 
 /**
- * The query for the requests or calls that were not served in full, per second. Stock gateways do not count them.
- * The offset matches the roll-ups, which show a request after 11 s, while an export has it after 5 s on average.
+ * The query for the share of requests or calls that were not served in full. It divides series that are written at
+ * the same moments. A smoothed roll-up is seconds apart from any count of failures, and far off when the traffic changes.
  */
-export function failuresQuery(step: number, { calls, matchers }: Pick<Scope, "calls" | "matchers">): string {
-  return `sum(rate(binnacle_gateway_${calls ? "backend" : "request"}_failures_total{${matchers}}[${rateRange(step)}] offset 6s))`;
+export function failuresQuery(step: number, { rollup, calls, matchers }: Pick<Scope, "rollup" | "calls" | "matchers">): string {
+  const ofEndpoint = rollup === ENDPOINTS.rollup;
+  const sum = (name: string, more = "", offset = ""): string => `sum${ofEndpoint ? "" : " by (instance) "}(rate(${name}{${matchers}${more}}[${rateRange(step)}]${offset}))`;
+  // A node that exports too seldom to have a rate is left out on both sides.
+  const share = (failed: string, all: string): string => `sum((${failed}) and histogram_count(${all})) / sum(histogram_count(${all}))`;
+  if (calls) return share(sum("binnacle_gateway_backend_failures_total"), sum("http_client_request_duration_seconds"));
+  // The gateways' own counter stands in for data that was stored without the roll-up. Its offset keeps it from being ahead.
+  const counted = sum(`${ofEndpoint ? "endpoint" : "node"}:irregular_responses_total`, 'binnacle_reason!=""');
+  return share(`${counted} or ${sum("binnacle_gateway_request_failures_total", "", " offset 11s")}`, sum((ofEndpoint ? ENDPOINTS : NODES).before));
 }
 
 /** The answer of query_range, as Prometheus gives it. */
@@ -219,8 +226,8 @@ export function chartData(
   const failed = onGrid(failures, "", r).get("");
   const failedRatio = time.map((_, i) => {
     const all = (ok[i] ?? 0) + (clientError[i] ?? 0) + (error[i] ?? 0) + (limited[i] ?? 0);
-    // The counters are not smoothed as the roll-ups are, so their rate can be the higher one for a moment.
-    return all > 0 ? Math.min(1, Math.max(failed?.[i] ?? 0, error[i] ?? 0) / all) : null;
+    // Calls that a circuit breaker stops are failures, but no calls.
+    return all > 0 ? Math.min(1, Math.max(failed?.[i] ?? 0, (error[i] ?? 0) / all)) : null;
   });
   const quantile = (name: string): (number | null)[] => byQuantile.get(name) ?? time.map(() => null);
   const [from, to] = w.kind === "fixed" ? [w.from, w.to] : [r.end - w.seconds, Math.max(r.end, Math.min(now, r.end + r.step))];

@@ -244,7 +244,8 @@ func TestWithin(t *testing.T) {
 		`histogram_sum(sum(rate(x[1m]))) and on () vector(2) < 2 or histogram_count(sum(rate(x[1m])))`: 1,
 		`histogram_sum(sum(rate(x[1m]))) and on () vector(2) < 2`:                                      0, // It has no part left.
 		`max_over_time(histogram_count(sum(rate(x[1m])))[5m:1m])`:                                      0,
-		`histogram_count(sum(rate(x[1m] offset 5m)))`:                                                  0,
+		`histogram_count(sum(rate(x[1m] offset 5m)))`:                                                  1,
+		`histogram_count(sum(rate(x[1m] offset -5m)))`:                                                 0,
 		`histogram_count(sum(rate(x[1m] @ 1700000000)))`:                                               0,
 		`histogram_count(sum without (n) (rate(x[1m])))`:                                               0,
 		`histogram_count(sum by (__name__) (rate(x[1m])))`:                                             0,
@@ -368,7 +369,7 @@ func TestLongRanges(t *testing.T) {
 	fillDay(t, db, rand.New(rand.NewPCG(1, 9)))
 	end := begin.Add(11 * time.Hour)
 	for _, expr := range []string{
-		`sum by (a) (rate(x_total[%s]))`, `sum(increase(x_total[%s]))`, `sum(rate(r:x[%s]))`, `count by (a) (r:x offset %s)`,
+		`sum by (a) (rate(x_total[%s]))`, `sum(increase(x_total[%s] offset 11s))`, `sum(rate(r:x[%s]))`, `count by (a) (r:x offset %s)`,
 		`histogram_quantile(0.9, sum by (a) (rate(r:x[%s])))`, `histogram_count(sum by (a) (rate(x[%s])))`, `histogram_sum(sum(rate(x[%s])))`,
 	} {
 		for window, step := range map[string]time.Duration{"40s": 37 * time.Second, "15m10s": 15 * time.Minute, "5h": time.Hour} {

@@ -31,7 +31,7 @@ type part struct {
 	by       []string
 	rate     bool // else increase
 	matchers []*labels.Matcher
-	// window is the lookback for countOfSeries, which alone may have an offset.
+	// window is the lookback for countOfSeries.
 	window, offset time.Duration
 	// call is "rate", "increase" or "count", for the select hints.
 	call string
@@ -156,7 +156,7 @@ func (p *part) readAggregation(sum *parser.AggregateExpr) *parser.VectorSelector
 		return nil
 	}
 	p.rate, p.call, p.window = rate.Func.Name == "rate", rate.Func.Name, m.Range
-	if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && v.OriginalOffset == 0 {
+	if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && v.OriginalOffset >= 0 {
 		return v
 	}
 	return nil
