@@ -69,7 +69,7 @@ func backendAnswers(g *grid) {
 	const needs = "Needs detailed_connection in layers.backend.traces."
 	const description = "DNS, connecting, TLS and the wait for the first byte, of the calls that are traced. " + needs
 	phases := native{"binnacle_gateway_client_phase_duration_seconds", of}
-	g.add(series("Connecting: mean", description, "s", false, query(mean(phases, "phase", window), "{{phase}}")).optional(needs), 8, 9)
+	g.add(series("Connecting: mean", description, "s", false, query(phases.mean("phase", window), "{{phase}}")).optional(needs), 8, 9)
 	g.add(series("Connecting: p95", description, "s", false, query(phases.quantile("0.95", "phase", window), "{{phase}}")).optional(needs), 8, 9)
 }
 

@@ -53,7 +53,7 @@ func endpointStages(g *grid) {
 		g.add(percentiles(s.title+": percentiles", m).optional(s.needs), 8, 11)
 		g.add(table(s.title+" ranked", "Over the whole time range. "+s.needs,
 			[]column{{"span_name", "Stage", ""}, {"Value #A", "Mean", "s"}, {"Value #B", "p95", "s"}},
-			query(mean(m, "span_name", wholeRange)+" >= 0", ""), query(m.quantile("0.95", "span_name", wholeRange)+" >= 0", "")).sortedBy("p95"), 8, 11)
+			query(m.mean("span_name", wholeRange)+" >= 0", ""), query(m.quantile("0.95", "span_name", wholeRange)+" >= 0", "")).sortedBy("p95"), 8, 11)
 		g.add(heatmap(s.title+" distribution", "Distribution of durations. "+s.needs, "s", rates(m.metric, m.matchers, ""), 0.0001, 10), 8, 11)
 	}
 }

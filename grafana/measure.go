@@ -10,6 +10,7 @@ const wholeRange = `[$__range]`
 type measure interface {
 	count(by, over string) string // observations per second
 	sum(by, over string) string   // their sum per second
+	mean(by, over string) string
 	quantile(q, by, over string) string
 }
 
@@ -18,6 +19,7 @@ type native struct{ metric, matchers string }
 
 func (n native) count(by, over string) string { return n.apply("histogram_count(", by, over) }
 func (n native) sum(by, over string) string   { return n.apply("histogram_sum(", by, over) }
+func (n native) mean(by, over string) string  { return n.apply("histogram_avg(", by, over) }
 func (n native) quantile(q, by, over string) string {
 	return n.apply("histogram_quantile("+q+", ", by, over)
 }
@@ -29,8 +31,7 @@ func (n native) apply(function, by, over string) string {
 	return function + "sum by (" + by + ") (rate(" + n.metric + n.matchers + over + ")))"
 }
 
-func mean(m measure, by, over string) string { return m.sum(by, over) + " / " + m.count(by, over) }
-func total(m measure, by string) string      { return m.count(by, wholeRange) + " * $__range_s" }
+func total(m measure, by string) string { return m.count(by, wholeRange) + " * $__range_s" }
 
 // Columns that name the rows of tables.
 var (
@@ -58,7 +59,7 @@ func summary(title string, m measure, columns ...column) Panel {
 		append(columns[:len(columns):len(columns)], column{"Value #A", "Total", "short"}, column{"Value #B", "Rate", "reqps"}, column{"Value #C", "Mean", "s"}, column{"Value #D", "p95", "s"}),
 		query("round("+total(m, by)+" > 0)", ""),
 		query(m.count(by, wholeRange)+" > 0", ""),
-		query(mean(m, by, wholeRange)+" >= 0", ""),
+		query(m.mean(by, wholeRange)+" >= 0", ""),
 		query(m.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")
 }
 
@@ -73,7 +74,7 @@ func statusShares(title string, m measure) Panel {
 
 // percentiles draws the mean and six percentiles of a duration.
 func percentiles(title string, m measure) Panel {
-	targets := []Target{query(mean(m, "", window), "mean")}
+	targets := []Target{query(m.mean("", window), "mean")}
 	for _, p := range []string{"50", "75", "90", "95", "99"} {
 		targets = append(targets, query(m.quantile("0."+p, "", window), "p"+p))
 	}
@@ -88,7 +89,7 @@ func latencyDetails(g *grid, what string, m measure, columns []column, legend st
 	g.add(summary(what+" in total", m), 24, 4)
 	g.add(link(summary(what+" ranked", m, columns...)), 24, 9)
 	g.add(percentiles(what+": percentiles", m), 8, 11)
-	g.add(series(what+": mean", "The mean duration.", "s", false, query(mean(m, by, window), legend)).highest(), 8, 11)
+	g.add(series(what+": mean", "The mean duration.", "s", false, query(m.mean(by, window), legend)).highest(), 8, 11)
 	g.add(series(what+": p95", "The 95th percentile.", "s", false, query(m.quantile("0.95", by, window), legend)).highest(), 8, 11)
 }
 
@@ -98,6 +99,6 @@ func toBackend(p Panel) Panel  { return p.opens("backend", "Backend") }
 // sizeDetails adds the throughput, mean and p95 of a size. what begins their titles.
 func sizeDetails(g *grid, what, description string, m measure, by, legend string) {
 	g.add(series(what+": throughput", description, "Bps", false, query(m.sum(by, window), legend)), 8, 9)
-	g.add(series(what+": mean size", description, "bytes", false, query(mean(m, by, window), legend)), 8, 9)
+	g.add(series(what+": mean size", description, "bytes", false, query(m.mean(by, window), legend)), 8, 9)
 	g.add(series(what+": p95 of size", description, "bytes", false, query(m.quantile("0.95", by, window), legend)), 8, 9)
 }

@@ -50,7 +50,7 @@ func stockOverview(g *grid) {
 	g.add(requestRate(m.count("", window)), 5, 4)
 	g.add(stat("Errors", "Share of requests that got a 5xx response.", "percentunit", m.share(status+`=~"5.."`, ""),
 		append([]Threshold{{Color: colorOK}}, errorLevels()...)...), 5, 4)
-	g.add(stat("Mean latency", "The mean response time.", "s", mean(m, "", window)), 5, 4)
+	g.add(stat("Mean latency", "The mean response time.", "s", m.mean("", window)), 5, 4)
 	g.add(stat("Latency p99", "99th percentile of request duration.", "s", m.quantile("0.99", "", window)), 5, 4)
 	g.add(stat("Data sent", "Bytes per second in response bodies.", "Bps", stockSent.sum("", window)), 4, 4)
 	g.add(series("Requests by route", "Requests per second handled by the gateways.", "reqps", false,
@@ -81,7 +81,7 @@ func stockEndpoints(g *grid) {
 	sizeDetails(g, "Sent", "Response body sizes on the gateways.", stockSent, by, endpointLegend)
 	g.add(toStockEndpoint(table("Largest", "Over the whole time range.",
 		[]column{endpointColumns[0], endpointColumns[1], {"Value #A", "Mean size", "bytes"}, {"Value #B", "p95", "bytes"}},
-		query(mean(stockSent, by, wholeRange)+" >= 0", ""), query(stockSent.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")), 12, 9)
+		query(stockSent.mean(by, wholeRange)+" >= 0", ""), query(stockSent.quantile("0.95", by, wholeRange)+" >= 0", "")).sortedBy("p95")), 12, 9)
 	g.add(stockSent.heatmap("Size distribution", "Distribution of response sizes.", "bytes"), 12, 9)
 }
 
@@ -123,8 +123,8 @@ func stockBackends(g *grid) {
 	for _, phase := range [][2]string{{"get_conn", "getting a connection"}, {"dns", "DNS"}, {"tls", "TLS"}} {
 		m := ofCalls("http_client_request_" + phase[0] + "_duration")
 		// Within KrakenD's first bucket a quantile is a guess, but no p95 exceeds twenty times the mean.
-		bound := "20 * " + mean(m, "", window)
-		means, p95s = append(means, query(mean(m, "", window), phase[1])), append(p95s, query(m.quantile("0.95", "", window)+" < "+bound+" or "+bound, phase[1]))
+		bound := "20 * " + m.mean("", window)
+		means, p95s = append(means, query(m.mean("", window), phase[1])), append(p95s, query(m.quantile("0.95", "", window)+" < "+bound+" or "+bound, phase[1]))
 	}
 	const needs = "Needs detailed_connection in layers.backend.metrics."
 	g.add(series("Connecting: mean", needs, "s", false, means...).optional(needs), 8, 9)

@@ -47,6 +47,7 @@ func (m stockMetric) rate(part, by, over string) string {
 
 func (m stockMetric) count(by, over string) string { return m.rate("_count", by, over) }
 func (m stockMetric) sum(by, over string) string   { return m.rate("_sum", by, over) }
+func (m stockMetric) mean(by, over string) string  { return m.sum(by, over) + " / " + m.count(by, over) }
 func (m stockMetric) quantile(q, by, over string) string {
 	return "histogram_quantile(" + q + ", " + m.rate("_bucket", strings.TrimSuffix("le, "+by, ", "), over) + ")"
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
@@ -23,6 +24,7 @@ type evaluator struct {
 	start, end, step int64
 	instant          bool
 	slice            int64 // see cacheKey
+	batch            int   // the most series of a part that are held at once
 }
 
 // evalAll returns the results of parts by their names. It first checks that they all fit into memory.
@@ -36,8 +38,8 @@ func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]re
 			return nil, err
 		}
 		defer q.Close()
-		src, err := newSource(ctx, q, p, start, end, ev.step)
-		if err != nil {
+		src := newSource(ctx, q, p, start, end, ev.step)
+		if err := src.nextBatch(ev.batch); err != nil {
 			return nil, err
 		}
 		if groups += len(src.groups); groups > ev.e.cells/steps {
@@ -74,14 +76,27 @@ type work struct {
 
 // eval returns one series per group, in the store's order. A step without a value has a stale marker.
 func (w *work) eval(ctx context.Context) ([]result, error) {
+	whole := !w.src.more
+	for w.src.more {
+		if err := w.addBatch(ctx); err != nil {
+			return nil, err
+		}
+	}
 	w.groups, w.results = make([]*cachedGroup, len(w.src.groups)), make([]result, len(w.src.groups))
 	// The cache knows only numbers, and only stored samples.
-	if !w.instant && w.src.marks == nil && w.part.function != sumOfHistograms {
+	if whole && !w.instant && w.src.marks == nil && w.part.function != sumOfHistograms {
 		w.before = w.e.cache.get(cacheKey{fmt.Sprint(w.part.text, w.part.window), w.step, w.start % w.step, w.slice})
 	}
-	w.e.helpers.run(len(w.groups), func() { w.run(ctx) })
-	if w.err != nil {
-		return nil, w.err
+	evaluate := w.evalGroup
+	if w.before != nil {
+		evaluate = w.evalCached
+	}
+	err := w.eachGroup(func(s *scratch, i int) error {
+		w.results[i].labels = w.src.groups[i].labels
+		return evaluate(ctx, s, i)
+	})
+	if err != nil {
+		return nil, err
 	}
 	if w.before != nil {
 		after := &panel{key: w.before.key, start: w.start, groups: make(map[string]*cachedGroup, len(w.groups))}
@@ -97,26 +112,46 @@ func (w *work) eval(ctx context.Context) ([]result, error) {
 func (w *work) nextGroup(err error) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.err = cmp.Or(w.err, err); w.err != nil || w.next == len(w.groups) {
+	if w.err = cmp.Or(w.err, err); w.err != nil || w.next == len(w.src.groups) {
 		return -1
 	}
 	w.next++
 	return w.next - 1
 }
 
-// run evaluates groups until none is left.
-func (w *work) run(ctx context.Context) {
-	s := scratches.Get().(*scratch)
-	defer scratches.Put(s)
-	defer s.release()
-	for i := w.nextGroup(nil); i >= 0; {
-		w.results[i].labels = w.src.groups[i].labels
-		if w.before != nil {
-			i = w.nextGroup(w.evalCached(ctx, s, i))
-		} else {
-			i = w.nextGroup(w.evalGroup(ctx, s, i))
+// eachGroup calls f for each group, in parallel, and returns the first error.
+func (w *work) eachGroup(f func(s *scratch, i int) error) error {
+	w.next = 0
+	w.e.helpers.run(len(w.src.groups), func() {
+		s := scratches.Get().(*scratch)
+		defer scratches.Put(s)
+		defer s.release()
+		for i := w.nextGroup(nil); i >= 0; {
+			i = w.nextGroup(f(s, i))
 		}
+	})
+	return w.err
+}
+
+// addBatch adds a batch of series to the sums of their groups, and reads the next.
+func (w *work) addBatch(ctx context.Context) error {
+	var held atomic.Int64
+	err := w.eachGroup(func(s *scratch, i int) error {
+		m := w.src.groups[i]
+		if m.sum == nil {
+			m.sum = new(group)
+			m.sum.reset(w.steps)
+		}
+		err := w.addSeries(ctx, s, m.sum, m.series)
+		if err == nil && !w.instant && held.Add(int64(m.sum.cells())) > int64(w.e.cells) {
+			return errTooLarge
+		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
+	return w.src.nextBatch(w.batch)
 }
 
 // load appends the chunks of a series to s.series, and returns its marks.
@@ -151,25 +186,38 @@ func (s *scratch) release() {
 	s.series, s.rows.marks, s.rows.floats = s.series[:0], nil, nil
 }
 
-// evalGroup evaluates group i at each step. It holds the chunks of one series at a time.
-func (w *work) evalGroup(ctx context.Context, s *scratch, i int) error {
-	s.group.reset(w.steps)
-	for _, series := range w.src.groups[i].series {
+// addSeries adds series to g. It holds the chunks of one at a time.
+func (w *work) addSeries(ctx context.Context, s *scratch, g *group, all []storage.ChunkSeries) error {
+	for _, series := range all {
 		s.series = s.series[:0]
 		marks, err := w.load(s, series)
 		if err == nil {
-			err = s.add(ctx, w, s.series[0], marks, w.start)
+			err = s.add(ctx, w, g, s.series[0], marks, w.start)
 		}
 		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// evalGroup evaluates group i at each step.
+func (w *work) evalGroup(ctx context.Context, s *scratch, i int) error {
+	m := w.src.groups[i]
+	g := m.sum
+	if g == nil {
+		g = &s.group
+		g.reset(w.steps)
+	}
+	if err := w.addSeries(ctx, s, g, m.series); err != nil {
+		return err
+	}
 	if w.part.function == sumOfHistograms {
-		w.results[i].histograms = s.histograms(w.start, w.step)
+		w.results[i].histograms = g.histograms(w.start, w.step)
 		return nil
 	}
 	w.results[i].numbers = make(numbers, w.steps)
-	return s.numbers(w.part, w.start, w.step, w.results[i].numbers)
+	return s.numbers(g, w.part, w.start, w.step, w.results[i].numbers)
 }
 
 // evalCached evaluates group i at the steps whose chunks have changed.
@@ -194,16 +242,16 @@ func (w *work) evalCached(ctx context.Context, s *scratch, i int) error {
 	start := w.start + int64(first)*w.step
 	s.group.reset(last - first + 1)
 	for _, pieces := range s.series {
-		if err := s.add(ctx, w, pieces, nil, start); err != nil {
+		if err := s.add(ctx, w, &s.group, pieces, nil, start); err != nil {
 			return err
 		}
 	}
-	return s.numbers(w.part, start, w.step, g.numbers[first:last+1])
+	return s.numbers(&s.group, w.part, start, w.step, g.numbers[first:last+1])
 }
 
-// add adds a series to the group, whose first step is at start.
-func (s *scratch) add(ctx context.Context, w *work, pieces []piece, marks []Mark, start int64) error {
-	r, g, p := &s.rows, &s.group, w.part
+// add adds a series to g, whose first step is at start.
+func (s *scratch) add(ctx context.Context, w *work, g *group, pieces []piece, marks []Mark, start int64) error {
+	r, p := &s.rows, w.part
 	start -= p.offset.Milliseconds()
 	window := p.window.Milliseconds()
 	mint := start - window + 1
@@ -231,7 +279,7 @@ func (s *scratch) add(ctx context.Context, w *work, pieces []piece, marks []Mark
 		case ok && p.function != countOfSeries && first.index < last.index:
 			anew := p.function != sumOfCounters && r.startsAnew(first)
 			if !covered {
-				if err := s.cover(w, first, last, anew); err != nil {
+				if err := s.cover(w, g, first, last, anew); err != nil {
 					return err
 				}
 			}
@@ -243,23 +291,23 @@ func (s *scratch) add(ctx context.Context, w *work, pieces []piece, marks []Mark
 }
 
 // cover makes room in the group for the series, whose first window has these samples.
-func (s *scratch) cover(w *work, first, last sample, anew bool) error {
+func (s *scratch) cover(w *work, g *group, first, last sample, anew bool) error {
 	if w.part.needsBuckets() && s.rows.mixed {
 		if anew {
 			first.row++
 		}
-		s.group.match(&s.rows, first.row, last.row)
+		g.match(&s.rows, first.row, last.row)
 	}
-	return s.group.cover(&s.rows, !w.part.needsBuckets(), w.e.cells)
+	return g.cover(&s.rows, !w.part.needsBuckets(), w.e.cells)
 }
 
 // histograms returns the group's histogram at each step.
-func (s *scratch) histograms(start, every int64) histograms {
-	out := make(histograms, s.group.steps)
+func (g *group) histograms(start, every int64) histograms {
+	out := make(histograms, g.steps)
 	for step := range out {
-		if out[step].T = start + int64(step)*every; s.group.seen[step] {
+		if out[step].T = start + int64(step)*every; g.seen[step] {
 			h := &histogram.FloatHistogram{CounterResetHint: histogram.GaugeType}
-			s.group.histogram(step, h)
+			g.histogram(step, h)
 			h.CustomValues = slices.Clone(h.CustomValues)
 			out[step].H = h.Compact(0)
 		}
@@ -268,8 +316,7 @@ func (s *scratch) histograms(start, every int64) histograms {
 }
 
 // numbers applies the part's function to the group's histogram at each step.
-func (s *scratch) numbers(p part, start, every int64, out numbers) error {
-	g := &s.group
+func (s *scratch) numbers(g *group, p part, start, every int64, out numbers) error {
 	for step := range out {
 		n := &out[step]
 		n.t = start + int64(step)*every
@@ -282,6 +329,8 @@ func (s *scratch) numbers(p part, start, every int64, out numbers) error {
 			n.v = g.count[step] + g.countC[step]
 		case "histogram_sum":
 			n.v = g.sum[step] + g.sumC[step]
+		case "histogram_avg":
+			n.v = (g.sum[step] + g.sumC[step]) / (g.count[step] + g.countC[step])
 		case "histogram_quantile":
 			v, err := s.quantiler.of(p.quantile, g, step)
 			if err != nil {

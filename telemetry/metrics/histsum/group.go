@@ -37,6 +37,9 @@ func (g *group) reset(steps int) {
 	g.spaces = zeroed(g.spaces, steps)
 }
 
+// cells returns about how many samples would take the group's memory.
+func (g *group) cells() int { return 7*g.steps + cap(g.n) + cap(g.spareN) }
+
 // zeroed returns n zeros, in the memory of s if there is enough.
 func zeroed[T any](s []T, n int) []T {
 	if cap(s) < n {

@@ -3,7 +3,7 @@
 //
 //	histogram_quantile(φ, sum by (…) (rate(x[range])))
 //	histogram_count(sum by (…) (rate(x[range])))
-//	histogram_sum(sum by (…) (rate(x[range])))
+//	histogram_sum(sum by (…) (rate(x[range]))), and histogram_avg
 //	sum by (…) (rate(x_total[range]))
 //	sum(rate(roll:up[range])), and the same of x_seconds and x_bytes
 //	count by (…) (roll:up offset d)
@@ -29,6 +29,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -46,6 +47,7 @@ type Engine struct {
 	parser   parser.Parser
 	timeout  time.Duration
 	cells    int
+	batch    int // see batchSize
 	helpers  helpers
 	cache    *resultCache
 	answered atomic.Uint64 // queries answered here
@@ -55,7 +57,7 @@ type Engine struct {
 // limits the numbers that one holds in memory, and keep is the size of the
 // result cache in bytes.
 func New(next promql.QueryEngine, p parser.Parser, timeout time.Duration, cells, keep int) *Engine {
-	return &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, helpers: newHelpers(), cache: newResultCache(keep)}
+	return &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, batch: batchSize, helpers: newHelpers(), cache: newResultCache(keep)}
 }
 
 // Kept returns the cache's size in bytes, and its hits and misses so far, counted
@@ -137,7 +139,7 @@ func (q *query) Exec(ctx context.Context) *promql.Result {
 	if q.interval > 0 {
 		return q.inSlices(ctx)
 	}
-	res, err := q.fast(ctx, q.start, q.end)
+	res, err := q.fast(ctx, q.start, q.end, longSlice)
 	if err != nil {
 		return q.slow(ctx, q.start, q.end, err)
 	}
@@ -170,18 +172,21 @@ func (q *query) byEngine(ctx context.Context, from storage.Queryable, text strin
 	return run.Exec(ctx)
 }
 
-// fast evaluates the steps from start to end.
-func (q *query) fast(ctx context.Context, start, end time.Time) (*promql.Result, error) {
+// fast evaluates the steps from start to end, which are in a slice of the given length.
+func (q *query) fast(ctx context.Context, start, end time.Time, length time.Duration) (*promql.Result, error) {
 	from, ok := q.from.(storage.ChunkQueryable)
 	if !ok {
 		return nil, errUnsupported
 	}
-	ev := evaluator{e: q.e, from: from, start: start.UnixMilli(), end: end.UnixMilli(), step: q.interval.Milliseconds()}
+	ev := evaluator{e: q.e, from: from, start: start.UnixMilli(), end: end.UnixMilli(), step: q.interval.Milliseconds(), batch: math.MaxInt}
+	if length == longSlice {
+		ev.batch = q.e.batch
+	}
 	if ev.instant = ev.step == 0; ev.instant {
 		ev.step = q.longestWindow().Milliseconds()
 	}
 	if q.end.Sub(q.start) > sliceLength {
-		ev.slice = start.Truncate(sliceLength).Unix()
+		ev.slice = start.Truncate(length).Unix()
 	}
 	series, err := ev.evalAll(ctx, q.parts)
 	if err != nil {

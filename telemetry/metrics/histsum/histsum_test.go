@@ -25,7 +25,7 @@ import (
 
 func newEngines(t testing.TB) (*promql.Engine, *Engine) {
 	p := parser.NewParser(parser.Options{})
-	plain := promql.NewEngine(promql.EngineOpts{Parser: p, MaxSamples: 50e6, Timeout: time.Minute, LookbackDelta: 5 * time.Minute, EnableAtModifier: true})
+	plain := promql.NewEngine(promql.EngineOpts{Parser: p, MaxSamples: 50e6, Timeout: time.Minute, LookbackDelta: 5 * time.Minute, EnableAtModifier: true, EnableNegativeOffset: true})
 	t.Cleanup(func() { plain.Close() })
 	return plain, New(plain, p, time.Minute, 50e6, 1<<20)
 }
@@ -368,14 +368,18 @@ func TestLongRanges(t *testing.T) {
 	defer db.Close()
 	fillDay(t, db, rand.New(rand.NewPCG(1, 9)))
 	end := begin.Add(11 * time.Hour)
+	ours.batch = 3 // of four series
 	for _, expr := range []string{
 		`sum by (a) (rate(x_total[%s]))`, `sum(increase(x_total[%s] offset 11s))`, `sum(rate(r:x[%s]))`, `count by (a) (r:x offset %s)`,
 		`histogram_quantile(0.9, sum by (a) (rate(r:x[%s])))`, `histogram_count(sum by (a) (rate(x[%s])))`, `histogram_sum(sum(rate(x[%s])))`,
+		`histogram_avg(sum by (a) (rate(x[%s])))`,
 	} {
 		for window, step := range map[string]time.Duration{"40s": 37 * time.Second, "15m10s": 15 * time.Minute, "5h": time.Hour} {
-			expr, before := fmt.Sprintf(expr, window), ours.answered.Load()
-			if got, want := ask(t, ours, db, expr, begin, end, step), ask(t, plain, db, expr, begin, end, step); got != want || ours.answered.Load() == before {
-				t.Errorf("%s, answered here %d times\n got %.500s\nwant %.500s", expr, ours.answered.Load()-before, got, want)
+			for _, start := range []time.Time{begin, begin.Add(-2 * longSlice)} {
+				expr, before := fmt.Sprintf(expr, window), ours.answered.Load()
+				if got, want := ask(t, ours, db, expr, start, end, step), ask(t, plain, db, expr, start, end, step); got != want || ours.answered.Load() == before {
+					t.Errorf("%s from %v, answered here %d times\n got %.500s\nwant %.500s", expr, start, ours.answered.Load()-before, got, want)
+				}
 			}
 		}
 	}

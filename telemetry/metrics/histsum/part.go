@@ -26,7 +26,7 @@ const (
 type part struct {
 	name     string // of its result
 	text     string // the expression
-	function string // histogram_quantile, histogram_count, histogram_sum, or one of the constants above
+	function string // a function of PromQL, or one of the constants above
 	quantile float64
 	by       []string
 	rate     bool // else increase
@@ -130,7 +130,7 @@ func partOf(e parser.Expr) (p part, ok bool) {
 // readFunction returns the histogram that a supported function is applied to.
 func (p *part) readFunction(call *parser.Call) (arg parser.Expr, ok bool) {
 	switch p.function = call.Func.Name; p.function {
-	case "histogram_count", "histogram_sum":
+	case "histogram_count", "histogram_sum", "histogram_avg":
 		return call.Args[0], true
 	case "histogram_quantile":
 		if q, ok := unparen(call.Args[0]).(*parser.NumberLiteral); ok && q.Val >= 0 && q.Val <= 1 { // else the engine warns

@@ -25,8 +25,9 @@ type piece struct {
 // members are the series of one group, in the order of the store.
 type members struct {
 	labels labels.Labels
-	key    string // of labels
-	series []storage.ChunkSeries
+	key    string                // of labels
+	series []storage.ChunkSeries // of the newest batch
+	sum    *group                // of the batches before
 }
 
 // RepeatQuerier is a querier whose series have repeated samples. It can return them as they are stored.
@@ -38,7 +39,11 @@ type RepeatQuerier interface {
 
 // source holds the series of a part. Like its querier, it is not safe for concurrent use.
 type source struct {
+	set      storage.ChunkSeriesSet
+	more     bool // set may have another batch
+	by       []string
 	groups   []*members
+	byLabels map[string]*members
 	marks    func(labels.Labels) ([]Mark, error) // may be nil
 	encoding chunkenc.Encoding
 	it       chunkenc.Iterator // is used again
@@ -46,48 +51,51 @@ type source struct {
 	list     []chunkenc.Chunk  // of one series
 }
 
-// newSource selects a part's series and groups them by its labels.
-func newSource(ctx context.Context, q storage.ChunkQuerier, p part, start, end, step int64) (*source, error) {
+// newSource selects a part's series.
+func newSource(ctx context.Context, q storage.ChunkQuerier, p part, start, end, step int64) *source {
 	window := p.window.Milliseconds()
 	hints := &storage.SelectHints{
 		Start: start - window + 1, End: end, Step: step, Range: window,
 		Func: p.call, Grouping: p.by, By: true,
 		DisableTrimming: true, // trimming would re-encode the first and last chunk
 	}
-	s := &source{encoding: chunkenc.EncHistogram}
+	s := &source{by: p.by, byLabels: map[string]*members{}, encoding: chunkenc.EncHistogram}
 	if p.function == sumOfCounters {
 		s.encoding = chunkenc.EncXOR
 	}
-	var set storage.ChunkSeriesSet
 	if stored, ok := q.(RepeatQuerier); ok {
-		set, s.marks = stored.SelectStored(ctx, hints, p.matchers...)
+		s.set, s.marks = stored.SelectStored(ctx, hints, p.matchers...)
 	} else {
-		set = q.Select(ctx, false, hints, p.matchers...)
+		s.set = q.Select(ctx, false, hints, p.matchers...)
 	}
-	byLabels := map[string]*members{}
+	return s
+}
+
+// nextBatch replaces the series of the groups with the next n at most.
+func (s *source) nextBatch(n int) error {
+	for _, m := range s.groups {
+		m.series = nil
+	}
 	lb := labels.NewBuilder(labels.EmptyLabels())
 	var key []byte
-	for set.Next() {
-		series := set.At()
+	for ; n > 0 && s.set.Next(); n-- {
+		series := s.set.At()
 		lb.Reset(series.Labels())
-		lb.Keep(p.by...)
+		lb.Keep(s.by...)
 		l := lb.Labels()
 		key = l.Bytes(key)
-		m := byLabels[string(key)]
+		m := s.byLabels[string(key)]
 		if m == nil {
 			m = &members{labels: l, key: string(key)}
-			byLabels[m.key] = m
+			s.byLabels[m.key] = m
 			s.groups = append(s.groups, m)
 		}
 		m.series = append(m.series, series)
 	}
-	if err := set.Err(); err != nil {
-		return nil, err
+	if s.more = n == 0; s.set.Err() == nil && len(s.set.Warnings()) > 0 {
+		return errUnsupported
 	}
-	if len(set.Warnings()) > 0 {
-		return nil, errUnsupported
-	}
-	return s, nil
+	return s.set.Err()
 }
 
 // complete and completeFloats are the types of iterators that hide no samples.

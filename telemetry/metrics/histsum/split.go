@@ -13,6 +13,13 @@ import (
 // of the index. Slices begin at its multiples, so that the cache meets the same ones again.
 const sliceLength = 4 * time.Hour
 
+// longSlice is tried first for a range of days, because each slice reads every series from the index again.
+// Such a slice holds batchSize series at once, and the sums of all groups. So does an instant query.
+const (
+	longSlice = 24 * time.Hour
+	batchSize = 1 << 15
+)
+
 // errTooLarge means that fewer steps would fit into memory.
 var errTooLarge = errors.New("too many steps at once")
 
@@ -21,14 +28,21 @@ var errTooLarge = errors.New("too many steps at once")
 func (q *query) inSlices(ctx context.Context) *promql.Result {
 	var all joined
 	most := q.end.Sub(q.start)/q.interval + 1 // steps of a slice
+	length := sliceLength
+	if q.end.Sub(q.start) >= 2*longSlice {
+		length = longSlice
+	}
 	for start := q.start; !start.After(q.end); {
 		steps := min(most, q.end.Sub(start)/q.interval+1)
-		if q.end.Sub(q.start) > sliceLength && q.longestWindow() < sliceLength {
-			steps = min(steps, (start.Truncate(sliceLength).Add(sliceLength).Sub(start)-1)/q.interval+1)
+		if q.end.Sub(q.start) > length && q.longestWindow() < length {
+			steps = min(steps, (start.Truncate(length).Add(length).Sub(start)-1)/q.interval+1)
 		}
 		end := start.Add((steps - 1) * q.interval)
-		res, err := q.fast(ctx, start, end)
-		if errors.Is(err, errTooLarge) && steps > 1 {
+		res, err := q.fast(ctx, start, end, length)
+		if err != nil && length == longSlice && ctx.Err() == nil {
+			length = sliceLength // Less then has to fit, or is left to the engine.
+			continue
+		} else if errors.Is(err, errTooLarge) && steps > 1 {
 			most = (steps + 1) / 2
 			continue
 		} else if err != nil {
