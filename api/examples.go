@@ -44,6 +44,6 @@ func MergeExamples(a, b []ExampleResult) []ExampleResult {
 type Place struct {
 	// Path is a JSON pointer.
 	Path string `json:"path,omitempty"`
-	// Line is 0 if it is not known, as in the output of a template.
+	// Line is 0 if it is not known, as in the output of a template or a node's own file.
 	Line int `json:"line,omitempty"`
 }

@@ -162,6 +162,8 @@ type Status struct {
 	Certificates []Certificate `json:"certificates,omitempty"`
 	// Previews says whether the node can take part in previews.
 	Previews string `json:"previews,omitempty"`
+	// Tries says that the node can try requests and run examples.
+	Tries bool `json:"tries,omitempty"`
 	// Credentials is nil from versions that do not know credential lists.
 	Credentials *CredentialStatus `json:"credentials,omitempty"`
 	// ClusterKey is the fingerprint of the cluster key that the node trusts. It is empty from

@@ -85,6 +85,8 @@ type Plan struct {
 	Managers []string `json:"managers,omitempty"`
 	// Preview is nil unless the node takes part in one.
 	Preview *PreviewOrder `json:"preview,omitempty"`
+	// Try is the id of the node's newest TryOrder. When it changes, the node fetches its orders.
+	Try string `json:"try,omitempty"`
 	// Credentials is the newest position of the group's credential list. It changes the
 	// ETag but not Serial, so a revocation is not a new order.
 	Credentials CredentialPosition `json:"credentials,omitzero"`

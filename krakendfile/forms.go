@@ -137,6 +137,8 @@ type jsonWalk struct {
 	// file of one line takes no longer than others.
 	last   place
 	offset int
+	// visit, unless nil, gets each value when it has ended.
+	visit func(pointer string, s span)
 }
 
 // next is the place of the next value or key.
@@ -156,6 +158,9 @@ func (w *jsonWalk) next() place {
 
 func (w *jsonWalk) value(pointer string) {
 	w.at[pointer] = w.next()
+	if start := w.offset; w.visit != nil {
+		defer func() { w.visit(pointer, span{start, int(w.dec.InputOffset())}) }()
+	}
 	t, err := w.dec.Token()
 	if err != nil {
 		return

@@ -34,7 +34,7 @@ func (f *File) fillReferences() {
 				v[i] = fill(path+"/"+strconv.Itoa(i), e)
 			}
 		case string:
-			if strings.Contains(v, "${") {
+			if strings.Contains(v, "${") && !strings.Contains(path, "/"+Examples+"/") {
 				return f.fillText(path, v, &count)
 			}
 		}

@@ -42,8 +42,8 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 // Resolve replaces ${env:NAME} and ${file:PATH} inside the JSON strings of raw
 // by their values on this node, within allow; a second dollar before one
 // ($${env:NAME}) leaves it as text, with one dollar. The last newline of a
-// file is left out. Without references raw is returned as it is. The error
-// names every reference that failed and where it stands, never a value.
+// file is left out. Those in examples stay. Without references raw is returned
+// as it is. The error names every reference that failed and where it stands, never a value.
 func Resolve(raw []byte, allow AllowList) ([]byte, error) {
 	return ResolveBy(raw, allow.Lookup)
 }
@@ -63,7 +63,7 @@ func ResolveBy(raw []byte, lookup func(kind, name string) (string, error)) ([]by
 	var out bytes.Buffer
 	var errs []error
 	last := 0
-	for _, m := range found {
+	for _, m := range outsideExamples(raw, found) {
 		out.Write(raw[last:m[0]])
 		last = m[1]
 		if bytes.HasPrefix(raw[m[0]:], []byte("$$")) {

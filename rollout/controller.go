@@ -24,10 +24,10 @@ type controller struct {
 	steps, restart gatedStrategy
 }
 
-func newController(db *store, f *fleet, ledgers *ledgerKeeper, df *differ, t Telemetry, log *slog.Logger) *controller {
+func newController(db *store, f *fleet, tr *trier, ledgers *ledgerKeeper, df *differ, t Telemetry, log *slog.Logger) *controller {
 	ct := &controller{db: db, fleet: f, ledgers: ledgers, log: log}
 	checker := &collapseChecker{db: db, differ: df, telemetry: t}
-	ct.steps = &stepsStrategy{db: db, fleet: f, checker: checker}
+	ct.steps = &stepsStrategy{db: db, fleet: f, checker: checker, trier: tr}
 	ct.all = &allStrategy{db: db, fleet: f, checker: checker, steps: ct.steps}
 	ct.restart = &restartStrategy{db: db, fleet: f, telemetry: t}
 	return ct

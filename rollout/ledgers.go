@@ -72,6 +72,7 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		Draining:    st.Draining,
 		Restarts:    st.Restarts,
 		Previews:    st.Previews[:min(len(st.Previews), 64)],
+		Tries:       st.Tries,
 		OutOfMemory: outOfMemory,
 		RequestsCut: cut,
 	}

@@ -84,6 +84,7 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 		Serial:    uint64(max(from.common, from.desired, from.steps, from.orders)),
 		Drain:     n.order.Drain,
 		Preview:   n.order.Preview,
+		Try:       n.order.Try,
 		Gossip:    pl.db.common.gossip,
 		Managers:  pl.db.common.record.Managers,
 		Telemetry: api.TelemetryPlan{Interval: exportInterval},

@@ -213,6 +213,8 @@ type orderRecord struct {
 	GivenUp *givenUp `json:"given_up,omitempty"`
 	// Preview is set while the node takes part in one.
 	Preview *api.PreviewOrder `json:"preview,omitempty"`
+	// Try is the id of the node's newest try.
+	Try string `json:"try,omitempty"`
 }
 
 // givenUp records a revision that a node gave up, and its replacement. It applies until
@@ -238,6 +240,7 @@ type ledgerRecord struct {
 	Draining    bool             `json:"draining,omitempty"`
 	Restarts    bool             `json:"restarts,omitempty"`
 	Previews    string           `json:"previews,omitempty"`
+	Tries       bool             `json:"tries,omitempty"`
 	OutOfMemory occurrence       `json:"out_of_memory,omitzero"`
 	RequestsCut occurrence       `json:"requests_cut,omitzero"`
 }

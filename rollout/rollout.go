@@ -50,6 +50,8 @@ type rollout struct {
 	// gone holds the time at which each missing target disappeared. It is not stored, so
 	// the times start over after a restart.
 	gone map[binnacle.NodeID]time.Time
+	// exam is nil until the rollout has come to its examples. db.writeMu guards it.
+	exam *exam
 }
 
 func rolloutID(number uint64) string { return "r" + strconv.FormatUint(number, 10) }

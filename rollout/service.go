@@ -25,6 +25,7 @@ type Service struct {
 	differ     *differ
 	editor     *editor
 	previewer  *previewer
+	trier      *trier
 	planner    *planner
 	ledgers    *ledgerKeeper
 	controller *controller
@@ -55,7 +56,8 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s.differ = &differ{db: db, fleet: s.fleet, revisions: s.revisions, telemetry: o.Telemetry, consumers: o.Consumers, log: log}
 	s.planner = newPlanner(db, o, log)
 	s.ledgers = newLedgerKeeper(db, s.fleet, s.planner, o.Metrics)
-	s.controller = newController(db, s.fleet, s.ledgers, s.differ, o.Telemetry, log)
+	s.trier = &trier{db: db, fleet: s.fleet, revisions: s.revisions, signer: &s.planner.signer, waiting: map[binnacle.NodeID][]*waitingTry{}}
+	s.controller = newController(db, s.fleet, s.trier, s.ledgers, s.differ, o.Telemetry, log)
 	s.previewer = newPreviewer(db, s.fleet, s.revisions, log)
 	s.editor = &editor{previewer: s.previewer, db: db, revisions: s.revisions, differ: s.differ, controller: s.controller}
 	s.repairer = &repairer{db: db, fleet: s.fleet, log: log}
@@ -91,6 +93,7 @@ const flushEvery = time.Second
 func (s *Service) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
+	defer s.trier.exams.Wait() // they end with ctx
 	background.Go(func() { s.runGates(ctx) })
 	background.Go(func() { s.db.follower.Run(ctx, s.db.follow) })
 	tick := time.NewTicker(flushEvery)

@@ -22,6 +22,7 @@ type stepsStrategy struct {
 	db      *store
 	fleet   *fleet
 	checker *collapseChecker
+	trier   *trier
 }
 
 func (s *stepsStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
@@ -226,14 +227,14 @@ func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) e
 	gone := slices.DeleteFunc(sortedKeys(r.gone), func(id binnacle.NodeID) bool { return !s.db.groupLocked(r.rec.Group).ahead[id] })
 	s.db.mu.Unlock()
 	left := s.fleet.departed(gone)
-	checked := s.guard(ctx, r, alive, left, at)
+	checked, exam := s.guard(ctx, r, alive, left, at), s.examine(ctx, r, alive, left, at)
 	return s.db.commit(ctx, r.name(), func(c *change) error {
 		if r.rec.State == api.RolloutRollingBack {
 			s.advanceRollback(c, r, at)
 			return nil
 		}
 		v := s.viewLocked(r, alive, left, at)
-		m := v.next()
+		m := exam.examined(c, r, v, v.next())
 		if r.rec.Guarded {
 			m = v.guarded(m, checked)
 		}

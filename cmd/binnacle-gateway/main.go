@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
+	"github.com/binnacle-project/binnacle/cmd/internal/trying"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
@@ -92,7 +93,7 @@ func newRoot() *cobra.Command {
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(newRun(), newCheck(), newRender(), newAudit(), newStatus(), newHealth(), newProfile(), newSupervise(), newAdopt(), newRelease())
+	root.AddCommand(newRun(), newCheck(), newTry(), newRender(), newAudit(), newStatus(), newHealth(), newProfile(), newSupervise(), newAdopt(), newRelease())
 	version.Add(root, "binnacle-gateway", noArgs)
 	return root
 }
@@ -171,7 +172,12 @@ func newCheck() *cobra.Command {
 	f.BoolVarP(strict, "lint-no-network", "n", false, "the same as --lint; no check uses the network")
 	debug := f.CountP("debug", "d", "list the endpoints that would be served")
 	verbose := f.BoolP("verbose", "v", false, "show which endpoints use the fast path, and which keys prevent the others from using it")
+	examples := f.Bool("examples", false, "also run the @examples of all endpoints, with this machine's network, variables and files; with --lint, an untested one fails too")
+	noLiveCalls := f.Bool("no-live-calls", false, "with --examples, call no backend; what has no given response is untested")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *examples && (*revision || *format == "json") {
+			return usageError{errors.New("--examples cannot be combined with --revision or --format json; use -o json")}
+		}
 		if output.JSON() && *format == "text" {
 			*format = "report"
 		}
@@ -209,10 +215,21 @@ func newCheck() *cobra.Command {
 				return usageError{err}
 			}
 		}
+		if *examples && len(r.Faults) == 0 {
+			if r.Examples, err = gateway.RunExamples(cmd.Context(), name, !*noLiveCalls); err != nil {
+				return usageError{err}
+			}
+		}
 		if err := r.print(cmd.OutOrStdout(), cmd.ErrOrStderr(), *format, name); err != nil {
 			return err
 		}
-		if len(r.Faults) > 0 {
+		if *examples && len(r.Faults) == 0 && *format == "text" {
+			trying.PrintExamples(cmd.OutOrStdout(), r.Examples)
+		}
+		fails := func(e api.ExampleResult) bool {
+			return e.Outcome == api.ExampleFailed || *strict && e.Outcome != api.ExamplePassed
+		}
+		if len(r.Faults) > 0 || slices.ContainsFunc(r.Examples, fails) {
 			return errFaults
 		}
 		return nil
@@ -222,8 +239,9 @@ func newCheck() *cobra.Command {
 
 // report is the result of checking a configuration.
 type report struct {
-	Faults   []api.Fault `json:"faults"`
-	Warnings []api.Fault `json:"warnings"`
+	Faults   []api.Fault         `json:"faults"`
+	Warnings []api.Fault         `json:"warnings"`
+	Examples []api.ExampleResult `json:"examples,omitempty"`
 }
 
 // tighten turns the warnings into faults, except for advice.

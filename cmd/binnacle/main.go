@@ -137,7 +137,7 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
 		newConsumers(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Change the cluster:",
-		newConfig(&conn), newEndpoint(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
+		newConfig(&conn), newEndpoint(&conn), newTry(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Move traffic away from a node without stopping it"),
 		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
 	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn), newQuota(&conn))

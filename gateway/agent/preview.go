@@ -73,6 +73,7 @@ func (s *supervisor) reconcilePreview(ctx context.Context, order *api.PreviewOrd
 		a: s.a, identity: id, signers: id.signers(s.a.plan.Load()), launcher: runner.launcher, worker: worker.client, own: s.own.raw, changed: make(chan struct{}, 1),
 		job: control.Preview{
 			Order:     *order,
+			Allow:     s.a.referencesAllowed(),
 			Running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Leave: s.a.permissionsOf(s.run.ref)},
 			Candidate: control.Apply{Ref: candidate, Leave: s.a.permissionsOf(candidate)},
 		},

@@ -45,6 +45,7 @@ type supervisor struct {
 	outOfMemory []time.Time               // the last ends for lack of memory
 
 	previews     previews
+	tries        tries
 	certificates []api.Certificate // of the last probe that was answered
 
 	triedFromPeer bool
@@ -72,6 +73,7 @@ func (s *supervisor) loop(ctx context.Context) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	defer s.previews.wg.Wait() // they end with ctx
+	defer s.tries.wg.Wait()
 	for {
 		s.reconcile(ctx)
 		s.report()
@@ -151,6 +153,7 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	s.sendInterval(ctx)
 	if s.worker != nil {
 		s.reconcilePreview(ctx, p.Preview)
+		s.reconcileTries(ctx, p.Try)
 	}
 }
 
@@ -174,6 +177,7 @@ func (s *supervisor) report() {
 		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(), NotReady: s.notReady(),
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,
 	}
+	st.Tries = st.Previews == api.PreviewsSupported
 	if s.run != nil {
 		st.Overridden = s.run.overridden
 		st.Exemption = s.run.exemption

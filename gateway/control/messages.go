@@ -75,7 +75,25 @@ type Preview struct {
 	Running   Apply            `json:"running"`
 	Candidate Apply            `json:"candidate"`
 	// Keys are the API keys of the group's credential list.
-	Keys []api.Credential `json:"keys,omitempty"`
+	Keys  []api.Credential `json:"keys,omitempty"`
+	Allow Allow            `json:"allow,omitzero"`
+}
+
+// Try is the job of a try's process; see Launch.Try.
+type Try struct {
+	// Request is nil for the examples.
+	Request *api.TryRequest `json:"request,omitempty"`
+	Running Apply           `json:"running"`
+	// Candidate is nil for the running configuration.
+	Candidate   *Apply           `json:"candidate,omitempty"`
+	Credentials []api.Credential `json:"credentials,omitempty"`
+	Allow       Allow            `json:"allow,omitzero"`
+}
+
+// Allow is the node's krakendfile.AllowList, for the references of tried requests and examples.
+type Allow struct {
+	Env   []string `json:"env,omitempty"`
+	Files []string `json:"files,omitempty"`
 }
 
 // Leave is engine.Leave on the wire.
@@ -194,6 +212,9 @@ type Launch struct {
 	// Preview from standard input, and ends when that is closed. Descriptor 3 is the socket from
 	// MethodSample. To descriptor 4 it writes a series of api.PreviewReport.
 	Candidate bool `json:"candidate,omitempty"`
+	// Try makes the process that of a try. It reads a Try from standard input, and writes an
+	// api.TryReport to standard output.
+	Try bool `json:"try,omitempty"`
 	// LogFormat is text or json, LogLevel as slog.Level prints it.
 	LogFormat string `json:"log_format"`
 	LogLevel  string `json:"log_level"`

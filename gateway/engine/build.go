@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/refusals"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
@@ -79,6 +80,8 @@ type buildOptions struct {
 	// have no side effects. isolate has removed its blocks that are not contained, and their
 	// modules are left out.
 	candidate bool
+	// tried, unless nil, gets the Env of a candidate, which is then built with the steps of package try.
+	tried *try.Gateway
 	// file is the configuration to build.
 	file *krakendfile.File
 	// substitutions are those of Config.
@@ -227,7 +230,11 @@ func buildNow(o buildOptions) (g *generation, err error) {
 		}
 	}
 	b.chooseFastPath()
-	b.steps = b.withModules(b.chain())
+	chain := b.chain()
+	if b.tried != nil {
+		b.tried.Env, chain, b.modules = b.Env, withTry(chain), try.Watched(b.modules)
+	}
+	b.steps = b.withModules(chain)
 	b.gen.router, b.gen.outer = withCapitalMethods(b.Config.Endpoints, b.newRouter()), b.outer()
 	b.gen.hostStates, b.gen.quotas = failover.States(b.Env), quota.LedgerOf(b.Env)
 	b.gen.probes = b.Probes

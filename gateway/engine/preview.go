@@ -22,7 +22,9 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // This file connects package preview to the engine: Sample is the worker's side, and Preview that
@@ -93,6 +95,7 @@ func (b *builder) observable(_ *module.Env, remote *config.Backend, next http.Ro
 		SideEffects: httpbackend.HasSideEffects(remote),
 	}
 	if b.candidate {
+		backend.Path = b.Path(remote)
 		backend.Parallel = slices.ContainsFunc(b.Config.Endpoints, func(e *config.EndpointConfig) bool {
 			return slices.Contains(e.Backend, remote) && proxyblock.CallsInParallel(e)
 		})
@@ -112,6 +115,7 @@ func (b *builder) observable(_ *module.Env, remote *config.Backend, next http.Ro
 func (b *builder) concluded(ctx context.Context, status int, f failure.Failure) {
 	if b.gen.observed.Load() {
 		preview.Conclude(ctx, outcomeOf(status, f))
+		try.Conclude(ctx, f)
 	}
 }
 
@@ -142,11 +146,17 @@ type PreviewConfig struct {
 	Raw   []byte
 	Ref   api.RevisionRef
 	Leave *Leave
+	// Allow permits the references of tried requests and examples. Substitutions are those of Config.
+	Allow         krakendfile.AllowList
+	Substitutions map[string]string
 }
 
 // Preview compares a candidate with the running configuration, on the requests that an engine
 // in another process samples. The process must have called InterceptScriptCalls.
-type Preview struct{ comparer preview.Comparer }
+type Preview struct {
+	comparer preview.Comparer
+	examples try.Suite
+}
 
 // NewPreview checks the candidate as an apply would, and builds both configurations without
 // their side effects. They live as long as the process. keys are the group's API keys. If the
@@ -164,19 +174,24 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []ap
 		return nil, errors.New(err.Error()) // not the candidate's fault, which has passed the check
 	}
 	c := preview.Comparer{Names: configuredNames(was, is)}
-	c.Endpoints, c.Untested = isolateBoth(was, is)
+	before, examples := try.Examples(was.file), try.Suite{Gateway: new(try.Gateway), Examples: try.Examples(is.file), Rate: exampleCallsPerSecond}
+	keepPlaces(func() { c.Endpoints, c.Untested = isolateBoth(was, is) }, was, is)
+	pairExamples(before, examples.Examples, unchangedIn(c.Endpoints))
 	credentials := NewCredentials()
 	credentials.Update(keys)
 	e := New(Options{Credentials: credentials})
 	o := buildOptions{candidate: true, shared: &e.shared, memory: e.memory}
+	baseline := new(try.Gateway)
+	examples.Baseline, o.tried = func() *try.Gateway { return baseline }, baseline
 	var err error
 	if c.Running, err = buildForPreview(ctx, running, was, o); err != nil {
 		return nil, errors.New("the running configuration cannot be rebuilt: " + err.Error())
 	}
+	o.tried = examples.Gateway
 	if c.Candidate, err = buildForPreview(ctx, candidate, is, o); err != nil {
 		return nil, err
 	}
-	return &Preview{c}, nil
+	return &Preview{c, examples}, nil
 }
 
 // buildForPreview builds parsed, or else c itself. A dry build is released at once.
@@ -199,6 +214,9 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 	}
 	g.observed.Store(true)
 	g.begin()
+	if t := o.tried; t != nil {
+		t.Handler, t.File, t.Lookup, t.Substitutions = g.handler(nil), parsed.file, c.Allow.Lookup, c.Substitutions
+	}
 	return preview.Side{Handler: g.handler(nil), WriteTimeout: parsed.Server.WriteTimeout, Probes: g.probes}, nil
 }
 

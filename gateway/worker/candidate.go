@@ -16,24 +16,33 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // The bounds of a candidate's memory. Between them it gets a fifth of what is available, which
 // leaves the worker its share.
 const minCandidateMemory, maxCandidateMemory = 96 << 20, 512 << 20
 
-// runCandidate is the whole life of a preview's process; see control.Launch.Candidate. It returns
-// the exit code.
-func runCandidate(ctx context.Context) int {
+// confine keeps this process from harming the worker beside it. The caller must watch the budget.
+func confine() *candidateBudget {
 	engine.InterceptScriptCalls(true)
 	runtime.GOMAXPROCS(1)
 	// If the machine runs out of memory, the kernel must kill this process and not the worker.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // only Linux has it
 	memory := min(max(availableMemory()/5, minCandidateMemory), maxCandidateMemory)
 	debug.SetMemoryLimit(int64(memory) / 2)
+	return newCandidateBudget(memory)
+}
 
+func previewConfig(a control.Apply, allow control.Allow) engine.PreviewConfig {
+	return engine.PreviewConfig{Raw: a.Config, Ref: a.Ref, Leave: (*engine.Leave)(a.Leave), Allow: krakendfile.AllowList(allow), Substitutions: a.Substitutions}
+}
+
+// runCandidate is the whole life of a preview's process; see control.Launch.Candidate. It returns
+// the exit code.
+func runCandidate(ctx context.Context) int {
 	reports := &candidateReports{encoder: json.NewEncoder(os.NewFile(firstFile+1, "reports"))}
-	budget := newCandidateBudget(memory)
+	budget := confine()
 	go budget.watch(func(why string) {
 		reports.end(api.PreviewNodeFailed, why)
 		os.Exit(1)
@@ -68,13 +77,11 @@ func compareSamples(ctx context.Context, stdin io.Reader, samples *os.File, budg
 		return fmt.Errorf("open the socket for samples: %w", err)
 	}
 	defer conn.Close()
-	config := func(a control.Apply) engine.PreviewConfig {
-		return engine.PreviewConfig{Raw: a.Config, Ref: a.Ref, Leave: (*engine.Leave)(a.Leave)}
-	}
-	p, err := engine.NewPreview(ctx, config(job.Running), config(job.Candidate), job.Keys)
+	p, err := engine.NewPreview(ctx, previewConfig(job.Running, job.Allow), previewConfig(job.Candidate, job.Allow), job.Keys)
 	if err != nil {
 		return err
 	}
+	p.RunExamples(ctx, job.Order)
 	runtime.GC() // the garbage of the builds must not count against the first samples
 	budget.start()
 	return p.Run(ctx, conn, job.Order, budget, reports.update)

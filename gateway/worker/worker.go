@@ -77,6 +77,9 @@ func Main() int {
 	if l.Candidate {
 		return runCandidate(ctx)
 	}
+	if l.Try {
+		return runTry(ctx)
+	}
 	engine.InterceptScriptCalls(false)
 	set := metrics.NewSet()
 	out := logqueue.New(os.Stdout, set) // standard error is a pipe that ends with the agent

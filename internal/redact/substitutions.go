@@ -42,10 +42,10 @@ func Substitutions(written []byte, values map[string]string) map[string]string {
 	}
 	fill := func(text string) string {
 		return reference.ReplaceAllStringFunc(text, func(ref string) string {
-			if strings.HasPrefix(ref, "$$") {
-				return ref[1:]
+			if value, ok := values[ref]; ok {
+				return value
 			}
-			return values[ref]
+			return "$" + strings.TrimLeft(ref, "$") // it is escaped, or has no value, as in an example
 		})
 	}
 	// A short value is masked only as a whole word, so add the words that it is a part of.

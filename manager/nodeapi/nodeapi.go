@@ -40,6 +40,7 @@ func (a *API) handler() http.Handler {
 	handle("PUT /v1/nodes/{id}/status", a.node(a.handleStatus))
 	handle("GET /v1/configs/{sha256}", a.node(a.handleNodeConfig))
 	handle(routePreviewReport, a.node(a.nodeAtLeader(routePreviewReport, forwardedReports, a.handlePreviewReport)))
+	handle(routeTries, a.node(a.nodeAtLeader(routeTries, forwardedTries, a.handleTries)))
 	handle("GET /v1/bootstrap", a.node(a.handleBootstrap))
 	if a.credentials != nil {
 		handle("GET /v1/credentials", a.node(a.handleCredentials))

@@ -87,6 +87,7 @@ func (a *API) Routes() []Route {
 		{"POST /v1/groups/{group}/previews", access.Operator, "", ofGroup, a.handleStartPreview},
 		{routePreview, access.Operator, "", ofGroup, a.handlePreview},
 		{"POST /v1/groups/{group}/previews/{id}/stop", access.Operator, "", ofGroup, a.handleStopPreview},
+		{"POST /v1/groups/{group}/tries", access.Operator, "", ofGroup, a.handleTry},
 		{"POST /v1/groups/{group}/rollouts", access.Operator, "", ofGroup, a.handleStartRollout},
 		{"POST /v1/groups/{group}/rollback", access.Operator, "", ofGroup, a.handleRollback},
 		{"POST /v1/groups/{group}/restart", access.Operator, "", ofGroup, a.handleRestartGroup},

@@ -280,6 +280,10 @@ var operations = map[string]operation{
 		id: "stopPreview", tag: "revisions", summary: "Stop a preview and get its result", command: "config preview FILE",
 		responses: ok(api.Preview{}),
 	},
+	"POST /v1/groups/{group}/tries": {
+		id: "tryRequest", tag: "revisions", summary: "Try one request on a node, and explain what happens", command: "try METHOD PATH",
+		body: asJSON(api.NewTry{}), responses: ok(api.TryResult{}),
+	},
 	"GET /v1/schema/config": {
 		id: "getConfigSchema", tag: "revisions", summary: "Get the JSON Schema of configurations", command: "config schema",
 		responses: okAs("application/schema+json", document),

@@ -170,7 +170,7 @@ func (k OwnKey) resembles(key string, value any, placed bool) bool {
 	switch text, isText := value.(string); {
 	case got == want:
 		return true
-	case len(got) > len(plural)+allowed, typos(got, want) > allowed && !(isAnagram(got, plural) && typos(got, plural) <= 1):
+	case len(got) > len(plural)+allowed, Typos(got, want) > allowed && !(isAnagram(got, plural) && Typos(got, plural) <= 1):
 		return false
 	case placed, isAnagram(got, want), len(want) > len("cluster"): // no common word is near a longer one
 		return true
@@ -195,8 +195,8 @@ func isAnagram(a, b string) bool {
 	return slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
 }
 
-// typos counts the insertions, deletions, substitutions and transpositions that turn a into b.
-func typos(a, b string) int {
+// Typos counts the insertions, deletions, substitutions and transpositions that turn a into b.
+func Typos(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {
 		d[i] = make([]int, len(b)+1)

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/conditions"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cors"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/graphql"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
@@ -68,6 +69,7 @@ var Table = module.NewTable(
 	websocket.Module,
 	otel.Module,
 	logs.Module,
+	examples.Module,
 	// The agent reads this block.
 	module.Module{Namespaces: []module.Namespace{{
 		Name: binnacle.ConfigBlock, Levels: service, Preview: module.Reporting, Note: "Joins the node to a [cluster](gateway.md#the-block). It belongs in the node's own file.",

@@ -90,6 +90,8 @@ type Backend struct {
 	SideEffects bool
 	// Parallel says that the endpoint calls other backends at the same time. Only replays know it.
 	Parallel bool
+	// Path is the JSON pointer to the backend. Only isolated configurations know it.
+	Path string
 }
 
 // call is one request to a backend, with its response.

@@ -1,0 +1,167 @@
+package try
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/redact"
+)
+
+const (
+	// shownBytes is how much of a body a result has.
+	shownBytes = 16 << 10
+	// minSecret is the length from which a credential of the node is also masked outside its header.
+	minSecret = 6
+)
+
+// result explains a request that has ended. written is that request with its references.
+func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
+	m := x.masker()
+	describe := func(e *config.EndpointConfig) *api.TryEndpoint {
+		if e == nil {
+			return nil
+		}
+		return &api.TryEndpoint{Name: m.Name(NameOf(e)), Place: api.Place{Path: x.Env.Path(e)}}
+	}
+	if r.Endpoint, r.Unknown = describe(x.endpoint), x.unknown; x.endpoint == nil && x.response.status >= http.StatusMultipleChoices {
+		r.Nearest = describe(x.nearest())
+	}
+	if x.unknown == "" {
+		r.Response, r.Reason = x.response.shown(m), string(x.failure.Reason)
+		if r.Error = x.failure.Reason.Describe().Text; x.failure.Err != nil {
+			r.Error = m.Header(r.Error + ": " + x.failure.Err.Error())
+		}
+	}
+	for _, c := range x.allChecks() {
+		if c.Detail = m.Header(c.Detail); c.Outcome == api.CheckRefused {
+			c.Detail = cmp.Or(c.Detail, r.Error)
+		}
+		r.Checks = append(r.Checks, c)
+	}
+	for _, c := range x.calls {
+		r.Calls = append(r.Calls, x.shownCall(c, m))
+	}
+	for _, d := range x.dropped() {
+		for i, name := range d.Names {
+			d.Names[i] = m.Path(name)
+		}
+		d.Text = m.Path(d.Text)
+		r.Dropped = append(r.Dropped, d)
+	}
+	if x.endpoint != nil {
+		r.Example, r.Variables = x.exampleOf(written, r)
+	}
+	return r
+}
+
+// allChecks adds the browser's check of the origin, and the blocks that isolation has left out.
+func (x *exchange) allChecks() []api.TryCheck {
+	owners := []any{nil}
+	if x.endpoint != nil {
+		owners = ownersOf(x.endpoint)
+	}
+	const cors = "security/cors"
+	checks := slices.DeleteFunc(slices.Clone(x.checks), func(c api.TryCheck) bool { return c.Name == cors })
+	if x.header.Get("Origin") != "" && x.unknown == "" {
+		c := api.TryCheck{Name: cors, Outcome: api.CheckRefused, Detail: "a browser would refuse the response, because the service has no such block"}
+		for _, b := range x.blocks(func(n *module.Namespace) bool { return n.Name == cors }, owners...) {
+			c.Path, c.Detail = b.path, "a browser would refuse the response; see allow_origins, allow_methods and allow_headers"
+		}
+		if x.response.header.Get("Access-Control-Allow-Origin") != "" {
+			c.Outcome, c.Detail = api.CheckPassed, ""
+		}
+		checks = slices.Insert(checks, 0, c)
+	}
+	for _, b := range x.blocks(func(n *module.Namespace) bool { return n.Preview == module.Stateful && x.endpoint != nil }, owners...) {
+		checks = append(checks, api.TryCheck{Name: b.Name, Outcome: api.CheckSkipped, Place: api.Place{Path: b.path}})
+	}
+	return checks
+}
+
+// masker masks references, API keys, JWTs, and the credentials that the gateway has added to calls.
+func (x *exchange) masker() redact.Masker {
+	secrets := x.hidden().Secrets
+	secrets.References = maps.Clone(x.masks)
+	maps.Copy(secrets.References, x.Substitutions)
+	references := redact.New(redact.Secrets{References: secrets.References})
+	for _, c := range x.calls {
+		for _, secret := range x.addedSecrets(c) {
+			if len(secret) >= minSecret && references.Name(secret) == secret {
+				secrets.References[secret] = redact.Redacted
+			}
+		}
+	}
+	return redact.New(secrets)
+}
+
+// addedSecrets returns the values of headers and parameters that look like credentials, and are not the client's.
+func (x *exchange) addedSecrets(c *call) (secrets []string) {
+	var claims []string
+	for auth := range x.Env.Table.Auths {
+		if auth.Fills != nil && x.endpoint != nil {
+			claims = append(claims, auth.Fills(x.endpoint)...)
+		}
+	}
+	for _, pair := range [][2]map[string][]string{{c.request.header, x.header}, {c.url.Query(), x.url.Query()}} {
+		for name, values := range pair[0] {
+			for _, value := range values {
+				if isSecret(name) && !slices.Contains(pair[1][name], value) && !hasName(claims, name) {
+					secrets = append(secrets, secretIn(value))
+				}
+			}
+		}
+	}
+	return secrets
+}
+
+func isSecret(name string) bool {
+	return redact.SecretHeader(strings.ToLower(name)) || strings.EqualFold(name, "key")
+}
+
+func hasName(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(have string) bool { return strings.EqualFold(have, name) })
+}
+
+func (x *exchange) shownCall(c *call, m redact.Masker) api.TryCall {
+	out := api.TryCall{Method: c.method, URL: m.Path(c.url.Redacted()), TryMessage: c.request.shown(m).TryMessage, Unsent: c.unsent, Seconds: c.took.Seconds()}
+	if c.remote != nil {
+		out.Path = x.Env.Path(c.remote)
+	}
+	switch {
+	case c.response.status != 0:
+		out.Response = c.response.shown(m)
+	case c.err != nil:
+		out.Error = m.Path(c.err.Error())
+	case c.unsent == "":
+		out.Error = "no response before the request ended"
+	}
+	return out
+}
+
+func (msg *message) shown(m redact.Masker) *api.TryResponse {
+	out := &api.TryResponse{Status: msg.status, TryMessage: api.TryMessage{Headers: map[string][]string{}, Bytes: msg.size}}
+	for name, values := range msg.header {
+		for _, value := range values {
+			out.Headers[m.Name(name)] = append(out.Headers[m.Name(name)], m.Path(value))
+		}
+	}
+	content, _ := preview.Content(msg.header, msg.body)
+	if head := content[:min(len(content), shownBytes)]; bytes.IndexByte(head, 0) >= 0 || len(bytes.ToValidUTF8(head, nil)) < len(head)-utf8.UTFMax {
+		out.Partial = true
+		return out
+	}
+	text := m.Name(string(content)) // before any cut, because half of a secret is not recognized
+	text = m.Path(text[:min(len(text), 4*shownBytes)])
+	out.Body, out.Partial = strings.ToValidUTF8(text[:min(len(text), shownBytes)], ""), len(text) > shownBytes
+	return out
+}

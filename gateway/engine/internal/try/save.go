@@ -1,0 +1,161 @@
+package try
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// maxPresent bounds the fields that a saved example expects.
+const maxPresent = 20
+
+// saver turns a request into that of an example, with references in the place of credentials.
+type saver struct {
+	secretNames []string
+	masker      redact.Masker
+	variables   []string
+}
+
+// exampleOf returns an example that expects the result r. It expects only what is likely to stay:
+// the status, the names of fields, and the path and the forwarded headers of each call.
+func (x *exchange) exampleOf(written api.TryRequest, r api.TryResult) (text string, variables []string) {
+	hidden := x.hidden()
+	s := &saver{secretNames: slices.Concat(hidden.SecretHeaders, hidden.SecretParams), masker: redact.New(hidden.Secrets)}
+	e := examples.Example{Request: examples.Request{Path: s.path(written.Path), Message: s.message(written.Headers, written.Body)}}
+	if !strings.EqualFold(x.method, x.endpoint.Method) {
+		e.Request.Method = x.method
+	}
+	for _, remote := range x.endpoint.Backend {
+		var b examples.Backend
+		if i := slices.IndexFunc(x.calls, func(c *call) bool { return c.remote == remote }); i >= 0 {
+			b = x.backendOf(s, x.calls[i], r.Calls[i])
+		}
+		e.Backend = append(e.Backend, b)
+	}
+	if len(x.calls) == 0 {
+		e.Backend = nil
+	}
+	if r.Response != nil {
+		e.Expect.Status = r.Response.Status
+		_, data := preview.Content(r.Response.Headers, []byte(r.Response.Body))
+		object, _ := data.(map[string]any)
+		e.Expect.Present = slices.Sorted(maps.Keys(object))[:min(len(object), maxPresent)]
+	}
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(e) // cannot fail
+	return strings.TrimSpace(string(krakendfile.EscapeReferences(out.Bytes()))), slices.Compact(slices.Sorted(slices.Values(s.variables)))
+}
+
+func (x *exchange) backendOf(s *saver, c *call, shown api.TryCall) (b examples.Backend) {
+	b.Expect.Method, b.Expect.Headers = c.method, map[string]string{}
+	if path := c.url.EscapedPath(); x.masker().Path(path) == path && !strings.Contains(c.remote.URLPattern, "{{.Resp") { // else it depends on a response
+		var query []string
+		for _, name := range slices.Sorted(maps.Keys(c.url.Query())) {
+			if x.url.Query().Has(name) {
+				query = append(query, url.QueryEscape(name)+"=*")
+			}
+		}
+		b.Expect.Path = strings.TrimSuffix(path+"?"+strings.Join(query, "&"), "?")
+	}
+	for name, values := range x.header {
+		if slices.Equal(values, c.request.header[name]) {
+			b.Expect.Headers[name] = "*"
+		}
+	}
+	// An example never sends a write, so it needs the response.
+	isWrite := !isRead(x.method) || !isRead(c.method) || httpbackend.HasSideEffects(c.remote)
+	if r := shown.Response; isWrite && r != nil && !r.Partial {
+		b.Response = &examples.Response{Status: r.Status, Message: examples.Message{Body: bodyOf(r.Body, func(name, value string) string {
+			if s.isSecret(name) {
+				return redact.Redacted
+			}
+			return value
+		})}}
+	}
+	return b
+}
+
+func (s *saver) isSecret(name string) bool { return isSecret(name) || hasName(s.secretNames, name) }
+
+var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+
+// value returns a reference if the name or the value suggests a credential.
+func (s *saver) value(name, value string) string {
+	if value == "" || krakendfile.HasReference(value) || !s.isSecret(name) && s.masker.Path(value) == value {
+		return value
+	}
+	variable := "EXAMPLE_" + notInVariable.ReplaceAllString(strings.ToUpper(name), "_")
+	s.variables = append(s.variables, variable)
+	return strings.TrimSuffix(value, secretIn(value)) + "${env:" + variable + "}"
+}
+
+func (s *saver) path(path string) string {
+	path, query, has := strings.Cut(path, "?")
+	if !has {
+		return path
+	}
+	return path + "?" + s.form(query)
+}
+
+func (s *saver) form(text string) string {
+	pairs := strings.Split(text, "&")
+	for i, pair := range pairs {
+		if name, value, has := strings.Cut(pair, "="); has {
+			pairs[i] = name + "=" + s.value(name, value)
+		}
+	}
+	return strings.Join(pairs, "&")
+}
+
+func (s *saver) message(headers map[string][]string, body string) examples.Message {
+	m := examples.Message{Headers: map[string]string{}}
+	for name, values := range headerOf(headers, "") {
+		m.Headers[name] = s.value(name, strings.Join(values, ", "))
+	}
+	if strings.HasPrefix(headerOf(headers, body).Get("Content-Type"), "application/x-www-form-urlencoded") {
+		body = s.form(body)
+	}
+	m.Body = bodyOf(body, s.value)
+	return m
+}
+
+// bodyOf returns text as the body of an example. If it is an object or a list, change gets each string in it.
+func bodyOf(text string, change func(name, value string) string) json.RawMessage {
+	var walk func(name string, v any) any
+	walk = func(name string, v any) any {
+		switch v := v.(type) {
+		case string:
+			return change(name, v)
+		case map[string]any:
+			for key := range v {
+				v[key] = walk(key, v[key])
+			}
+		case []any:
+			for i := range v {
+				v[i] = walk(name, v[i])
+			}
+		}
+		return v
+	}
+	var body any = text
+	if trimmed := strings.TrimSpace(text); trimmed == "" {
+		return nil
+	} else if strings.ContainsAny(trimmed[:1], "{[") && json.Valid([]byte(text)) {
+		body = walk("", decoded([]byte(text)))
+	}
+	out, _ := json.Marshal(body) // cannot fail
+	return out
+}

@@ -1,0 +1,65 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine"
+	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
+	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/krakendfile"
+)
+
+// Try serves one request with a configuration file, without opening a port, and explains it.
+// References get the values of this machine. If the file has faults, the error is a
+// *krakendfile.Error. The process must serve no traffic, because its scripts are isolated.
+func Try(ctx context.Context, file string, r api.TryRequest) (api.TryResult, error) {
+	t, source, err := newTrial(ctx, file)
+	if err != nil {
+		return api.TryResult{}, err
+	}
+	result, err := t.Try(ctx, r)
+	result.Locate(source.Place)
+	return result, err
+}
+
+// RunExamples is Try for all @examples of the file. liveCalls sends the reads that have no given response.
+func RunExamples(ctx context.Context, file string, liveCalls bool) ([]api.ExampleResult, error) {
+	t, source, err := newTrial(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	results := t.Examples(ctx, engine.ExampleOptions{LiveCalls: liveCalls})
+	for i := range results {
+		results[i].Line, _ = source.Place(results[i].Path)
+	}
+	return results, nil
+}
+
+func newTrial(ctx context.Context, file string) (*engine.Trial, *krakendfile.Source, error) {
+	source, err := configfile.Read(file, os.Environ())
+	if err != nil {
+		return nil, nil, err
+	}
+	c := engine.PreviewConfig{Allow: krakendfile.AllowList{Env: []string{"*"}, Files: []string{"/"}}}
+	values := map[string]string{}
+	c.Raw, err = krakendfile.ResolveBy(source.JSON, func(kind, name string) (string, error) {
+		value, err := c.Allow.Lookup(kind, name)
+		values["${"+kind+":"+name+"}"] = value
+		return value, err
+	})
+	var t *engine.Trial
+	if c.Substitutions = redact.Substitutions(source.JSON, values); err == nil {
+		engine.InterceptScriptCalls(true)
+		t, err = engine.NewTrial(ctx, c, nil)
+	}
+	if err == nil {
+		return t, source, nil
+	}
+	if faults, _ := engine.Inspect(ctx, source, true); len(faults) > 0 { // these have the lines of the file as it is written
+		err = &krakendfile.Error{Faults: faults}
+	}
+	return nil, nil, fmt.Errorf("%s: %w", file, err)
+}
