@@ -86,6 +86,7 @@ func TestManagerGroup(t *testing.T) {
 	candidate := filepath.Join(t.TempDir(), "krakend.json")
 	writeJSON(t, candidate, strictConfig(backends.healthy.URL))
 	c.must("config", "preview", "--samples=3", candidate)
+	c.must("try", "--file", candidate, "GET", "/")
 	for _, m := range []*cluster{a, b, c} {
 		testkit.WaitFor(t, "each manager to know the client of gw-1", func() bool {
 			clients, err := m.client.Clients(t.Context(), api.ClientFilter{})

@@ -661,7 +661,7 @@ export interface ExampleResult {
   live?: boolean;
   /** `path` is a JSON pointer. */
   path?: string;
-  /** `line` is 0 if it is not known, as in the output of a template. */
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
   line?: number;
 }
 
@@ -1129,6 +1129,23 @@ export interface NewToken {
   uses_max?: number;
   /** `short_lived` is for join tokens only; see Token. */
   short_lived?: boolean;
+}
+
+/** NewTry is the body of POST /v1/groups/{g}/tries. */
+export interface NewTry {
+  method: string;
+  /** `path` begins with a slash, and may have a query. */
+  path: string;
+  headers?: Record<string, string[]>;
+  body?: string;
+  /** `send_writes` also sends the calls that may change something. */
+  send_writes?: boolean;
+  /** `config` is the text of a candidate. `sources` are its templates, which the manager renders if `config` is empty. Without both, the node takes what it runs. */
+  config?: string;
+  /** `config` is the text of a candidate. `sources` are its templates, which the manager renders if `config` is empty. Without both, the node takes what it runs. */
+  sources?: Sources;
+  /** `node` is the name or the id of the node. Without it, the manager chooses one. */
+  node?: string;
 }
 
 /** Node is one entry of GET /v1/nodes. */
@@ -1864,6 +1881,105 @@ export interface Trouble {
   longer?: boolean;
   /** `incident` is set if the trouble was found in the traffic. Its Summary and Change then say the same as `subject`, `text` and `since`, with links. */
   incident?: Incident;
+}
+
+/** TryCall is a call to a backend, or one of a script. */
+export interface TryCall {
+  method: string;
+  url: string;
+  headers?: Record<string, string[]>;
+  /** `body` is at most the first 16 KiB, and is empty unless it is text. `bytes` is the size of all of it. */
+  body?: string;
+  /** `body` is at most the first 16 KiB, and is empty unless it is text. `bytes` is the size of all of it. */
+  bytes?: number;
+  /** `partial` says that `body` is not all of it. */
+  partial?: boolean;
+  /** Exactly one of these is set. `unsent` says why the call was not sent. */
+  response?: TryResponse;
+  error?: string;
+  /** Exactly one of these is set. `unsent` says why the call was not sent. */
+  unsent?: string;
+  seconds?: number;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
+  line?: number;
+}
+
+/** TryCheck is a block that can refuse a request. */
+export interface TryCheck {
+  name: string;
+  outcome: string;
+  /** `detail` says why it has refused. */
+  detail?: string;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
+  line?: number;
+}
+
+/** TryDrop lists what one setting has kept from a backend or from the client. */
+export interface TryDrop {
+  kind: string;
+  names: string[] | null;
+  /** `setting` is a key or a block, such as input_headers. It is empty if HTTP itself is the cause. */
+  setting?: string;
+  /** `text` says all of this in a sentence, and what to do. */
+  text: string;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
+  line?: number;
+}
+
+/** TryEndpoint is an endpoint of the configuration. */
+export interface TryEndpoint {
+  /** `name` is a method and a path, such as "GET /users/{id}". */
+  name: string;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
+  line?: number;
+}
+
+/** TryResponse is the response of a backend or of the gateway. */
+export interface TryResponse {
+  status: number;
+  headers?: Record<string, string[]>;
+  /** `body` is at most the first 16 KiB, and is empty unless it is text. `bytes` is the size of all of it. */
+  body?: string;
+  /** `body` is at most the first 16 KiB, and is empty unless it is text. `bytes` is the size of all of it. */
+  bytes?: number;
+  /** `partial` says that `body` is not all of it. */
+  partial?: boolean;
+}
+
+/** TryResult explains what became of a request. References and the node's credentials are masked in it. */
+export interface TryResult {
+  /** `node` is the name of the node. It is empty without a cluster. */
+  node?: string;
+  /** `revision` is what the node runs. 0 is its own file. */
+  revision: number;
+  /** `endpoint` has matched the request. If none has, `nearest` may be the one that was meant. */
+  endpoint?: TryEndpoint;
+  /** `endpoint` has matched the request. If none has, `nearest` may be the one that was meant. */
+  nearest?: TryEndpoint;
+  /** `checks` are those that the request has reached, in its order, and then those that a try leaves out. */
+  checks?: TryCheck[];
+  calls?: TryCall[];
+  /** `response` is what the client would get. If that cannot be known, `unknown` says why. */
+  response?: TryResponse;
+  /** `response` is what the client would get. If that cannot be known, `unknown` says why. */
+  unknown?: string;
+  /** `reason` is set if the request was not served in full, and `error` explains it. */
+  reason?: string;
+  /** `reason` is set if the request was not served in full, and `error` explains it. */
+  error?: string;
+  dropped?: TryDrop[];
+  /** `example` is an item for the @examples of `endpoint` that expects this result, as JSON text. `variables` lists the environment variables that stand for credentials in it. */
+  example?: string;
+  /** `example` is an item for the @examples of `endpoint` that expects this result, as JSON text. `variables` lists the environment variables that stand for credentials in it. */
+  variables?: string[];
 }
 
 /** UnverifiedRevocation is a revocation that a node has returned after a restore, without a valid signature. It is not on the group's list. It has either `claim` and `value`, or `key`. */

@@ -20,6 +20,7 @@ import { firstConflict, resolve } from "./merge";
 import { Newer, Review } from "./review";
 import { changedFiles, Session, type SessionState } from "./session";
 import { configSubject, endpointSubject, type Snapshot } from "./subject";
+import { TryForm } from "./try";
 import "../styles/editor.css";
 
 export interface EditorProps {
@@ -113,6 +114,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
           ))}
         </ul>
       )}
+      {!readOnly && group.format !== "opaque" && <TryForm session={session} base={base} group={group.name} goTo={goTo} />}
     </section>
   );
 }

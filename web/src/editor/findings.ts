@@ -40,7 +40,7 @@ function spanAt(text: string, line: number, column: number): Span {
   return { from, to: from + (/^("[^"\n]*"|[^\s,]*)/.exec(text.slice(from, from + 200))?.[0].length ?? 0) };
 }
 
-function located(file: string, text: string, faults: readonly Fault[]): Finding[] {
+export function located(file: string, text: string, faults: readonly Fault[]): Finding[] {
   const byPath = faults.filter((f) => !f.line && f.path !== undefined);
   const spans = spansOf(text, byPath.map((f) => f.path ?? ""));
   return faults.map((f) => {

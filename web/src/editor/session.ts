@@ -1,7 +1,7 @@
 // One visit of the editor: the draft, the revision that it builds on, and every
 // call to the manager. Components draw its state and call its methods.
 
-import type { Edited, Fault, Preview } from "../api";
+import type { Edited, Fault, NewTry, Preview, TryResult } from "../api";
 import { CallError, send } from "../client";
 import { groupPath } from "../resources";
 import { draftOf, DraftSlot, restore, typedLines } from "./drafts";
@@ -9,6 +9,7 @@ import { type Finding, ownFindings, withFaults } from "./findings";
 import { merge } from "./merge";
 import type { Schema } from "./schema";
 import { type Files, mapFiles, type Snapshot, type Subject } from "./subject";
+import type { Tried } from "./trying";
 
 /** After so long a pause in typing the draft is stored and checked here, and after the longer one by the manager. */
 const PAUSE_MS = 400;
@@ -201,6 +202,15 @@ export class Session {
   #stop(p: Preview): void {
     // If this fails, the preview ends at its deadline.
     send({ method: "POST", path: `${previewPath(p)}/stop` }, new AbortController().signal).catch(() => undefined);
+  }
+
+  /** Has a node send one request to the draft. */
+  async try(group: string, request: NewTry): Promise<Tried> {
+    const { base, files } = this.state;
+    const { signal } = this.#closed;
+    if (base && ownFindings(base, files, undefined).some((f) => f.severity === "error")) throw new Error("the draft has an error");
+    const { root, ...candidate } = (await base?.candidate?.(files, signal)) ?? { root: "", config: Object.values(files)[0] };
+    return { root, files, result: await send<TryResult>({ method: "POST", path: `${groupPath(group)}/tries`, body: { ...request, ...candidate } }, signal) };
   }
 
   /** Makes the draft a revision. If that fails, the draft stays. */

@@ -4,8 +4,8 @@
 import type { Fault, Revision, Sources } from "../api";
 import { type Call, CallError, send, sendForTag } from "../client";
 import { endpointPath, groupPath } from "../resources";
-import { endpointName, NEW_ENDPOINT } from "./endpoint";
-import { formatted, parsed } from "./jsontext";
+import { endpointName, nameOf, NEW_ENDPOINT } from "./endpoint";
+import { formatted, parsed, valueAt, withValue } from "./jsontext";
 
 /** Texts by the names of their files, with "\n" between lines. */
 export type Files = Readonly<Record<string, string>>;
@@ -20,7 +20,12 @@ export interface Snapshot {
   etag: string;
   /** The call that stores changed files on top of this snapshot. */
   write: (files: Files) => Call;
+  /** The whole configuration with changed files, for a try. Without it, the only file is that. */
+  candidate?: (files: Files, signal: AbortSignal) => Promise<Candidate>;
 }
+
+/** root points at the part of it that is being edited. */
+export type Candidate = { root: string } & ({ config: string } | { sources: Sources });
 
 export interface Subject {
   /** Names its draft. */
@@ -56,12 +61,22 @@ export function configSubject(group: string, format: string): Subject {
       const put = (path: string, body: unknown): Call => ({ method: "PUT", path: at + path, headers: { "if-match": etag }, body });
       if (about.source === "template") {
         const sources = await send<Sources>({ method: "GET", path: `${at}/sources?revision=${revision}` }, signal);
-        return { revision, about, etag, files: mapFiles(sources.files ?? {}, forEditing), write: (files) => put("/sources", { ...sources, files: mapFiles(files, (t, name) => asBefore(t, sources.files?.[name] ?? "")) }) };
+        const changed = (files: Files): Sources => ({ ...sources, files: mapFiles(files, (t, name) => asBefore(t, sources.files?.[name] ?? "")) });
+        return { revision, about, etag, files: mapFiles(sources.files ?? {}, forEditing), write: (files) => put("/sources", changed(files)), candidate: async (files) => ({ root: "", sources: changed(files) }) };
       }
       const name = format === "opaque" ? "configuration" : `krakend.${about.source ?? "json"}`;
       return { revision, about, etag, files: { [name]: forEditing(text) }, write: (files) => put("/config", asBefore(files[name] ?? "", text)) };
     },
   };
+}
+
+/** Puts the text of an endpoint in the place of the one with that name, or at the end. */
+export function withEndpoint(config: string, method: string, path: string, text: string): Candidate {
+  const found = valueAt(parsed(config), ["endpoints"]);
+  const list = Array.isArray(found) ? found : [];
+  const at = [...list.map(nameOf), { method, path }].findIndex((name) => name.method === method && name.path === path);
+  const mark = "\0the draft"; // so that the text keeps its spelling
+  return { root: `/endpoints/${at}`, config: withValue(config, ["endpoints", at], mark).replace(JSON.stringify(mark), () => text) };
 }
 
 /** One endpoint, or a new one if path is empty. The manager fits the change into the document. */
@@ -90,6 +105,10 @@ export function endpointSubject(group: string, method: string, path: string): Su
       const text = body.trimEnd().includes("\n") ? body.replaceAll("\r\n", "\n") : formatted(body);
       return {
         revision, about, etag, files: { [ENDPOINT_FILE]: text },
+        async candidate({ [ENDPOINT_FILE]: draft = "" }, signal) {
+          const whole = await sendForTag({ method: "GET", path: `${groupPath(group)}/config?revision=${revision}` }, signal);
+          return withEndpoint(whole.body, method.toUpperCase(), path, draft);
+        },
         write({ [ENDPOINT_FILE]: body = "" }) {
           if (etag) return { method: "PUT", path: at, headers: { "if-match": etag }, body };
           const name = endpointName(body);
