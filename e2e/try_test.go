@@ -54,7 +54,7 @@ func TestTry(t *testing.T) {
 	if n := must(l.client.Nodes(t.Context()))[0]; n.Ledger.Attempted.Number != 1 {
 		t.Errorf("the canary attempted revision %d; want it to keep 1", n.Ledger.Attempted.Number)
 	}
-	expect(0, "", "config", "push", "--yes", "--rollout=steps", "--steps=100%", l.file("$${file:"+secret+"}", "${env:MISSING}"))
+	expect(0, "", "config", "push", "--yes", "--rollout=steps", "--steps=100%/0s", l.file("$${file:"+secret+"}", "${env:MISSING}"))
 
 	expect(0, "/tries", "audit")
 	if err := filepath.WalkDir(l.dir, func(path string, _ fs.DirEntry, err error) error {

@@ -32,9 +32,8 @@ func (b *bench) takeTry(t *testing.T, node binnacle.NodeID) (order api.TryOrder)
 }
 
 func TestTryEndsWithoutAReport(t *testing.T) {
-	s := statetest.Memory(t)
 	synctest.Test(t, func(t *testing.T) {
-		b := open(t, s, nil)
+		b := open(t, statetest.Memory(t), nil)
 		node := b.joinForPreview(t, api.PreviewsSupported)[0]
 		try := func() int {
 			_, err := b.Try(t.Context(), def, api.NewTry{TryRequest: api.TryRequest{Method: "GET", Path: "/"}}, func(binnacle.NodeID, string) {})
@@ -55,9 +54,8 @@ func TestTryEndsWithoutAReport(t *testing.T) {
 func TestCanaryRunsExamplesFirst(t *testing.T) {
 	for outcome, want := range map[string]binnacle.Revision{api.ExamplePassed: 3, api.ExampleUntested: 3, api.ExampleFailed: 1, "silence": 3} {
 		t.Run(outcome, func(t *testing.T) {
-			s := statetest.Memory(t)
 			synctest.Test(t, func(t *testing.T) {
-				b, _, stop := stepped(t, s)
+				b, _, stop := stepped(t, statetest.Memory(t))
 				defer stop()
 				canary := five[0]
 				b.fleet.set(def, canary)
