@@ -39,7 +39,8 @@ const (
 	PreviewPartial PreviewVerdict = "partial"
 	// PreviewBreaking means that a difference is breaking, or that the candidate failed on a node.
 	PreviewBreaking PreviewVerdict = "breaking"
-	// PreviewInconclusive means that no request was compared, or none to a changed endpoint.
+	// PreviewInconclusive means that no request was compared, or that the candidate served none to
+	// a changed endpoint.
 	PreviewInconclusive PreviewVerdict = "inconclusive"
 )
 

@@ -36,7 +36,7 @@ func TestVerdictAndWaiting(t *testing.T) {
 		"one of two tried":            {judged(endpoints{with(busy, api.PreviewChanged), idle}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
 		"added":                       {judged(endpoints{busy, with(idle, api.PreviewAdded)}, sampling), api.PreviewPartial, ""},
 		"removed and unused":          {judged(endpoints{busy, with(idle, api.PreviewRemoved)}, sampling), api.PreviewPartial, "requests to GET /idle (0 of 10)"},
-		"a repair fails":              {judged(endpoints{{Endpoint: "GET /a", Change: api.PreviewChanged, Compared: 10, Failed: 10}}, sampling), api.PreviewPartial, ""},
+		"a repair fails":              {judged(endpoints{{Endpoint: "GET /a", Change: api.PreviewChanged, Compared: 10, Failed: 10}}, sampling), api.PreviewInconclusive, ""},
 		"an example passes":           {judged(endpoints{example(api.PreviewAdded, api.ExamplePassed)}, api.PreviewNodeDone), api.PreviewCompatible, ""},
 		"an example fails":            {judged(endpoints{busy, example("", api.ExampleFailed)}, sampling), api.PreviewBreaking, ""},
 		"an example is untested":      {judged(endpoints{busy, example(api.PreviewAdded, api.ExampleUntested)}, sampling), api.PreviewPartial, ""},

@@ -80,10 +80,11 @@ func untried(e api.PreviewEndpoint) bool {
 	return e.Failed == e.Compared
 }
 
-// needsEvidence reports whether the candidate may break the clients of e. An endpoint that is
-// added, or removed and without traffic, has none.
+// needsEvidence reports whether the candidate may fail the clients of e. An endpoint that is added
+// or removed has none while it has no traffic.
 func needsEvidence(e api.PreviewEndpoint) bool {
-	return e.Change == api.PreviewChanged || e.Change == api.PreviewRemoved && outcome(e) != api.OutcomeNoTraffic
+	return e.Change == api.PreviewChanged || e.Change == api.PreviewRemoved && outcome(e) != api.OutcomeNoTraffic ||
+		e.Change == api.PreviewAdded && e.Compared > 0 && untried(e)
 }
 
 // isEvidence is false for requests that match no endpoint, such as health checks.
@@ -98,8 +99,8 @@ func verdict(p *api.Preview) api.PreviewVerdict {
 		if e.Outcome == api.OutcomeBreaking {
 			return api.PreviewBreaking
 		}
-		tried := e.Compared > 0 || e.Change != "" && hasExample(e, api.ExamplePassed)
-		compared = compared || isEvidence(e) && tried
+		tried := e.Change != "" && (!untried(e) || hasExample(e, api.ExamplePassed))
+		compared = compared || isEvidence(e) && (e.Compared > 0 || tried)
 		different = different || e.Outcome == api.OutcomeDifferent || e.Outcome == api.OutcomeExamplesPassed
 		tested, missing = tested || needsEvidence(e) && tried, missing || needsEvidence(e) && !tried
 		partial = partial || Untested(e)
