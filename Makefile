@@ -162,7 +162,7 @@ drill-service: ## Show that three nodes behind HAProxy behave as one service. SC
 	@scripts/load ./e2e 'TestDrillService($(or $(SCENES),.*))'
 
 .PHONY: drill-rollouts
-drill-rollouts: ## Try mistakes and harmless changes on real processes, by preview and by gates; 25 minutes. CHANGES=regexp and FLEETS=one|three choose some.
+drill-rollouts: ## Try seeded mistakes and harmless changes on real processes, by preview and by gates; 50 minutes. SEED=n, CHANGES=120 and FLEETS=small|wide choose them.
 	@scripts/load ./e2e TestDrillRollouts
 
 .PHONY: bench-node

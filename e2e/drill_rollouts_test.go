@@ -6,200 +6,149 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-const (
-	// drillNodes is how many nodes run at one time, and drillPatience how long their trials may take.
-	drillNodes    = 60
-	drillPatience = 8 * time.Minute
-)
+// drillTarget is the share of mistakes that must be stopped, and of harmless changes that must pass.
+const drillTarget = 0.95
 
-// A drillFleet is a kind of group in which the changes are tried.
+// A drillFleet is a kind of group in which changes are tried. Each of its groups tries one change
+// after the other, so every rollout comes soon after another.
 type drillFleet struct {
-	name        string
-	nodes, rate int
-	// history is the traffic before the preview, and steps the flags of the rollout.
-	history time.Duration
-	steps   []string
+	name                           string
+	groups, nodes, endpoints, rate int
+	// refused is the share of requests that backends refuse by chance.
+	refused float64
+	steps   string
+	// Of CHANGES, the fleet tries the share changes. Of those, the share mistakes are mistakes.
+	changes, mistakes float64
 }
 
 var drillFleets = []drillFleet{
-	{"three", 3, 18, 10 * time.Second, []string{"--steps", "1/45s,100%/15s"}},
-	{"one", 1, 2, time.Minute, nil},
+	{"small", 6, 2, 20, 40, 0.02, "1/20s,100%/10s", 1, 0.5},
+	{"wide", 1, 3, 1500, 150, 0.1, "1/30s,100%/10s", 0.1, 0},
 }
 
-// A trial tries one change in a group of its own: first by a preview, then by gates alone.
+// A trial is the way of one change through a preview and, if that lets it pass, through gates.
 type trial struct {
 	shopChange
-	mistake bool
-	stage   *stage
-	shop    *shop
-
-	preview, rollout trialPart
+	verdict api.PreviewVerdict
+	// stoppedBy is empty if the rollout completed. said is the first finding, or the gate's reason.
+	stoppedBy, said string
+	harmed          int64
 }
 
-type trialPart struct {
-	code    int // of the command
-	said    string
-	took    time.Duration
-	clients shopTally
-}
-
-// TestDrillRollouts is `make drill-rollouts`. CHANGES and FLEETS choose by regular expressions.
+// TestDrillRollouts is `make drill-rollouts`. SEED draws the files and the changes, CHANGES says how
+// many, and FLEETS chooses by a regular expression.
 func TestDrillRollouts(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("run make drill-rollouts")
 	}
-	chosen := func(variable, name string) bool {
-		ok, err := regexp.MatchString("^("+cmp.Or(os.Getenv(variable), ".*")+")$", name)
-		if err != nil {
-			t.Fatalf("%s: %v", variable, err)
+	seed := must(strconv.ParseUint(cmp.Or(os.Getenv("SEED"), fmt.Sprint(rand.Uint32())), 10, 64))
+	changes := must(strconv.Atoi(cmp.Or(os.Getenv("CHANGES"), "120")))
+	t.Logf("SEED=%d CHANGES=%d", seed, changes)
+	for _, f := range drillFleets {
+		if must(regexp.MatchString(os.Getenv("FLEETS"), f.name)) {
+			t.Run(f.name, func(t *testing.T) { sumUp(t, f.play(t, seed, max(1, int(f.changes*float64(changes))/f.groups))) })
 		}
-		return ok
-	}
-	for _, fleet := range drillFleets {
-		var trials []*trial
-		for i, c := range slices.Concat(shopMistakes, shopImprovements) {
-			if chosen("FLEETS", fleet.name) && chosen("CHANGES", c.name) {
-				trials = append(trials, &trial{shopChange: c, mistake: i < len(shopMistakes)})
-			}
-		}
-		for wave := range slices.Chunk(trials, drillNodes/fleet.nodes) {
-			t.Run(fleet.name, func(t *testing.T) { fleet.play(t, wave) })
-		}
-		fleet.sumUp(t, trials)
 	}
 }
 
-func (f drillFleet) play(t *testing.T, trials []*trial) {
-	c, file := startManager(t), shopFile(t)
-	for _, tr := range trials {
-		s := newStage(c, scene{name: tr.name})
-		tr.stage, tr.shop = s, newShop(t)
-		s.write("change.json", []byte(tr.shop.hosts.Replace(strings.Replace(file, tr.from, tr.to, 1))))
+// play tries so many changes in each group.
+func (f drillFleet) play(t *testing.T, seed uint64, changes int) []trial {
+	c, trials := startManager(t), make([]trial, f.groups*changes)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	t.Logf("%-8s %-52s %-12s %-8s %6s  %s", "", "CHANGE", "PREVIEW", "STOPPED", "HARMED", "WHY")
+	for g := range f.groups {
+		random := rand.New(rand.NewPCG(seed, uint64(g)))
+		st, s := newStage(c, scene{name: fmt.Sprint(f.name, g)}), newShop(t, f, random)
 		for range f.nodes {
-			s.node(drillConfig())
+			st.node(drillConfig())
 		}
-		s.balance(s.nodes...)
-	}
-	each := func(do func(*trial)) {
-		var wg sync.WaitGroup
-		for _, tr := range trials {
-			wg.Go(func() { do(tr) })
-			time.Sleep(time.Duration(f.nodes) * 800 * time.Millisecond) // each node starts a process, and all share this machine
-		}
-		wg.Wait()
-	}
-	each(func(tr *trial) {
-		first := tr.stage.write("first.json", []byte(tr.shop.hosts.Replace(file)))
-		if p := tr.run("config", "push", "--rollout=all", first); p.code != 0 {
-			t.Errorf("%s: the first revision: %s", tr.name, p.said)
-		}
-		tr.shop.open(t, tr.stage.nodes, f.rate)
-	})
-	time.Sleep(f.history)
-	defer time.AfterFunc(drillPatience, func() { // a rollout that asks for a person would wait for ever
-		rollouts, _ := c.client.Rollouts(t.Context())
-		for _, r := range rollouts {
-			if r.State == api.RolloutRunning {
-				_, err := c.client.AbortRollout(t.Context(), r.ID)
-				t.Errorf("%s: aborted (%v), because %s", r.Group, err, r.Reason)
+		st.balance(st.nodes...)
+		s.open(t, st.nodes)
+		wg.Go(func() {
+			for i := range changes {
+				tr := s.try(t, st, s.drawChange(random, random.Float64() < f.mistakes))
+				t.Logf("%-8s %-52s %-12s %-8s %6d  %.200s", map[bool]string{true: "mistake", false: "harmless"}[tr.mistake], tr.name, tr.verdict, tr.stoppedBy, tr.harmed, tr.said)
+				trials[g*changes+i] = tr
 			}
+			if n := s.repeated.Load(); n > 0 {
+				t.Errorf("%s: %d writes were repeated, among %d requests", st.name, n, s.sent.Load())
+			}
+		})
+	}
+	return trials
+}
+
+// try does what a pipeline does, with the default settings of a preview.
+func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
+	run := func(config object, args ...string) (stdout, last string, code int) {
+		file := st.write("krakend.json", must(json.Marshal(config)))
+		stdout, stderr, code := st.c.cli(slices.Concat([]string{"config"}, args, []string{"--group", st.name, file})...)
+		if lines := strings.Split(strings.TrimSpace(stderr), "\n"); code != 0 {
+			last = lines[len(lines)-1]
 		}
-	}).Stop()
-	each(func(tr *trial) {
-		tr.preview = tr.run("config", "preview", "-o", "json", tr.stage.path("change.json"))
-		tr.rollout = tr.run(append([]string{"config", "push", "--yes", "--rollout=steps", tr.stage.path("change.json")}, f.steps...)...)
-	})
-	t.Logf("%-26s %-12s %5s %6s   %-9s %5s %6s  %s", "CHANGE", "PREVIEW", "AFTER", "HARMED", "GATES", "AFTER", "HARMED", "FIRST FINDING")
-	for _, tr := range trials {
-		tr.report(t)
+		return stdout, last, code
 	}
-}
-
-// run runs a command for the trial's group, and counts what clients got meanwhile.
-func (tr *trial) run(args ...string) trialPart {
-	before, began := tr.shop.count(), time.Now()
-	stdout, stderr, code := tr.stage.c.cli(append(args, "--group", tr.name)...)
-	if !json.Valid([]byte(stdout)) {
-		stdout += stderr
+	tr := trial{shopChange: c}
+	s.broken.Store(int64(c.broken))
+	if _, why, code := run(c.before, "push", "--yes", "--rollout=all", "--expect=anything"); code != 0 {
+		t.Errorf("%s: the revision before it: %s", c.name, why)
 	}
-	return trialPart{code, stdout, time.Since(began), tr.shop.count().minus(before)}
-}
-
-func (p trialPart) harmed() int { return p.clients.failed + p.clients.altered }
-
-// finding returns the preview's verdict and its first difference.
-func (tr *trial) finding() (verdict api.PreviewVerdict, text string) {
+	harmed := s.harmed.Load()
+	stdout, why, code := run(c.after, "preview", "-o", "json")
 	var p api.Preview
-	if json.Unmarshal([]byte(tr.preview.said), &p) != nil {
-		return "error", ""
+	if err := json.Unmarshal([]byte(stdout), &p); err != nil {
+		t.Errorf("%s: no preview: %s", c.name, why)
 	}
+	if n := s.harmed.Load() - harmed; n > 0 {
+		t.Errorf("%s: %d requests were harmed during the preview", c.name, n)
+	}
+	if tr.verdict, tr.said = p.Verdict, firstFinding(p); code != 0 {
+		tr.stoppedBy = "preview"
+	} else if _, why, code = run(c.after, "push", "--yes", "--rollout=steps", "--steps", s.steps, "--inconclusive=abort"); code != 0 {
+		tr.stoppedBy, tr.said = "gate", why
+	}
+	tr.harmed = s.harmed.Load() - harmed
+	return tr
+}
+
+func firstFinding(p api.Preview) string {
 	for _, e := range p.Endpoints {
 		if len(e.Differences) > 0 {
-			return p.Verdict, e.Endpoint + ": " + e.Differences[0].Text
+			return e.Differences[0].Text
+		} else if len(e.Notes) > 0 {
+			return e.Notes[0]
 		}
 	}
-	return p.Verdict, ""
+	return ""
 }
 
-// report prints a row, and fails for each target that the trial missed.
-func (tr *trial) report(t *testing.T) {
-	verdict, finding := tr.finding()
-	gates := map[int]string{0: "completed", 4: "stopped"}[tr.rollout.code]
-	t.Logf("%-26s %-12s %3.0f s %6d   %-9s %3.0f s %6d  %s", tr.name, verdict, tr.preview.took.Seconds(), tr.preview.harmed(),
-		cmp.Or(gates, fmt.Sprint("exit ", tr.rollout.code)), tr.rollout.took.Seconds(), tr.rollout.harmed(), finding)
-	fail := func(what, said string) {
-		t.Errorf("%s: %s: %s", tr.name, what, strings.Join(strings.Fields(said), " "))
+func sumUp(t *testing.T, trials []trial) {
+	score := func(what string, target float64, among, good func(trial) bool) {
+		all := slices.DeleteFunc(slices.Clone(trials), func(tr trial) bool { return !among(tr) })
+		n, of := len(slices.DeleteFunc(slices.Clone(all), func(tr trial) bool { return !good(tr) })), len(all)
+		if t.Logf("%s: %d of %d", what, n, of); float64(n) < target*float64(of) {
+			t.Errorf("the target is %.0f %%", 100*target)
+		}
 	}
-	if tr.preview.harmed()+tr.preview.clients.strayWrites > 0 {
-		fail("the preview did harm", fmt.Sprintf("%+v", tr.preview.clients))
-	}
-	switch {
-	case tr.mistake && finding == "":
-		fail("the preview reported nothing", tr.preview.said)
-	case tr.mistake && tr.rollout.harmed() == 0:
-		fail("the mistake harmed no client, so it tests nothing", tr.rollout.said)
-	case tr.mistake && tr.rollout.clients.failed > 0 && gates != "stopped":
-		fail("the gates let failures pass", tr.rollout.said)
-	case !tr.mistake && tr.preview.code != 0:
-		fail("the preview stopped a harmless change", tr.preview.said)
-	case !tr.mistake && (gates != "completed" || tr.rollout.harmed()+tr.rollout.clients.strayWrites > 0):
-		fail(fmt.Sprintf("a harmless change did not complete unnoticed (%+v)", tr.rollout.clients), tr.rollout.said)
-	}
-}
-
-func (f drillFleet) sumUp(t *testing.T, trials []*trial) {
-	count := func(is func(*trial) bool) int {
-		return len(slices.DeleteFunc(slices.Clone(trials), func(tr *trial) bool { return !is(tr) }))
-	}
-	var during shopTally
-	for _, tr := range trials {
-		during.sent += tr.preview.clients.sent
-		during.failed += tr.preview.harmed()
-		during.strayWrites += tr.preview.clients.strayWrites
-	}
-	if during.sent == 0 {
-		return
-	}
-	mistakes := count(func(tr *trial) bool { return tr.mistake })
-	t.Logf("%d nodes at %d requests a second:", f.nodes, f.rate)
-	t.Logf("  the preview reported %d of %d mistakes, and stopped %d; of %d requests meanwhile, %d were harmed and %d writes repeated",
-		count(func(tr *trial) bool { _, text := tr.finding(); return tr.mistake && text != "" }), mistakes,
-		count(func(tr *trial) bool { return tr.mistake && tr.preview.code != 0 }), during.sent, during.failed, during.strayWrites)
-	t.Logf("  gates alone stopped %d of the %d mistakes that fail or empty responses",
-		count(func(tr *trial) bool { return tr.mistake && tr.rollout.clients.failed > 0 && tr.rollout.code == 4 }),
-		count(func(tr *trial) bool { return tr.mistake && tr.rollout.clients.failed > 0 }))
-	t.Logf("  %d of %d harmless changes passed the preview and completed",
-		count(func(tr *trial) bool { return !tr.mistake && tr.preview.code == 0 && tr.rollout.code == 0 }), len(trials)-mistakes)
+	stopped := func(tr trial) bool { return tr.stoppedBy != "" }
+	reached, unreached := func(tr trial) bool { return tr.mistake && tr.reached }, func(tr trial) bool { return tr.mistake && !tr.reached }
+	score("mistakes that traffic or an example reaches, stopped", drillTarget, reached, stopped)
+	score("  by the preview", 0, reached, func(tr trial) bool { return tr.stoppedBy == "preview" })
+	score("other mistakes, stopped or named as untested", 1, unreached, func(tr trial) bool { return stopped(tr) || tr.verdict == api.PreviewPartial })
+	score("  stopped", 0, unreached, stopped)
+	score("harmless changes, completed without a person", drillTarget, func(tr trial) bool { return !tr.mistake }, func(tr trial) bool { return !stopped(tr) })
 }

@@ -4,14 +4,17 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	mathrand "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,174 +23,168 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-const shopOrigin, shopSecret = "https://shop.example", "the-key-of-the-shop-in-the-drill"
+const shopSecret = "the-key-of-the-shop-in-the-drill"
 
-// A shop has the backends and the clients of testdata/shop.json. It counts what clients got, and
-// each write that its backends received.
+// A resource is one endpoint of the shop as it is meant to be.
+type resource struct {
+	n int
+	// protected needs a token. allows uses allow in place of deny, and renames shows name as title.
+	write, protected, allows, renames bool
+}
+
+func (r resource) method() string { return map[bool]string{false: "GET", true: "POST"}[r.write] }
+func (r resource) title() string  { return map[bool]string{false: "name", true: "title"}[r.renames] }
+
+// A shop has lively backends, and clients that know what they should get.
 type shop struct {
-	hosts *strings.Replacer
-	token string
+	drillFleet
+	resources                          []resource
+	live, mirror, staging, dead, token string
 
-	mu       sync.Mutex
-	tally    shopTally
-	received map[string]int // writes, by their body
+	// broken is the resource that the running revision is known to fail, or -1.
+	broken atomic.Int64
+	// harmed counts wrong responses, and repeated the writes that arrived twice or from no client.
+	sent, harmed, repeated atomic.Int64
+	pending                sync.Map // the keys of writes that are under way
 }
 
-type shopTally struct {
-	sent int
-	// failed counts the responses with a wrong status and those that are incomplete or empty.
-	// altered counts the other wrong responses.
-	failed, altered int
-	// strayWrites counts the writes that no client made, or that arrived a second time.
-	strayWrites int
-}
-
-func (a shopTally) minus(b shopTally) shopTally {
-	return shopTally{a.sent - b.sent, a.failed - b.failed, a.altered - b.altered, a.strayWrites - b.strayWrites}
-}
-
-func (s *shop) count() shopTally {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.tally
-}
-
-func newShop(t *testing.T) *shop {
-	s := &shop{received: map[string]int{}}
-	serve := func(h http.Handler) string {
-		server := httptest.NewServer(s.countingWrites(h))
+func newShop(t *testing.T, f drillFleet, random *mathrand.Rand) *shop {
+	s := &shop{drillFleet: f, dead: "http://" + testkit.FreeAddr(t)}
+	for n := range f.endpoints {
+		s.resources = append(s.resources, drawResource(random, n))
+	}
+	serve := func(brand string) string {
+		server := httptest.NewServer(s.backend(brand))
 		t.Cleanup(server.Close)
 		return server.URL
 	}
-	stock := http.NewServeMux()
-	stock.Handle("GET /stock/{id}", document(func(*http.Request) string { return `"count": 3` }))
-	s.hosts = strings.NewReplacer("$SHOP", serve(shopBackend()), "$MIRROR", serve(shopBackend()), "$STOCK", serve(stock), "$DEAD", "http://"+testkit.FreeAddr(t))
-	token := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": "https://login.example", "aud": "shop", "sub": "u7", "roles": []string{"customer"}, "exp": time.Now().Add(time.Hour).Unix(),
-	})
+	s.live, s.mirror, s.staging = serve("lamp"), serve("lamp"), serve("test")
+	token := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"iss": "login", "aud": "shop", "roles": []string{"customer"}, "exp": time.Now().Add(2 * time.Hour).Unix()})
 	token.Header["kid"] = "1"
-	var err error
-	if s.token, err = token.SignedString([]byte(shopSecret)); err != nil {
-		t.Fatal(err)
-	}
+	s.token = must(token.SignedString([]byte(shopSecret)))
 	return s
 }
 
-// document responds with a JSON object that has a timestamp, so no two responses are equal.
-func document(members func(*http.Request) string) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		respondWith(fmt.Sprintf(`{%s, "at": %q}`, members(r), time.Now().Format(time.RFC3339Nano)))(w, r)
-	}
+// drawResource alternates reads and writes, because half of real changes are to writes.
+func drawResource(random *mathrand.Rand, n int) resource {
+	return resource{n, n%2 == 1, random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(2) == 0}
 }
 
-func shopBackend() http.Handler {
+// backend has random ids, an optional field and a list that runs empty. It refuses some requests
+// by chance, with 409, except those for the item 1 that examples ask for.
+func (s *shop) backend(brand string) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /keys", respondWith(`{"keys": [{"kty": "oct", "kid": "1", "alg": "HS256", "k": "`+base64.RawURLEncoding.EncodeToString([]byte(shopSecret))+`"}]}`))
-	mux.Handle("GET /catalog/{id}", document(func(r *http.Request) string {
-		return fmt.Sprintf(`"id": 7, "title": "lamp in %s", "price": {"amount": 5, "currency": "EUR"}, "color": "red", "cost": 2`, r.FormValue("lang"))
-	}))
-	mux.Handle("GET /search", document(func(r *http.Request) string {
-		time.Sleep(80 * time.Millisecond) // the latency that a short timeout runs into
-		return fmt.Sprintf(`"data": {"hits": ["%s"], "page": "%s"}`, r.FormValue("q"), r.FormValue("page"))
-	}))
-	mux.Handle("GET /v1/orders", document(func(r *http.Request) string {
-		return fmt.Sprintf(`"buyer": {"id": %q, "email": "u7@shop.example"}, "open": 1, "margin": 0.4`, r.Header.Get("X-User"))
-	}))
-	mux.HandleFunc("POST /v1/checkout", func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Idempotency-Key") == "" {
-			http.Error(w, "Idempotency-Key is missing", http.StatusBadRequest)
-			return
+	mux.HandleFunc("/v1/{resource}/{id}", func(w http.ResponseWriter, r *http.Request) {
+		if key, _ := io.ReadAll(r.Body); r.Method != http.MethodGet {
+			if _, ok := s.pending.LoadAndDelete(string(key)); !ok {
+				s.repeated.Add(1)
+			}
 		}
-		document(func(*http.Request) string { return `"order":"placed"` })(w, r)
-	})
-	mux.HandleFunc("GET /carts", func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("X-Session") == "" {
-			http.Error(w, "no session", http.StatusUnauthorized)
-			return
+		time.Sleep(15 * time.Millisecond) // the latency that a short timeout runs into
+		item := shopItem(brand, r.PathValue("id"), r.URL.Query().Get("page"))
+		item["ref"], item["at"], item["offers"] = rand.Text(), time.Now(), []object{{"sku": rand.Text()}, {"sku": rand.Text(), "sale": true}}[:mathrand.IntN(3)]
+		if mathrand.IntN(2) == 0 {
+			item["discount"] = 5
 		}
-		respondWith(`[{"sku": "lamp"}]`)(w, r)
-	})
-	mux.HandleFunc("GET /static/app.css", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/css")
-		_, _ = io.WriteString(w, "body { margin: 0 }")
+		switch {
+		case r.Header.Get("X-Tenant") == "":
+			w.WriteHeader(http.StatusBadRequest)
+		case r.PathValue("id") != "1" && mathrand.Float64() < s.refused:
+			w.WriteHeader(http.StatusConflict)
+		default:
+			respondWith(string(must(json.Marshal(object{"data": item}))))(w, r)
+		}
 	})
 	return mux
 }
 
-func (s *shop) countingWrites(next http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			body, _ := io.ReadAll(r.Body)
-			s.mu.Lock()
-			if s.received[string(body)]++; s.received[string(body)] > 1 || len(body) == 0 {
-				s.tally.strayWrites++
-			}
-			s.mu.Unlock()
+func shopItem(brand, id, page string) object {
+	return object{"name": brand + " " + id, "price": 1990, "cost": 700, "page": page}
+}
+
+// endpoint returns the correct configuration of r.
+func (s *shop) endpoint(r resource) object {
+	backend := object{
+		"host": []string{s.live}, "url_pattern": fmt.Sprintf("/v1/r%d/{id}", r.n), "target": "data", "deny": []string{"cost"},
+		"extra_config": object{"backend/http": object{"return_error_code": true}},
+	}
+	if r.allows {
+		delete(backend, "deny")
+		backend["allow"] = []string{"name", "price", "page", "ref", "offers", "discount"}
+	}
+	if r.renames {
+		backend["mapping"] = object{"name": "title"}
+	}
+	extra := object{}
+	if r.protected {
+		extra["auth/validator"] = object{
+			"alg": "HS256", "jwk_url": s.live + "/keys", "disable_jwk_security": true, "cache": true,
+			"issuer": "login", "audience": []string{"shop"}, "roles_key": "roles", "roles": []string{"customer"},
 		}
-		next.ServeHTTP(w, r)
+	}
+	return object{
+		"endpoint": fmt.Sprintf("/r%d/{id}", r.n), "method": r.method(), "backend": []object{backend}, "extra_config": extra,
+		"input_headers": []string{"X-Tenant", "Content-Type"}, "input_query_strings": []string{"page"},
 	}
 }
 
-// shopRequests are what clients ask. A good response has each text of want, and not that of hidden.
-var shopRequests = []struct {
-	method, target string
-	want           []string
-	hidden         string
-}{
-	{"GET", "/products/7?lang=de", []string{`"title":"lamp in de"`, `"amount":5`, `"currency":"EUR"`, `"stock":{`, `"count":3`}, "cost"},
-	{"GET", "/search?q=lamp&page=2", []string{`{"hits":["lamp"],"page":"2"}`}, "data"},
-	{"GET", "/orders", []string{`"customer":{`, `"id":"u7"`, `"email":`, `"open":1`}, "margin"},
-	{"POST", "/checkout", []string{`"order":"placed"`}, "error"},
-	{"GET", "/cart", []string{`"collection":[{"sku":"lamp"}]`}, "error"},
-	{"GET", "/assets/app.css", []string{"body { margin: 0 }"}, "content"},
+// example returns the example that the author of r would write. A write needs a given response.
+func (s *shop) example(r resource) object {
+	x := object{
+		"request": object{"path": fmt.Sprintf("/r%d/1?page=2", r.n), "headers": object{"Authorization": "Bearer " + s.token, "X-Tenant": "a"}},
+		"expect":  object{"status": 200, "fields": object{r.title(): "lamp 1", "price": 1990, "page": "2"}, "absent": []string{"cost"}},
+	}
+	if r.write {
+		x["backend"] = []object{{
+			"expect":   object{"path": fmt.Sprintf("/v1/r%d/1?page=2", r.n), "headers": object{"X-Tenant": "a"}},
+			"response": object{"status": 200, "body": object{"data": shopItem("lamp", "1", "2")}},
+		}}
+	}
+	return x
 }
 
-// open sends so many requests a second to random nodes, until the test ends. Nothing is retried.
-func (s *shop) open(t *testing.T, nodes []*node, rate int) {
+// popular draws a resource as clients do, by Zipf's law.
+func (s *shop) popular(random *mathrand.Rand) resource {
+	return s.resources[mathrand.NewZipf(random, 1.1, 8, uint64(len(s.resources)-1)).Uint64()]
+}
+
+// open sends requests to random nodes until the test ends. Nothing is retried.
+func (s *shop) open(t *testing.T, nodes []*node) {
 	ctx, cancel := context.WithCancel(context.Background())
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
+	client := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
 	var wg sync.WaitGroup
 	t.Cleanup(func() { cancel(); wg.Wait(); client.CloseIdleConnections() })
 	wg.Go(func() {
-		random, tick := rand.New(rand.NewPCG(1, 2)), time.Tick(time.Second/time.Duration(rate))
-		for n := 0; ctx.Err() == nil; n++ {
-			<-tick
-			addr := nodes[random.IntN(len(nodes))].addr
-			wg.Go(func() { s.ask(ctx, client, addr, n) })
+		random, tick := mathrand.New(mathrand.NewPCG(1, 2)), time.Tick(time.Second/time.Duration(s.rate))
+		for ; ctx.Err() == nil; <-tick {
+			addr, r, id := nodes[random.IntN(len(nodes))].addr, s.popular(random), 2+random.IntN(100)
+			wg.Go(func() {
+				excused := s.broken.Load() == int64(r.n)
+				if s.sent.Add(1); !s.ask(ctx, client, addr, r, id) && !excused {
+					s.harmed.Add(1)
+				}
+			})
 		}
 	})
 }
 
-func (s *shop) ask(ctx context.Context, client *http.Client, addr string, n int) {
-	r := shopRequests[n%len(shopRequests)]
-	var sent io.Reader
-	if r.method == http.MethodPost {
-		sent = strings.NewReader(fmt.Sprintf(`{"sku": "lamp", "n": %d}`, n))
+// ask reports whether a request gets the right response.
+func (s *shop) ask(ctx context.Context, client *http.Client, addr string, r resource, id int) bool {
+	var body io.Reader
+	if r.write {
+		key := fmt.Sprintf(`{"key": %q}`, rand.Text())
+		s.pending.Store(key, true)
+		body = strings.NewReader(key)
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, "http://"+addr+r.target, sent)
+	req := must(http.NewRequestWithContext(ctx, r.method(), fmt.Sprintf("http://%s/r%d/%d?page=3", addr, r.n, id), body))
+	req.Header = http.Header{"Authorization": {"Bearer " + s.token}, "X-Tenant": {"a"}, "X-Trace": {rand.Text()}, "Content-Type": {"application/json"}}
+	resp, err := client.Do(req)
 	if err != nil {
-		panic(err)
+		return false
 	}
-	req.Header = http.Header{
-		"Authorization": {"Bearer " + s.token}, "Origin": {shopOrigin}, "X-Session": {"s1"},
-		"Content-Type": {"application/json"}, "Idempotency-Key": {fmt.Sprint(n)},
-	}
-	failed, altered := true, false
-	if resp, err := client.Do(req); err == nil {
-		body, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		text, merged := strings.TrimSpace(string(body)), strings.HasPrefix(r.target, "/products")
-		failed = err != nil || resp.StatusCode != http.StatusOK || len(text) <= len("{}") || merged && resp.Header.Get("X-Krakend-Completed") == "false"
-		altered = strings.Contains(text, r.hidden) || resp.Header.Get("Access-Control-Allow-Origin") != shopOrigin
-		for _, want := range r.want {
-			altered = altered || !strings.Contains(text, want)
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.tally.sent++; failed {
-		s.tally.failed++
-	} else if altered {
-		s.tally.altered++
-	}
+	defer resp.Body.Close()
+	var got object
+	_ = json.NewDecoder(resp.Body).Decode(&got) // the fields are then missing
+	return resp.StatusCode == http.StatusConflict || got[r.title()] == fmt.Sprint("lamp ", id) && got["price"] == 1990.0 && got["page"] == "3" && got["cost"] == nil
 }
