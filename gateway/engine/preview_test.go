@@ -302,7 +302,8 @@ func TestPreview(t *testing.T) {
 		{name: "only refusals", request: "GET /admin", old: `"url_pattern": "/admin"`, new: `"url_pattern": "/admim"`, verdict: inconclusive, want: "serves none of 3"},
 		{name: "repair", request: "GET /broken", old: `"/missing"`, new: `"/found"`, verdict: compatible, want: "500 becomes 200", sends: true},
 		{name: "repair that fails", request: "GET /broken", old: `"/missing"`, new: `"/missing?v=2"`, verdict: inconclusive, want: "serves none of 3", sends: true},
-		{name: "repair that is not sent", request: "GET /broken", old: `"/missing"`, new: `"/found"`, verdict: partial, want: "calls that fail today", offline: true},
+		{name: "repair that is not sent", request: "GET /broken", old: `"/missing"`, new: `"/found"`, verdict: partial, want: "calls that cannot be sent", offline: true},
+		{name: "new write", request: "POST /new", old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "method": "POST", "backend": [{"url_pattern": "/new"}]},`, verdict: partial, want: "calls that cannot be sent"},
 		{name: "new and untried", request: order, old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "backend": [{"url_pattern": "/new"}]},`, verdict: partial, want: "added and untested"},
 		{name: "new and dead", request: order, old: `"endpoints": [`, new: `"endpoints": [{"endpoint": "/new", "method": "POST", "backend": [{"host": ["DEAD"], "url_pattern": "/new"}]},`, verdict: breaking, want: "POST /new: the host of /new cannot be reached (connection refused)"},
 		{name: "new without TLS", request: order, old: `"url_pattern": "/large"`, new: `"url_pattern": "/large", "host": ["TLSSHOP"]`, verdict: breaking, want: "cannot be reached (TLS"},
@@ -346,7 +347,7 @@ func TestPreview(t *testing.T) {
 							t.Errorf("a value leaves the node: %s", all)
 						}
 						reads, writes := shop.reads.Load()+twin.reads.Load(), shop.writes.Load()+twin.writes.Load()
-						calls := map[string][2]int64{"POST /orders": {0, 1}, "POST /pay": {1, 2}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
+						calls := map[string][2]int64{"POST /orders": {0, 1}, "POST /pay": {1, 2}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "POST /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
 						each, listed := calls[c.request]
 						if !listed {
 							each = [2]int64{1, 0}

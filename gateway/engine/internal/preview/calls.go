@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // difference is a difference of one request. Its Count is 0.
@@ -152,7 +153,8 @@ func (r *replay) callDifferences() (out []difference, comparable bool) {
 		comparable = comparable && (o.sent || o.standIn != nil && len(diffCall(was, o.standIn)) == 0)
 		for _, d := range r.noise.filter(diffCall(was, o.call)) {
 			d.Backend, d.Unsent = was.Backend.Name, !o.sent
-			d.Breaking = d.Breaking || d.Unsent && replacesInput(d) || d.Unsent && d.host != ""
+			// A request that fails today has nothing to lose by going elsewhere.
+			d.Breaking = d.Breaking || d.Unsent && (replacesInput(d) || d.host != "") && r.sample.Outcome.Status < http.StatusBadRequest
 			out = append(out, d)
 		}
 	}
@@ -175,14 +177,15 @@ func gap(recorded []*call, c *call) int {
 // added describes a call that replaces none. It is breaking if it writes where clients wrote less
 // before, or if the running configuration did not let the request through.
 func (r *replay) added(o otherCall) difference {
-	status := r.sample.Outcome.Status
-	d := differs(api.DiffCallAdded, "", !o.isRead() && status < http.StatusBadRequest || isRefusal(status))
+	was := r.sample.Outcome
+	d := differs(api.DiffCallAdded, "", !o.isRead() && was.Status < http.StatusBadRequest || isRefusal(was))
 	d.Backend, d.Unsent = o.Backend.Name, !o.sent
 	return d
 }
 
-func isRefusal(status int) bool {
-	return status == http.StatusUnauthorized || status == http.StatusForbidden
+// isRefusal is false for a gateway that could not check a token.
+func isRefusal(o Outcome) bool {
+	return (o.Status == http.StatusUnauthorized || o.Status == http.StatusForbidden) && o.Reason != reason.KeysUnavailable
 }
 
 // replacesInput reports whether the backend is asked for something else.

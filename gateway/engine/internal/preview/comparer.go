@@ -265,12 +265,10 @@ func isOtherData(d difference) bool { return d.Kind == api.DiffFieldValue || d.K
 func judge(candidate *replay, calls, responses []difference) (r result) {
 	otherStatus := slices.ContainsFunc(responses, func(d difference) bool { return d.Kind == api.DiffStatus })
 	otherData := slices.ContainsFunc(responses, isOtherData)
-	// A call that fails today has nothing to lose. If another one cannot be sent, nobody knows more.
-	failing := candidate.sample.Outcome.Status >= http.StatusBadRequest
+	fails := candidate.outcome.Reason != "" || candidate.outcome.Status >= http.StatusBadRequest
+	r.unknown = fails && slices.ContainsFunc(calls, func(d difference) bool { return d.Unsent })
+	r.failed = fails && !r.unknown
 	for _, d := range calls {
-		if failing && d.Unsent && d.Kind != api.DiffCallAdded && d.Kind != api.DiffCallMethod {
-			d.Breaking, r.unsentRepair = false, true
-		}
 		if d.Kind == api.DiffCallLost && otherStatus && candidate.outcome.Status >= http.StatusBadRequest {
 			continue // the failure says it all
 		}
@@ -278,14 +276,13 @@ func judge(candidate *replay, calls, responses []difference) (r result) {
 		r.differences = append(r.differences, d)
 	}
 	r.differences = append(r.differences, responses...)
-	r.failed = !r.unsentRepair && (candidate.outcome.Reason != "" || candidate.outcome.Status >= http.StatusBadRequest)
 	broke := slices.ContainsFunc(r.differences, func(d difference) bool { return d.Breaking })
 	for _, d := range calls {
 		switch {
 		case d.host == "" || d.Unsent:
 		case broke:
 			r.disproven = append(r.disproven, d.host)
-		case !r.failed && !r.unsentRepair:
+		case !fails:
 			r.proven = append(r.proven, d.host)
 		}
 	}

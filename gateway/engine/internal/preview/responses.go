@@ -107,7 +107,7 @@ func breaksClients(from, to Outcome) bool {
 		return from.Reason == ""
 	case from.Status < http.StatusBadRequest:
 		return true
-	case isRefusal(from.Status) && to.Status < http.StatusBadRequest:
+	case isRefusal(from) && to.Status < http.StatusBadRequest:
 		return true
 	}
 	return from.Status < http.StatusInternalServerError && to.Status >= http.StatusInternalServerError

@@ -22,7 +22,7 @@ type tally struct {
 type endpointTally struct {
 	api.PreviewEndpoint
 	counts  map[difference]int
-	repairs int // see result.unsentRepair
+	unknown int // see result.unknown
 }
 
 // result is the result of one sample.
@@ -30,7 +30,7 @@ type result struct {
 	skipped           string
 	differences       []difference
 	failed            bool // under the candidate
-	unsentRepair      bool // a call that fails is replaced by one that was not sent
+	unknown           bool // it fails, but with calls that were not sent
 	proven, disproven []string
 }
 
@@ -60,8 +60,8 @@ func (t *tally) add(endpoint string, r result) {
 	if e.Compared++; len(r.differences) > 0 {
 		e.Different++
 	}
-	if r.unsentRepair {
-		e.repairs++
+	if r.unknown {
+		e.unknown++
 	}
 	if r.failed {
 		e.Failed++
@@ -90,8 +90,8 @@ func (t *tally) findings() api.PreviewFindings {
 	for _, e := range t.endpoints {
 		out := e.PreviewEndpoint
 		out.Differences = slices.Clone(out.Differences) // those known in advance
-		if 2*e.repairs > e.Compared {
-			out.Untested = append(slices.Clip(out.Untested), "calls that fail today and cannot be sent")
+		if 2*e.unknown > e.Compared {
+			out.Untested = append(slices.Clip(out.Untested), "calls that cannot be sent")
 		}
 		for d, count := range e.counts {
 			if d.unsure && (count < 2 || 2*count < e.Compared) { // the name may belong to one client's data
