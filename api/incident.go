@@ -63,6 +63,9 @@ type Incident struct {
 	Nodes []binnacle.NodeID `json:"nodes,omitempty"`
 	// Revision is set if only the requests of one revision are affected.
 	Revision binnacle.Revision `json:"revision,omitempty"`
+	// UserAgent is a product in the User-Agent header, such as Shop/5.2, if the affected requests
+	// share it and the others do not.
+	UserAgent string `json:"user_agent,omitempty"`
 	// Endpoints lists up to 20 of EndpointCount affected endpoints, the worst first.
 	Endpoints     []IncidentEndpoint `json:"endpoints,omitempty"`
 	EndpointCount int                `json:"endpoint_count,omitempty"`

@@ -60,6 +60,7 @@ type KeptRequest struct {
 	Status    int             `json:"status"`
 	Client    string          `json:"client,omitempty"`
 	Consumer  string          `json:"consumer,omitempty"`
+	UserAgent string          `json:"user_agent,omitempty"`
 	RequestID string          `json:"request_id,omitempty"`
 	Group     binnacle.Group  `json:"group,omitempty"`
 	Node      binnacle.NodeID `json:"node,omitempty"`

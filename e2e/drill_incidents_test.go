@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,8 @@ func (d *drill) report(s *stage) {
 		t.Errorf("%s: named after %v; want at most %v", s.name, took.Round(time.Second), drillPromise)
 	case len(lines) != 1:
 		t.Errorf("%s: want one line; got %q", s.name, lines)
+	case !regexp.MustCompile(s.finally).MatchString(lines[0]):
+		t.Errorf("%s: got %q at the end; want %q", s.name, lines[0], s.finally)
 	case s.lines[0].Incident != nil && s.lines[0].Incident.Kind == api.IncidentFailing && s.group != "": // the stand-in sends no spans
 		if err := d.checkExamples(s.lines[0].Incident); err != nil {
 			t.Errorf("%s: %v", s.name, err)

@@ -148,6 +148,19 @@ var scenes = []scene{
 		s.client("/orders", 2*usualRate)
 		return far.refuse
 	}},
+	{"app-version", `GET /orders.* rejected since .*status 400 from backend 127`, func(s *stage) func() {
+		b, old := serveOrders(s, func(e object) { withoutEncoding(e); e["input_headers"] = []string{"User-Agent"} })
+		old.agent, s.client("/orders", 2*usualRate).agent = "Shop/5.1 (Pixel 8)", "Shop/5.2 (Pixel 8)"
+		s.finally = `only from user agent Shop/5\.2: `
+		return func() {
+			b.set(func(w http.ResponseWriter, r *http.Request) {
+				if r.UserAgent() != old.agent {
+					w.WriteHeader(http.StatusBadRequest)
+				}
+				healthyResponse(w, r)
+			})
+		}
+	}},
 	{"flood", `GET /orders.* rejected since .*: rate limit`, func(s *stage) func() {
 		_, c := serveOrders(s, func(e object) { e["extra_config"] = object{"qos/ratelimit/router": object{"max_rate": 5}} })
 		return func() { c.setRate(15) }
@@ -157,7 +170,7 @@ var scenes = []scene{
 	}, func(e object) {
 		e["backend"].([]object)[0]["extra_config"] = object{"qos/circuit-breaker": object{"interval": 60, "timeout": 60, "max_errors": 3}}
 	})},
-	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and the (median|p95) is [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
+	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and they take [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
 	{"no-traffic", `No requests to GET /orders.* have arrived since`, func(s *stage) func() {
 		_, c := serveOrders(s, nil)
 		return func() { c.setRate(0) }

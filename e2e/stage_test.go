@@ -38,6 +38,7 @@ type stage struct {
 	hosts   []string // what else the summary can name, such as its backends
 	clients []*drillClient
 	begin   func()
+	finally string // must match the line at the end too
 	serving atomic.Pointer[[]*node] // the nodes that clients use
 
 	began, named  time.Time
@@ -127,6 +128,7 @@ func (s *stage) open() {
 type drillClient struct {
 	path    string // %d stands for the number of the request
 	token   string
+	agent   string
 	timeout time.Duration
 	rate    atomic.Pointer[func() float64]
 }
@@ -174,6 +176,7 @@ func (c *drillClient) send(ctx context.Context, client *http.Client, url string)
 	if err != nil {
 		panic(err)
 	}
+	req.Header.Set("User-Agent", c.agent)
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}

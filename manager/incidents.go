@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/internal/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/requests"
 )
 
 // openIncidents connects the watcher to the traffic, the event log and the alert rules.
@@ -22,6 +23,9 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		Node: func(id binnacle.NodeID) (incident.Node, bool) {
 			rec, ok := m.registry.Record(id)
 			return incident.Node{Name: rec.Name, Group: rec.Group}, ok
+		},
+		Requests: func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
+			return requests.Find(ctx, m.traceStore(), q)
 		},
 		Rollouts: m.rollout.Rollouts,
 		Lines:    func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later

@@ -70,7 +70,9 @@ func (c *cause) forget() {
 	c.all, c.step, c.subjects, c.octaves, c.recovery = ratio{}, ratio{}, map[*profile]*ratio{}, map[*profile]ratio{}, 0
 }
 
-func (c *cause) move(to part) { c.Place, c.Usual, c.before = to.place, to.usual, 0 }
+func (c *cause) move(to part) {
+	c.Place, c.Usual, c.before = to.place, to.usual, to.rateBefore(c.symptom)
+}
 
 // count adds a row to the step, if it is of the place.
 func (c *cause) count(p *report, r *row) {
@@ -135,6 +137,22 @@ func (c *cause) follow(g *group, now time.Time) {
 	c.over = c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
 }
 
+// endWithBackends ends the causes at single endpoints whose backend has just recovered. Their own
+// traffic may be too thin to show that.
+func (g *group) endWithBackends() {
+	for _, ended := range g.causes {
+		backend := g.profiles[ended.Place]
+		if !ended.over || ended.Place.Backend == "" || backend == nil {
+			continue
+		}
+		for _, c := range g.causes {
+			if r := c.subjects[backend]; c.Place.isEndpoint() && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed {
+				c.over = c.over || !c.until.After(ended.until)
+			}
+		}
+	}
+}
+
 // served returns the recent rate of the place's other requests.
 func (c *cause) served() float64 {
 	return (c.recent.Requests - c.recent.Harmed) / max(c.recentSeconds, 1)
@@ -162,7 +180,7 @@ func (c *cause) expire(g *group, now time.Time) {
 		c.over = true
 	}
 	mild := c.all.share() < c.Usual+mildShare && c.Share < 2*mildShare
-	c.over = c.over || mild && c.Rate == 0 && now.Sub(c.Onset) > time.Hour
+	c.over = c.over || mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour)
 	if c.over && !c.Critical && c.Rate == 0 && (mild || c.Share < 0.5 && c.until.Sub(c.Onset) < time.Minute) {
 		c.teach()
 	}

@@ -90,7 +90,8 @@ func (c cluster) includes(f *finding) bool {
 		switch {
 		case f.Place.Group != other.Place.Group:
 		case together && f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend,
-			together && f.Place.Consumer != "" && other.Place.Consumer != "":
+			together && f.Place.Consumer != "" && other.Place.Consumer != "",
+			same && len(f.backends) == 1 && len(other.backends) == 1 && f.backends[0].subject == other.backends[0].subject:
 			return true
 		case f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer:
 		case same && (f.Place.isGroup() || other.Place.isGroup()):
@@ -198,6 +199,13 @@ func (c cluster) nodes() []binnacle.NodeID {
 		}
 		return f.nodes
 	}, func(h hit) binnacle.NodeID { return h.Node })))
+}
+
+// mayShareAgent reports whether a user agent would be a smaller explanation. One consumer is smaller still,
+// and a user agent has no part in what happens on some nodes.
+func (c cluster) mayShareAgent() bool {
+	c = c.deciding()
+	return c[0].Rate == 0 && len(c.nodes()) == 0 && len(places(c, func(s subject) string { return s.Consumer })) != 1
 }
 
 // causes returns what a record holds of the findings.

@@ -10,6 +10,7 @@
 //  2. explain.go finds the smallest place that holds the harm behind an alarm. That cause then owns
 //     its requests until it is over (cause.go). silence.go does the same for missing requests.
 //  3. incident.go joins the causes that belong together, and wording.go writes their sentence.
+//     agent.go adds the user agent that their requests share.
 //  4. history.go records starts and ends in the event log.
 //
 // Every manager of a group takes the first three steps. Only the leader takes the last.

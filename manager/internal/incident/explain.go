@@ -24,7 +24,7 @@ type window struct {
 	symptom *symptom
 	reports []*report
 	seconds float64 // that the reports cover
-	// harmed has the rows with the symptom.
+	// harmed has the rows with the symptom, apart from those of strangers.
 	harmed []placedRow
 }
 
@@ -44,8 +44,8 @@ func (j *judge) window(g *group, s *symptom, since time.Time) *window {
 		}
 		w.reports, w.seconds = append(w.reports, p), w.seconds+p.seconds
 		for i := range p.rows {
-			if p.rows[i].symptom == s && !p.rows[i].excused {
-				w.harmed = append(w.harmed, placedRow{report: p, row: &p.rows[i]})
+			if r := &p.rows[i]; r.symptom == s && !r.excused && (r.owner != nil || !r.endpoint.suspects(s)) {
+				w.harmed = append(w.harmed, placedRow{report: p, row: r})
 			}
 		}
 	}
@@ -87,6 +87,8 @@ func (w *window) requests(place subject) (all float64, by map[*profile]float64) 
 	return all, by
 }
 
+func (w *window) length() time.Duration { return time.Duration(w.seconds * 1e9) }
+
 func (w *window) all() (n float64) {
 	w.each(w.group.Subject, func(_ *report, r *row) { n += r.n })
 	return n
@@ -125,7 +127,7 @@ func (w *window) rate(place subject, r ratio, of *profile) (p part, significant 
 	t := of.usual(w.symptom)
 	p = part{place: place, ratio: r, profile: of, usual: t.expected()}
 	p.score = ratio{r.Requests, r.excess(p.usual)}.above(0.001) - cost(place)
-	return p, r.above(p.usual)/t.dispersion(r.Requests, time.Duration(w.seconds*1e9)) >= partEvidence
+	return p, r.above(p.usual)/t.dispersion(r.Requests, w.length()) >= partEvidence
 }
 
 // best returns the subject within a place that explains most of what is not explained yet.
@@ -206,6 +208,9 @@ func (j *judge) explainAll(g *group, alarms []alarm, now time.Time) {
 func (j *judge) explainAlarm(g *group, a alarm, now time.Time) {
 	w := j.window(g, a.tracker.symptom, a.onset)
 	chosen, ok := w.placeOf(a, now)
+	if a.unproven && (!ok || !w.isOfRevision(chosen)) || ok && w.isUsualAtBackend(chosen) {
+		return // its episode goes on
+	}
 	if ok && !w.takeOver(chosen, now) {
 		j.causes++
 		c := &cause{id: j.causes, Place: chosen.place, Symptom: *w.symptom, Usual: chosen.usual, Onset: a.onset, before: chosen.rateBefore(w.symptom)}
@@ -239,7 +244,9 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 		}
 	}
 	if mild := chosen.share() < min(chosen.usual+mildShare, 10*chosen.usual); mild || w.isMixOfUsual(chosen) {
-		a.tracker.Usual = a.tracker.Usual.plus(a.tracker.episode.held)
+		if !a.unproven {
+			a.tracker.Usual = a.tracker.Usual.plus(a.tracker.episode.held)
+		}
 		return chosen, false
 	}
 	if chosen.Requests == w.all() { // such as the only node
@@ -286,6 +293,46 @@ func (w *window) isMixOfUsual(p part) bool {
 	return p.Harmed < 2*usual
 }
 
+// isOfRevision reports whether a part is that of a revision, and the other revisions have been spared
+// beyond chance. Strangers do not choose a revision.
+func (w *window) isOfRevision(p part) bool {
+	others := w.others(p.place, p.ratio)
+	return p.place.Revision != 0 && others.share() < p.share()/2 && p.differs(others) >= alarmEvidence*0.75
+}
+
+// others returns the requests at a place's endpoint and backend that are of other nodes, revisions or
+// consumers. here has those of the place.
+func (w *window) others(place subject, here ratio) ratio {
+	wider := subject{Group: place.Group, Method: place.Method, Route: place.Route, Backend: place.Backend}
+	all, _ := w.requests(wider)
+	return ratio{all - here.Requests, w.sum(wider, anyRow) - here.Harmed}
+}
+
+// isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
+// makes plausible. A consumer or an endpoint may have had few requests to it before.
+func (w *window) isUsualAtBackend(p part) bool {
+	for backend := range w.blamed(p.place) {
+		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
+		if t == nil || p.place == backend.Subject || w.sum(place, anyRow) < 0.6*p.Harmed {
+			continue
+		}
+		all, _ := w.requests(place)
+		return ratio{all, w.sum(place, anyRow)}.above(t.expected())/t.dispersion(all, w.length()) < alarmEvidence
+	}
+	return false
+}
+
+// blamed returns the backends of a place's harmed rows.
+func (w *window) blamed(place subject) map[*profile]bool {
+	backends := map[*profile]bool{}
+	for _, r := range w.harmed {
+		if _, harmed := place.selects(r.report, r.row); harmed && r.backend != nil {
+			backends[r.backend] = true
+		}
+	}
+	return backends
+}
+
 // review moves a cause to a place that explains its recent harm better.
 func (j *judge) review(g *group, c *cause, now time.Time) {
 	c.reviewed = now
@@ -306,8 +353,16 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 func (w *window) holds(p part, c *cause) bool {
 	owned := func(r placedRow) bool { return r.owner == c }
 	all, _ := w.requests(c.Place)
-	harm := ratio{all, w.sum(c.Place, owned)}.excess(c.Usual)
-	return c.Place == p.place || harm > 0 && w.sum(p.place, owned) >= 0.7*harm
+	here := ratio{all, w.sum(c.Place, owned)}
+	harm := here.excess(c.Usual)
+	return c.Place == p.place || harm > 0 && w.sum(p.place, owned) >= 0.7*harm && (p.share() >= here.share()/3 || !w.isApart(c.Place, here))
+}
+
+// isApart reports whether a node, a revision or a consumer has far more harm than the others have at
+// the same endpoint or backend. Harm elsewhere then has another cause.
+func (w *window) isApart(place subject, here ratio) bool {
+	others := w.others(place, here)
+	return others.Requests > 0 && others.share() < here.share()/3
 }
 
 // takeOver moves the oldest cause whose harm a part holds to that part, and ends the other such causes.

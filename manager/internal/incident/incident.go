@@ -141,14 +141,15 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 
 // word writes an incident's sentence anew if that is due.
 func (w *Watcher) word(ctx context.Context, now time.Time, in *incident) {
-	got, wording, size := describe(in.findings, w.names())
+	got, wording, size := describe(in.findings, w.names(), w.agents.of(in.Key))
 	switch {
 	case w.habits.has(&in.record, &got, size, now):
 		got.Severity = api.Info
 	case in.Severity == api.Critical: // going back would resolve its alert and fire another
 		got.Severity = api.Critical
 	}
-	moved := got.Reason != in.Reason || !slices.Equal(got.Backends, in.Backends) || !slices.Equal(got.Nodes, in.Nodes) || wording.Where != in.Wording.Where
+	moved := got.Reason != in.Reason || !slices.Equal(got.Backends, in.Backends) || !slices.Equal(got.Nodes, in.Nodes) || wording.Where != in.Wording.Where ||
+		got.UserAgent != in.UserAgent
 	if got.Severity == in.Severity && !size.exceeds(in.Size) && (now.Sub(in.worded) < rewordEvery && !moved || len(got.Endpoints) == 0 && len(in.Endpoints) > 0 && !in.worded.IsZero()) {
 		return
 	}
@@ -158,7 +159,10 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident) {
 		change := w.changeBefore(ctx, &got, in.Since.Add(reportDelay))
 		got.Change, got.Rollout, got.Since = change.phrases, change.rollout, latest(got.Since, change.at.UTC())
 	}
-	setLinks(&got, in.findings.lead())
+	in.harmed = setLinks(&got, in.findings.lead())
+	if !in.findings.mayShareAgent() {
+		in.harmed = api.RequestQuery{}
+	}
 	got.Summary = wording.phrases(&got)
 	in.Incident, in.Wording, in.Size, in.worded, in.Causes = got, wording, size, now, in.findings.causes()
 	// What is left after some causes have ended is no better explanation.

@@ -54,6 +54,8 @@ type group struct {
 	// revised is when a node last changed its revision, and revision is that of the latest export.
 	revised  time.Time
 	revision binnacle.Revision
+	// mixed says that the gateways run several revisions.
+	mixed bool
 }
 
 // A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.
@@ -224,13 +226,13 @@ func (g *group) count(p *report, r *row) {
 		f.admitted = r.n
 	case !r.symptom.Class.mayBeStrangers():
 		f.admitted, f.troubled = r.n, r.n
+	case r.owner != nil:
+		f.owned = r.n
 	}
 	add := func(s *profile, harmed bool) {
 		s.step = s.step.plus(f)
 		if r.owner != nil {
-			if s.harmed = p.at; f.admitted == 0 {
-				s.displaced.Harmed += r.n
-			}
+			s.harmed = p.at
 		} else if harmed && r.symptom != nil && s.Subject.Revision == 0 {
 			s.count(r, g.profile)
 		}
@@ -249,6 +251,8 @@ type alarm struct {
 	tracker  *tracker
 	onset    time.Time
 	evidence float64
+	// unproven says that the symptom may be the work of strangers, unless only one revision has it.
+	unproven bool
 }
 
 // judge takes one tick, and returns all causes that last or have just ended. whole says whether
@@ -260,6 +264,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			for _, c := range g.causes {
 				c.follow(g, now)
 			}
+			g.endWithBackends()
 			alarms := g.test(now, whole[name])
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)
@@ -280,6 +285,10 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 
 // test takes the step of each subject of a group.
 func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
+	g.mixed = false
+	for _, s := range g.senders {
+		g.mixed = g.mixed || s.revision != g.revision && now.Sub(s.heard) <= reportDelay
+	}
 	for _, p := range g.all {
 		if p.step.requests > 0 {
 			p.First, p.Last = cmp.Or(p.First, now), now
@@ -293,7 +302,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		}
 		for _, t := range p.Trackers {
 			if t.excused > 0 && p.isCrowdedOut() {
-				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence})
+				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, false})
 			}
 			if t.step == 0 && t.episode == nil {
 				continue
@@ -301,12 +310,14 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.observe(p, seconds, now); t.episode == nil {
 				continue
 			}
-			if c, evidence := t.alarm(now); c != nil && p.harms(t, c, now) {
-				alarms = append(alarms, alarm{p, t, c.onset, evidence})
+			if c, evidence := t.alarm(now); c != nil && g.harms(p, t, c, now) {
+				alarms = append(alarms, alarm{p, t, c.onset, evidence, false})
+			} else if c != nil && t.episode != nil && g.mixed {
+				alarms = append(alarms, alarm{p, t, c.onset, 0, true})
 			}
 		}
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
-		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed}.times(1 - min(0.5, seconds/20))
+		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
 		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
 			p.Volume.fall = fall{}
 		} else if !g.isSilent(p) {
@@ -338,7 +349,7 @@ func (p *profile) learn(length time.Duration, now time.Time) {
 
 // harms reports whether the requests of an alarm are those of clients who were being served. It
 // excuses those that prove to be the work of strangers.
-func (p *profile) harms(t *tracker, c *chart, now time.Time) bool {
+func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) bool {
 	if !t.Symptom.Class.mayBeStrangers() {
 		return true
 	}
@@ -349,6 +360,9 @@ func (p *profile) harms(t *tracker, c *chart, now time.Time) bool {
 		needed = t.Symptom.proof(c.known >= c.Harmed/2, c.spread-t.Usual.Single.share()*c.Requests >= c.Harmed/6)
 	}
 	evidence := p.Volume.displaced(c)
+	if g.isSilent(p) { // the admitted requests are missing anyway
+		evidence = min(evidence, 0)
+	}
 	// Thin traffic cannot prove that it is still there.
 	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
 	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {

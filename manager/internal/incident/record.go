@@ -21,6 +21,9 @@ type record struct {
 	Size     size           `json:"size,omitzero"`
 	WorstHit []victim       `json:"worst_hit,omitempty"`
 	Causes   []cause        `json:"causes,omitempty"`
+
+	// harmed selects its requests at any endpoint. It is zero if a user agent cannot be its cause.
+	harmed api.RequestQuery
 }
 
 // A size says how much an incident affects.
@@ -43,7 +46,7 @@ func (r *record) replaces(old *record) bool {
 		return old.Severity == "" || r.Severity == api.Critical || old.Severity == api.Info
 	}
 	milder := old.Size.Share > r.Size.Share+0.15 || old.Size.Seconds > 1.25*r.Size.Seconds
-	moved := r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+	moved := r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 	return !milder && (r.Size.exceeds(old.Size) || moved) || moved && r.Size.Endpoints > old.Size.Endpoints
 }
 

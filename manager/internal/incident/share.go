@@ -50,6 +50,15 @@ func (r ratio) above(q float64) float64 {
 	return r.evidence(r.share(), q)
 }
 
+// differs is the evidence that r has a higher share than o, and not the same.
+func (r ratio) differs(o ratio) float64 {
+	both := r.plus(o).share()
+	if r.share() <= both {
+		return 0
+	}
+	return r.above(both) + o.evidence(max(o.share(), 1e-9), both)
+}
+
 // moments sums blocks of requests. Pairs counts the pairs of requests within a block, and so shows
 // how much more often than by chance two of them are both harmed.
 type moments struct{ Single, Pairs ratio }
@@ -64,6 +73,16 @@ func (m moments) plus(o moments) moments {
 
 // variance returns that of the share between blocks, beyond chance.
 func (m moments) variance() float64 { return max(0, m.Pairs.share()-m.Single.share()*m.Single.share()) }
+
+// blocks returns the number of equal blocks that would tell as much.
+func (m moments) blocks() float64 {
+	return m.Single.Requests * m.Single.Requests / max(m.Pairs.Requests+m.Single.Requests, 1)
+}
+
+// inBlock returns how many of n requests over a time share a block.
+func inBlock(n float64, d time.Duration) float64 {
+	return n * min(1, blockLength.Seconds()/max(d.Seconds(), 1))
+}
 
 // aged returns what is left of m after a time. Thin traffic keeps its last few hundred requests.
 func (m moments) aged(d time.Duration) moments {
@@ -134,15 +153,13 @@ func (t *tracker) expected() float64 {
 // independent ones. Until there is enough history, a share is assumed to vary by its own size.
 func (t *tracker) dispersion(n float64, d time.Duration) float64 {
 	p := t.expected()
-	blocks := t.Usual.Single.Requests * t.Usual.Single.Requests / max(t.Usual.Pairs.Requests+t.Usual.Single.Requests, 1)
-	assumed := min(p, 0.05) * min(p, 0.05) * (0.2 + 20/(blocks+10))
+	assumed := min(p, 0.05) * min(p, 0.05) * (0.2 + 20/(t.Usual.blocks()+10))
 	variance := t.Usual.variance()
 	if t.like != nil {
 		variance = max(variance, t.like.Usual.variance()*min(1, p/max(t.like.Usual.Single.share(), 1e-9)))
 	}
 	variance = 1.5*variance + assumed + 0.02*t.excused*t.excused*(1-t.excused)
-	inBlock := n * min(1, blockLength.Seconds()/max(d.Seconds(), 1))
-	dispersion := 1 + max(0, inBlock-1)*min(1, variance/(p*(1-p)))
+	dispersion := 1 + max(0, inBlock(n, d)-1)*min(1, variance/(p*(1-p)))
 	if first, _ := t.Symptom.prior(); first == 1 { // only the history says what is usual, and it is a sample too
 		dispersion += n / (2*t.Usual.Single.Requests + 1) * min(1, 4*p)
 	}
@@ -236,11 +253,21 @@ func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
 		}
 		span := now.Sub(c.onset)
 		dispersion := t.dispersion(c.Requests, span+exportInterval)
-		if v := c.sum / dispersion; v >= max(alarmEvidence, evidence) && t.matters(c.ratio) && c.lasts(c.last.Sub(c.onset), e.usual, dispersion) {
+		if v := c.sum / dispersion; v >= max(alarmEvidence, evidence) && t.matters(c.ratio) && c.lasts(c.last.Sub(c.onset), e.usual, dispersion) &&
+			!t.hadLuck(c.ratio, span+exportInterval, dispersion) {
 			best, evidence = c, v
 		}
 	}
 	return best, evidence
+}
+
+// hadLuck reports whether a short history can have missed a share that is usual after all. It is only a
+// sample, and a few calm blocks do not rule out short outages. No such doubt extends to a sixth of the requests.
+func (t *tracker) hadLuck(r ratio, d time.Duration, dispersion float64) bool {
+	if t.Symptom.ofCall() {
+		dispersion = max(dispersion, inBlock(r.Requests, d)*0.06*math.Exp(-t.Usual.blocks()/10))
+	}
+	return r.share() < 1./6 && r.differs(t.Usual.Single.plus(ratio{20, 1}))/dispersion < alarmEvidence
 }
 
 // matters reports whether enough requests are harmed, and twice as many as usual.

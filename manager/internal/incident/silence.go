@@ -15,8 +15,6 @@ const (
 	minRate = 0.5
 	// established is how long a group's traffic must have flowed for its end to be critical.
 	established = 10 * time.Minute
-	// newcomerFor is how long an endpoint that began after its group may be that of a batch job.
-	newcomerFor = 2 * time.Hour
 	// maxLockedOut is how many consumers can be the cause of rejected credentials. More are its victims.
 	maxLockedOut = 3
 )
@@ -69,12 +67,18 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 	v, least := &p.Volume, 0.55
 	f := &v.fall
 	if p != g.profile {
-		if least = 0.9; f.rate < minRate || now.Sub(p.harmed) < 2*time.Minute || p.First.Sub(g.First) > time.Minute && now.Sub(p.First) < newcomerFor {
+		if least = 0.9; f.rate < minRate || now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p) {
 			return false
 		}
 	}
 	return f.sum >= alarmEvidence && f.loss() >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
 		f.added(f.whole) < f.lost()/3 && f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
+}
+
+// isPassing reports whether an endpoint's part of its group's traffic was well above that of the last
+// hours. Such traffic is that of a job, which ends.
+func (g *group) isPassing(p *profile) bool {
+	return p.Volume.fall.rate/g.Volume.Level.perSecond() > 1.4*p.Volume.Day.Count/g.Volume.Day.Count
 }
 
 // findReplaced begins a silence at subjects whose requests have turned into rejections: those rose

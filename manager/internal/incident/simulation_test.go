@@ -257,6 +257,26 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			f.route("/a", 20).fail = f.share(0.03, noConnection)
 			return nil
 		}},
+		{"a consumer's job at a flaky backend", 50 * time.Minute, func(f *fleet) func(time.Duration) {
+			flaky := f.share(0.05, noConnection)
+			f.route("/a", 5).fail = flaky
+			usual, job := f.route("/b", 10), f.route("/a", 0)
+			usual.backend, usual.consumer, job.consumer, job.fail = "stock:80", "acme", "acme", flaky
+			return func(age time.Duration) {
+				if age == 30*time.Minute {
+					job.rate = 30
+				}
+			}
+		}},
+		{"a job that ends at a thin endpoint", 60 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 20)
+			job := f.route("/export", 0.1)
+			return func(age time.Duration) {
+				if job.rate = 0.1; age > 30*time.Minute && age < 52*time.Minute {
+					job.rate = 5
+				}
+			}
+		}},
 		{"a job that ends as a scanner begins", 8 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.revision = 3
 			f.route("/a", 10)

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -96,6 +97,17 @@ func (p *profile) usual(s *symptom) *tracker {
 	return p.newTracker(s)
 }
 
+// failedCalls returns the tracker with most of a backend's usual calls that fail as those of a symptom
+// do, or nil. Such a call fails one request, and leaves another incomplete.
+func (p *profile) failedCalls(s *symptom) (most *tracker) {
+	for _, t := range p.Trackers {
+		if t.Symptom.sameCall(s) && (most == nil || t.Usual.Single.Harmed > most.Usual.Single.Harmed) {
+			most = t
+		}
+	}
+	return most
+}
+
 // excuses reports whether strangers cause a symptom here at present.
 func (p *profile) excuses(s *symptom) bool {
 	if p == nil || s == nil || !s.Class.mayBeStrangers() {
@@ -103,6 +115,20 @@ func (p *profile) excuses(s *symptom) bool {
 	}
 	t := p.tracker(s)
 	return t != nil && t.excused > 0
+}
+
+// suspects reports whether a symptom here looks like the work of strangers so far: they are known to
+// be here, or it has come on top of the usual requests.
+func (p *profile) suspects(s *symptom) bool {
+	if p == nil || !s.Class.mayBeStrangers() {
+		return false
+	}
+	t := p.tracker(s)
+	if t == nil || t.episode == nil {
+		return p.excuses(s)
+	}
+	c := slices.MaxFunc(t.episode.charts[:], func(a, b chart) int { return cmp.Compare(a.sum, b.sum) })
+	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(&c) < 2
 }
 
 // count adds requests with a symptom to this step.

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/internal/reason"
@@ -68,6 +69,14 @@ func symptomOf(response, call tally.Key) symptom {
 		s.Class = failed
 	}
 	return s
+}
+
+// ofCall reports whether a failed call can be behind the symptom.
+func (s *symptom) ofCall() bool { return s.Class == failed || s.Class == incomplete }
+
+// sameCall reports whether two symptoms follow from calls that fail in one way.
+func (s *symptom) sameCall(o *symptom) bool {
+	return s.ofCall() && o.ofCall() && cmp.Or(s.Call, s.Reason) == cmp.Or(o.Call, o.Reason) && (s.Status == o.Status || cmp.Or(s.Call, s.Reason) != reason.BackendStatus)
 }
 
 // ofCredentials reports whether the gateway did not recognize the client.

@@ -12,10 +12,12 @@ type flow struct {
 	admitted float64
 	// troubled counts the admitted requests that were not served well.
 	troubled float64
+	// owned counts those of the other requests that a cause owns.
+	owned float64
 }
 
 func (f flow) plus(o flow) flow {
-	return flow{f.requests + o.requests, f.admitted + o.admitted, f.troubled + o.troubled}
+	return flow{f.requests + o.requests, f.admitted + o.admitted, f.troubled + o.troubled, f.owned + o.owned}
 }
 
 // A pace is a decaying count over a decaying time.
@@ -36,11 +38,9 @@ func (r *pace) add(n, seconds float64, constant time.Duration, least float64) {
 // Its time is that which the group's reports cover. Missing telemetry is therefore not taken for
 // missing traffic.
 type volume struct {
-	// Recent covers about a minute, Level ten and Long forty. The last two rise slowly, so a burst does
-	// not set them.
-	Recent, Level, Long pace
-	// Day covers six hours.
-	Day pace
+	// Recent covers about a minute, Level ten, Long forty and Day six hours. The last three rise slowly,
+	// so a burst does not set them.
+	Recent, Level, Long, Day pace
 	// Rejected is the recent rate of the other requests.
 	Rejected pace
 	// Deviation sums the squares by which blocks have differed from Level beyond chance, and Weight
@@ -193,12 +193,12 @@ func (v *volume) learn() {
 		d := max(0, expected-n)
 		v.Deviation, v.Weight, v.Blocks = v.Deviation*left+2*d*d-expected, v.Weight*left+expected*expected, v.Blocks*left+1
 	}
-	v.Day.add(n, v.block.Seconds, 6*time.Hour, 0)
 	if v.Level.Seconds > 5*60 {
 		n = min(n, 1.25*expected+3*math.Sqrt(expected)+1)
 	}
 	v.Level.add(n, v.block.Seconds, 10*time.Minute, 200)
 	v.Long.add(n, v.block.Seconds, 40*time.Minute, 800)
+	v.Day.add(n, v.block.Seconds, 6*time.Hour, 0)
 	v.block = pace{}
 }
 
@@ -210,5 +210,5 @@ func (v *volume) displaced(c *chart) float64 {
 	if added <= 0 || expected == 0 {
 		return 0
 	}
-	return v.evidence(t.admitted, max(expected-added, 0.05*expected), expected, t.seconds)
+	return v.evidence(t.admitted+t.owned, max(expected-added, 0.05*expected), expected, t.seconds)
 }

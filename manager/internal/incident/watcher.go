@@ -25,7 +25,7 @@ const (
 	tickDelay = 100 * time.Millisecond
 )
 
-// Options configure a Watcher. All but the first three are required.
+// Options configure a Watcher. All but the first four are required.
 type Options struct {
 	// Dir keeps what is usual over a restart.
 	Dir string
@@ -33,6 +33,8 @@ type Options struct {
 	Secret []byte
 	// Erased reports whether a consumer's name has been erased for the requests of some time.
 	Erased func(name string, at time.Time) bool
+	// Requests searches the requests that gateways have kept.
+	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 
 	// Incomplete returns the time from which a group's telemetry is still to come, or zero.
 	Incomplete func(binnacle.Group) time.Time
@@ -66,6 +68,7 @@ type Watcher struct {
 	skipped *metrics.Counter
 
 	habits habits
+	agents agents
 
 	mu    sync.Mutex // guards judge; no option is called while it is held
 	judge *judge
@@ -85,7 +88,7 @@ func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, t
 func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
-		o: o, judge: newJudge(o.Secret),
+		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests},
 		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
 	w.history = newHistory(o.Events, &w.habits)
@@ -113,6 +116,11 @@ func (w *Watcher) Run(ctx context.Context) error {
 		w.every(ctx, recordEvery, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
 	})
 	wg.Go(func() { w.every(ctx, saveEvery, "what is usual for the traffic is not saved", w.save) })
+	if w.o.Requests != nil {
+		wg.Go(func() {
+			w.every(ctx, agentsEvery, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
+		})
+	}
 	w.every(ctx, tick, "", func(now time.Time) error {
 		w.detect(ctx, now)
 		return nil

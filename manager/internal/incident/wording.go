@@ -57,8 +57,9 @@ type names struct {
 	severalGroups bool
 }
 
-// describe returns what a cluster of findings says, without times and counts.
-func describe(all cluster, n names) (api.Incident, wording, size) {
+// describe returns what a cluster of findings says, without times and counts. agent is the user agent that
+// its requests share, if any.
+func describe(all cluster, n names, agent string) (api.Incident, wording, size) {
 	lead, c := all.lead(), all.deciding()
 	endpoints := c.endpoints()
 	in := api.Incident{Kind: lead.kind(), Severity: api.Warning, Groups: all.groups(), Backends: c.backends(), Nodes: c.nodes(), EndpointCount: len(endpoints)}
@@ -67,6 +68,9 @@ func describe(all cluster, n names) (api.Incident, wording, size) {
 	}
 	if revisions := places(c, func(s subject) binnacle.Revision { return s.Revision }); len(revisions) == 1 {
 		in.Revision = revisions[0]
+	}
+	if all.mayShareAgent() {
+		in.UserAgent = agent
 	}
 	if !lead.Symptom.Derived {
 		in.Reason = string(lead.Symptom.Reason)
@@ -123,13 +127,16 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 	if in.Revision != 0 {
 		only = append(only, fmt.Sprintf("with revision %d", in.Revision))
 	}
+	if in.UserAgent != "" {
+		only = append(only, "from user agent "+in.UserAgent)
+	}
 	if len(in.Nodes) > 0 {
 		only = append(only, "on "+named(in.Nodes, "node", n.node))
 	}
 	switch {
 	case len(only) == 0:
 		return target, ""
-	case broad:
+	case broad && in.UserAgent == "": // the share is not that of the user agent's requests
 		return strings.Join(only, " "), ""
 	}
 	return target, ", only " + strings.Join(only, " ")
@@ -273,8 +280,9 @@ func duration(seconds float64) string {
 	return twoDigits(seconds) + " s"
 }
 
-// setLinks sets the paths on the page that show an incident and its requests.
-func setLinks(in *api.Incident, lead *finding) {
+// setLinks sets the paths on the page that show an incident and its requests. It returns what selects those
+// requests at an endpoint.
+func setLinks(in *api.Incident, lead *finding) (harmed api.RequestQuery) {
 	scope := url.Values{}
 	if len(in.Groups) == 1 && in.Groups[0] != "" {
 		scope.Set("group", string(in.Groups[0]))
@@ -297,15 +305,21 @@ func setLinks(in *api.Incident, lead *finding) {
 	switch {
 	case in.Kind == api.IncidentNoTraffic, lead.Symptom.Class == empty: // spans do not tell an empty response
 		in.Examples = ""
-		return
+		return harmed
 	case in.Kind == api.IncidentSlow:
+		harmed.Slow = true
 		scope.Set("slow", "true")
 	case in.Reason != "":
+		harmed.Reason = in.Reason
 		scope.Set("reason", in.Reason)
 	case lead.status != 0:
 		scope.Set("status", strconv.Itoa(lead.status))
 	default:
+		harmed.Failed = true
 		scope.Set("failed", "true")
+	}
+	if lead.status != 0 && !harmed.Slow {
+		harmed.Status = strconv.Itoa(lead.status)
 	}
 	if in.Reason == string(reason.NoRoute) { // such requests have no route
 		scope.Del("route")
@@ -315,6 +329,7 @@ func setLinks(in *api.Incident, lead *finding) {
 	}
 	scope.Set("since", in.Since.UTC().Format(time.RFC3339))
 	in.Examples = withQuery("/requests", scope)
+	return harmed
 }
 
 // pinLinks makes the links of an incident that has ended show its time, and a minute around it.

@@ -47,7 +47,7 @@ func TestDescribe(t *testing.T) {
 			"/endpoints", "/requests?" + since + "&status=403", api.Warning,
 		},
 	} {
-		in, w, _ := describe(tt.findings, names{node: func(id binnacle.NodeID) string { return string(id) }, severalGroups: true})
+		in, w, _ := describe(tt.findings, names{node: func(id binnacle.NodeID) string { return string(id) }, severalGroups: true}, "")
 		in.Since = time.Date(2030, 1, 1, 10, 20, 0, 0, time.UTC)
 		setLinks(&in, &tt.findings[0])
 		in.Summary = w.phrases(&in)

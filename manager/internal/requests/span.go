@@ -26,6 +26,7 @@ const (
 	attrPath      = "url.path"
 	attrURL       = "url.full" // a stock KrakenD has no url.path
 	attrClient    = "client.address"
+	attrUserAgent = "user_agent.original"
 	attrAddress   = "server.address"
 	attrPort      = "server.port"
 	attrErrorType = "error.type"
@@ -126,7 +127,7 @@ func requestOf(s span, calls []span) request {
 	r := request{KeptRequest: api.KeptRequest{
 		Time: s.StartTimestamp().AsTime(), TraceID: s.TraceID().String(), SpanID: s.SpanID().String(),
 		Duration: max(0, s.EndTimestamp().AsTime().Sub(s.StartTimestamp().AsTime()).Seconds()),
-		Method:   s.attr(attrMethod), Path: s.attr(attrPath), Route: route.Template(s.attr(attrRoute)), Status: s.status(),
+		Method:   s.attr(attrMethod), Path: s.attr(attrPath), Route: route.Template(s.attr(attrRoute)), Status: s.status(), UserAgent: s.attr(attrUserAgent),
 		Client: s.attr(attrClient), Consumer: s.attr(usage.Attribute), RequestID: s.attr(attrRequestID), Slow: s.attr(reason.AttributeSlow) == "true",
 		Group: binnacle.Group(attr(s.resource, binnacle.AttrGroup)), Node: binnacle.NodeID(attr(s.resource, attrInstance)),
 		Reason: s.attr(reason.Attribute), Error: s.attr(reason.AttributeError), Backend: binnacle.BackendID(s.attr(reason.AttributeBackend)),

@@ -1,0 +1,128 @@
+package incident
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const (
+	// agentsEvery is the least time between two searches for an incident's user agent. The time grows
+	// with its age.
+	agentsEvery = 4 * time.Second
+	// agentSample bounds the requests that one search reads, and agentEndpoints the endpoints of a comparison.
+	agentSample, agentEndpoints = 200, 3
+)
+
+// agents finds the user agent that an incident's requests share. The count has none, so it compares the
+// requests that gateways kept: the harmed ones, and the sample of those that were served. It is safe for
+// concurrent use.
+type agents struct {
+	find func(context.Context, api.RequestQuery) (api.RequestList, error)
+
+	mu    sync.Mutex
+	byKey map[string]agent
+}
+
+type agent struct {
+	name string // empty if there is none
+	next time.Time
+}
+
+// of returns the user agent of an incident, or "".
+func (a *agents) of(key string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.byKey[key].name
+}
+
+// update searches for those of the incidents that are due, and forgets all others.
+func (a *agents) update(ctx context.Context, records []record, now time.Time) (err error) {
+	a.mu.Lock()
+	old := a.byKey
+	a.mu.Unlock()
+	found := map[string]agent{}
+	for _, r := range records {
+		if !r.Until.IsZero() || r.harmed == (api.RequestQuery{}) {
+			continue
+		}
+		got := old[r.Key]
+		if !now.Before(got.next) {
+			name, searchErr := a.search(ctx, &r, got.name)
+			got, err = agent{name, now.Add(min(now.Sub(r.Since)/8, 5*time.Minute))}, errors.Join(err, searchErr)
+		}
+		found[r.Key] = got
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.byKey = found
+	return err
+}
+
+// search compares the requests at an incident's worst endpoints. It returns last if it cannot read them.
+func (a *agents) search(ctx context.Context, r *record, last string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, agentsEvery)
+	defer cancel()
+	var harmed, served []api.KeptRequest
+	for _, e := range r.Endpoints[:min(len(r.Endpoints), agentEndpoints)] {
+		q := r.harmed
+		q.Group, q.Method, q.Route, q.Since, q.Limit = e.Group, e.Method, e.Route, r.Since.Add(reportDelay), agentSample
+		found, err := a.find(ctx, q)
+		if err != nil {
+			return last, err
+		}
+		all, err := a.find(ctx, api.RequestQuery{Group: q.Group, Method: q.Method, Route: q.Route, Since: q.Since, Limit: q.Limit})
+		if err != nil {
+			return last, err
+		}
+		harmed = append(harmed, found.Items...)
+		served = append(served, slices.DeleteFunc(all.Items, func(k api.KeptRequest) bool { return k.Reason != "" || k.Slow })...)
+	}
+	return sharedAgent(harmed, served, last), nil
+}
+
+// product matches a part of a user agent, such as Shop/5.2. Nothing else of that header gets into a sentence.
+var product = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.+-]{0,39}(/[A-Za-z0-9_.+-]{1,24})?$`)
+
+// products counts the requests by the products in their user agents, with and without the version.
+func products(requests []api.KeptRequest) map[string]float64 {
+	counts := map[string]float64{}
+	for _, r := range requests {
+		has := map[string]bool{}
+		for i, word := range strings.Fields(r.UserAgent) {
+			if name, _, versioned := strings.Cut(word, "/"); (versioned || i == 0) && product.MatchString(word) {
+				has[word], has[name] = true, true
+			}
+		}
+		for name := range has {
+			counts[name]++
+		}
+	}
+	return counts
+}
+
+// sharedAgent returns the product that most harmed requests have and few served ones, or "". last needs
+// less evidence, so that the sentence does not flicker.
+func sharedAgent(harmed, served []api.KeptRequest, last string) (best string) {
+	inHarmed, inServed := products(harmed), products(served)
+	most := float64(partEvidence)
+	for _, name := range slices.Sorted(maps.Keys(inHarmed)) {
+		with, without := ratio{float64(len(harmed)), inHarmed[name]}, ratio{float64(len(served)), inServed[name]}
+		evidence := with.differs(without)
+		if name == last {
+			evidence *= 2
+		}
+		// A version follows its product in this order, and wins a tie.
+		if with.share() >= 0.8 && without.share() <= with.share()/2 && (evidence > most || evidence == most && strings.HasPrefix(name, best+"/")) {
+			best, most = name, evidence
+		}
+	}
+	return best
+}
