@@ -19,8 +19,8 @@ import (
 const (
 	// drillHistory is the healthy traffic before the scenes begin.
 	drillHistory = 15 * time.Second
-	// drillPromise is the time in which the summary names an incident.
-	drillPromise = 30 * time.Second
+	// The summary names half of the incidents within drillMedian, and nine in ten within drillMost.
+	drillMedian, drillMost = 20 * time.Second, 40 * time.Second
 	// drillLength is how long the scenes play before the manager restarts, and drillRestart how
 	// long after that.
 	drillLength  = 80 * time.Second
@@ -48,8 +48,15 @@ func TestDrillIncidents(t *testing.T) {
 	d.watch(drillLength, func() {})
 
 	t.Logf("%-16s %6s %6s  %s", "SCENE", "NAMED", "ALERT", "SENTENCE")
+	var took []time.Duration
 	for _, s := range d.stages {
-		d.report(s)
+		if d.report(s); s.want != "" && len(s.lines) > 0 {
+			// A rollout that has failed meanwhile has taken over the line of its incident.
+			took, s.key = append(took, s.named.Sub(s.began)), s.lines[0].Key
+		}
+	}
+	if slices.Sort(took); len(took) >= 10 && (took[len(took)/2] > drillMedian || took[len(took)*9/10] > drillMost) {
+		t.Errorf("named after %v; want half within %v, and nine in ten within %v", took, drillMedian, drillMost)
 	}
 
 	// An incident that lasts stays one line and one record over a restart of the manager.
@@ -116,8 +123,8 @@ func (d *drill) report(s *stage) {
 	}
 	t.Logf("%-16s %4.0f s %6s  %s", s.name, took.Seconds(), alerted, s.sentence)
 	switch {
-	case took > drillPromise || took < 0:
-		t.Errorf("%s: named after %v; want at most %v", s.name, took.Round(time.Second), drillPromise)
+	case took < 0:
+		t.Errorf("%s: named %v before it began", s.name, -took.Round(time.Second))
 	case len(lines) != 1:
 		t.Errorf("%s: want one line; got %q", s.name, lines)
 	case !regexp.MustCompile(s.finally).MatchString(lines[0]):

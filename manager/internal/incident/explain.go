@@ -44,7 +44,7 @@ func (j *judge) window(g *group, s *symptom, since time.Time) *window {
 		}
 		w.reports, w.seconds = append(w.reports, p), w.seconds+p.seconds
 		for i := range p.rows {
-			if r := &p.rows[i]; r.symptom == s && !r.excused && (r.owner != nil || !r.endpoint.suspects(s)) {
+			if r := &p.rows[i]; r.symptom == s && !r.ofStrangers() {
 				w.harmed = append(w.harmed, placedRow{report: p, row: r})
 			}
 		}

@@ -238,7 +238,9 @@ func (g *group) count(p *report, r *row) {
 		}
 	}
 	if r.excused = r.owner == nil && r.endpoint.excuses(r.symptom); r.excused {
-		add(r.endpoint, true)
+		if add(r.endpoint, true); r.consumer != nil {
+			add(r.consumer, true)
+		}
 		return
 	}
 	add(g.profile, true)

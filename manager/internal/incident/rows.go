@@ -46,6 +46,12 @@ type row struct {
 // part of any subject.
 func (r *row) unmatched() bool { return r.symptom != nil && r.symptom.Reason == reason.NoRoute }
 
+// ofStrangers reports whether a row's symptom is taken for the work of strangers at present. A consumer
+// can lose service at an endpoint to which strangers have come.
+func (r *row) ofStrangers() bool {
+	return r.owner == nil && (r.excused || r.endpoint.suspects(r.symptom)) && (r.consumer == nil || r.consumer.suspects(r.symptom))
+}
+
 // each calls do for the subjects of a row, apart from its group. harmed says whether the row's
 // symptom, if any, counts there.
 func (p *report) each(r *row, do func(p *profile, harmed bool)) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -24,12 +25,19 @@ const (
 type saved struct {
 	Time     time.Time
 	Profiles []*profile
+	// Failures has the last failed call of each route. An open circuit breaker allows no new one.
+	Failures map[subject]tally.Key
 }
 
 func (j *judge) encode(now time.Time) ([]byte, error) {
-	all := saved{Time: now}
+	all := saved{Time: now, Failures: map[subject]tally.Key{}}
 	for _, g := range j.groups {
 		all.Profiles = append(all.Profiles, g.all...)
+		for path, r := range g.routes {
+			if r.lastFailure.Backend != "" {
+				all.Failures[subject{Group: g.Subject.Group, Route: path}] = r.lastFailure
+			}
+		}
 	}
 	var b bytes.Buffer
 	err := gob.NewEncoder(&b).Encode(all)
@@ -54,6 +62,9 @@ func (j *judge) decode(b []byte, now time.Time) error {
 			*g.profile = *p
 		case g.profiles[p.Subject] == nil:
 			j.add(g, p)
+		}
+		if p.route != nil {
+			p.route.lastFailure = all.Failures[subject{Group: p.Subject.Group, Route: p.Subject.Route}]
 		}
 	}
 	return nil

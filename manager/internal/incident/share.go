@@ -37,6 +37,9 @@ func (r ratio) excess(usual float64) float64 {
 
 // evidence is the log-likelihood ratio of r under a share of p against one of q.
 func (r ratio) evidence(p, q float64) float64 {
+	if r.Requests == 0 { // as in most ticks of most subjects
+		return 0
+	}
 	p, q = min(p, 1-1e-9), min(q, 1-1e-9)
 	s := r.share()
 	return r.Requests * (s*math.Log(p/q) + (1-s)*math.Log((1-p)/(1-q)))

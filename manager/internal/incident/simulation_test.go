@@ -149,6 +149,15 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r.consumer = "globex"
 			return func() { r.fail = f.share(1, failure{reason: reason.APIKeyInvalid, status: 401}) }
 		}, `^All requests of one consumer have been rejected since .*: invalid API key\.`},
+		{"a consumer's outage behind a bot", long, promise, func(f *fleet) func() {
+			denied := f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true})
+			f.route("/a", 30)
+			acme, bot := f.route("/a", 1.5), f.route("/a", 0)
+			acme.consumer, bot.fail = "acme", denied
+			f.hold(0, time.Minute)
+			bot.rate = 20
+			return func() { acme.fail = denied }
+		}, `^All requests of one consumer to GET /a have been rejected`},
 		{"an outage behind a bot", 0, promise, func(f *fleet) func() {
 			denied := f.share(1, failure{reason: reason.BackendStatus, status: 401, backend: true})
 			users := f.route("/login", 8)
@@ -427,6 +436,21 @@ func TestStoppedTrafficOutlastsARestart(t *testing.T) {
 }
 
 // The endpoint's failures do not rise above their earlier share, which was all requests.
+func TestOpenBreakerOutlastsARestart(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		r := f.route("/a", 3)
+		f.hold(0, time.Minute)
+		r.fail = f.share(1, noConnection)
+		f.run(3 * time.Second)
+		r.fail = f.share(1, failure{reason: reason.BreakerOpen, status: 503})
+		f.await(1, 30*time.Second)
+		f.hold(1, time.Minute)
+		f.restart()
+		f.hold(1, 2*time.Minute)
+		f.want(f.lines()[0], `connection refused \(backend orders:80\), circuit breaker open`)
+	})
+}
+
 func TestBrokenEndpointIsNamedAgainAfterAPause(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		good, bad := f.route("/ok", 30), f.route("/bad", 3)
