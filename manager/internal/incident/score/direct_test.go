@@ -29,10 +29,8 @@ type observer interface {
 // direct counts requests as workers and the activity would, but without instruments and OTLP.
 type direct struct {
 	*world
-	t  *testing.T
-	to observer
-	// stock leaves out what a stock KrakenD does not send: reasons, consumers, and empty or incomplete responses.
-	stock bool
+	t     *testing.T
+	to    observer
 	nodes []*directNode
 
 	// These are used again for each export.
@@ -57,8 +55,8 @@ type row struct {
 	status   int
 }
 
-func playDirect(t *testing.T, w *world, to observer, stock bool) {
-	d := &direct{world: w, t: t, to: to, stock: stock, rows: map[row]int{}}
+func playDirect(t *testing.T, w *world, to observer) {
+	d := &direct{world: w, t: t, to: to, rows: map[row]int{}}
 	for i, id := range w.Nodes {
 		d.nodes = append(d.nodes, &directNode{
 			Origin: binnacle.Origin{Managed: true, Cluster: "fleet", Node: id, Group: fleet.Group, Revision: 1},

@@ -84,7 +84,7 @@ func (w *world) mistake(f *fault, in *api.Incident) string {
 	switch {
 	case f.kind != "" && in.Kind != f.kind:
 		return "kind"
-	case f.reason != "" && in.Reason != string(f.reason):
+	case f.reason != "" && !w.stock && in.Reason != string(f.reason):
 		return "reason"
 	case f.backend != nil && !slices.Contains(in.Backends, binnacle.BackendID(f.backend.Host)):
 		return "backend"
@@ -107,14 +107,14 @@ func (w *world) mistake(f *fault, in *api.Incident) string {
 
 // owners returns the faults that an episode reports: those that it explains rightly at their end,
 // or else those during which it began and which it touches.
-func (w *world) owners(e *episode, stock bool) []*fault {
+func (w *world) owners(e *episode) []*fault {
 	var right, touched []*fault
 	for _, f := range w.faults {
 		switch {
 		case e.to < f.from || e.from > f.to+grace:
-		case w.mistake(f, e.at(f.to)) == "" && f.touches(e.at(f.to), stock):
+		case w.mistake(f, e.at(f.to)) == "" && f.touches(e.at(f.to), w.stock):
 			right = append(right, f)
-		case e.from >= f.from && (f.touches(e.at(e.from), stock) || f.touches(e.at(f.to), stock)):
+		case e.from >= f.from && (f.touches(e.at(e.from), w.stock) || f.touches(e.at(f.to), w.stock)):
 			touched = append(touched, f)
 		}
 	}
@@ -125,11 +125,11 @@ func (w *world) owners(e *episode, stock bool) []*fault {
 }
 
 // grade adds a played world.
-func (r *result) grade(w *world, seen []*episode, stock bool) {
+func (r *result) grade(w *world, seen []*episode) {
 	reports, falses := map[*fault][]*episode{}, map[identity]bool{}
 	var shownUntil time.Duration
 	for _, e := range seen {
-		owners := w.owners(e, stock)
+		owners := w.owners(e)
 		for _, f := range owners {
 			reports[f] = append(reports[f], e)
 		}

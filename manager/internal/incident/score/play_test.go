@@ -59,7 +59,7 @@ func watch(t *testing.T, w *world, via string) (seen []*episode) {
 		if via == viaReal {
 			playReal(t, w, live, watcher)
 		} else {
-			playDirect(t, w, watcher, via == viaStock)
+			playDirect(t, w, watcher)
 		}
 	})
 	return seen

@@ -25,6 +25,8 @@ var (
 	verboseFlag = flag.Bool("score.v", false, "print a line for each missed, wrong, split, late, lingering and false incident")
 
 	sizes = map[string]fleet.Size{"small": fleet.Small, "wide": fleet.Wide}
+	// beyondStock matches the families whose cause is not in the telemetry of a stock KrakenD.
+	beyondStock = regexp.MustCompile(`^(consumer|user-agent|empty)-`)
 )
 
 // run says what to play. Each seed has a world with faults and a healthy one.
@@ -41,8 +43,8 @@ func (o run) play(t *testing.T) *result {
 	r := &result{}
 	for seed := o.first; seed <= o.last; seed++ {
 		for _, w := range []*world{newWorld(seed, o.size, o.faults, o.families, 0), newWorld(seed, o.size, 0, nil, o.healthy)} {
-			if w.length > 0 {
-				r.grade(w, watch(t, w, o.via), o.via == viaStock)
+			if w.stock = o.via == viaStock; w.length > 0 {
+				r.grade(w, watch(t, w, o.via))
 			}
 		}
 	}
@@ -60,7 +62,9 @@ func TestScore(t *testing.T) {
 	if err != nil {
 		t.Fatalf("-score.family: %v", err)
 	}
-	o.last, o.families = max(o.first, o.last), slices.DeleteFunc(slices.Clone(families), func(f family) bool { return !chosen.MatchString(f.name) })
+	o.last, o.families = max(o.first, o.last), slices.DeleteFunc(slices.Clone(families), func(f family) bool {
+		return !chosen.MatchString(f.name) || o.via == viaStock && beyondStock.MatchString(f.name)
+	})
 	if n == 0 || len(o.families) == 0 || !slices.Contains([]string{viaReal, viaDirect, viaStock}, o.via) {
 		t.Fatalf("got seeds %q, %d families and via %q; want seeds such as 1-4, a family, and real, direct or stock", *seedsFlag, len(o.families), o.via)
 	}

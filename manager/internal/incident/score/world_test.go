@@ -23,6 +23,8 @@ type world struct {
 	begin        time.Time
 	length       time.Duration
 	rng          dice // of the requests
+	// stock leaves out what a stock KrakenD does not send: reasons, consumers, and empty or incomplete responses.
+	stock bool
 
 	flows    []*flow
 	faults   []*fault
