@@ -805,6 +805,8 @@ export interface Incident {
   nodes?: string[];
   /** `revision` is set if only the requests of one revision are affected. */
   revision?: number;
+  /** `user_agent` is a product in the User-Agent header, such as Shop/5.2, if the affected requests share it and the others do not. */
+  user_agent?: string;
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
   endpoints?: IncidentEndpoint[];
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
@@ -866,6 +868,7 @@ export interface KeptRequest {
   status: number;
   client?: string;
   consumer?: string;
+  user_agent?: string;
   request_id?: string;
   group?: string;
   node?: string;
