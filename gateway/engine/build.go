@@ -39,7 +39,7 @@ import (
 )
 
 // setUpLura initializes the process-wide state of Lura and gin, once, before the first
-// build. No configuration changes it later, so that generations share no mutable state;
+// read. No configuration changes it later, so that generations share no mutable state;
 // what KrakenD would change here is done per generation.
 var setUpLura = sync.OnceFunc(func() {
 	gin.SetMode(gin.ReleaseMode)
@@ -149,7 +149,6 @@ func newBuilder(o buildOptions) *builder {
 // returns a *BuildError with every fault. When ctx ends first, the build is
 // abandoned, and cleans up after itself whenever it comes back.
 func build(ctx context.Context, o buildOptions) (*generation, error) {
-	setUpLura()
 	type result struct {
 		g   *generation
 		err error

@@ -29,6 +29,7 @@ func Merge(own, revision []byte) (effective []byte, overridden []string, err err
 // read reads and initializes a configuration, with the names of blocks that the
 // modules look for.
 func read(s *krakendfile.Source, use krakendfile.Use) *krakendfile.File {
+	setUpLura() // Lura chooses the decoders of backends while it reads
 	f := krakendfile.Read(s, use)
 	for _, e := range allExtraConfigs(&f.Config) {
 		table.Unalias(e)
