@@ -181,7 +181,9 @@ const (
 	DropParameter      = "parameter"
 	DropStatus         = "status"
 	DropResponseHeader = "response_header"
-	DropField          = "field"
+	// DropBody has the path of a call whose response cannot be decoded.
+	DropBody  = "body"
+	DropField = "field"
 )
 
 // TryDrop lists what one setting has kept from a backend or from the client.

@@ -59,10 +59,21 @@ func (s *Service) Try(ctx context.Context, g binnacle.Group, t api.NewTry, order
 	if err != nil {
 		return api.TryResult{}, err
 	}
+	// A large candidate takes as long to validate as to build, so only a write waits for that.
+	validate := sync.OnceValue(func() error {
+		if d.config == nil {
+			return nil
+		}
+		return s.revisions.validate(ctx, d, true)
+	})
+	if t.SendWrites && validate() != nil {
+		return api.TryResult{}, validate()
+	}
+	go validate() //nolint:errcheck // the call below waits for it
 	ordered(node, d.SHA256)
 	report, err := tr.ask(ctx, api.TryOrder{Node: node, Config: d.config, Request: &t.TryRequest})
 	name := cmp.Or(s.fleet.nodeName(node), string(node))
-	switch {
+	switch err = cmp.Or(validate(), err); {
 	case err != nil:
 		return api.TryResult{}, err
 	case report.Invalid:
@@ -83,7 +94,7 @@ func (s *Service) Try(ctx context.Context, g binnacle.Group, t api.NewTry, order
 	return result, nil
 }
 
-// candidate validates the candidate of t like a push. The draft is empty if t has none.
+// candidate returns the draft of t, which is empty if t has none.
 func (tr *trier) candidate(ctx context.Context, g binnacle.Group, t api.NewTry) (*draft, error) {
 	if t.Config == "" && t.Sources == nil {
 		return &draft{}, nil
@@ -98,11 +109,7 @@ func (tr *trier) candidate(ctx context.Context, g binnacle.Group, t api.NewTry) 
 	if err != nil {
 		return nil, err
 	}
-	d, err := newDraft(g, format, api.NewRevision{Config: text, Sources: t.Sources})
-	if err != nil {
-		return nil, err
-	}
-	return d, tr.revisions.validate(ctx, d, true)
+	return newDraft(g, format, api.NewRevision{Config: text, Sources: t.Sources})
 }
 
 // choose returns the node with that name or id. Without one, it prefers an idle node that runs the group's revision.

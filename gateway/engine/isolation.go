@@ -34,8 +34,12 @@ type isolated struct {
 	reachesOut string                    // the name of such a block
 }
 
-// strip removes all blocks from extra that are not contained.
-func (i *isolated) strip(extra config.ExtraConfig) {
+// strip removes all blocks that are not contained.
+func (i *isolated) strip(of *config.ExtraConfig) {
+	if *of == nil { // so that it equals one that this has emptied
+		*of = config.ExtraConfig{}
+	}
+	extra := *of
 	if i.stateful == nil {
 		i.stateful, i.auth = map[string]string{}, map[string]map[string]any{}
 	}
@@ -115,7 +119,7 @@ func (i isolated) untested(other isolated) (names []string) {
 // isolate removes the agents and all blocks with side effects from cfg. It returns the endpoints
 // by their routes.
 func isolate(cfg *config.ServiceConfig) (service isolated, endpoints map[string]isolated) {
-	service.strip(cfg.ExtraConfig)
+	service.strip(&cfg.ExtraConfig)
 	if len(cfg.AsyncAgents) > 0 {
 		service.stateful["async_agent"], cfg.AsyncAgents = module.JSONText(cfg.AsyncAgents), nil
 	}
@@ -127,12 +131,12 @@ func isolate(cfg *config.ServiceConfig) (service isolated, endpoints map[string]
 	endpoints = map[string]isolated{}
 	for _, e := range cfg.Endpoints {
 		i := isolated{name: previewName(e), config: e, reachesOut: service.reachesOut}
-		i.strip(e.ExtraConfig)
+		i.strip(&e.ExtraConfig)
 		for _, remote := range e.Backend {
 			if routing.IsShadow(remote) {
 				i.stateful["shadow backends"] += module.JSONText(remote)
 			}
-			i.strip(remote.ExtraConfig)
+			i.strip(&remote.ExtraConfig)
 		}
 		i.text += module.JSONText(e)
 		endpoints[routeOf(i.name)] = i

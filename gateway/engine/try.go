@@ -24,9 +24,8 @@ const exampleCallsPerSecond = 10
 // Trial is a configuration that is built without its side effects, as for a preview. It serves
 // tried requests and examples, and lives as long as the process. That must have called InterceptScriptCalls.
 type Trial struct {
-	gateway  *try.Gateway
-	examples []try.Example
-	service  isolated
+	gateway *try.Gateway
+	service isolated
 	// endpoints are by their routes.
 	endpoints map[string]isolated
 	options   buildOptions
@@ -53,7 +52,6 @@ func (t *Trial) read(c PreviewConfig) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.examples = try.Examples(parsed.file)
 	t.service, t.endpoints = isolate(&parsed.file.Config)
 	for _, e := range parsed.file.Config.Endpoints {
 		if t.endpoints[routeOf(previewName(e))].reachesOut != "" {
@@ -90,13 +88,13 @@ type ExampleOptions struct {
 
 // Examples runs the examples of all endpoints. Those that have not ended with ctx are untested.
 func (t *Trial) Examples(ctx context.Context, o ExampleOptions) []api.ExampleResult {
-	s := try.Suite{Gateway: t.gateway, Examples: slices.Clone(t.examples), LiveCalls: o.LiveCalls}
+	s := try.Suite{Gateway: t.gateway, Examples: try.Examples(t.gateway.File), LiveCalls: o.LiveCalls}
 	if o.Paced {
 		s.Rate = exampleCallsPerSecond
 	}
 	if was := (&Trial{options: t.options}); o.Baseline != nil {
 		if parsed, err := was.read(*o.Baseline); err == nil {
-			pairExamples(was.examples, s.Examples, func(route string) bool {
+			pairExamples(try.Examples(parsed.file), s.Examples, func(route string) bool {
 				return was.service.text == t.service.text && was.endpoints[route].text == t.endpoints[route].text
 			})
 			s.Baseline = sync.OnceValue(func() *try.Gateway {

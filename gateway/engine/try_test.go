@@ -83,7 +83,9 @@ func TestTryExplains(t *testing.T) {
 			"200; field items.*.price at /backend/0/extra_config/proxy/flatmap_filter"},
 		"a script's filter": {`"extra_config": {"modifier/lua-proxy": {"post": "response.load():data():del('at')"}},`, ``, "GET /users/1", "",
 			"modifier/lua-proxy passed; 200; field at at /extra_config/modifier~1lua-proxy"},
-		"no list":         {``, `, "is_collection": true`, "GET /users/1", "", "500 undecodable; field * at /backend/0/is_collection"},
+		"no list":         {``, `, "is_collection": true`, "GET /users/1", "", "500 undecodable; body /u/1 at /backend/0/is_collection"},
+		"a string":        {`"output_encoding": "string",`, `, "target": "customer"`, "GET /users/1", "", "200; field at,id,items at /backend/0/target; field email,name at /output_encoding"},
+		"a prefix":        {``, ``, "GET /api/v1/users/1", "", "near GET /users/{id}; 404 no_route"},
 		"a cookie":        {``, `, "url_pattern": "/cookies"`, "GET /users/1", "", "200; response_header Set-Cookie at /output_encoding"},
 		"an error status": {``, `, "url_pattern": "/missing"`, "GET /users/1", "", "500 backend_status; status 404 at /output_encoding"},
 		"no token":        {`"extra_config": {` + jwt + `, "validation/cel": [{"check_expr": "req_method == 'GET'"}]},`, ``, "GET /users/1", "", "auth/validator refused; 401 token_missing"},
@@ -97,7 +99,8 @@ func TestTryExplains(t *testing.T) {
 		"a function": {`"extra_config": {` + jwt + `},`, `, "extra_config": {"backend/lambda": {"function_name": "f", "region": "eu-west-1"}}`, "GET /users/1", token, "auth/validator passed; unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			trial := newTestTrial(t, shop.URL, `{"endpoint": "/users/{id}", `+c.endpoint+` "backend": [{"url_pattern": "/u/{id}"`+c.backend+`}]}`)
+			trial := newTestTrial(t, shop.URL, `{"endpoint": "/users/{id}", `+c.endpoint+` "backend": [{"url_pattern": "/u/{id}"`+c.backend+`}]},
+				{"endpoint": "/w/*", "backend": [{"url_pattern": "/"}]}`)
 			r := api.TryRequest{}
 			r.Method, r.Path, _ = strings.Cut(c.request, " ")
 			if name, value, ok := strings.Cut(c.header, ":"); ok {
@@ -229,6 +232,15 @@ func TestSavedExample(t *testing.T) {
 	}
 	if n := shop.writes.Load(); n != 1 {
 		t.Errorf("the backend got %d writes; want only that of the try", n)
+	}
+}
+
+func TestAnExampleIsNoChange(t *testing.T) {
+	const endpoint = `{"endpoint": "/a", "backend": [{"url_pattern": "/a"}]`
+	host := newPreviewShop(t).URL
+	p, err := NewPreview(t.Context(), trialConfig(host, endpoint+`}`), trialConfig(host, endpoint+`, "extra_config": {"@examples": [{}]}}`), nil)
+	if err != nil || p.comparer.Endpoints[0].Change != "" {
+		t.Errorf("got %+v, %v; want an unchanged endpoint", p, err)
 	}
 }
 

@@ -66,11 +66,14 @@ func Print(out io.Writer, r api.TryResult) {
 	}
 	if r.Response == nil {
 		p.row("Client", "unknown: %s", r.Unknown)
+		if slices.ContainsFunc(r.Calls, func(c api.TryCall) bool { return c.Unsent != "" }) {
+			p.row("", "--send-writes sends it.")
+		}
 	} else {
 		p.row("Client", "%d %s", r.Response.Status, http.StatusText(r.Response.Status))
 		p.message("< ", r.Response.TryMessage)
 	}
-	if r.Reason != "" {
+	if r.Reason != "" && !slices.ContainsFunc(r.Checks, func(c api.TryCheck) bool { return c.Detail == r.Error }) {
 		p.row("Reason", "%s", r.Error)
 	}
 	for _, d := range r.Dropped {

@@ -69,7 +69,9 @@ func (x *exchange) dropped() (out []api.TryDrop) {
 			kept[c.remote] = x.dropsOfResponse(&all, c)
 		}
 	}
-	x.dropsOfEndpoint(&all, kept)
+	if len(kept) > 0 {
+		x.dropsOfEndpoint(&all, kept)
+	}
 	for _, d := range all {
 		out = append(out, d.describe())
 	}
@@ -88,6 +90,11 @@ func (d drop) describe() api.TryDrop {
 	if d.kind == api.DropHeader || d.kind == api.DropParameter {
 		verb = "forwarded"
 	}
+	if d.kind == api.DropBody {
+		noun = "body of"
+	} else if n > 1 {
+		noun += "s"
+	}
 	listed := shown
 	if n > maxNames {
 		listed = append(slices.Clone(shown), strconv.Itoa(n-maxNames)+" more")
@@ -95,7 +102,7 @@ func (d drop) describe() api.TryDrop {
 	advice := strings.NewReplacer("{setting}", d.setting, "{it}", words.Agree(n, "it", "them")).Replace(d.advice)
 	return api.TryDrop{
 		Kind: d.kind, Names: shown, Setting: d.setting, Place: api.Place{Path: d.path},
-		Text: fmt.Sprintf("The %s %s %s not %s: %s", words.Agree(n, noun, noun+"s"), words.And(listed), words.Agree(n, "was", "were"), verb, advice),
+		Text: fmt.Sprintf("The %s %s %s not %s: %s", noun, words.And(listed), words.Agree(n, "was", "were"), verb, advice),
 	}
 }
 
@@ -187,8 +194,10 @@ func (x *exchange) dropsOfResponse(all *drops, c *call) map[string]any {
 	if status := c.response.status; status != x.response.status {
 		if status >= http.StatusBadRequest && len(e.Backend) == 1 {
 			why.advice = "set {setting} to no-op, or return_error_code in the backend's backend/http"
+		} else if len(e.Backend) > 1 {
+			why = cause{"return_error_details", x.Env.Path(remote), "with several backends, only {setting} in backend/http shows an error"}
 		}
-		if status != http.StatusOK {
+		if status != http.StatusOK && (status != http.StatusCreated || len(e.Backend) == 1) {
 			all.add(api.DropStatus, why, strconv.Itoa(status))
 		}
 	}
@@ -212,9 +221,9 @@ func (x *exchange) dropsOfFormatter(all *drops, c *call) map[string]any {
 	whole, target, kept := format(config.Backend{}), format(config.Backend{Target: remote.Target}), format(*remote)
 	if whole == nil {
 		if _, isList := decoded.([]any); isList != remote.IsCollection && decoded != nil {
-			all.add(api.DropField, x.key(remote, "is_collection", "{setting} must be true for a list, and only then"), "*")
+			all.add(api.DropBody, x.key(remote, "is_collection", "{setting} must be true for a list, and only then"), c.url.Path)
 		} else if x.failure.Reason == reason.Undecodable || x.failure.Reason == reason.Incomplete {
-			all.add(api.DropField, x.key(remote, "encoding", "the body does not have the backend's {setting}"), "*")
+			all.add(api.DropBody, x.key(remote, "encoding", "{it} cannot be read with the backend's {setting}"), c.url.Path)
 		}
 		return nil
 	}
@@ -255,19 +264,17 @@ func (x *exchange) flatmap(owner any) cause {
 func (x *exchange) dropsOfEndpoint(all *drops, kept map[*config.Backend]map[string]any) {
 	e := x.endpoint
 	_, got := preview.Content(x.response.header, x.response.body)
-	if len(kept) == 0 || got == nil || x.response.status >= http.StatusMultipleChoices || !strings.Contains(x.response.header.Get("Content-Type"), "json") {
+	merged, _ := got.(map[string]any)
+	only := map[string]string{"json-collection": "collection", encoding.STRING: "content"}[e.OutputEncoding]
+	if x.response.status >= http.StatusMultipleChoices || only == "" && (merged == nil || !strings.Contains(x.response.header.Get("Content-Type"), "json")) {
 		return
 	}
 	for _, remote := range e.Backend {
 		why := x.blockCause(editsResponses, "{setting} removed {it}", remote, e)
-		if e.OutputEncoding == "json-collection" {
-			why = x.key(e, "output_encoding", "this {setting} keeps only the field collection")
+		if only != "" {
+			why, merged = x.key(e, "output_encoding", "this {setting} keeps only the field "+only), map[string]any{only: kept[remote][only]}
 		} else if why.setting == "" && routing.ProxySetting(e.ExtraConfig, "flatmap_filter") != nil {
 			why = x.flatmap(e)
-		}
-		merged, _ := got.(map[string]any)
-		if e.OutputEncoding == "json-collection" {
-			merged = map[string]any{"collection": got}
 		}
 		own := maps.Clone(kept[remote])
 		for name, value := range own {

@@ -3,6 +3,8 @@ package try
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/internal/redact"
 )
 
@@ -22,6 +25,8 @@ const (
 	shownBytes = 16 << 10
 	// minSecret is the length from which a credential of the node is also masked outside its header.
 	minSecret = 6
+
+	cors = "security/cors"
 )
 
 // result explains a request that has ended. written is that request with its references.
@@ -34,17 +39,21 @@ func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
 		return &api.TryEndpoint{Name: m.Name(NameOf(e)), Place: api.Place{Path: x.Env.Path(e)}}
 	}
 	if r.Endpoint, r.Unknown = describe(x.endpoint), x.unknown; x.endpoint == nil && x.response.status >= http.StatusMultipleChoices {
-		r.Nearest = describe(x.nearest())
+		nearest, _ := x.nearest()
+		r.Nearest = describe(nearest)
 	}
 	if x.unknown == "" {
 		r.Response, r.Reason = x.response.shown(m), string(x.failure.Reason)
 		if r.Error = x.failure.Reason.Describe().Text; x.failure.Err != nil {
 			r.Error = m.Header(r.Error + ": " + x.failure.Err.Error())
 		}
+		if x.endpoint != nil && errors.Is(x.failure.Err, context.DeadlineExceeded) {
+			r.Error += "; the endpoint's timeout is " + x.endpoint.Timeout.String()
+		}
 	}
 	for _, c := range x.allChecks() {
-		if c.Detail = m.Header(c.Detail); c.Outcome == api.CheckRefused {
-			c.Detail = cmp.Or(c.Detail, r.Error)
+		if c.Detail = m.Header(c.Detail); c.Outcome == api.CheckRefused && c.Name != cors && (c.Detail == "" || x.failure.Reason.Describe().Kind == reason.Rejected) {
+			c.Detail = cmp.Or(r.Error, c.Detail)
 		}
 		r.Checks = append(r.Checks, c)
 	}
@@ -70,7 +79,6 @@ func (x *exchange) allChecks() []api.TryCheck {
 	if x.endpoint != nil {
 		owners = ownersOf(x.endpoint)
 	}
-	const cors = "security/cors"
 	checks := slices.DeleteFunc(slices.Clone(x.checks), func(c api.TryCheck) bool { return c.Name == cors })
 	if x.header.Get("Origin") != "" && x.unknown == "" {
 		c := api.TryCheck{Name: cors, Outcome: api.CheckRefused, Detail: "a browser would refuse the response, because the service has no such block"}
@@ -90,8 +98,16 @@ func (x *exchange) allChecks() []api.TryCheck {
 
 // masker masks references, API keys, JWTs, and the credentials that the gateway has added to calls.
 func (x *exchange) masker() redact.Masker {
-	secrets := x.hidden().Secrets
-	secrets.References = maps.Clone(x.masks)
+	hidden := x.hidden()
+	// The search for hashed keys would cut bodies short. Only the client can have brought one.
+	secrets := redact.Secrets{References: maps.Clone(x.masks), Keys: slices.Clone(hidden.Secrets.Keys)}
+	for _, name := range hidden.SecretHeaders {
+		secrets.Keys = append(secrets.Keys, secretIn(x.header.Get(name)))
+	}
+	for _, name := range hidden.SecretParams {
+		secrets.Keys = append(secrets.Keys, x.url.Query().Get(name))
+	}
+	secrets.Keys = slices.DeleteFunc(secrets.Keys, func(key string) bool { return len(key) < minSecret })
 	maps.Copy(secrets.References, x.Substitutions)
 	references := redact.New(redact.Secrets{References: secrets.References})
 	for _, c := range x.calls {

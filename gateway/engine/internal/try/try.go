@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/luraproject/lura/v2/config"
 
@@ -39,6 +40,9 @@ type Gateway struct {
 	Lookup func(kind, name string) (string, error)
 	// Substitutions mask the references of the configuration.
 	Substitutions map[string]string
+
+	hideOnce sync.Once
+	hide     telemetry.ScopeOptions
 }
 
 // Try serves one request. An error says what is wrong with the request.
@@ -57,7 +61,7 @@ func (g *Gateway) Try(ctx context.Context, written api.TryRequest) (api.TryResul
 }
 
 func (g *Gateway) newExchange() *exchange {
-	return &exchange{Gateway: g, masks: map[string]string{}, response: message{header: http.Header{}}}
+	return &exchange{Gateway: g, url: new(url.URL), masks: map[string]string{}, response: message{header: http.Header{}}}
 }
 
 // resolve decodes text with the values of its references, and remembers those for masking.
@@ -102,6 +106,11 @@ func (x *exchange) serve(ctx context.Context, r api.TryRequest) error {
 		req.TLS = &tls.ConnectionState{HandshakeComplete: true}
 	}
 	x.run(ctx, req)
+	if x.endpoint == nil && x.failure.Reason != "" { // the service's checks come before the endpoint
+		if e, exact := x.nearest(); exact {
+			x.endpoint = e
+		}
+	}
 	return nil
 }
 
@@ -126,23 +135,35 @@ func NameOf(e *config.EndpointConfig) string {
 	return strings.ToUpper(e.Method) + " " + routing.Template(e.Endpoint)
 }
 
-// nearest returns the endpoint that takes the fewest typos to reach, or nil if there is none.
-func (x *exchange) nearest() (nearest *config.EndpointConfig) {
+// nearest returns the endpoint that is most like the request, or nil if there is none. exact says
+// that the request has its method and path.
+func (x *exchange) nearest() (nearest *config.EndpointConfig, exact bool) {
 	const longest = 200 // bounds the work
-	path := strings.ToLower(x.url.Path[:min(len(x.url.Path), longest)])
+	path := x.url.Path[:min(len(x.url.Path), longest)]
 	segments, least := strings.Split(path, "/"), 0
 	for _, e := range x.Env.Config.Endpoints {
-		pattern := strings.Split(strings.ToLower(e.Endpoint), "/")
-		// One of the two may have a prefix that the other lacks.
-		cost := 2 * min(module.Typos(path, filled(pattern, segments, 0)), module.Typos(path, filled(pattern, segments, len(segments)-len(pattern))))
-		if !strings.EqualFold(e.Method, x.method) {
+		pattern := strings.Split(e.Endpoint, "/")
+		typos := func(shift int) int {
+			return module.Typos(strings.ToLower(path), strings.ToLower(filled(pattern, segments, shift)))
+		}
+		cost := 2 * min(typos(0), typos(len(segments)-len(pattern))) // one of the two may have a prefix that the other lacks
+		for _, s := range pattern {
+			if slices.Contains(segments, s) { // a word in common says more than a parameter, which matches anything
+				cost -= 2 * len(s)
+			}
+		}
+		samePath, sameMethod := filled(pattern, segments, 0) == x.url.Path, strings.EqualFold(e.Method, x.method)
+		if samePath {
+			cost -= 4 * longest
+		}
+		if !sameMethod {
 			cost++ // it counts for less than a typo
 		}
 		if nearest == nil || cost < least {
-			nearest, least = e, cost
+			nearest, exact, least = e, samePath && sameMethod, cost
 		}
 	}
-	return nearest
+	return nearest, exact
 }
 
 // filled returns a path whose parameters have the values of the segments that are shift places further.
@@ -212,11 +233,13 @@ func (g *Gateway) obstacle(e *config.EndpointConfig) error {
 }
 
 // hidden returns what the authenticators keep out of telemetry.
-func (g *Gateway) hidden() (o telemetry.ScopeOptions) {
-	for auth := range g.Env.Table.Auths {
-		if auth.Hide != nil {
-			auth.Hide(g.Env, &o)
+func (g *Gateway) hidden() telemetry.ScopeOptions {
+	g.hideOnce.Do(func() {
+		for auth := range g.Env.Table.Auths {
+			if auth.Hide != nil {
+				auth.Hide(g.Env, &g.hide)
+			}
 		}
-	}
-	return o
+	})
+	return g.hide
 }
