@@ -41,10 +41,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 			consumers = append(consumers, p)
 		}
 	}
-	// Where routes come from revisions, only a new one can remove any.
-	if g.revision == 0 || now.Sub(g.revised) < keepRows {
-		j.findReplaced(g, endpoints, now)
-	}
+	j.findReplaced(g, slices.DeleteFunc(slices.Clone(endpoints), func(p *profile) bool { return !g.mayHaveRemoved(p) }), now)
 	if len(consumers) <= maxLockedOut {
 		j.findReplaced(g, consumers, now)
 	}
@@ -73,6 +70,15 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 	}
 	return f.sum >= alarmEvidence && f.loss() >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
 		f.added(f.whole) < f.lost()/3 && f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
+}
+
+// mayHaveRemoved reports whether an endpoint's requests can have stopped because its route is gone. Where
+// routes come from revisions, that takes a new one at that time.
+func (g *group) mayHaveRemoved(p *profile) bool {
+	if f := &p.Volume.fall; g.revision != 0 {
+		return g.revised.After(f.onset) || f.beganAbout(g.revised)
+	}
+	return !g.isPassing(p)
 }
 
 // isPassing reports whether an endpoint's part of its group's traffic was well above that of the last

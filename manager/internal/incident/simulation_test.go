@@ -222,6 +222,24 @@ func TestIncidentsAreNamed(t *testing.T) {
 	}
 }
 
+// jobThenScanner sets up a job whose requests end as those of a scanner begin. step is added to the
+// revision before that.
+func jobThenScanner(step binnacle.Revision) func(*fleet) func(time.Duration) {
+	return func(f *fleet) func(time.Duration) {
+		f.revision = step
+		f.route("/a", 10)
+		job, paths := f.route("/export", 0), f.route("", 0)
+		paths.fail = f.share(1, noRoute)
+		return func(age time.Duration) {
+			if age == 2*time.Minute {
+				job.rate, f.revision = 2, f.revision+step
+			} else if age == 6*time.Minute {
+				job.rate, paths.rate = 0, 2
+			}
+		}
+	}
+}
+
 func TestHealthyTrafficStaysQuiet(t *testing.T) {
 	testkit.Large(t)
 	for _, tt := range []struct {
@@ -286,19 +304,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 				}
 			}
 		}},
-		{"a job that ends as a scanner begins", 8 * time.Minute, func(f *fleet) func(time.Duration) {
-			f.revision = 3
-			f.route("/a", 10)
-			job, paths := f.route("/export", 0), f.route("", 0)
-			paths.fail = f.share(1, noRoute)
-			return func(age time.Duration) {
-				if age == 2*time.Minute {
-					job.rate = 2
-				} else if age == 6*time.Minute {
-					job.rate, paths.rate = 0, 2
-				}
-			}
-		}},
+		{"a job that ends as a scanner begins", 8 * time.Minute, jobThenScanner(0)},
+		{"the same some minutes after a rollout", 8 * time.Minute, jobThenScanner(1)},
 		{"a scanner soon after the start", 2 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.route("/a", 2)
 			login := f.route("/a", 0)
