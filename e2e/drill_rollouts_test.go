@@ -119,10 +119,26 @@ func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
 	if tr.verdict, tr.said = p.Verdict, firstFinding(p); code != 0 {
 		tr.stoppedBy = "preview"
 	} else if _, why, code = run(c.after, "push", "--yes", "--rollout=steps", "--steps", s.steps, "--inconclusive=abort"); code != 0 {
-		tr.stoppedBy, tr.said = "gate", why
+		tr.stoppedBy, tr.said = "gate", lastVerdict(t, st, why)
 	}
 	tr.harmed = s.harmed.Load() - harmed
 	return tr
+}
+
+// lastVerdict returns the reason of the last gate in the group's newest rollout, or else why.
+func lastVerdict(t *testing.T, st *stage, why string) string {
+	var newest api.Rollout
+	for _, r := range must(st.c.client.Rollouts(t.Context())) {
+		if r.Group == st.group && r.Strategy == "steps" && r.Started.After(newest.Started) {
+			newest = r
+		}
+	}
+	for i, step := range newest.Steps {
+		if step.Verdict != nil {
+			why = fmt.Sprintf("step %d: %s", i+1, step.Verdict.Reason)
+		}
+	}
+	return why
 }
 
 func firstFinding(p api.Preview) string {

@@ -45,6 +45,11 @@ func (g *State) conclude(all []api.Comparison, l Look) (api.VerdictResult, strin
 			worst = strongest(specific) // it says how requests fail
 		}
 		reason := describe(worst)
+		for status, n := range l.sides(worst.Endpoint).Canary.Status {
+			if worst.What == whatHarmed && n > l.sides(worst.Endpoint).Canary.Requests/2 {
+				reason += "; most have the status " + status
+			}
+		}
 		if len(failed) > 1 {
 			reason += "; worse by " + words.Count(len(failed)-1, "more comparison")
 		}

@@ -67,7 +67,9 @@ func (r *Reader) tallyEndpoints(ctx context.Context, scope tally.Scope, from, at
 	for k, row := range rows {
 		if name := k.Method + " " + k.Route; k.Route != "" {
 			t := tallyOf(row, slow[name], in)
-			t.Status = nil // gates compare statuses only for all traffic
+			if len(t.Status) == 0 {
+				t.Status = nil
+			}
 			out[name] = t
 		}
 	}
