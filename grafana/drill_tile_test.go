@@ -194,17 +194,19 @@ type chunkWriter struct {
 }
 
 func (w *chunkWriter) append(p point) {
+	var before chunkenc.Appender // tells a new chunk whether it follows a reset
 	if n := len(w.list) - 1; n < 0 || w.list[n].Chunk.NumSamples() == 120 || len(w.list[n].Chunk.Bytes()) > 1024 || w.list[n].MinTime/(2*hourMs) != p.t/(2*hourMs) {
 		var c chunkenc.Chunk = chunkenc.NewXORChunk()
 		if p.h != nil {
 			c = chunkenc.NewHistogramChunk()
 		}
+		before = w.app
 		w.list, w.app = append(w.list, chunks.Meta{Chunk: c, MinTime: p.t}), must(c.Appender())
 	}
 	if p.h == nil {
 		w.app.Append(0, p.t, p.f)
 	} else {
-		c, recoded, app, err := w.app.AppendHistogram(nil, 0, p.t, p.h, false)
+		c, recoded, app, err := w.app.AppendHistogram(before, 0, p.t, p.h, false)
 		check(err)
 		if w.app = app; recoded {
 			w.list[len(w.list)-1].Chunk = c

@@ -125,7 +125,7 @@ func (m *repeatMarks) reader() func(labels.Labels) ([]histsum.Mark, error) {
 		it := m.series[key].Iterator(nil)
 		for it.Next() == chunkenc.ValFloat {
 			t, full := it.At()
-			marks = append(marks, histsum.Mark{T: t, Full: int64(full)})
+			marks = histsum.AppendMark(marks, t, int64(full))
 		}
 		read[key] = marks
 		return marks, it.Err()

@@ -26,6 +26,7 @@ type decoder struct {
 	// For each stored bucket: its difference from the previous bucket, and how much
 	// that changed in the last sample.
 	diff, change []int64
+	moving       bool      // change may have more than zeros
 	smallDeltas  []byte    // one sample's small delta-of-deltas; see readDeltas
 	place        []int32   // each stored bucket's index in a row
 	first        int32     // number of the row's first bucket
@@ -49,7 +50,9 @@ const padding = 24
 // sizes[n] is the number of value bits after a prefix of n ones.
 var sizes = [9]uint8{0, 3, 6, 9, 12, 18, 25, 56, 64}
 
-// peek returns at least 57 bits from d.at on, left-aligned.
+const peeked = 57
+
+// peek returns at least peeked bits from d.at on, left-aligned.
 func (d *decoder) peek(at uint) uint64 {
 	return binary.BigEndian.Uint64(d.buf[at>>3:]) << (at & 7)
 }
@@ -218,9 +221,18 @@ func (d *decoder) readHeader(h *header, first bool) {
 	h.sum ^= d.xor(&h.leading, &h.trailing)
 }
 
-// read appends the samples from mint to maxt to r, optionally with buckets. more is
+// need says what is wanted of a chunk's buckets.
+type need uint8
+
+const (
+	needTotals  need = iota // nothing
+	needResets              // those of the last sample, to compare the next chunk with
+	needBuckets             // all
+)
+
+// read appends to r the samples from mint to maxt that are first, last, or next to the edge of a window. more is
 // false if it met a sample after maxt.
-func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, cells int) (more bool, err error) {
+func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, need need, cells int) (more bool, err error) {
 	if len(chunk) < 2 {
 		return false, errUnsupported
 	}
@@ -233,30 +245,35 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 		return false, err
 	}
 	var h header
-	last := -1 // the row that d.diff describes
+	d.readHeader(&h, true)
+	last, before := -1, int64(0) // the newest row of this chunk, and the time of the sample before
 	for i := range n {
-		d.readHeader(&h, i == 0)
 		t, count, zero, sum, stale := h.t, h.count, h.zero, h.sum, h.stale()
+		moved := d.readBuckets(i == 0, stale, need)
+		if i+1 < n {
+			d.readHeader(&h, false)
+		}
 		wanted := !stale && t >= mint && t <= maxt
+		passed := wanted && last >= 0 && i+1 < n && !h.stale() && !r.grid.cuts(before, h.t)
+		before = t
 		var row []float64
-		if wanted && buckets {
+		if wanted && !passed && need == needBuckets {
 			if len(r.all) > cells {
 				return false, errUnsupported
 			}
 			row = r.grow(d.width)
 		}
-		if i == 0 {
-			for j := range d.diff {
-				d.diff[j] = d.int()
-			}
-			err = d.row(row)
-		} else if !stale {
-			d.readDeltas()
+		if moved {
 			err = d.advance(row)
+		} else if row != nil {
+			err = d.row(row)
 		}
 		switch {
 		case d.at > d.limit || err != nil:
 			return false, errUnsupported
+		case passed:
+			r.pass(t)
+			continue
 		case t > maxt && !stale:
 			return false, nil
 		case stale:
@@ -264,14 +281,14 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 			continue
 		case !wanted:
 			continue
-		case len(r.t) > 0 && !r.fits(schema, d.threshold, d.bounds, r.mixed):
+		case last < 0 && len(r.t) > 0 && !r.fits(schema, d.threshold, d.bounds, r.mixed):
 			return false, errUnsupported
 		}
 		if last = len(r.t); last == 0 {
 			r.layout = layout{schema, d.threshold, append(r.bounds[:0], d.bounds...)}
 		}
-		reset := false
-		if i == 0 && d.hasBefore { // a reset always starts a new chunk
+		reset := i == 0 && last > 0 && float64(count) < r.count[last-1] // a reset always starts a new chunk
+		if i == 0 && d.hasBefore {
 			d.scratch = zeroed(d.scratch, d.width)
 			if err = d.row(d.scratch); err != nil {
 				return false, err
@@ -280,7 +297,60 @@ func (d *decoder) read(chunk []byte, r *rows, mint, maxt int64, buckets bool, ce
 		}
 		r.append(t, float64(count), math.Float64frombits(sum), float64(zero), reset, schema, d.first)
 	}
+	if need == needTotals {
+		d.hasBefore = false
+		return true, nil
+	}
 	return true, d.saveLastRow(r, last)
+}
+
+// readBuckets reads the buckets of a sample, and reports whether advance must follow.
+func (d *decoder) readBuckets(first, stale bool, need need) bool {
+	switch n := uint(len(d.diff)); {
+	case first && (need != needTotals || d.hasBefore):
+		for j := range d.diff {
+			d.diff[j] = d.int()
+		}
+		d.moving = false
+	case stale && !first:
+	case need == needTotals:
+		d.skipNumbers(n)
+	case !d.moving && d.zerosFollow(n):
+		d.at += n
+	default:
+		d.readDeltas()
+		return true
+	}
+	return false
+}
+
+// zerosFollow reports whether the next n bits are zero.
+func (d *decoder) zerosFollow(n uint) bool {
+	for at := d.at; at <= d.limit; at, n = at+peeked, n-peeked {
+		if zeros := uint(bits.LeadingZeros64(d.peek(at))); zeros < peeked || n <= peeked {
+			return zeros >= n
+		}
+	}
+	return false
+}
+
+// skipNumbers passes over n numbers.
+func (d *decoder) skipNumbers(n uint) {
+	at := d.at
+	for n > 0 && at <= d.limit {
+		x := d.peek(at)
+		zeros := min(uint(bits.LeadingZeros64(x)), peeked-32, n)
+		if at, n, x = at+zeros, n-zeros, x<<(zeros&63); n == 0 {
+			break
+		}
+		run := runs[x>>(64-runBits)]
+		if k := uint(run >> 48 & 0xff); k > 0 && k <= n {
+			at, n = at+uint(run>>56), n-k
+		} else if ones := min(uint(bits.LeadingZeros64(^x)), 8); ones > 0 {
+			at, n = at+min(ones+1, 8)+uint(sizes[ones]), n-1
+		}
+	}
+	d.at = at
 }
 
 // runs decodes several small numbers in one lookup of the next runBits bits. An
@@ -371,14 +441,17 @@ func (d *decoder) advance(row []float64) error {
 	diff := d.diff
 	change, deltas := d.change[:len(diff)], d.smallDeltas[:len(diff)]
 	if len(row) != len(diff) {
+		var moving int64
 		for j, delta := range deltas {
 			c := change[j] + int64(int8(delta))
 			change[j] = c
 			diff[j] += c
+			moving |= c
 		}
+		d.moving = moving != 0
 		return d.row(row)
 	}
-	row = row[:len(diff)]
+	row, d.moving = row[:len(diff)], true
 	var sum, all int64
 	for j, delta := range deltas {
 		c := change[j] + int64(int8(delta))

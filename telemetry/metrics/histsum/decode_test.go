@@ -102,8 +102,8 @@ func compare(t *testing.T, chunk []byte) {
 	var ours, bare rows
 	ours.empty()
 	bare.empty()
-	_, err := ours.decoder.read(chunk, &ours, math.MinInt64, math.MaxInt64, true, 1<<20)
-	_, bareErr := bare.decoder.read(chunk, &bare, math.MinInt64, math.MaxInt64, false, 1<<20)
+	_, err := ours.decoder.read(chunk, &ours, math.MinInt64, math.MaxInt64, needBuckets, 1<<20)
+	_, bareErr := bare.decoder.read(chunk, &bare, math.MinInt64, math.MaxInt64, needTotals, 1<<20)
 	if err == nil && bareErr != nil {
 		t.Fatalf("without buckets: %v", bareErr)
 	}
@@ -161,7 +161,7 @@ func TestDecode(t *testing.T) {
 		compare(t, chunk)
 		var got rows
 		got.empty()
-		if _, err := got.decoder.read(chunk, &got, 0, math.MaxInt64, true, 1<<20); err != nil {
+		if _, err := got.decoder.read(chunk, &got, 0, math.MaxInt64, needBuckets, 1<<20); err != nil {
 			t.Fatalf("%x: %v", chunk, err)
 		}
 	}
@@ -214,7 +214,7 @@ func BenchmarkDecode(b *testing.B) {
 		var got rows
 		for b.Loop() {
 			got.empty()
-			if _, err := got.decoder.read(c.Bytes(), &got, 0, math.MaxInt64, true, 1<<20); err != nil {
+			if _, err := got.decoder.read(c.Bytes(), &got, 0, math.MaxInt64, needBuckets, 1<<20); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -259,7 +259,7 @@ func (s *scratch) add(ctx context.Context, w *work, g *group, pieces []piece, ma
 		mint -= sparse.MaxAge.Milliseconds()
 	}
 	r.marks, r.mixed = marks, !p.needsBuckets() || w.steps == 1
-	if err := cmp.Or(ctx.Err(), r.read(pieces, p, grid{start, w.step, window}, mint, start+int64(g.steps-1)*w.step, w.e.cells)); err != nil || len(r.t) == 0 {
+	if err := cmp.Or(ctx.Err(), r.read(pieces, p, grid{start: start, step: w.step, window: window}, mint, start+int64(g.steps-1)*w.step, w.e.cells)); err != nil || len(r.t) == 0 {
 		return err
 	}
 	divisor := 1.0

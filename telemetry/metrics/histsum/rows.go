@@ -24,7 +24,8 @@ type rows struct {
 	marks []Mark
 	mixed bool
 
-	placed  int // rows whose info is complete
+	grid    grid
+	tail    tail
 	spare   []float64
 	floats  chunkenc.Iterator
 	decoder decoder
@@ -45,7 +46,7 @@ func (l *layout) fits(schema int32, threshold float64, bounds []float64, mixed b
 func (r *rows) empty() {
 	r.off = append(r.off[:0], 0)
 	r.truncate(0)
-	r.layout, r.placed, r.decoder.hasBefore = layout{bounds: r.bounds[:0]}, 0, false
+	r.layout, r.tail, r.decoder.hasBefore = layout{bounds: r.bounds[:0]}, tail{t: neverRepeated}, false
 }
 
 func (r *rows) truncate(n int) {
@@ -55,8 +56,11 @@ func (r *rows) truncate(n int) {
 
 // append adds a row. Its buckets, from number lo on, are those that grow has returned.
 func (r *rows) append(t int64, count, sum, zero float64, reset bool, schema, lo int32) {
+	r.pass(t)
+	r.tail.row = true
+	info := rowInfo{schema: schema, from: int32(r.tail.mark), to: int32(r.tail.mark), index: r.tail.index - 1, stale: notStale}
 	r.t, r.count, r.sum, r.zero, r.reset = append(r.t, t), append(r.count, count), append(r.sum, sum), append(r.zero, zero), append(r.reset, reset)
-	r.lo, r.off, r.info = append(r.lo, lo), append(r.off, len(r.all)), append(r.info, rowInfo{schema: schema, stale: notStale})
+	r.lo, r.off, r.info = append(r.lo, lo), append(r.off, len(r.all)), append(r.info, info)
 }
 
 // grow appends n zeroed buckets and returns them.
@@ -71,28 +75,41 @@ func (r *rows) grow(n int) []float64 {
 // limits the total number of buckets.
 func (r *rows) read(pieces []piece, p part, g grid, mint, maxt int64, cells int) (err error) {
 	r.empty()
+	r.grid = g
 	kept := 0
+	continues := func(i int) bool { return i < len(pieces) && pieces[i].continues() }
 	for i, more := 0, true; i < len(pieces) && more && err == nil; i++ {
+		need := needBuckets
+		switch {
+		case p.needsBuckets():
+		case i+1 == len(pieces) || continues(i) && continues(i+1):
+			need = needTotals
+		default:
+			need = needResets
+		}
 		switch c := pieces[i]; {
 		case c.max < mint || c.min > maxt:
 		case p.function == sumOfCounters:
 			more, err = r.readFloats(c, mint, maxt)
 		case c.it != nil:
-			more, err = r.iterate(c.it, mint, maxt, p.needsBuckets(), cells)
+			more, err = r.iterate(c.it, mint, maxt, need, cells)
+		// The next chunk has a value, because one that begins with a stale marker is not continued.
+		case len(r.t) > 0 && continues(i) && continues(i+1) && continues(i+2) && !r.grid.cuts(pieces[i-1].max, pieces[i+1].min):
+			r.passChunk(c)
 		default:
-			more, err = r.decoder.read(c.chunk, r, mint, maxt, p.needsBuckets(), cells)
+			more, err = r.decoder.read(c.chunk, r, mint, maxt, need, cells)
 		}
 		if err == nil && more && i+1 < len(pieces) && len(r.t) > 2*kept+thinFrom {
-			r.thin(g)
+			r.thin()
 			kept = len(r.t)
 		}
 	}
-	r.place(len(r.t))
+	r.repeatUntil(notStale)
 	return err
 }
 
 // thinFrom is the number of rows from which thinning them pays.
-const thinFrom = 100
+const thinFrom = 500
 
 // readFloats appends the samples of a counter as counts.
 func (r *rows) readFloats(p piece, mint, maxt int64) (more bool, err error) {
@@ -105,16 +122,40 @@ func (r *rows) readFloats(p piece, mint, maxt int64) (more bool, err error) {
 		r.floats = chunk.Iterator(r.floats)
 		it = r.floats
 	}
-	for it.Next() == chunkenc.ValFloat {
-		switch t, v := it.At(); {
+	// A sample is held back until the next shows whether it needs a row.
+	var held struct {
+		t  int64
+		v  float64
+		ok bool
+	}
+	flush := func() {
+		if held.ok {
+			r.append(held.t, held.v, 0, 0, false, 0, 0)
+		}
+		held.ok = false
+	}
+	defer flush()
+	for before := int64(0); it.Next() == chunkenc.ValFloat; {
+		t, v := it.At()
+		switch {
 		case t > maxt:
 			return false, nil
 		case value.IsStaleNaN(v):
+			flush()
 			r.endAt(t)
 		case math.IsNaN(v) || math.IsInf(v, 0):
 			return false, errUnsupported
-		case t >= mint:
-			r.append(t, v, 0, 0, len(r.t) > 0 && v < r.count[len(r.t)-1], 0, 0)
+		case t < mint:
+		case held.ok && v >= held.v && !r.grid.cuts(before, t):
+			r.pass(held.t)
+			before, held.t, held.v = held.t, t, v
+		default:
+			flush()
+			if n := len(r.t) - 1; n < 0 || v < r.count[n] {
+				r.append(t, v, 0, 0, n >= 0, 0, 0)
+			} else {
+				before, held.t, held.v, held.ok = r.t[n], t, v, true
+			}
 		}
 	}
 	return true, it.Err()
@@ -122,7 +163,7 @@ func (r *rows) readFloats(p piece, mint, maxt int64) (more bool, err error) {
 
 // iterate reads a chunk that has uncommitted samples, by re-encoding the visible
 // ones.
-func (r *rows) iterate(it chunkenc.Iterator, mint, maxt int64, buckets bool, cells int) (more bool, err error) {
+func (r *rows) iterate(it chunkenc.Iterator, mint, maxt int64, need need, cells int) (more bool, err error) {
 	chunk := chunkenc.NewHistogramChunk()
 	app, err := chunk.Appender()
 	if err != nil {
@@ -138,7 +179,7 @@ func (r *rows) iterate(it chunkenc.Iterator, mint, maxt int64, buckets bool, cel
 	if err := it.Err(); err != nil {
 		return false, err
 	}
-	return r.decoder.read(chunk.Bytes(), r, mint, maxt, buckets, cells)
+	return r.decoder.read(chunk.Bytes(), r, mint, maxt, need, cells)
 }
 
 // maxWidth bounds the buckets of a histogram between the first and the last.

@@ -7,7 +7,32 @@ import (
 
 // Mark is an export that left out unchanged points. Each series of its metric and process that has a
 // sample since Full has the same value again at T. Both are Unix ms.
-type Mark struct{ T, Full int64 }
+type Mark struct {
+	T, Full int64
+	exports int // before T; see AppendMark
+}
+
+// AppendMark appends the next mark of a metric and process.
+func AppendMark(marks []Mark, t, full int64) []Mark {
+	m := Mark{T: t, Full: full}
+	if n := len(marks) - 1; n >= 0 {
+		if m.exports = marks[n].exports + 1; full > marks[n].T && full < t {
+			m.exports++
+		}
+	}
+	return append(marks, m)
+}
+
+// exportsUpTo returns the number of exports up to t that the marks tell of, and the first mark after t.
+func exportsUpTo(marks []Mark, t int64) (n, next int) {
+	switch next = sort.Search(len(marks), func(i int) bool { return marks[i].T > t }); {
+	case next == 0:
+		return 0, 0
+	case next == len(marks) || marks[next].Full > t:
+		return marks[next-1].exports + 1, next
+	}
+	return marks[next].exports, next
+}
 
 // rowInfo places a row among the samples of its series, which include the repeated ones.
 type rowInfo struct {
@@ -22,53 +47,95 @@ type rowInfo struct {
 
 const notStale = math.MaxInt64
 
+// tail is the newest sample that has been read. It need not have a row.
+type tail struct {
+	t     int64 // or neverRepeated
+	index int32 // the number of samples so far
+	mark  int   // the first after t
+	row   bool
+}
+
+const neverRepeated = math.MinInt64
+
 // endAt notes a stale marker.
 func (r *rows) endAt(t int64) {
-	if n := len(r.info); n > 0 {
-		r.info[n-1].stale = min(r.info[n-1].stale, t)
+	if r.tail.row {
+		r.info[len(r.info)-1].stale = t
 	}
+	r.repeatUntil(t)
 }
 
-// place fills in the info of the rows before end. That needs the row after each, or all rows.
-func (r *rows) place(end int) {
-	for ; r.placed < end; r.placed++ {
-		i := r.placed
-		info := &r.info[i]
-		if i > 0 {
-			before := r.info[i-1]
-			info.index, info.from = before.index+1+before.to-before.from, before.to
-		}
-		for int(info.from) < len(r.marks) && r.marks[info.from].T <= r.t[i] {
-			info.from++
-		}
-		next := info.stale
-		if i+1 < len(r.t) {
-			next = min(next, r.t[i+1])
-		}
-		marks, t, to := r.marks, r.t[i], int(info.from)
-		for to < len(marks) && marks[to].T < next && marks[to].Full <= t {
-			to++
-		}
-		info.to = int32(to)
+// repeatUntil counts the repetitions of the newest sample before t.
+func (r *rows) repeatUntil(t int64) {
+	marks, last, to := r.marks, r.tail.t, r.tail.mark
+	const stride = 8 // An idle series is repeated some dozen times.
+	for to+stride <= len(marks) && marks[to+stride-1].T < t && marks[to+stride-1].Full <= last {
+		to += stride
 	}
+	for to < len(marks) && marks[to].T < t && marks[to].Full <= last {
+		to++
+	}
+	if r.tail.row {
+		r.info[len(r.info)-1].to = int32(to)
+	}
+	r.tail = tail{t: neverRepeated, index: r.tail.index + int32(to-r.tail.mark), mark: to}
 }
 
-// grid holds the windows (end-window, end] of a query's steps, in Unix ms.
-type grid struct{ start, step, window int64 }
+// pass counts a sample without giving it a row.
+func (r *rows) pass(t int64) {
+	if r.marks != nil {
+		r.repeatUntil(t)
+		for r.tail.mark < len(r.marks) && r.marks[r.tail.mark].T <= t {
+			r.tail.mark++
+		}
+	}
+	r.tail.t, r.tail.row = t, false
+	r.tail.index++
+}
+
+// passChunk counts the samples of a chunk without decoding it. If some are repeated, it takes the number of exports
+// for theirs. That misses full exports in a row, which changes a rate by less than half an interval's worth.
+func (r *rows) passChunk(c piece) {
+	r.pass(c.min)
+	before, _ := exportsUpTo(r.marks, c.min)
+	upTo, next := exportsUpTo(r.marks, c.max)
+	r.tail.t, r.tail.mark = c.max, next
+	r.tail.index += int32(max(upTo-before, c.samples()-1))
+	r.decoder.hasBefore = false
+}
+
+// grid holds the windows (end-window, end] of a query's steps, in Unix ms. The zero value cuts everywhere.
+type grid struct {
+	start, step, window int64
+	from, edge          int64 // No window begins or ends in [from, edge).
+}
 
 // cuts reports whether a window may begin or end in [a, b).
-func (g grid) cuts(a, b int64) bool {
-	wait := func(edge int64) int64 { return ((edge-a)%g.step + g.step) % g.step }
-	return min(wait(g.start), wait(g.start-g.window)) < b-a
+func (g *grid) cuts(a, b int64) bool {
+	if a < g.from || a >= g.edge {
+		g.seek(a)
+	}
+	return g.edge < b
+}
+
+func (g *grid) seek(a int64) {
+	if g.step == 0 {
+		g.edge = math.MinInt64
+		return
+	}
+	wait := func(edge int64) int64 {
+		d := (edge - a) % g.step
+		return d + g.step&(d>>63)
+	}
+	g.from, g.edge = a, a+min(wait(g.start), wait(g.start-g.window))
 }
 
 // thin drops the rows that no rate depends on: those that are neither next to the edge of a window
-// nor next to a reset. It keeps the last two, from which place goes on.
-func (r *rows) thin(g grid) {
-	r.place(len(r.t) - 1)
+// nor next to a reset.
+func (r *rows) thin() {
 	n, before := 0, int64(0)
 	for i, t := range r.t {
-		needed := i == 0 || i >= len(r.t)-2 || r.reset[i] || r.reset[i+1] || g.cuts(before, r.t[i+1])
+		needed := i == 0 || i == len(r.t)-1 || r.reset[i] || r.reset[i+1] || r.grid.cuts(before, r.t[i+1])
 		if before = t; !needed {
 			continue
 		}
@@ -77,7 +144,6 @@ func (r *rows) thin(g grid) {
 		n++
 	}
 	r.truncate(n)
-	r.placed = n - 1
 }
 
 // sample is a row, or one of its repetitions.

@@ -2,6 +2,7 @@ package histsum
 
 import (
 	"context"
+	"encoding/binary"
 	"hash/maphash"
 	"math/rand/v2"
 	"reflect"
@@ -21,6 +22,13 @@ type piece struct {
 	// sum is a digest of the chunk's contents.
 	sum uint64
 }
+
+// continues reports whether the TSDB has found no reset between the chunk of histograms before and this one.
+func (p piece) continues() bool {
+	return len(p.chunk) > 2 && p.it == nil && chunkenc.CounterResetHeader(p.chunk[2]&chunkenc.CounterResetHeaderMask) == chunkenc.NotCounterReset
+}
+
+func (p piece) samples() int { return int(binary.BigEndian.Uint16(p.chunk)) }
 
 // members are the series of one group, in the order of the store.
 type members struct {
