@@ -176,6 +176,29 @@ func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
 	}
 }
 
+// Windows of hours have whole chunks between their edges, which the fast path does not decode.
+func TestLongWindowsOverRepeatedSamples(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 2)), openStore(t)
+	const length = 12 * time.Hour
+	begin := now.Add(-length)
+	w := &thinWorker{id: "p", start: begin, routes: make([]thinRoute, 24)}
+	for at := begin.Add(time.Minute); at.Before(now.Add(-time.Hour)); at = at.Add(time.Minute) {
+		w.serve(r, at, true)
+		if n, why, err := sendBytes(t.Context(), s, node1, w.exports(t, at)[1]); n > 0 || err != nil {
+			t.Fatalf("%d points rejected (%s), error %v", n, why, err)
+		}
+	}
+	for _, function := range []string{"histogram_count(", "histogram_avg(", "histogram_quantile(0.5, "} {
+		for _, at := range []time.Time{now, now.Add(-time.Hour - 30*time.Second)} {
+			const sum = "sum by (route) (increase(took[12h]%s)))"
+			fast, slow := function+fmt.Sprintf(sum, ""), function+fmt.Sprintf(sum, fmt.Sprint(" @ ", float64(at.UnixMilli())/1000))
+			if v, err := s.Query(t.Context(), "abs("+fast+" / "+slow+" - 1) < 1e-6", at); err != nil || len(v) != len(w.routes) {
+				t.Errorf("%s at %v: %d of %d routes equal the engine's, error %v", fast, at, len(v), len(w.routes), err)
+			}
+		}
+	}
+}
+
 // compareAnswers checks that the other stores answer as the first, from fewer samples.
 func compareAnswers(t *testing.T, stores []*Store, requests []string) {
 	wanted := respond(t, stores[0], requests)
