@@ -58,8 +58,8 @@ func backendAnswers(g *grid) {
 	const of = `{` + calledByWorkers + `}`
 	calls := native{clientDuration, of}
 	g.fold("Status codes and connections, on managed nodes")
-	g.add(series("Responses by status code", "Responses per second of the selected backends.", "reqps", true,
-		query(calls.count("http_response_status_code", window), "{{status}}")).byStatus(), 16, 9)
+	g.add(series("Responses by status code", "Responses per second of the selected backends."+joinsStatuses, "reqps", true,
+		query(bySteps(calls.count("http_response_status_code", window), countedStatuses(binnacle.RollupBackend, binnacle.RollupErrorStatuses, ofBackend)), "{{status}}")).byStatus(), 16, 9)
 	g.add(statusShares("Status codes", calls), 8, 9)
 	orZero := " or " + perSecond(binnacle.RollupBackend, `{group=~"$group",group!=""`+ofBackend+`}`, "") + " * 0"
 	g.add(series("Calls without a response", "The failed calls include those that timed out or were interrupted. A canceled call is not a failure.", "reqps", false,

@@ -22,8 +22,9 @@ func endpoint() Dashboard {
 		query(quantileOf("0.99", binnacle.RollupEndpoint, of, by), legend)).highest().logScale().exemplars(sent), 12, 10)
 	g.add(heatmap("Latency distribution", "Distribution of request durations for the selected endpoints.", "s",
 		rates(binnacle.RollupEndpoint, of, ""), 0.0001, 10), 12, 10)
-	g.add(series("Responses by status code", "Responses per second of the selected endpoints, on managed nodes.", "reqps", true,
-		query(steadyAnswers(sent, "http_response_status_code"), "{{status}}")).byStatus(), 12, 10)
+	g.add(series("Responses by status code", "Responses per second of the selected endpoints, on managed nodes."+joinsStatuses, "reqps", true,
+		query(bySteps(steadyAnswers(sent, "http_response_status_code"),
+			countedStatuses(binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular, `,http_route=~"$endpoint"`)), "{{status}}")).byStatus(), 12, 10)
 	g.add(series("Mean response size", "Size of the response body in bytes.", "bytes", false,
 		query(meanSize(sent, by), legend)).highest().opens("endpoint", "http_route"), 12, 10)
 	g.row("Why requests fail")
@@ -32,8 +33,13 @@ func endpoint() Dashboard {
 	latencyDetails(&g, "Requests", native{binnacle.RollupEndpoint, of}, endpointColumns, legend, toEndpoint)
 	g.fold("Responses and backends, on managed nodes")
 	g.add(statusShares("Status codes", native{serverDuration, sent}), 8, 9)
+	incomplete := func(counter, all string) string {
+		return "(sum by (" + by + ") (rate(" + counter + window + ")) or " + all + " * 0) / " + all
+	}
+	const managed = `{group=~"$group",group!="",http_route=~"$endpoint"`
 	g.add(series("Incomplete responses", "Share of successful responses that lack data from a backend.", "percentunit", false,
-		query("(sum by ("+by+") (rate(binnacle_gateway_response_incomplete_total"+sent+window+")) or "+answers(sent, by)+" * 0) / "+answers(sent, by), legend)).highest().warn(errorLevels()...), 8, 9)
+		query(bySteps(incomplete("binnacle_gateway_response_incomplete_total"+sent, answers(sent, by)),
+			incomplete(binnacle.RollupEndpointIrregular+managed+`,binnacle_reason!="",http_response_status_code=~"[23].."}`, perSecond(binnacle.RollupEndpoint, managed+"}", by))), legend)).highest().warn(errorLevels()...), 8, 9)
 	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
 		query(bytesSent(sent, by)+steadyOverall(), legend)).highest(), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)

@@ -31,13 +31,13 @@ func fleet() Dashboard {
 	g.add(heatmap("Latency distribution", "Distribution of request durations. Two bands suggest two kinds of requests, or one slow backend.", "s",
 		rates(binnacle.RollupGroup, inGroup, ""), 0.0001, 10), 24, 9)
 
-	g.add(series("Responses by status code", "Responses per second on managed nodes. 499 means that the client disconnected before the response.", "reqps", true,
-		query(steadyAnswers("{"+ofWorkers+"}", "http_response_status_code"), "{{status}}")).byStatus(), 8, 9)
+	g.add(series("Responses by status code", "Responses per second on managed nodes. 499 means that the client disconnected before the response."+joinsStatuses, "reqps", true,
+		query(bySteps(steadyAnswers("{"+ofWorkers+"}", "http_response_status_code"), countedStatuses(binnacle.RollupNode, binnacle.RollupNodeIrregular, "")), "{{status}}")).byStatus(), 8, 9)
 	g.add(series("Requests by revision", "How much of the traffic each revision serves.", "reqps", true,
 		query(perSecond(binnacle.RollupGroup, inGroup, "group, revision"), "{{group_name}} {{revision_name}}")).
 		opens("revision", "revision").overrideBy("byRegexp", "/^unmanaged /", "links", []DataLink{}), 8, 9)
 	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
-		query(steadyBytes(inGroup, "group"), "{{group_name}}")), 8, 9)
+		query(bySteps(steadyBytes(inGroup, "group"), native{sentBodies, inGroup}.sum("group", window)), "{{group_name}}")), 8, 9)
 
 	g.row("Why requests fail")
 	failedRequests.add(&g, "")

@@ -33,6 +33,24 @@ var even = map[string]string{
 // the same line from fewer samples, and the manager skips the even one.
 const atShortSteps = " and on () vector($__interval_ms) < 120000"
 
+// bySteps returns short for steps below five minutes, and long otherwise. The manager evaluates only one of them.
+// The nodes' own series of all endpoints are too many to draw for a week.
+func bySteps(short, long string) string {
+	return "(" + short + ") and on () vector($__interval_ms) < 300000 or (" + long + ") and on () vector(299999) < $__interval_ms"
+}
+
+// joinsStatuses ends the description of a panel of countedStatuses.
+const joinsStatuses = " Over several days, statuses below 400 are drawn as one."
+
+// countedStatuses counts responses per second by status, from a roll-up and its counter of
+// statuses. The roll-ups do not tell those below 400 apart. more follows other matchers.
+func countedStatuses(rollup, counter, more string) string {
+	const status = "http_response_status_code"
+	managed := `{group=~"$group",group!=""` + more
+	return "label_replace(" + perSecond(rollup, managed+`,outcome="ok"}`, "") + `, "` + status + `", "2xx and 3xx", "", "")` +
+		" or sum by (" + status + ") (rate(" + counter + managed + "," + status + `!~"[123].."}` + window + "))"
+}
+
 // rates adds the rates of a roll-up up.
 func rates(metric, matchers, by string) string { return ofRates("(", metric, matchers, by) }
 

@@ -50,6 +50,10 @@ func (w *week) float(text string, value func(time.Time) float64) {
 	w.series = append(w.series, weekSeries{w.every, func(b *metrics.Batch, at time.Time) error { return b.AppendFloat(s, at.UnixMilli(), value(at)) }})
 }
 
+func (w *week) counter(name, labels string, perSecond float64) {
+	w.float(name+"{"+labels+"}", func(at time.Time) float64 { return perSecond * w.seconds(at) })
+}
+
 // numbers adds series from a list of "name,labels:value". A value with "/s" is a rate.
 func (w *week) numbers(labels, list string) {
 	for item := range strings.FieldsSeq(list) {
@@ -176,7 +180,7 @@ func (w *week) addNode(n int) {
 		}
 		w.histogram(serverDuration, worker+`,http_response_status_code="`+c.status+`",`+route, c.rate, 0.125, false)
 		if c.outcome == "ok" {
-			w.numbers(worker+","+route, responseBytes+":1800/s binnacle_gateway_response_incomplete_total:4.5/s")
+			w.numbers(worker+","+route, responseBytes+":2560/s binnacle_gateway_response_incomplete_total:4.5/s")
 			w.histogram(clientDuration, worker+`,http_response_status_code="200",`+route+","+backend, c.rate, 0.0625, false)
 		} else {
 			w.histogram(clientDuration, worker+`,error_type="`+[]string{"timeout", "tls_error"}[n-1]+`",`+route+","+backend, c.rate, 0.0625, false)
@@ -185,7 +189,7 @@ func (w *week) addNode(n int) {
 	w.histogram("binnacle_gateway_stage_duration_seconds", worker+`,http_route="/a",krakend_stage="proxy",span_name="proxy /a"`, 2, 0.125, false)
 	w.histogram("binnacle_gateway_stage_duration_seconds", worker+`,http_route="/a",krakend_stage="backend",span_name="backend /u"`, 2, 0.0625, false)
 	billing := worker + `,server_address="billing",server_port="80"`
-	w.histogram("binnacle_gateway_server_body_size_bytes", worker, 20, 128, false)
+	w.histogram("binnacle_gateway_server_body_size_bytes", worker, 20, 256, false)
 	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="true"`, 2, 1024, false)
 	w.histogram("binnacle_gateway_client_body_size_bytes", billing+`,content_length="false"`, 1, 1024, false)
 	w.histogram("binnacle_gateway_client_phase_duration_seconds", billing+`,phase="DNS lookup"`, 1, 0.03125, false)
@@ -197,6 +201,11 @@ func (w *week) addNode(n int) {
 	w.numbers(billing, `binnacle_gateway_backend_failures_total,binnacle_reason="backend_timeout":1/s`)
 	w.numbers(worker+`,server_address="::1",server_port="80"`, `binnacle_gateway_backend_failures_total,binnacle_reason="tls":0.5/s`)
 	w.numbers(worker+`,server_address="lambda"`, `binnacle_gateway_backend_failures_total,binnacle_reason="dns":0.5/s`)
+	counted := `group="edge",binnacle_reason="incomplete",http_response_status_code="200",` + revision
+	w.counter(binnacle.RollupEndpointIrregular, counted+`http_request_method="GET",http_route="/a"`, 4.5)
+	w.counter(binnacle.RollupNodeIrregular, counted+node, 4.5)
+	w.counter(binnacle.RollupNodeIrregular, `group="edge",binnacle_reason="backend_timeout",http_response_status_code="500",`+revision+node, 1)
+	w.counter(binnacle.RollupErrorStatuses, node+`group="edge",server_address="billing",server_port="80",http_response_status_code="0"`, 1)
 	for outcome, rate := range map[string]float64{"ok": 19, "error": 1} {
 		of := `group="edge",outcome="` + outcome + `",`
 		w.histogram(binnacle.RollupGroup, of+revision, rate, 0.125, false)
