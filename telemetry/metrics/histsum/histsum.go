@@ -11,13 +11,14 @@
 // Within a larger expression, it evaluates these parts and gives the engine the
 // resulting series. The engine allocates and aligns a histogram for each series and
 // step. This package decodes a series into plain rows (decode.go), keeps only those at the edges
-// of windows (samples.go), sums groups in parallel (helpers.go), and caches results of unchanged chunks
-// (cache.go). It evaluates a long or wide query in slices of time (split.go).
+// of windows (samples.go), skips chunks between those (rows.go), sums groups in parallel (helpers.go), and caches
+// results of unchanged chunks (cache.go). It evaluates a long or wide query in slices of time (split.go).
 //
 // It does not evaluate x in "x and on () vector(a) < b" if a is not below b. Dashboards turn off a part of a query so.
 //
 // Results are bit-identical to the engine's, except for the rounding of a quantile over different
-// schemas. If the data is unusual, such as floats among histograms, negative buckets or gauges, the
+// schemas, and the extrapolation of a series with repeated samples in skipped chunks.
+// If the data is unusual, such as floats among histograms, negative buckets or gauges, the
 // engine runs the whole query. So it does for a quantile over different schemas at several steps.
 //
 // The decoder also serves the _count and _sum series of native histograms (totals.go).
