@@ -10,6 +10,8 @@ func endpoint() Dashboard {
 	refused := `{group=~"$group",http_route=~"$endpoint",outcome="client_error"}`
 	sent := `{` + ofWorkers + `,http_route=~"$endpoint"}`
 	const by, legend = "http_request_method, http_route", endpointLegend
+	const managed = `{group=~"$group",group!="",http_route=~"$endpoint"`
+	counted := perSecond(binnacle.RollupEndpoint, managed+"}", by)
 	g.add(series("Requests", "Requests per second by endpoint.", "reqps", false,
 		query(perSecond(binnacle.RollupEndpoint, of, by), legend)).highest().opens("endpoint", "http_route"), 12, 10)
 	g.add(series("Error ratio", "Share of requests that failed, by endpoint.", "percentunit", false,
@@ -26,7 +28,7 @@ func endpoint() Dashboard {
 		query(bySteps(steadyAnswers(sent, "http_response_status_code"),
 			countedStatuses(binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular, `,http_route=~"$endpoint"`)), "{{status}}")).byStatus(), 12, 10)
 	g.add(series("Mean response size", "Size of the response body in bytes.", "bytes", false,
-		query(meanSize(sent, by), legend)).highest().opens("endpoint", "http_route"), 12, 10)
+		query(bySteps(meanSize(sent, by), bytesSent(sent, by)+" / ("+counted+" > 0)"), legend)).highest().opens("endpoint", "http_route"), 12, 10)
 	g.row("Why requests fail")
 	failedRequests.add(&g, `,http_route=~"$endpoint"`)
 	g.fold("Latency in detail")
@@ -36,10 +38,9 @@ func endpoint() Dashboard {
 	incomplete := func(counter, all string) string {
 		return "(sum by (" + by + ") (rate(" + counter + window + ")) or " + all + " * 0) / " + all
 	}
-	const managed = `{group=~"$group",group!="",http_route=~"$endpoint"`
 	g.add(series("Incomplete responses", "Share of successful responses that lack data from a backend.", "percentunit", false,
 		query(bySteps(incomplete("binnacle_gateway_response_incomplete_total"+sent, answers(sent, by)),
-			incomplete(binnacle.RollupEndpointIrregular+managed+`,binnacle_reason!="",http_response_status_code=~"[23].."}`, perSecond(binnacle.RollupEndpoint, managed+"}", by))), legend)).highest().warn(errorLevels()...), 8, 9)
+			incomplete(binnacle.RollupEndpointIrregular+managed+`,binnacle_reason!="",http_response_status_code=~"[23].."}`, counted)), legend)).highest().warn(errorLevels()...), 8, 9)
 	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
 		query(bytesSent(sent, by)+steadyOverall(), legend)).highest(), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
