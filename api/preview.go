@@ -196,7 +196,8 @@ type PreviewDifference struct {
 	Name string `json:"name,omitempty"`
 	// Backend is the url_pattern of the backend whose call differs.
 	Backend string `json:"backend,omitempty"`
-	// From and To are statuses. Reason and Detail say why the candidate fails the request.
+	// From and To are statuses; a call that was not sent has From if its request fails today.
+	// Reason and Detail say why the candidate fails the request.
 	// For DiffAuthLost and DiffFilterLost, Detail is the setting that is lost, or empty if the whole block is.
 	From   int    `json:"from,omitempty"`
 	To     int    `json:"to,omitempty"`

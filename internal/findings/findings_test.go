@@ -75,6 +75,21 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
+func TestMergeOfMovedCalls(t *testing.T) {
+	f := func(harmless, breaking api.PreviewDifference, want api.PreviewVerdict) {
+		t.Helper()
+		harmless.Kind, breaking.Kind, breaking.Breaking = api.DiffCallHost, api.DiffCallHost, true
+		e := api.PreviewEndpoint{Endpoint: "GET /a", Compared: 2, Differences: []api.PreviewDifference{harmless, breaking}}
+		if got := judged(endpoints{e}, api.PreviewNodeDone).Verdict; got != want {
+			t.Errorf("%+v and %+v: got %s; want %s", harmless, breaking, got, want)
+		}
+	}
+	unsent := api.PreviewDifference{Unsent: true}
+	f(unsent, unsent, api.PreviewCompatible) // one node has proven the host
+	f(api.PreviewDifference{Unsent: true, From: 409}, unsent, api.PreviewBreaking)
+	f(api.PreviewDifference{}, api.PreviewDifference{}, api.PreviewBreaking) // only some responses have other data
+}
+
 func TestMergeKeepsWhatIsBreaking(t *testing.T) {
 	var list endpoints
 	for i := range 2 * maxEndpoints {

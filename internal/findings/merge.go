@@ -61,7 +61,7 @@ func add(sum *api.PreviewEndpoint, e api.PreviewEndpoint) {
 		}
 		have := &sum.Differences[i]
 		have.Count += d.Count
-		if d.Kind == api.DiffCallHost || d.Kind == api.DiffCallTLS { // one node's proof of the host is enough
+		if d.Unsent && (d.Kind == api.DiffCallHost || d.Kind == api.DiffCallTLS) { // one node's proof of the host is enough
 			have.Breaking = have.Breaking && d.Breaking
 		} else {
 			have.Breaking = have.Breaking || d.Breaking

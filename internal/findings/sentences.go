@@ -77,7 +77,9 @@ func describe(d api.PreviewDifference, compared int) string {
 	}
 	predicate := cmp.Or(predicates[d.Kind], "differ in "+d.Kind+" NAME") // from a newer node
 	text := share + " " + subject + " " + strings.Replace(predicate, "NAME", "`"+d.Name+"`", 1)
-	if d.Unsent {
+	if d.Unsent && d.From != 0 {
+		text += fmt.Sprintf(" (not sent; these requests get %d today)", d.From)
+	} else if d.Unsent {
 		text += " (not sent)"
 	}
 	return text

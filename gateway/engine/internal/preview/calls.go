@@ -153,8 +153,13 @@ func (r *replay) callDifferences() (out []difference, comparable bool) {
 		comparable = comparable && (o.sent || o.standIn != nil && len(diffCall(was, o.standIn)) == 0)
 		for _, d := range r.noise.filter(diffCall(was, o.call)) {
 			d.Backend, d.Unsent = was.Backend.Name, !o.sent
-			// A request that fails today has nothing to lose by going elsewhere.
-			d.Breaking = d.Breaking || d.Unsent && (replacesInput(d) || d.host != "") && r.sample.Outcome.Status < http.StatusBadRequest
+			switch status := r.sample.Outcome.Status; {
+			case !d.Unsent || !replacesInput(d) && d.host == "":
+			case status < http.StatusBadRequest:
+				d.Breaking = true
+			default:
+				d.From = status // it has nothing to lose by going elsewhere
+			}
 			out = append(out, d)
 		}
 	}
