@@ -1291,13 +1291,13 @@ export interface PreviewDifference {
   name?: string;
   /** `backend` is the url_pattern of the backend whose call differs. */
   backend?: string;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses; a call that was not sent has `from` if its request fails today. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   from?: number;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses; a call that was not sent has `from` if its request fails today. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   to?: number;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses; a call that was not sent has `from` if its request fails today. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   reason?: string;
-  /** `from` and `to` are statuses. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
+  /** `from` and `to` are statuses; a call that was not sent has `from` if its request fails today. `reason` and `detail` say why the candidate fails the request. For "auth_lost" and "filter_lost", `detail` is the setting that is lost, or empty if the whole block is. */
   detail?: string;
   /** `unsent` marks a different call that was not sent. */
   unsent?: boolean;
