@@ -3,7 +3,10 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,7 +52,7 @@ func TestTry(t *testing.T) {
 	}
 	l.config = string(must(os.ReadFile(file)))
 	mistake := l.file(`["Authorization"]`, `["Authorisation"]`)
-	expect(6, "lacks the header Authorization", "config", "preview", "--duration=20s", mistake)
+	expect(6, "lacks the header Authorization", "config", "preview", "--duration=8s", mistake)
 	expect(4, "lacks the header Authorization", "config", "push", "--yes", "--rollout=steps", mistake)
 	if n := must(l.client.Nodes(t.Context()))[0]; n.Ledger.Attempted.Number != 1 {
 		t.Errorf("the canary attempted revision %d; want it to keep 1", n.Ledger.Attempted.Number)
@@ -57,7 +60,7 @@ func TestTry(t *testing.T) {
 	expect(0, "", "config", "push", "--yes", "--rollout=steps", "--steps=100%/0s", l.file("$${file:"+secret+"}", "${env:MISSING}"))
 
 	expect(0, "/tries", "audit")
-	if err := filepath.WalkDir(l.dir, func(path string, _ fs.DirEntry, err error) error {
+	if err := filepath.WalkDir(l.dir, func(path string, _ fs.DirEntry, _ error) error {
 		if data, _ := os.ReadFile(path); bytes.Contains(data, []byte("hush-of-the-client")) {
 			t.Errorf("%s has a value of the tried request", path)
 		}
@@ -81,6 +84,31 @@ func TestTry(t *testing.T) {
 		page.inspect("try")
 		page.click("try-save")
 		page.wait("the example is in the draft", editorShows(".cm-content", "/orders?page=2"))
+		page.open(l.base + "/config/default/endpoint?method=POST&path=/orders")
+		page.click("try-open")
+		page.click("try-send")
+		page.wait("the write is held back", shows("try-result", "/place was not sent"))
+		page.inspect("try-endpoint")
 		page.calm("the try")
 	})
+}
+
+// The first configuration of a worker is read before anything is built, and so is that of a try.
+func TestFirstConfigurationDecodesXML(t *testing.T) {
+	testkit.Parallel(t)
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<id>1</id>") }))
+	t.Cleanup(backend.Close)
+	n := startManager(t).addNode("gw-1", object{"version": 3, "endpoints": []any{
+		object{"endpoint": "/a", "backend": []any{object{"host": []string{backend.URL}, "url_pattern": "/a", "encoding": "xml"}}},
+	}})
+	var resp *http.Response
+	testkit.WaitFor(t, "a response", func() (err error) {
+		if resp, err = http.Get("http://" + n.addr + "/a"); err == nil {
+			resp.Body.Close()
+		}
+		return err
+	})
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("got %s; want 200", resp.Status)
+	}
 }

@@ -202,6 +202,22 @@ func TestExamples(t *testing.T) {
 	}
 }
 
+func FuzzExample(f *testing.F) {
+	f.Add(`{"request": {"path": "/a?b=c", "body": [1], "headers": {"A": "$${env:TRY_A}"}}, "expect": {"fields": {"a.*.0": 1e999}}}`)
+	f.Add(`{"backend": [{"expect": {"path": "/a?b", "absent": [""]}, "response": {"status": 201, "headers": {"Content-Encoding": "gzip"}, "body": "x"}}]}`)
+	f.Fuzz(func(t *testing.T, example string) {
+		if !json.Valid([]byte(example)) {
+			return
+		}
+		c := trialConfig("http://backend.invalid", `{"endpoint": "/a", "backend": [{"url_pattern": "/a"}], "extra_config": {"@examples": [`+example+`]}}`)
+		if trial, err := NewTrial(t.Context(), c, nil); err == nil {
+			if results := trial.Examples(t.Context(), ExampleOptions{}); len(results) > 0 && results[0].Live {
+				t.Error("a backend was called")
+			}
+		}
+	})
+}
+
 // A saved example passes, and notices what the try has shown.
 func TestSavedExample(t *testing.T) {
 	shop := newPreviewShop(t)

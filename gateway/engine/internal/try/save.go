@@ -104,7 +104,11 @@ func (s *saver) value(name, value string) string {
 
 func (s *saver) path(path string) string {
 	path, query, has := strings.Cut(path, "?")
-	if !has {
+	segments := strings.Split(path, "/")
+	for i, segment := range segments {
+		segments[i] = s.value("path", segment)
+	}
+	if path = strings.Join(segments, "/"); !has {
 		return path
 	}
 	return path + "?" + s.form(query)

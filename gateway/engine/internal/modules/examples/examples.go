@@ -3,6 +3,7 @@
 package examples
 
 import (
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -94,6 +95,9 @@ type Content struct {
 func Mistakes(s *krakendfile.Source, path string, example any) []api.Fault {
 	r := krakendfile.NewReport(s)
 	krakendfile.Fit{Report: r, Exact: true}.Value(path, example, reflect.TypeFor[Example]())
+	for i, w := range r.Warnings { // the detail names the key
+		r.Warnings[i].Message = strings.Replace(cmp.Or(w.Detail, w.Message), " and is ignored", "", 1)
+	}
 	return slices.Concat(r.Faults, r.Warnings)
 }
 
@@ -109,7 +113,7 @@ func check(s *module.Survey, path string, l module.Level, block any) {
 	for i, item := range list {
 		at := path + "/" + strconv.Itoa(i)
 		for _, m := range Mistakes(s.Source, at, item) {
-			s.Advise(m.Path, "this example cannot run: %s", krakendfile.Known(m.Message))
+			s.Advise(m.Path, "this example cannot run: %s", m.Message)
 		}
 		var e Example
 		_ = module.Decode(item, &e) // its mistakes are reported
