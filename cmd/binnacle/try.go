@@ -21,6 +21,7 @@ func newTry(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "try [--file FILE] METHOD PATH",
 		Short: "Send one request to the running revision or to a candidate, and explain what happens",
+		Args:  maxArgs(2),
 		Long:  "Try sends one request to a separate process on a node, with that node's network, secrets and keys. Nothing of it is stored.\n" + trying.Help,
 		Example: `  binnacle try GET '/users/42?full=1' -H 'Authorization: Bearer ${env:TEST_TOKEN}'
   binnacle try --file krakend.json POST /orders -d '{"sku": 7}' --save`,

@@ -65,7 +65,7 @@ func (v *redactor) masker() redact.Masker {
 func (v *redactor) redact(text string) string { return v.masker().Name(text) }
 
 // unredactedFields hold addresses, hashes, ids and constants, which a value may equal by chance.
-var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID", "Previews", "State", "Change", "Kind", "Reason"}
+var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID", "Previews", "State", "Change", "Kind", "Reason", "Outcome"}
 
 // redactAll returns a deep copy of x with its strings redacted.
 func redactAll[T any](v *redactor, x T) T {

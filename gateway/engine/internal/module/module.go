@@ -183,6 +183,10 @@ const (
 	HasClaims
 	// Opaque marks a block whose nested objects are the user's own data.
 	Opaque
+	// Rewrites marks a block of a backend that can remove any part of a call or its response.
+	Rewrites
+	// ForBrowsers marks the block that tells browsers which origins may read a response.
+	ForBrowsers
 )
 
 // families has the traits that the first part of a name implies, so that no module can forget

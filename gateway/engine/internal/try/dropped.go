@@ -144,7 +144,7 @@ func (x *exchange) unlisted(c *call, setting string, ofEndpoint, ofBackend []str
 		return x.key(c.remote, setting, "add {it} to the backend's {setting}"), true
 	}
 	edits := func(n *module.Namespace) bool {
-		return strings.HasPrefix(n.Name, "modifier/") || n.Auth != nil || n.Name == "backend/graphql"
+		return n.Is(module.EditsRequests) || editsResponses(n) || n.Auth != nil
 	}
 	found := x.blocks(edits, c.remote, x.endpoint, nil)
 	if slices.ContainsFunc(found, func(b block) bool { return b.Auth == nil }) { // authenticators remove only the headers that they fill
@@ -172,9 +172,7 @@ func causeOf(blocks []block, advice string) cause {
 // framing are the headers of a response that describe only its own delivery.
 var framing = []string{"Content-Length", "Content-Type", "Content-Encoding", "Date", "Server"}
 
-func editsResponses(n *module.Namespace) bool {
-	return n.Is(module.CopiesResponse) || n.Name == "modifier/martian"
-}
+func editsResponses(n *module.Namespace) bool { return n.Is(module.CopiesResponse | module.Rewrites) }
 
 // dropsOfResponse returns the data that the backend's settings have kept, or nil.
 func (x *exchange) dropsOfResponse(all *drops, c *call) map[string]any {

@@ -25,8 +25,6 @@ const (
 	shownBytes = 16 << 10
 	// minSecret is the length from which a credential of the node is also masked outside its header.
 	minSecret = 6
-
-	cors = "security/cors"
 )
 
 // result explains a request that has ended. written is that request with its references.
@@ -52,7 +50,7 @@ func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
 		}
 	}
 	for _, c := range x.allChecks() {
-		if c.Detail = m.Header(c.Detail); c.Outcome == api.CheckRefused && c.Name != cors && (c.Detail == "" || x.failure.Reason.Describe().Kind == reason.Rejected) {
+		if c.Detail = m.Header(c.Detail); c.Outcome == api.CheckRefused && !x.Env.Table.Find(c.Name).Is(module.ForBrowsers) && (c.Detail == "" || x.failure.Reason.Describe().Kind == reason.Rejected) {
 			c.Detail = cmp.Or(r.Error, c.Detail)
 		}
 		r.Checks = append(r.Checks, c)
@@ -79,10 +77,12 @@ func (x *exchange) allChecks() []api.TryCheck {
 	if x.endpoint != nil {
 		owners = ownersOf(x.endpoint)
 	}
+	forBrowsers := func(n *module.Namespace) bool { return n.Is(module.ForBrowsers) }
+	cors := x.Env.Table.Namespaces[slices.IndexFunc(x.Env.Table.Namespaces, forBrowsers)].Name
 	checks := slices.DeleteFunc(slices.Clone(x.checks), func(c api.TryCheck) bool { return c.Name == cors })
 	if x.header.Get("Origin") != "" && x.unknown == "" {
 		c := api.TryCheck{Name: cors, Outcome: api.CheckRefused, Detail: "a browser would refuse the response, because the service has no such block"}
-		for _, b := range x.blocks(func(n *module.Namespace) bool { return n.Name == cors }, owners...) {
+		for _, b := range x.blocks(forBrowsers, owners...) {
 			c.Path, c.Detail = b.path, "a browser would refuse the response; see allow_origins, allow_methods and allow_headers"
 		}
 		if x.response.header.Get("Access-Control-Allow-Origin") != "" {

@@ -15,7 +15,7 @@ var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "modifier/martian", Library: "github.com/devopsfaith/krakend-martian", Levels: module.AtBackend,
 		Note:    "an invalid block is refused; KrakenD skips it. Verifiers are refused, because they have no effect. Replacing a response body also corrects `Content-Length`. `static.Modifier` responds with 404 for a folder, and in a revision for a file outside `allow.files`",
-		Preview: module.Contained, Traits: module.AddsHeaders | module.SignsCalls | module.Opaque,
+		Preview: module.Contained, Traits: module.AddsHeaders | module.SignsCalls | module.Opaque | module.Rewrites,
 	}},
 	Steps: []module.Step{{Phase: module.Modify, Send: modified}},
 }
