@@ -99,7 +99,7 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/backends": list[api.Backend](), "/v1/backends/{id}": filled[api.Backend](), "/v1/discovery/http_sd": filled[[]api.TargetGroup](),
 		"/v1/events": list[api.Event](), "/v1/license": filled[api.License](), "/v1/license/simulate": filled[api.Simulation](),
 		"/v1/groups": list[api.Group](), "GET /v1/groups/{g}/revisions": list[api.Revision](), "POST /v1/groups/{g}/revisions": filled[api.CreatedRevision](),
-		"/v1/groups/{g}/revisions/{n}": filled[api.Revision](), "/v1/groups/{g}/diff": diff, "/v1/groups/{g}/{action}": filled[api.Rollout](),
+		"/v1/groups/{g}/revisions/{n}": filled[api.Revision](), "/v1/groups/{g}/diff": diff, "/v1/groups/{g}/tries": filled[api.TryResult](), "/v1/groups/{g}/{action}": filled[api.Rollout](),
 		"/v1/groups/{g}/endpoints": filled[api.EndpointList](), "/v1/groups/{g}/endpoints/{rest...}": edited, "/v1/groups/{g}/config": edited,
 		"/v1/rollouts": list[api.Rollout](), "/v1/rollouts/{id}": filled[api.Rollout](), "/v1/rollouts/{id}/{action}": filled[api.Rollout](),
 		"GET /v1/tokens": list[api.Token](), "POST /v1/tokens": filled[api.CreatedToken](), "/v1/tokens/{id}": nil, "/v1/login-codes": filled[api.LoginCode](),

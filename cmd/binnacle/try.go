@@ -19,7 +19,7 @@ const tryTimeout = 90 * time.Second
 func newTry(conn *connection) *cobra.Command {
 	var group, file, node string
 	cmd := &cobra.Command{
-		Use:   "try [--file FILE] METHOD PATH",
+		Use:   "try METHOD PATH",
 		Short: "Send one request to the running revision or to a candidate, and explain what happens",
 		Args:  maxArgs(2),
 		Long:  "Try sends one request to a separate process on a node, with that node's network, secrets and keys. Nothing of it is stored.\n" + trying.Help,
