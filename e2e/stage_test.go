@@ -38,7 +38,7 @@ type stage struct {
 	hosts   []string // what else the summary can name, such as its backends
 	clients []*drillClient
 	begin   func()
-	finally string // must match the line at the end too
+	finally string                  // must match the line at the end too
 	serving atomic.Pointer[[]*node] // the nodes that clients use
 
 	began, named  time.Time

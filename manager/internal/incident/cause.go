@@ -130,7 +130,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	// Strangers may go on being rejected when the clients are back.
 	if c.Symptom.Class.mayBeStrangers() && c.before > 0 && c.Share >= 0.5 {
-		left := max(0.1, min(c.least/c.before, 0.7))
+		left := max(0.1, 1-c.Share, min(c.least/c.before, 0.7))
 		c.back = max(0, c.back-(step.Requests-step.Harmed)*math.Log(left)-(1-left)*c.before*g.seconds)
 	}
 	patience := min(max(10*c.seconds/max(c.all.Requests, 1), 30), 15*60)
@@ -171,7 +171,12 @@ func (c *cause) assess() {
 	}
 	// Requests that come on top of the usual ones take nothing away.
 	lost := c.before == 0 || c.served() < c.before*(1-c.Share/3)
-	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && c.harmed >= leastCritical
+	// An outage that is about to be critical begins so, and makes one message.
+	harmed := c.harmed
+	if share >= 0.8 {
+		harmed += blockLength.Seconds() * c.recent.Harmed / max(c.recentSeconds, 1)
+	}
+	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical
 }
 
 // expire ends a cause whose group has stopped reporting, and accepts one that has long been a warning.

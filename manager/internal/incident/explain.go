@@ -305,7 +305,7 @@ func (w *window) isOfRevision(p part) bool {
 func (w *window) others(place subject, here ratio) ratio {
 	wider := subject{Group: place.Group, Method: place.Method, Route: place.Route, Backend: place.Backend}
 	all, _ := w.requests(wider)
-	return ratio{all - here.Requests, w.sum(wider, anyRow) - here.Harmed}
+	return ratio{all, w.sum(wider, anyRow)}.minus(here)
 }
 
 // isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
@@ -340,6 +340,10 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 	w := j.window(g, c.symptom, latest(c.Onset, now.Add(-max(blockLength, enough))))
 	all, _ := w.requests(c.Place)
 	current := ratio{all, w.sum(c.Place, anyRow)}
+	if c.Symptom.Class.mayBeStrangers() && w.hasShrunk(c, current) {
+		c.over = true // strangers may be all that is left, so that endpoint is tested anew
+		return
+	}
 	score := ratio{all, current.excess(c.Usual)}.above(0.001) - cost(c.Place)
 	for _, p := range w.explain() {
 		if p.place != c.Place && p.score > 1.05*score+3 && w.holds(p, c) {
@@ -347,6 +351,27 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 			return
 		}
 	}
+}
+
+// hasShrunk reports whether a cause that harmed several endpoints is over at all but one. current has
+// the window's requests of its place.
+func (w *window) hasShrunk(c *cause, current ratio) bool {
+	by := map[*profile]ratio{}
+	var worst *profile
+	w.each(c.Place, func(_ *report, r *row) {
+		add := ratio{Requests: r.n}
+		if r.owner == c {
+			add.Harmed = r.n
+		}
+		if by[r.endpoint] = by[r.endpoint].plus(add); by[r.endpoint].Harmed > by[worst].Harmed {
+			worst = r.endpoint
+		}
+	})
+	if c.subjects[worst] == nil {
+		return false
+	}
+	was, is := c.all.minus(*c.subjects[worst]), current.minus(by[worst])
+	return was.above(c.Usual) >= alarmEvidence && is.evidence(c.Usual, max(was.share()/2, c.Usual)) >= recoveryEvidence
 }
 
 // holds reports whether a part has most of a cause's harm.
@@ -416,7 +441,7 @@ func (w *window) claim(c *cause, now time.Time) {
 	})
 	c.seconds = w.seconds
 	c.recent, c.recentSeconds, c.step, c.reviewed = c.step, c.seconds, ratio{}, now
-	if later := c.recent.plus(first.times(-1)); later.Harmed >= 5 {
+	if later := c.recent.minus(first); later.Harmed >= 5 {
 		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
 	}
 	c.assess()

@@ -33,6 +33,8 @@ type incident struct {
 	past     harm
 	// keys has those of all its causes so far.
 	keys map[string]bool
+	// lockedOut has the digests of the consumers whose silence was among its causes.
+	lockedOut []string
 	// worst is the record of its worst moment.
 	worst record
 
@@ -58,6 +60,9 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding)
 		for _, key := range f.keys() {
 			in.keys[key] = true
 		}
+		if c := f.Place.Consumer; c != "" && f.Rate > 0 && !slices.Contains(in.lockedOut, c) {
+			in.lockedOut = append(in.lockedOut, c)
+		}
 	}
 	for _, in := range w.incidents {
 		if len(in.findings) > 0 {
@@ -81,7 +86,9 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		},
 		func(in *incident) bool { return len(in.findings) > 0 && sharesKey(in) },
 		func(in *incident) bool { return in.findings.includes(f) },
-		sharesKey,
+		func(in *incident) bool { // another consumer's invalid key is another cause
+			return sharesKey(in) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
+		},
 	} {
 		if i := slices.IndexFunc(w.incidents, fits); i >= 0 {
 			return w.incidents[i]

@@ -28,6 +28,7 @@ func (r ratio) share() float64 {
 }
 
 func (r ratio) plus(o ratio) ratio    { return ratio{r.Requests + o.Requests, r.Harmed + o.Harmed} }
+func (r ratio) minus(o ratio) ratio   { return r.plus(o.times(-1)) }
 func (r ratio) times(f float64) ratio { return ratio{r.Requests * f, r.Harmed * f} }
 
 // excess returns the harmed requests beyond those that come with the others at a usual share.

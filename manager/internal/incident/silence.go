@@ -123,34 +123,40 @@ func (j *judge) replacement(g *group, silent []*profile, onset, now time.Time) (
 	onset = onset.Add(-tick + tickDelay)
 	since := onset.Add(-min(max(5*now.Sub(onset), 2*time.Minute), keepRows))
 	before, after := map[*symptom]float64{}, map[*symptom]float64{}
-	called, seconds := map[*profile]bool{}, 0.0
+	called, seconds := map[*profile]float64{}, 0.0 // the requests of the silent consumers before, by endpoint
 	var rows []placedRow
 	for _, p := range j.reports {
-		if p.group != g {
+		if p.group != g || p.at.Before(since) {
 			continue
 		}
-		if !p.at.Before(since) && p.at.Before(onset) {
+		if p.at.Before(onset) {
 			seconds += p.seconds
 		}
 		for i := range p.rows {
 			r := &p.rows[i]
 			if r.consumer != nil && slices.Contains(silent, r.consumer) {
-				called[r.endpoint] = true
-			} else if !p.at.Before(since) && silent[0].Subject.mayBecome(r) {
+				called[r.endpoint] += r.n
+			} else if silent[0].Subject.mayBecome(r) {
 				rows = append(rows, placedRow{report: p, row: r})
 			}
 		}
 	}
 	early, middle := map[*symptom]float64{}, onset.Add(now.Sub(onset)/2)
+	taken := map[row]float64{} // by endpoint and symptom
 	for _, r := range rows {
+		n, k := r.n, row{endpoint: r.endpoint, symptom: r.symptom}
 		switch {
-		case !r.unmatched() && !called[r.endpoint]:
+		case !r.unmatched() && called[r.endpoint] == 0:
+			continue
 		case r.at.Before(onset):
-			before[r.symptom] += r.n
-		default:
-			if after[r.symptom] += r.n; r.at.Before(middle) {
-				early[r.symptom] += r.n
-			}
+			before[r.symptom] += n
+			taken[k] -= n * now.Sub(onset).Seconds() / max(seconds, 1)
+			continue
+		case !r.unmatched(): // a consumer's rejections are where its requests were
+			n = min(n, max(0, 3*called[r.endpoint]*now.Sub(onset).Seconds()/max(seconds, 1)+3-taken[k]))
+		}
+		if after[r.symptom], taken[k] = after[r.symptom]+n, taken[k]+n; r.at.Before(middle) {
+			early[r.symptom] += n
 		}
 	}
 	for s, n := range after {

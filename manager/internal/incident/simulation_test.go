@@ -304,6 +304,17 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 				}
 			}
 		}},
+		{"a consumer's job that ends as a bot begins elsewhere", 12 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.route("/a", 10)
+			job, rare, bot := f.route("/export", 4), f.route("/a", 0.1), f.route("/a", 0)
+			job.consumer, rare.consumer, bot.fail = "acme", "acme", f.share(1, failure{reason: reason.APIKeyInvalid, status: 401})
+			f.route("/export", 1)
+			return func(age time.Duration) {
+				if age == 8*time.Minute {
+					job.rate, bot.rate = 0, 5
+				}
+			}
+		}},
 		{"a job that ends as a scanner begins", 8 * time.Minute, jobThenScanner(0)},
 		{"the same some minutes after a rollout", 8 * time.Minute, jobThenScanner(1)},
 		{"a scanner soon after the start", 2 * time.Minute, func(f *fleet) func(time.Duration) {
@@ -421,6 +432,39 @@ func TestIncidentEndsBesideAScanner(t *testing.T) {
 		limited.rate, limited.fail = 1, nil
 		f.await(0, time.Minute)
 		f.hold(0, 3*time.Minute)
+	})
+}
+
+func TestIncidentEndsBesideABotThatCameLater(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		routes := f.manyRoutes(8, 2)
+		f.hold(0, 5*time.Minute)
+		failAll(routes, f.share(0.5, unknownKey))()
+		f.await(1, 30*time.Second)
+		f.route("/e0", 3).fail = f.share(1, unknownKey)
+		f.hold(1, 2*time.Minute)
+		failAll(routes, nil)()
+		f.await(0, 3*time.Minute)
+		f.hold(0, 10*time.Minute)
+	})
+}
+
+func TestEachLockedOutConsumerHasItsIncident(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		routes := []*route{f.route("/a", 3), f.route("/a", 3), f.route("/a", 10)}
+		routes[0].consumer, routes[1].consumer = "acme", "globex"
+		f.hold(0, 5*time.Minute)
+		for _, r := range []*route{routes[0], routes[1], routes[0]} {
+			r.fail = f.share(1, failure{reason: reason.APIKeyInvalid, status: 401})
+			f.await(1, 40*time.Second)
+			f.hold(1, time.Minute)
+			r.fail = nil
+			f.await(0, time.Minute)
+			f.hold(0, 2*time.Minute)
+		}
+		if h := f.history(); len(h) != 2 || h[0].Returns+h[1].Returns != 1 {
+			f.t.Errorf("got %+v; want two incidents, of which one has returned", h)
+		}
 	})
 }
 
