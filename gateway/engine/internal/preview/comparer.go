@@ -266,7 +266,9 @@ func judge(candidate *replay, calls, responses []difference) (r result) {
 	otherStatus := slices.ContainsFunc(responses, func(d difference) bool { return d.Kind == api.DiffStatus })
 	otherData := slices.ContainsFunc(responses, isOtherData)
 	fails := candidate.outcome.Reason != "" || candidate.outcome.Status >= http.StatusBadRequest
-	r.unknown = fails && slices.ContainsFunc(calls, func(d difference) bool { return d.Unsent })
+	// The recording of a call that timed out does not say what a longer wait would bring.
+	timedOut := candidate.sample.Outcome.Reason == reason.BackendTimeout && candidate.outcome.Reason == reason.BackendTimeout && !candidate.sentCalls()
+	r.unknown = timedOut || fails && slices.ContainsFunc(calls, func(d difference) bool { return d.Unsent })
 	r.failed = fails && !r.unknown
 	for _, d := range calls {
 		if d.Kind == api.DiffCallLost && otherStatus && candidate.outcome.Status >= http.StatusBadRequest {

@@ -30,7 +30,7 @@ type result struct {
 	skipped           string
 	differences       []difference
 	failed            bool // under the candidate
-	unknown           bool // it fails, but with calls that were not sent
+	unknown           bool // it fails, but with calls that were not sent or not finished
 	proven, disproven []string
 }
 
@@ -91,7 +91,7 @@ func (t *tally) findings() api.PreviewFindings {
 		out := e.PreviewEndpoint
 		out.Differences = slices.Clone(out.Differences) // those known in advance
 		if 2*e.unknown > e.Compared {
-			out.Untested = append(slices.Clip(out.Untested), "calls that cannot be sent")
+			out.Untested = append(slices.Clip(out.Untested), "calls that cannot be sent, or that time out today")
 		}
 		for d, count := range e.counts {
 			if d.unsure && (count < 2 || 2*count < e.Compared) { // the name may belong to one client's data
