@@ -313,11 +313,16 @@ func (w *window) others(place subject, here ratio) ratio {
 func (w *window) isUsualAtBackend(p part) bool {
 	for backend := range w.blamed(p.place) {
 		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
-		if t == nil || p.place == backend.Subject || w.sum(place, anyRow) < 0.6*p.Harmed {
+		if t == nil || p.place == backend.Subject && t.symptom == w.symptom || w.sum(place, anyRow) < 0.6*p.Harmed {
 			continue
 		}
-		all, _ := w.requests(place)
-		return ratio{all, w.sum(place, anyRow)}.above(t.expected())/t.dispersion(all, w.length()) < alarmEvidence
+		var calls ratio
+		w.each(place, func(_ *report, r *row) {
+			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
+				calls.Harmed += r.n
+			}
+		})
+		return calls.above(t.expected())/t.dispersion(calls.Requests, w.length()) < alarmEvidence
 	}
 	return false
 }
