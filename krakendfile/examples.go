@@ -82,7 +82,7 @@ func AddExample(name string, text []byte, endpoint string, example []byte) ([]by
 	case formJSON:
 		out = appendJSON(text, at, item)
 	case formYAML:
-		out = prependYAML(text, s, at, item, len(keys) == 0)
+		out = insertYAML(text, s, at, item, len(keys) == 0)
 	}
 	if !addsOneExample(s, name, out, endpoint) {
 		return nil, errors.New("the example cannot be inserted into this file")
@@ -118,23 +118,41 @@ func appendJSON(text []byte, at, item string) []byte {
 	return slices.Insert(slices.Clone(text), len(text)-len(body)+len(inner), []byte(item)...)
 }
 
-// prependYAML makes item, which is JSON, the first member or item of the value at a pointer.
-func prependYAML(text []byte, s *Source, at, item string, isList bool) []byte {
+// insertYAML adds item, which is JSON, to the value at a pointer: last in a block, and first between brackets.
+func insertYAML(text []byte, s *Source, at, item string, isList bool) []byte {
 	line, column := s.Place(at)
 	lines := strings.SplitAfter(string(text), "\n")
 	if line == 0 || line > len(lines) || column > len([]rune(lines[line-1])) {
 		return nil
 	}
 	runes := []rune(lines[line-1])
-	before, after := string(runes[:column-1]), string(runes[column-1:])
-	switch {
-	case after[0] == '{' || after[0] == '[':
-		lines[line-1] = before + after[:1] + item + ", " + after[1:]
-	case isList:
+	if after := string(runes[column-1:]); after[0] == '{' || after[0] == '[' {
+		lines[line-1] = string(runes[:column-1]) + after[:1] + item + ", " + after[1:]
+		return []byte(strings.Join(lines, ""))
+	}
+	last := line - 1
+	for i := line; i < len(lines); i++ {
+		content := strings.TrimLeft(lines[i], " ")
+		indent := len(lines[i]) - len(content)
+		if strings.TrimSpace(content) == "" || content[0] == '#' && indent < column {
+			continue
+		}
+		if indent < column-1 || isList && indent == column-1 && content[0] != '-' {
+			break
+		}
+		last = i
+	}
+	if isList {
 		item = "- " + item
-		fallthrough
-	default:
-		lines[line-1] = before + item + "\n" + strings.Repeat(" ", column-1) + after
+	}
+	newline := "\n"
+	if strings.HasSuffix(lines[0], "\r\n") {
+		newline = "\r\n"
+	}
+	if item = strings.Repeat(" ", column-1) + item; strings.HasSuffix(lines[last], "\n") {
+		lines[last] += item + newline
+	} else {
+		lines[last] += newline + item
 	}
 	return []byte(strings.Join(lines, ""))
 }
