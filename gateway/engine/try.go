@@ -82,7 +82,7 @@ func (t *Trial) Try(ctx context.Context, r api.TryRequest) (api.TryResult, error
 type ExampleOptions struct {
 	// LiveCalls sends the reads for which an example gives no response. Paced limits their rate.
 	LiveCalls, Paced bool
-	// Baseline ran before, or is nil. An example that neither has changed nor passes under it is untested.
+	// Baseline ran before, or is nil. An unchanged example that fails under it in the same way is untested.
 	Baseline *PreviewConfig
 }
 
@@ -106,7 +106,7 @@ func (t *Trial) Examples(ctx context.Context, o ExampleOptions) []api.ExampleRes
 	return s.Run(ctx)
 }
 
-// pairExamples sets Before in the examples that are as they were, like their endpoints.
+// pairExamples sets Before and Unchanged in the examples that are as they were.
 func pairExamples(was, is []try.Example, unchanged func(route string) bool) {
 	before := map[string][]try.Example{}
 	for _, e := range was {
@@ -115,8 +115,8 @@ func pairExamples(was, is []try.Example, unchanged func(route string) bool) {
 	}
 	for i, e := range is {
 		route := routeOf(previewName(e.Endpoint))
-		if at := slices.IndexFunc(before[route], e.Same); at >= 0 && unchanged(route) {
-			is[i].Before = &before[route][at]
+		if at := slices.IndexFunc(before[route], e.Same); at >= 0 {
+			is[i].Before, is[i].Unchanged = &before[route][at], unchanged(route)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -90,7 +91,11 @@ func TestTryExplains(t *testing.T) {
 		"an error status": {``, `, "url_pattern": "/missing"`, "GET /users/1", "", "500 backend_status; status 404 at /output_encoding"},
 		"no token":        {`"extra_config": {` + jwt + `, "validation/cel": [{"check_expr": "req_method == 'GET'"}]},`, ``, "GET /users/1", "", "auth/validator refused; 401 token_missing"},
 		"a condition": {`"extra_config": {` + jwt + `, "validation/cel": [{"check_expr": "req_method == 'PUT'"}], "qos/ratelimit/router": {"max_rate": 1}},`, ``, "GET /users/1", token,
-			"auth/validator passed; validation/cel refused; qos/ratelimit/router skipped; 500 denied"},
+			"auth/validator passed; validation/cel refused; qos/ratelimit/router skipped; 500 denied; header Authorization at /input_headers"},
+		"a condition misses a header": {`"extra_config": {"validation/cel": [{"check_expr": "'X-A' in req_headers"}]},`, ``, "GET /users/1?page=2", "X-A: 1",
+			"validation/cel refused; 500 denied; header X-A at /input_headers; parameter page at /input_query_strings"},
+		"a backend's condition misses a header": {`"input_headers": ["*"],`, `, "input_headers": ["X-B"], "extra_config": {"validation/cel": [{"check_expr": "'X-A' in req_headers"}]}`, "GET /users/1", "X-A: 1",
+			"validation/cel refused; 500 denied; header X-A at /backend/0/input_headers"},
 		"a backend fails behind a condition": {`"extra_config": {"validation/cel": [{"check_expr": "req_method == 'GET'"}]},`, `, "host": ["` + gone.URL + `"]`, "GET /users/1", "",
 			"validation/cel passed; 500 connection_refused"},
 		"a bot": {`"extra_config": {"security/bot-detector": {"deny": ["bad"]}},`, ``, "GET /users/1", "User-Agent: bad", "security/bot-detector refused; 403 denied"},
@@ -277,21 +282,118 @@ func TestExamplesAgainstWhatRan(t *testing.T) {
 		"a new example":    {config("/missing", `{}`), api.ExampleFailed},
 		"a working repair": {config("/a", `{"backend": [{"expect": {"path": "/a"}}]}`), api.ExamplePassed},
 	} {
-		trial, err := NewTrial(t.Context(), c.candidate, nil)
-		if err != nil {
-			t.Fatal(err)
+		t.Run(name, func(t *testing.T) { wantOutcome(t, running, c.candidate, c.want, func() {}) })
+	}
+}
+
+// wantOutcome runs a candidate's only example in a preview and as on the canary, each time after reset.
+func wantOutcome(t *testing.T, running, candidate PreviewConfig, want string, reset func()) {
+	t.Helper()
+	trial, err := NewTrial(t.Context(), candidate, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := NewPreview(t.Context(), running, candidate, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reset()
+	p.RunExamples(t.Context(), api.PreviewOrder{Seconds: 60, LiveCalls: true})
+	reset()
+	got := trial.Examples(t.Context(), ExampleOptions{LiveCalls: true, Baseline: &running})
+	for _, e := range p.comparer.Endpoints {
+		got = append(got, e.Examples...)
+	}
+	if len(got) != 2 || got[0].Outcome != want || got[1] != got[0] {
+		t.Errorf("got %+v; want %s on the canary and in the preview", got, want)
+	}
+}
+
+func TestExampleThatFailsAtTimes(t *testing.T) {
+	var calls atomic.Int32
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch n := calls.Add(1); {
+		case r.URL.Path == "/staging":
+			fmt.Fprint(w, `{"key": 1}`)
+		case r.URL.Path == "/shaky" && n == 1:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case n == 1 || n == 4 && r.URL.Path == "/often":
+			fmt.Fprint(w, `{"id": 1}`)
+		default:
+			fmt.Fprint(w, `{"id": 1, "badge": 1}`)
 		}
-		p, err := NewPreview(t.Context(), running, c.candidate, nil)
-		if err != nil {
-			t.Fatal(err)
+	}))
+	t.Cleanup(backend.Close)
+	config := func(pattern, endpoint, remote string) PreviewConfig {
+		return trialConfig(backend.URL, `{"endpoint": "/a", `+endpoint+` "backend": [{"url_pattern": "`+pattern+`"`+remote+`}],
+			"extra_config": {"@examples": [{"expect": {"present": ["id", "badge"]}}]}}`)
+	}
+	for name, c := range map[string]struct{ was, is, endpoint, remote, want string }{
+		"unchanged":                     {"/once", "/once", ``, ``, api.ExampleUntested},
+		"unchanged, with an error":      {"/shaky", "/shaky", ``, ``, api.ExampleUntested},
+		"the same calls":                {"/once", "/once", `"timeout": "9s",`, ``, api.ExampleUntested},
+		"the same calls, with an error": {"/shaky", "/shaky", `"timeout": "9s",`, ``, api.ExampleUntested},
+		"another field is lost":         {"/once", "/once", ``, `, "deny": ["id"]`, api.ExampleFailed},
+		"the wrong encoding":            {"/once", "/once", ``, `, "is_collection": true`, api.ExampleFailed},
+		"a replica":                     {"/often", "/replica", ``, ``, api.ExampleUntested},
+		"a backend with other fields":   {"/often", "/staging", ``, ``, api.ExampleFailed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantOutcome(t, config(c.was, "", ""), config(c.is, c.endpoint, c.remote), c.want, func() { calls.Store(0) })
+		})
+	}
+	const byID = `{"endpoint": "/a/{id}", "backend": [{"url_pattern": "/a"}], "extra_config": {"@examples": [{"request": {"path": "/a/me"}, "expect": {"present": ["id"]}}]}}`
+	t.Run("a new endpoint takes the request", func(t *testing.T) {
+		candidate := trialConfig(backend.URL, byID+`, {"endpoint": "/a/me", "backend": [{"url_pattern": "/staging"}]}`)
+		wantOutcome(t, trialConfig(backend.URL, byID), candidate, api.ExampleFailed, func() {})
+	})
+}
+
+func TestSavedExampleNoticesALostFilter(t *testing.T) {
+	shop := newPreviewShop(t)
+	for _, filter := range []string{`"deny": ["customer.email"],`, `"allow": ["id", "customer.name"],`} {
+		trial := func(filter, example string) *Trial {
+			return newTestTrial(t, shop.URL, `{"endpoint": "/a", "backend": [{`+filter+` "url_pattern": "/a", "group": "g", "mapping": {"customer": "c"}}],
+				"extra_config": {"@examples": [`+example+`]}}`)
 		}
-		p.RunExamples(t.Context(), api.PreviewOrder{Seconds: 60, LiveCalls: true})
-		got := trial.Examples(t.Context(), ExampleOptions{LiveCalls: true, Baseline: &running})
-		for _, e := range p.comparer.Endpoints {
-			got = append(got, e.Examples...)
+		example := mustTry(t, trial(filter, ""), api.TryRequest{Method: "GET", Path: "/a", Body: "a=1&b=2"}).Example
+		if !strings.Contains(example, `"g.c.email"`) || !strings.Contains(example, "a=1&b=2") {
+			t.Errorf("got %s; want the field as the client would see it, and the body as it was written", example)
 		}
-		if len(got) != 2 || got[0].Outcome != c.want || got[1] != got[0] {
-			t.Errorf("%s: got %+v; want %s on the canary and in the preview", name, got, c.want)
+		for filter, want := range map[string]string{filter: api.ExamplePassed, "": api.ExampleFailed} {
+			if got := trial(filter, example).Examples(t.Context(), ExampleOptions{LiveCalls: true})[0]; got.Outcome != want {
+				t.Errorf("%s with %q: got %+v; want %s", example, filter, got, want)
+			}
 		}
+	}
+}
+
+func TestReferencesInPathsAreEscaped(t *testing.T) {
+	const inPath, inQuery = `hush +"é1`, `hush/a+b c&d=%#"2`
+	t.Setenv("TRY_PATH", inPath)
+	t.Setenv("TRY_QUERY", inQuery)
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/a/"+inPath || r.URL.Query().Get("s") != inQuery {
+			t.Errorf("the backend got %s", r.RequestURI)
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"uri": r.RequestURI, "query": r.URL.Query()})
+	}))
+	t.Cleanup(backend.Close)
+	const path = "/a/${env:TRY_PATH}?s=${env:TRY_QUERY}"
+	trial := newTestTrial(t, backend.URL, `{"endpoint": "/a/{id}", "input_query_strings": ["s"], "backend": [{"url_pattern": "/a/{id}"}],
+		"extra_config": {"@examples": [{"request": {"path": "`+path+`"}, "backend": [{"expect": {"path": "`+path+`"}}]}]}}`)
+	r := mustTry(t, trial, api.TryRequest{Method: "GET", Path: path})
+	if text, _ := json.Marshal(r); r.Response.Status != http.StatusOK || strings.Contains(string(text), "hush") {
+		t.Errorf("got %s; want status 200, and the values masked", text)
+	}
+	if got := trial.Examples(t.Context(), ExampleOptions{LiveCalls: true})[0]; got.Outcome != api.ExamplePassed {
+		t.Errorf("got %+v; want it to pass", got)
+	}
+}
+
+func TestUnknownKeyOfAnExampleIsNamed(t *testing.T) {
+	trial := newTestTrial(t, "http://backend.invalid", `{"endpoint": "/a", "backend": [{"url_pattern": "/a"}], "extra_config": {"@examples": [{"expcet": {}}]}}`)
+	if got := trial.Examples(t.Context(), ExampleOptions{})[0]; !strings.Contains(got.Detail, `"expcet"`) || strings.Contains(got.Detail, "ignored") {
+		t.Errorf("got %+v; want a failure that names the key", got)
 	}
 }

@@ -106,8 +106,11 @@ func (f *Flags) SaveExample(out io.Writer, file string, r api.TryResult) error {
 	}
 	example := r.Example
 	if f.name != "" {
-		name, _ := json.Marshal(f.name) // cannot fail
-		example = `{"name":` + string(name) + "," + example[1:]
+		var name strings.Builder
+		encoder := json.NewEncoder(&name)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(f.name) // cannot fail
+		example = `{"name":` + strings.TrimSpace(name.String()) + "," + example[1:]
 	}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -121,6 +124,10 @@ func (f *Flags) SaveExample(out io.Writer, file string, r api.TryResult) error {
 		return err
 	}
 	fmt.Fprintf(out, "Saved as an example of %s in %s.\n", binnacle.Line(r.Endpoint.Name), file)
+	var saved struct{ Expect struct{ Present []string } }
+	if json.Unmarshal([]byte(example), &saved) == nil && len(saved.Expect.Present) > 0 {
+		fmt.Fprintf(out, "It expects %s in every response. Remove optional fields from \"present\", or it fails at times.\n", binnacle.Line(words.And(saved.Expect.Present)))
+	}
 	if len(r.Variables) > 0 {
 		fmt.Fprintf(out, "Credentials became references. Set %s where the example runs, and permit that in allow.env on nodes.\n", words.And(r.Variables))
 	}

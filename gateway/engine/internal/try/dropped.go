@@ -69,6 +69,9 @@ func (x *exchange) dropped() (out []api.TryDrop) {
 			kept[c.remote] = x.dropsOfResponse(&all, c)
 		}
 	}
+	for _, c := range x.refused { // the check may have missed what was dropped before it
+		x.dropsOfRequest(&all, c)
+	}
 	if len(kept) > 0 {
 		x.dropsOfEndpoint(&all, kept)
 	}
@@ -108,7 +111,7 @@ func (d drop) describe() api.TryDrop {
 
 func (x *exchange) dropsOfRequest(all *drops, c *call) {
 	if slices.IndexFunc(x.calls, func(first *call) bool { return first.remote == c.remote }) != slices.Index(x.calls, c) {
-		return // the backend's redirect has chosen its URL
+		return // only the first call counts, because a redirect chooses the URL of the next
 	}
 	e := x.endpoint
 	for _, name := range slices.Sorted(maps.Keys(x.header)) {

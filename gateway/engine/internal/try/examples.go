@@ -33,8 +33,10 @@ const parallelExamples = 8
 // Example is an item of an endpoint's @examples.
 type Example struct {
 	Endpoint *config.EndpointConfig
-	// Before is the same example in the configuration that ran before. It is nil unless the endpoint is unchanged.
+	// Before is the same example in the configuration that ran before. It is nil if the example is new or edited.
 	Before *Example
+	// Unchanged says that there is one, and that the endpoint is as it was too.
+	Unchanged bool
 
 	name, path string
 	text       json.RawMessage
@@ -95,13 +97,14 @@ func (s Suite) Run(ctx context.Context) []api.ExampleResult {
 	running.SetLimit(parallelExamples)
 	for _, changed := range []bool{true, false} {
 		for i, e := range s.Examples {
-			if changed != (e.Before == nil) {
+			if changed == e.Unchanged {
 				continue
 			}
 			running.Go(func() error {
-				r := s.run(ctx, s.Gateway, e, pace)
-				if r.Outcome == api.ExampleFailed && e.Before != nil && s.Baseline() != nil && s.run(ctx, s.Baseline(), *e.Before, pace).Outcome != api.ExamplePassed {
-					r.Outcome, r.Detail = api.ExampleUntested, "it does not pass under the earlier configuration either: "+r.Detail
+				x := s.Gateway.newExchange()
+				r := s.run(ctx, x, e, pace)
+				if r.Outcome == api.ExampleFailed && s.excused(ctx, e, x, pace) {
+					r.Outcome, r.Detail = api.ExampleUntested, "it fails under the earlier configuration too: "+r.Detail
 				}
 				results[i] = r
 				return nil
@@ -112,12 +115,14 @@ func (s Suite) Run(ctx context.Context) []api.ExampleResult {
 	return results
 }
 
-func (s Suite) run(ctx context.Context, g *Gateway, e Example, pace *rate.Limiter) api.ExampleResult {
-	x := g.newExchange()
+func (s Suite) run(ctx context.Context, x *exchange, e Example, pace *rate.Limiter) api.ExampleResult {
 	x.sendReads, x.pace = s.LiveCalls, pace
 	r := api.ExampleResult{Endpoint: NameOf(e.Endpoint), Name: e.name, Outcome: api.ExampleUntested, Detail: "the time for examples is up", Place: api.Place{Path: e.path}}
 	if ctx.Err() == nil && sleep.For(ctx, pace.ReserveN(time.Now(), 0).Delay()) == nil {
 		r.Outcome, r.Detail = x.runExample(ctx, e)
+	}
+	if r.Outcome == api.ExampleFailed && x.mismatches == nil {
+		x.mismatches = []string{r.Detail}
 	}
 	r.Live = slices.ContainsFunc(x.calls, func(c *call) bool { return c.sent && c.response.status != 0 })
 	if r.Detail != "" {
@@ -136,8 +141,8 @@ func (x *exchange) runExample(ctx context.Context, e Example) (outcome, detail s
 	if !slices.Contains(x.Env.Config.Endpoints, e.Endpoint) {
 		return api.ExampleUntested, "the endpoint cannot be isolated"
 	}
-	var want examples.Example
-	if err := x.resolve(krakendfile.UnescapeReferences(e.text), &want); err != nil {
+	want, err := x.resolveExample(krakendfile.UnescapeReferences(e.text))
+	if err != nil {
 		return api.ExampleUntested, err.Error()
 	}
 	template := routing.Template(e.Endpoint.Endpoint)
@@ -152,7 +157,7 @@ func (x *exchange) runExample(ctx context.Context, e Example) (outcome, detail s
 		return api.ExampleFailed, "the status of a given response must be from 200 to 599"
 	}
 	x.backends = want.Backend
-	err := x.serve(ctx, api.TryRequest{
+	err = x.serve(ctx, api.TryRequest{
 		Method: cmp.Or(want.Request.Method, e.Endpoint.Method), Path: cmp.Or(want.Request.Path, template),
 		Headers: multiple(want.Request.Headers), Body: want.Request.Text(),
 	})
@@ -160,6 +165,19 @@ func (x *exchange) runExample(ctx context.Context, e Example) (outcome, detail s
 		return api.ExampleFailed, "the example's request is invalid: " + err.Error()
 	}
 	return x.judge(e.Endpoint, want)
+}
+
+// resolveExample decodes an example with the values of its references.
+func (x *exchange) resolveExample(text []byte) (e examples.Example, err error) {
+	var written examples.Example
+	if err := cmp.Or(x.resolve(text, &e, nil), json.Unmarshal(text, &written)); err != nil {
+		return e, err
+	}
+	e.Request.Path, err = x.resolvePath(written.Request.Path)
+	for i := 0; i < len(e.Backend) && err == nil; i++ {
+		e.Backend[i].Expect.Path, err = x.resolvePath(written.Backend[i].Expect.Path)
+	}
+	return e, err
 }
 
 func isStatus(status int) bool { return status >= 200 && status <= 599 }

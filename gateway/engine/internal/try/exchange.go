@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -47,6 +48,10 @@ type exchange struct {
 	sendReads, sendWrites bool
 	backends              []examples.Backend // of an example
 	pace                  *rate.Limiter      // counts the calls that are sent; may be nil
+	mismatches            []string           // why the example has failed
+	// recorded are the calls of the candidate whose responses this request may get. unchanged is as in Example.
+	recorded  []*call
+	unchanged bool
 
 	method string
 	url    *url.URL
@@ -58,6 +63,7 @@ type exchange struct {
 	endpoint *config.EndpointConfig
 	checks   []api.TryCheck
 	calls    []*call
+	refused  []*call // requests as the checks saw them that have refused them
 	response message
 	failure  failure.Failure
 	unknown  string            // why the response is not the one that a worker would give
@@ -80,10 +86,12 @@ func (m *message) add(p []byte) {
 
 type call struct {
 	remote   *config.Backend // nil for a script's call
+	backend  int             // the number of remote in its endpoint, from 1
 	method   string
 	url      *url.URL
 	request  message
 	response message // its status is 0 without one
+	whole    bool    // response has all of the body
 	sent     bool
 	unsent   string
 	err      error
@@ -166,12 +174,14 @@ func (x *exchange) RoundTrip(b preview.Backend, next http.RoundTripper, req *htt
 		req = req.WithContext(req.Context()) // a copy
 		req.Body = io.NopCloser(bytes.NewReader(data))
 	}
-	given, admitted := x.admit(b, c)
+	given, was, admitted := x.admit(b, c)
 	switch {
 	case !admitted:
 		return nil, errUnsent
 	case given != nil:
 		return x.record(c, respond(given, req)), nil
+	case was != nil:
+		return x.replay(c, was, req)
 	case x.pace != nil:
 		x.pace.Reserve() // the next example waits for it, because waiting here would look like a timeout
 	}
@@ -203,8 +213,8 @@ func (x *exchange) whyUnsent(b preview.Backend, method string) string {
 	return ""
 }
 
-// admit lists a call. It reports whether the call gets a response, and returns that if it is given.
-func (x *exchange) admit(b preview.Backend, c *call) (given *examples.Response, admitted bool) {
+// admit lists a call. It reports whether the call gets a response, and returns that if it is given or recorded.
+func (x *exchange) admit(b preview.Backend, c *call) (given *examples.Response, was *call, admitted bool) {
 	x.update(func() {
 		if len(x.calls) == maxCalls {
 			x.unknown = "a request may make at most " + strconv.Itoa(maxCalls) + " backend calls"
@@ -213,20 +223,22 @@ func (x *exchange) admit(b preview.Backend, c *call) (given *examples.Response, 
 		x.calls = append(x.calls, c)
 		if x.endpoint != nil {
 			if i := slices.IndexFunc(x.endpoint.Backend, func(remote *config.Backend) bool { return x.Env.Path(remote) == b.Path }); i >= 0 {
-				if c.remote = x.endpoint.Backend[i]; i < len(x.backends) {
+				if c.remote, c.backend = x.endpoint.Backend[i], i+1; i < len(x.backends) {
 					given = x.backends[i].Response
 				}
 			}
 		}
 		if given != nil {
 			c.unsent = ""
+		} else if c.unsent == "" {
+			was = x.takeRecorded(c)
 		}
 		if c.unsent != "" && !b.Shadow {
 			x.unknown = cmp.Or(x.unknown, "a call was not sent, because "+c.unsent)
 		}
-		admitted, c.sent = c.unsent == "", c.unsent == "" && given == nil
+		admitted, c.sent = c.unsent == "", c.unsent == "" && given == nil && was == nil
 	})
-	return given, admitted
+	return given, was, admitted
 }
 
 func respond(given *examples.Response, req *http.Request) *http.Response {
@@ -271,13 +283,17 @@ type recordedBody struct {
 // Read implements io.Reader.
 func (b *recordedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.x.update(func() { b.call.response.add(p[:n]) })
+	b.x.update(func() {
+		b.call.response.add(p[:n])
+		b.call.whole = b.call.whole || errors.Is(err, io.EOF) && b.call.response.size <= maxBodyBytes
+	})
 	return n, err
 }
 
-// Close first reads what the gateway has left, because the text of an error explains much.
+// Close first reads what the gateway has left, because the text of an error explains much, and a
+// decoder stops before the end of the body.
 func (b *recordedBody) Close() error {
-	if b.call.response.status >= http.StatusMultipleChoices {
+	if remote := b.call.remote; b.call.response.status >= http.StatusMultipleChoices || remote != nil && remote.Encoding != encoding.NOOP {
 		_, _ = io.CopyN(io.Discard, b, shownBytes) // what has arrived is shown
 	}
 	return b.ReadCloser.Close()

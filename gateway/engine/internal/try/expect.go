@@ -48,6 +48,7 @@ func (x *exchange) judge(e *config.EndpointConfig, want examples.Example) (outco
 			wrong = append(wrong, subject+" is not made")
 		}
 	}
+	x.mismatches = wrong
 	switch {
 	case len(wrong) > maxMismatches:
 		return api.ExampleFailed, fmt.Sprintf("%s; and %d more", strings.Join(wrong[:maxMismatches], "; "), len(wrong)-maxMismatches)

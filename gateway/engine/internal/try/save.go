@@ -2,6 +2,7 @@ package try
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/url"
@@ -17,8 +18,8 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
-// maxPresent bounds the fields that a saved example expects.
-const maxPresent = 20
+// maxFields bounds the fields that a saved example expects to be present, and those to be absent.
+const maxFields = 20
 
 // saver turns a request into that of an example, with references in the place of credentials.
 type saver struct {
@@ -50,13 +51,47 @@ func (x *exchange) exampleOf(written api.TryRequest, r api.TryResult) (text stri
 		e.Expect.Status = r.Response.Status
 		_, data := preview.Content(r.Response.Headers, []byte(r.Response.Body))
 		object, _ := data.(map[string]any)
-		e.Expect.Present = slices.Sorted(maps.Keys(object))[:min(len(object), maxPresent)]
+		e.Expect.Present = slices.Sorted(maps.Keys(object))[:min(len(object), maxFields)]
+		e.Expect.Absent = x.filteredFields()
 	}
+	return string(krakendfile.EscapeReferences(encode(e))), slices.Compact(slices.Sorted(slices.Values(s.variables)))
+}
+
+// encode returns JSON in which characters such as & stay readable.
+func encode(v any) []byte {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(e) // cannot fail
-	return strings.TrimSpace(string(krakendfile.EscapeReferences(out.Bytes()))), slices.Compact(slices.Sorted(slices.Values(s.variables)))
+	_ = encoder.Encode(v) // cannot fail
+	return bytes.TrimSpace(out.Bytes())
+}
+
+// filteredFields returns the paths that the client would see of the fields that deny or allow have dropped.
+func (x *exchange) filteredFields() (paths []string) {
+	if x.response.size > maxBodyBytes {
+		return nil
+	}
+	_, data := preview.Content(x.response.header, x.response.body)
+	dropped, m := x.dropped(), x.masker()
+	for _, setting := range []string{"deny", "allow"} {
+		for _, remote := range x.endpoint.Backend {
+			i := slices.IndexFunc(dropped, func(d api.TryDrop) bool { return d.Path == x.key(remote, setting, "").path })
+			if i < 0 {
+				continue
+			}
+			for _, name := range dropped[i].Names {
+				first, _, _ := strings.Cut(name, ".")
+				path := cmp.Or(remote.Mapping[first], first) + name[len(first):]
+				if remote.Group != "" {
+					path = remote.Group + "." + path
+				}
+				if values, _ := find(data, path); len(values) == 0 && m.Path(path) == path && !slices.Contains(paths, path) { // another backend may have it
+					paths = append(paths, path)
+				}
+			}
+		}
+	}
+	return paths[:min(len(paths), maxFields)]
 }
 
 func (x *exchange) backendOf(s *saver, c *call, shown api.TryCall) (b examples.Backend) {
@@ -160,6 +195,5 @@ func bodyOf(text string, change func(name, value string) string) json.RawMessage
 	} else if strings.ContainsAny(trimmed[:1], "{[") && json.Valid([]byte(text)) {
 		body = walk("", decoded([]byte(text)))
 	}
-	out, _ := json.Marshal(body) // cannot fail
-	return out
+	return encode(body)
 }

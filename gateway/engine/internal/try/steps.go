@@ -3,6 +3,7 @@ package try
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -118,11 +119,11 @@ func watched(m module.Module, s module.Step) module.Step {
 		}
 	case s.Proxy != nil:
 		out.Proxy = func(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
-			return checkOf(env, m, e, true).around(next, func(next proxy.Proxy) proxy.Proxy { return s.Proxy(env, e, next) })
+			return checkOf(env, m, e, true).around(e.Backend[0], next, func(next proxy.Proxy) proxy.Proxy { return s.Proxy(env, e, next) })
 		}
 	case s.Backend != nil:
 		out.Backend = func(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
-			return checkOf(env, m, remote, true).around(next, func(next proxy.Proxy) proxy.Proxy { return s.Backend(env, remote, next) })
+			return checkOf(env, m, remote, true).around(remote, next, func(next proxy.Proxy) proxy.Proxy { return s.Backend(env, remote, next) })
 		}
 	}
 	return out
@@ -182,8 +183,9 @@ func (c *check) before(outcome string, next gin.HandlerFunc) gin.HandlerFunc {
 	}
 }
 
-// around also notes a refusal of the response: an error that did not come from next.
-func (c *check) around(next proxy.Proxy, step func(proxy.Proxy) proxy.Proxy) proxy.Proxy {
+// around also notes a refusal of the response: an error that did not come from next. remote is
+// a backend behind the check.
+func (c *check) around(remote *config.Backend, next proxy.Proxy, step func(proxy.Proxy) proxy.Proxy) proxy.Proxy {
 	if c == nil {
 		return step(next)
 	}
@@ -197,10 +199,12 @@ func (c *check) around(next proxy.Proxy, step func(proxy.Proxy) proxy.Proxy) pro
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		var failedBehind atomic.Bool
 		c.note(ctx, api.CheckPassed)
+		seen := &call{remote: remote, url: &url.URL{RawQuery: r.Query.Encode()}, request: message{header: headerOf(r.Headers, "")}}
 		resp, err := checked(context.WithValue(ctx, c, &failedBehind), r)
 		if x := exchangeOf(ctx); err != nil && !failedBehind.Load() {
 			x.update(func() {
 				x.noteCheck(api.TryCheck{Name: c.Name, Place: c.Place, Outcome: api.CheckRefused, Detail: err.Error()})
+				x.refused = append(x.refused, seen)
 			})
 		}
 		return resp, err

@@ -51,7 +51,11 @@ func (g *Gateway) Try(ctx context.Context, written api.TryRequest) (api.TryResul
 	x.sendReads, x.sendWrites = true, written.SendWrites
 	text, _ := json.Marshal(written) // cannot fail
 	var r api.TryRequest
-	if err := x.resolve(text, &r); err != nil {
+	err := x.resolve(text, &r, nil)
+	if err == nil {
+		r.Path, err = x.resolvePath(written.Path)
+	}
+	if err != nil {
 		return api.TryResult{}, err
 	}
 	if err := x.serve(ctx, r); err != nil {
@@ -64,12 +68,15 @@ func (g *Gateway) newExchange() *exchange {
 	return &exchange{Gateway: g, url: new(url.URL), masks: map[string]string{}, response: message{header: http.Header{}}}
 }
 
-// resolve decodes text with the values of its references, and remembers those for masking.
-func (x *exchange) resolve(text []byte, into any) error {
+// resolve decodes text with the values of its references, and remembers those for masking. escape may be nil.
+func (x *exchange) resolve(text []byte, into any, escape func(string) string) error {
 	values := map[string]string{}
 	var missing error
 	resolved, err := krakendfile.ResolveBy(text, func(kind, name string) (string, error) {
 		value, err := x.Lookup(kind, name)
+		if escape != nil {
+			value = escape(value)
+		}
 		if ref := "${" + kind + ":" + name + "}"; err != nil {
 			missing = fmt.Errorf("%s: %w", ref, err)
 		} else {
@@ -82,6 +89,20 @@ func (x *exchange) resolve(text []byte, into any) error {
 	}
 	maps.Copy(x.masks, redact.Substitutions(text, values))
 	return json.Unmarshal(resolved, into)
+}
+
+// resolvePath fills in the references of a path and its query, each escaped for its place.
+func (x *exchange) resolvePath(written string) (string, error) {
+	parts := strings.SplitN(written, "?", 2)
+	escapes := []func(string) string{func(s string) string { return (&url.URL{Path: s}).EscapedPath() }, url.QueryEscape}
+	for i, part := range parts {
+		r := api.TryRequest{Path: part}
+		if err := x.resolve(encode(r), &r, escapes[i]); err != nil {
+			return "", err
+		}
+		parts[i] = r.Path
+	}
+	return strings.Join(parts, "?"), nil
 }
 
 // serve passes r through the gateway, as a server would that got it from its own machine.
