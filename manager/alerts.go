@@ -55,7 +55,8 @@ func (m *Manager) openAlerts() (err error) {
 	if m.notifier, err = notify.Open(notify.Options{
 		Settings: o.Settings, Dir: filepath.Join(m.opts.DataDir, "alerts"),
 		Labels: map[string]string{"cluster": cmp.Or(o.Cluster, string(m.authority.Cluster()))},
-		Leads:  m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name, Damaged: m.damaged, Log: m.opts.Log, Metrics: m.set,
+		Leads:  m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name, Over: m.watched.isOver,
+		Damaged: m.damaged, Log: m.opts.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("set up the alert receivers: %w", err)
 	}

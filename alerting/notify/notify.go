@@ -42,6 +42,9 @@ type Options struct {
 	// Instance, if set, makes one exception: alerts with this value in their label
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
+	// Over reports whether the incident with a label has ended, although its alert still fires. A manager
+	// that takes the lead later does not announce it again. It may be nil.
+	Over func(incident string) bool
 
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper

@@ -109,6 +109,15 @@ func incidentOf(a api.Alert) string {
 	return a.Labels["incident"]
 }
 
+// assumeSent notes that the leader has announced the incidents that are over. Their ends are still to be sent.
+func (q queue) assumeSent(over func(incident string) bool, now time.Time) {
+	for _, e := range q {
+		if in := incidentOf(e.Alert); in != "" && e.Sent.IsZero() && over(in) {
+			e.Sent = now
+		}
+	}
+}
+
 // hold gives a rule more time to confirm its alerts of the last run.
 func (q queue) hold(rule string, until time.Time) {
 	for _, e := range q {

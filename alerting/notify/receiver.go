@@ -98,6 +98,9 @@ func (r *receiver) due() []entry {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !all && cutOff.IsZero() && r.opts.Over != nil {
+		r.queue.assumeSent(r.opts.Over, time.Now())
+	}
 	return r.queue.due(time.Now(), repeat, func(a api.Alert) bool {
 		// Earlier alerts are left alone: missing data would resolve them falsely.
 		unsent := !cutOff.IsZero() && a.Since.After(cutOff.Add(-leaderLostWithin))

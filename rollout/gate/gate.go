@@ -148,6 +148,9 @@ func (g *State) Judge(l Look) api.Verdict {
 		if c.Result != api.VerdictPass && g.slowdownIsShared(r, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because unchanged endpoints are slower too"
 		}
+		if c.Result != api.VerdictPass && r.What == whatAnyClient && g.rejectionsAreOnTop(r.Endpoint, l) {
+			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because the rejections came on top of the usual requests"
+		}
 		all = append(all, c)
 	}
 	watched, untested := g.watchChanges(l)

@@ -257,6 +257,19 @@ func TestLastStepStopsOnlyGrossHarm(t *testing.T) {
 	wantVerdict(t, try(good(70).add(with(30, failing), 1), true), api.VerdictFail)
 }
 
+func TestLastStepIgnoresABot(t *testing.T) {
+	usual := traffic{"GET /a": good(100), "GET /b": good(5)}
+	try := func(b Tally) api.Verdict {
+		g := (&State{}).Carry(true)
+		g.Before = true
+		return bakeOf{traffic{"GET /a": good(100), "GET /b": b}, nil, usual, changesB}.bake(t, g, 30)
+	}
+	wantVerdict(t, try(good(5).add(with(3, rejected), 1)), api.VerdictPass)
+	wantVerdict(t, try(good(5).add(with(15, rejected), 1)), api.VerdictPass)
+	wantVerdict(t, try(good(3).add(with(2, rejected), 1)), api.VerdictFail)
+	wantVerdict(t, try(with(15, rejected)), api.VerdictFail)
+}
+
 func TestFindCollapse(t *testing.T) {
 	usual := traffic{"GET /a": good(20), "GET /b": good(2)}
 	for _, tc := range []struct {

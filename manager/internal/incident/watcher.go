@@ -198,6 +198,11 @@ func (w *Watcher) Current() []api.Incident {
 	return w.withNames(*w.current.Load())
 }
 
+// IsOver reports whether the incident with a label has ended in the last minutes.
+func (w *Watcher) IsOver(label string) bool {
+	return slices.ContainsFunc(*w.current.Load(), func(r record) bool { return r.Key == keyPrefix+label && !r.Until.IsZero() })
+}
+
 // withNames returns the incidents of records, with the names of those consumers that are known.
 func (w *Watcher) withNames(records []record) (list []api.Incident) {
 	for _, r := range records {
