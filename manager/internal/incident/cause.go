@@ -36,6 +36,7 @@ type cause struct {
 	id      int
 	symptom *symptom
 	status  int
+	flaky   bool    // its backend often fails in this way, so it must outlast a long clump to be critical
 	before  float64 // the rate of admitted requests before, or 0
 
 	// harmed counts all requests that it has owned, and consumers those of each.
@@ -90,6 +91,10 @@ func (c *cause) count(p *report, r *row) {
 			r.owner, c.harmed, c.status = c, c.harmed+r.n, int(r.status)
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
+			}
+			if r.backend != nil && c.harmed == r.n {
+				t := r.backend.failedCalls(c.symptom)
+				c.flaky = t != nil && t.Usual.Single.share() >= 0.005
 			}
 		}
 		if c.Symptom.Class == slow {
@@ -176,7 +181,8 @@ func (c *cause) assess() {
 	if share >= 0.8 {
 		harmed += blockLength.Seconds() * c.recent.Harmed / max(c.recentSeconds, 1)
 	}
-	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical
+	clump := c.flaky && c.until.Sub(c.Onset) < blockLength
+	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
 }
 
 // expire ends a cause whose group has stopped reporting, and accepts one that has long been a warning.
