@@ -2,8 +2,8 @@ package incident
 
 import (
 	"cmp"
-	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 )
@@ -37,11 +37,13 @@ type cause struct {
 	symptom *symptom
 	status  int
 	flaky   bool    // its backend often fails in this way, so it must outlast a long clump to be critical
+	unknown bool    // its backend has too little history to tell that
 	before  float64 // the rate of admitted requests before, or 0
 
 	// harmed counts all requests that it has owned, and consumers those of each.
 	harmed    float64
 	consumers map[*profile]float64
+	lockout   lockout
 	// unseen is the time in seconds for which the manager was away. Its harm is estimated.
 	unseen float64
 	// all and subjects have the requests of the place, over seconds.
@@ -94,7 +96,8 @@ func (c *cause) count(p *report, r *row) {
 			}
 			if r.backend != nil && c.harmed == r.n {
 				t := r.backend.failedCalls(c.symptom)
-				c.flaky = t != nil && t.Usual.Single.share() >= 0.005
+				c.flaky = t != nil && t.isFlaky()
+				c.unknown = r.backend.Seen.blocks() < 10
 			}
 		}
 		if c.Symptom.Class == slow {
@@ -134,7 +137,7 @@ func (c *cause) follow(g *group, now time.Time) {
 		c.assess()
 	}
 	// Strangers may go on being rejected when the clients are back.
-	if c.Symptom.Class.mayBeStrangers() && c.before > 0 && c.Share >= 0.5 {
+	if c.mayBeStrangers() && c.before > 0 && c.Share >= 0.5 {
 		left := max(0.1, 1-c.Share, min(c.least/c.before, 0.7))
 		c.back = max(0, c.back-(step.Requests-step.Harmed)*math.Log(left)-(1-left)*c.before*g.seconds)
 	}
@@ -142,17 +145,25 @@ func (c *cause) follow(g *group, now time.Time) {
 	c.over = c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
 }
 
-// endWithBackends ends the causes at single endpoints whose backend has just recovered. Their own
-// traffic may be too thin to show that.
-func (g *group) endWithBackends() {
+// mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only
+// if it exceeds a limit.
+func (c *cause) mayBeStrangers() bool {
+	return c.Symptom.Class.mayBeStrangers() && (c.Place.Consumer == "" || c.Symptom.Status == http.StatusTooManyRequests)
+}
+
+// endTogether ends the causes that have harmed nothing since a larger one with the same source ended: their
+// backend, or the same rejection by the gateway. Their own traffic may be too thin to show that.
+func (g *group) endTogether() {
 	for _, ended := range g.causes {
-		backend := g.profiles[ended.Place]
-		if !ended.over || ended.Place.Backend == "" || backend == nil {
+		if !ended.over || ended.recovery == 0 {
 			continue
 		}
 		for _, c := range g.causes {
-			if r := c.subjects[backend]; c.Place.isEndpoint() && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed {
-				c.over = c.over || !c.until.After(ended.until)
+			r := c.subjects[g.profiles[ended.Place]]
+			sameBackend := ended.Place.Backend != "" && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed
+			sameRejection := c.symptom == ended.symptom && c.Symptom.ofCredentials() && c.harmed < ended.harmed
+			if c.Place.isEndpoint() && (sameBackend || sameRejection) && !c.until.After(ended.until) {
+				c.over = true
 			}
 		}
 	}
@@ -181,7 +192,11 @@ func (c *cause) assess() {
 	if share >= 0.8 {
 		harmed += blockLength.Seconds() * c.recent.Harmed / max(c.recentSeconds, 1)
 	}
-	clump := c.flaky && c.until.Sub(c.Onset) < blockLength
+	// Beside strangers, only the missing requests are those of clients.
+	if missing := c.before*c.seconds - (c.all.Requests - c.all.Harmed); c.mayBeStrangers() && c.before > 0 && c.all.Harmed > 2*missing {
+		harmed = missing
+	}
+	clump := (c.flaky || c.unknown && c.Share < 0.4) && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
 	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
 }
 
@@ -296,8 +311,8 @@ func (c *cause) finding(g *group) finding {
 		slices.SortFunc(list, func(a, b hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.compare(b.subject)) })
 	}
 	f.backends = c.blamed(f.backends)
-	if c.Symptom.ofCredentials() {
-		maps.Copy(f.consumers, g.lockedOut(c))
+	for p, part := range c.lockout.parts {
+		f.consumers[p.Subject.Consumer] = max(1, part*f.harmed)
 	}
 	if len(f.endpoints) > 0 && c.Symptom.Class == slow {
 		if p := g.profiles[f.endpoints[0].subject]; p != nil && c.octaves[p].Requests > 0 {

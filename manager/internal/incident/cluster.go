@@ -56,10 +56,10 @@ func (f *finding) what() string {
 func (f *finding) keys() (keys []string) {
 	group := "group/" + string(f.Place.Group)
 	switch p := f.Place; {
-	case p.Consumer != "" && f.Rate == 0:
-		return []string{group + "/consumer/" + p.Consumer}
 	case p.Revision != 0:
 		return []string{group + "/revision/" + strconv.FormatUint(uint64(p.Revision), 10)}
+	case p.Consumer != "" && f.Rate == 0:
+		return []string{group + "/consumer/" + p.Consumer}
 	case p.Node != "":
 		return []string{"node/" + string(p.Node)}
 	case len(f.backends) > 0 && len(f.backends) <= maxSeparate:
@@ -91,7 +91,9 @@ func (c cluster) includes(f *finding) bool {
 		case f.Place.Group != other.Place.Group:
 		case together && f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend,
 			together && f.Place.Consumer != "" && other.Place.Consumer != "",
-			same && len(f.backends) == 1 && len(other.backends) == 1 && f.backends[0].subject == other.backends[0].subject:
+			together && f.Symptom.Class == rejected && f.Place.Consumer+other.Place.Consumer != "", // as with one release of a client
+			(same || f.Symptom.ofCall() && other.Symptom.ofCall() && f.Symptom.Class != other.Symptom.Class) &&
+				len(f.backends) == 1 && len(other.backends) == 1 && f.backends[0].subject == other.backends[0].subject:
 			return true
 		case f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer:
 		case same && (f.Place.isGroup() || other.Place.isGroup()):
@@ -171,8 +173,15 @@ func (c cluster) endpoints() []subject {
 	return distinct(c, func(f finding) []hit { return f.endpoints }, func(h hit) subject { return h.subject })
 }
 
+// backends returns those that are to blame. If consumers are the cause, or may be, that is at most the one that
+// all findings share.
 func (c cluster) backends() []binnacle.BackendID {
-	return distinct(c, func(f finding) []hit { return f.backends }, func(h hit) binnacle.BackendID { return h.Backend })
+	list := distinct(c, func(f finding) []hit { return f.backends }, func(h hit) binnacle.BackendID { return h.Backend })
+	shared := len(list) == 1 && !slices.ContainsFunc(c, func(f finding) bool { return len(f.backends) == 0 })
+	if !shared && (c[0].Symptom.Class == rejected && len(c) > 1 || places(c, func(s subject) string { return s.Consumer }) != nil) {
+		return nil
+	}
+	return list
 }
 
 // places returns one field of the places, if all have it.

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -18,82 +19,6 @@ const (
 	maxExplained = 8
 )
 
-// A window holds the reports of a group since some time, and looks at one symptom in them.
-type window struct {
-	group   *group
-	symptom *symptom
-	reports []*report
-	seconds float64 // that the reports cover
-	// harmed has the rows with the symptom, apart from those of strangers.
-	harmed []placedRow
-}
-
-type placedRow struct {
-	*report
-	*row
-	explained bool
-}
-
-// window returns the reports that the ticks from since on have seen.
-func (j *judge) window(g *group, s *symptom, since time.Time) *window {
-	w := &window{group: g, symptom: s}
-	first, _ := slices.BinarySearchFunc(j.reports, since.Add(-tick+tickDelay), func(p *report, t time.Time) int { return p.at.Compare(t) })
-	for _, p := range j.reports[first:] {
-		if p.group != g {
-			continue
-		}
-		w.reports, w.seconds = append(w.reports, p), w.seconds+p.seconds
-		for i := range p.rows {
-			if r := &p.rows[i]; r.symptom == s && !r.ofStrangers() {
-				w.harmed = append(w.harmed, placedRow{report: p, row: r})
-			}
-		}
-	}
-	return w
-}
-
-// each calls do for the rows of a place.
-func (w *window) each(place subject, do func(*report, *row)) {
-	for _, p := range w.reports {
-		for i := range p.rows {
-			if selected, _ := place.selects(p, &p.rows[i]); selected {
-				do(p, &p.rows[i])
-			}
-		}
-	}
-}
-
-// sum counts the harmed requests of a place that match.
-func (w *window) sum(place subject, match func(placedRow) bool) (n float64) {
-	for _, r := range w.harmed {
-		if _, harmed := place.selects(r.report, r.row); harmed && match(r) {
-			n += r.n
-		}
-	}
-	return n
-}
-
-func anyRow(placedRow) bool         { return true }
-func unexplained(r placedRow) bool  { return !r.explained }
-func withoutOwner(r placedRow) bool { return r.owner == nil }
-
-// requests counts those of a place, in all and by its subjects.
-func (w *window) requests(place subject) (all float64, by map[*profile]float64) {
-	by = map[*profile]float64{}
-	w.each(place, func(p *report, r *row) {
-		all += r.n
-		p.each(r, func(s *profile, _ bool) { by[s] += r.n })
-	})
-	return all, by
-}
-
-func (w *window) length() time.Duration { return time.Duration(w.seconds * 1e9) }
-
-func (w *window) all() (n float64) {
-	w.each(w.group.Subject, func(_ *report, r *row) { n += r.n })
-	return n
-}
-
 // A part is a place that holds harm.
 type part struct {
 	place subject
@@ -101,8 +26,14 @@ type part struct {
 	// profile says what is usual there.
 	profile *profile
 	usual   float64
-	score   float64
+	// evidence says how unusual its harm is, and score how well it explains all harm.
+	evidence, score float64
 }
+
+// beats reports whether a part explains harm so much better than one with a score that it should replace it.
+func (p *part) beats(score float64) bool { return p.score > 1.05*score+3 }
+
+func (p *part) isMild() bool { return p.share() < min(p.usual+mildShare, 10*p.usual) }
 
 // cost is what it takes to name a subject, in the unit of a score. Among places that hold the same
 // requests, it decides for the likelier cause.
@@ -127,7 +58,8 @@ func (w *window) rate(place subject, r ratio, of *profile) (p part, significant 
 	t := of.usual(w.symptom)
 	p = part{place: place, ratio: r, profile: of, usual: t.expected()}
 	p.score = ratio{r.Requests, r.excess(p.usual)}.above(0.001) - cost(place)
-	return p, r.above(p.usual)/t.dispersion(r.Requests, w.length()) >= partEvidence
+	p.evidence = r.above(p.usual) / t.dispersion(r.Requests, w.length())
+	return p, p.evidence >= partEvidence
 }
 
 // best returns the subject within a place that explains most of what is not explained yet.
@@ -143,6 +75,12 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 		}
 	}
 	for s, n := range harmed {
+		if requests[s] >= requests[w.group.profile] && (s.Subject.Revision != 0 || s.Subject.Node != "") {
+			continue // the only one explains nothing, and would hide the smaller places
+		}
+		if r := s.Subject.Revision; r != 0 && r < w.group.newest {
+			continue // it only looks worse if the newer one fails in another way
+		}
 		of := s
 		if !within.place.isGroup() && within.usual >= s.usual(w.symptom).expected() {
 			of = within.profile
@@ -167,7 +105,7 @@ func (w *window) explain() (parts []part) {
 		if !ok || p.score <= 0 {
 			break
 		}
-		_, inside := w.requests(p.place)
+		_, inside := w.requests(p.place, parts...)
 		if narrow, ok := w.best(p, inside); ok && narrow.score > p.score {
 			p = narrow
 		}
@@ -177,6 +115,7 @@ func (w *window) explain() (parts []part) {
 			}
 		}
 		parts, score = append(parts, p), score+p.score
+		_, requests = w.requests(whole.place, parts...)
 	}
 	// Many parts that leave much unexplained are only the busiest of all.
 	rest := ratio{all, w.sum(whole.place, unexplained)}
@@ -207,18 +146,45 @@ func (j *judge) explainAll(g *group, alarms []alarm, now time.Time) {
 
 func (j *judge) explainAlarm(g *group, a alarm, now time.Time) {
 	w := j.window(g, a.tracker.symptom, a.onset)
+	if !w.rulesOutStrangers(a, a.profile.Subject) {
+		return
+	}
 	chosen, ok := w.placeOf(a, now)
-	if a.unproven && (!ok || !w.isOfRevision(chosen)) || ok && w.isUsualAtBackend(chosen) {
+	if ok && w.isUsualAtBackend(chosen, a.tracker) {
 		return // its episode goes on
 	}
-	if ok && !w.takeOver(chosen, now) {
-		j.causes++
-		c := &cause{id: j.causes, Place: chosen.place, Symptom: *w.symptom, Usual: chosen.usual, Onset: a.onset, before: chosen.rateBefore(w.symptom)}
-		c.begin(w.symptom, now)
-		g.causes = append(g.causes, c)
-		w.claim(c, now)
+	if ok {
+		j.blame(w, w.withKnownCause(chosen), a.onset, now)
 	}
 	a.tracker.episode = nil
+}
+
+// blame makes a part the place of a cause: of one that it holds, or else of a new one.
+func (j *judge) blame(w *window, p part, onset, now time.Time) {
+	if w.takeOver(p, now) || w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/4 {
+		return
+	}
+	j.causes++
+	c := &cause{id: j.causes, Place: p.place, Symptom: *w.symptom, Usual: p.usual, Onset: onset, before: p.rateBefore(w.symptom)}
+	c.begin(w.symptom, now)
+	w.group.causes = append(w.group.causes, c)
+	w.claim(c, now)
+	j.findLockedOut(w.group, c, now)
+}
+
+// withKnownCause adds to a place the node, revision or consumer that is already blamed for the symptom
+// elsewhere, if its harm is theirs too. Naming those again costs nothing.
+func (w *window) withKnownCause(p part) part {
+	for _, c := range w.group.causes {
+		place := p.place.and(subject{Node: c.Place.Node, Revision: c.Place.Revision, Consumer: c.Place.Consumer})
+		if c.symptom != w.symptom || c.over || c.Rate > 0 || place == p.place || w.sum(place, withoutOwner) < 0.9*w.sum(p.place, withoutOwner) {
+			continue
+		}
+		all, _ := w.requests(place)
+		p, _ = w.rate(place, ratio{all, w.sum(place, anyRow)}, p.profile)
+		break
+	}
+	return p
 }
 
 // placeOf returns the part that holds most of an alarm's harm. ok is false if that is no incident.
@@ -239,25 +205,40 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 			_, in := alarmed.selects(r.report, r.row)
 			return in && r.owner == nil
 		})
-		if held = min(held, p.excess(p.usual)); held > most {
+		if held = min(held, p.excess(p.usual)); held > most && w.rulesOutStrangers(a, p.place) {
 			chosen, most = p, held
 		}
 	}
-	if mild := chosen.share() < min(chosen.usual+mildShare, 10*chosen.usual); mild || w.isMixOfUsual(chosen) {
-		if !a.unproven {
-			a.tracker.Usual = a.tracker.Usual.plus(a.tracker.episode.held)
+	if chosen.isMild() || w.isMixOfUsual(chosen) {
+		if e := a.tracker.episode; e != nil {
+			a.tracker.Usual, a.tracker.episode = a.tracker.Usual.plus(e.held), nil
 		}
 		return chosen, false
 	}
-	if chosen.Requests == w.all() { // such as the only node
-		chosen.place.Node, chosen.place.Revision, chosen.place.Consumer = "", 0, ""
+	if chosen = w.withoutBystanders(chosen); chosen.Requests == w.all() { // the only consumer
+		chosen.place.Consumer = ""
 	}
 	// What a larger subject has lost proves nothing about the endpoint to which strangers have come.
 	if p := chosen.profile; w.symptom.Class.mayBeStrangers() && p != a.profile && p.Subject == chosen.place && p.Subject.isEndpoint() &&
-		chosen.Harmed >= 0.8*harm {
+		!isSpread(w.sum(alarmed, withoutOwner)-chosen.Harmed, a.tracker.Usual.Single.share()*all, harm) {
 		return chosen, false
 	}
 	return chosen, true
+}
+
+// withoutBystanders widens a part to all nodes and revisions, unless the others are better off.
+func (w *window) withoutBystanders(p part) part {
+	wider := p.place
+	wider.Node, wider.Revision = "", 0
+	if wider == p.place {
+		return p
+	}
+	all, _ := w.requests(wider)
+	r := ratio{all, w.sum(wider, anyRow)}
+	if p.differs(r.minus(p.ratio)) < partEvidence/2 {
+		p, _ = w.rate(wider, r, cmp.Or(w.group.profiles[wider], p.profile))
+	}
+	return p
 }
 
 // rateBefore returns the rate of a part's admitted requests before a symptom rose, or 0 if it is not known.
@@ -293,13 +274,6 @@ func (w *window) isMixOfUsual(p part) bool {
 	return p.Harmed < 2*usual
 }
 
-// isOfRevision reports whether a part is that of a revision, and the other revisions have been spared
-// beyond chance. Strangers do not choose a revision.
-func (w *window) isOfRevision(p part) bool {
-	others := w.others(p.place, p.ratio)
-	return p.place.Revision != 0 && others.share() < p.share()/2 && p.differs(others) >= alarmEvidence*0.75
-}
-
 // others returns the requests at a place's endpoint and backend that are of other nodes, revisions or
 // consumers. here has those of the place.
 func (w *window) others(place subject, here ratio) ratio {
@@ -310,19 +284,24 @@ func (w *window) others(place subject, here ratio) ratio {
 
 // isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
 // makes plausible. A consumer or an endpoint may have had few requests to it before.
-func (w *window) isUsualAtBackend(p part) bool {
+func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 	for backend := range w.blamed(p.place) {
 		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
-		if t == nil || p.place == backend.Subject && t.symptom == w.symptom || w.sum(place, anyRow) < 0.6*p.Harmed {
+		if t == nil || w.sum(place, anyRow) < 0.6*p.Harmed {
 			continue
 		}
 		var calls ratio
-		w.each(place, func(_ *report, r *row) {
+		var first, last time.Time // a job's calls share few clumps
+		w.each(place, func(p *report, r *row) {
+			first, last = cmp.Or(first, p.at), p.at
 			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
 				calls.Harmed += r.n
 			}
 		})
-		return calls.above(t.expected())/t.dispersion(calls.Requests, w.length()) < alarmEvidence
+		if t.isFlaky() && w.length() < blockLength+exportInterval && calls.share()*w.seconds < longClump.Seconds() {
+			return true
+		}
+		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, last.Sub(first)) < alarmEvidence
 	}
 	return false
 }
@@ -336,118 +315,4 @@ func (w *window) blamed(place subject) map[*profile]bool {
 		}
 	}
 	return backends
-}
-
-// review moves a cause to a place that explains its recent harm better.
-func (j *judge) review(g *group, c *cause, now time.Time) {
-	c.reviewed = now
-	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, 200/max(c.all.Harmed, 1)))
-	w := j.window(g, c.symptom, latest(c.Onset, now.Add(-max(blockLength, enough))))
-	all, _ := w.requests(c.Place)
-	current := ratio{all, w.sum(c.Place, anyRow)}
-	if c.Symptom.Class.mayBeStrangers() && w.hasShrunk(c, current) {
-		c.over = true // strangers may be all that is left, so that endpoint is tested anew
-		return
-	}
-	score := ratio{all, current.excess(c.Usual)}.above(0.001) - cost(c.Place)
-	for _, p := range w.explain() {
-		if p.place != c.Place && p.score > 1.05*score+3 && w.holds(p, c) {
-			w.takeOver(p, now)
-			return
-		}
-	}
-}
-
-// hasShrunk reports whether a cause that harmed several endpoints is over at all but one. current has
-// the window's requests of its place.
-func (w *window) hasShrunk(c *cause, current ratio) bool {
-	by := map[*profile]ratio{}
-	var worst *profile
-	w.each(c.Place, func(_ *report, r *row) {
-		add := ratio{Requests: r.n}
-		if r.owner == c {
-			add.Harmed = r.n
-		}
-		if by[r.endpoint] = by[r.endpoint].plus(add); by[r.endpoint].Harmed > by[worst].Harmed {
-			worst = r.endpoint
-		}
-	})
-	if c.subjects[worst] == nil {
-		return false
-	}
-	was, is := c.all.minus(*c.subjects[worst]), current.minus(by[worst])
-	return was.above(c.Usual) >= alarmEvidence && is.evidence(c.Usual, max(was.share()/2, c.Usual)) >= recoveryEvidence
-}
-
-// holds reports whether a part has most of a cause's harm.
-func (w *window) holds(p part, c *cause) bool {
-	owned := func(r placedRow) bool { return r.owner == c }
-	all, _ := w.requests(c.Place)
-	here := ratio{all, w.sum(c.Place, owned)}
-	harm := here.excess(c.Usual)
-	return c.Place == p.place || harm > 0 && w.sum(p.place, owned) >= 0.7*harm && (p.share() >= here.share()/3 || !w.isApart(c.Place, here))
-}
-
-// isApart reports whether a node, a revision or a consumer has far more harm than the others have at
-// the same endpoint or backend. Harm elsewhere then has another cause.
-func (w *window) isApart(place subject, here ratio) bool {
-	others := w.others(place, here)
-	return others.Requests > 0 && others.share() < here.share()/3
-}
-
-// takeOver moves the oldest cause whose harm a part holds to that part, and ends the other such causes.
-// It reports whether there was one.
-func (w *window) takeOver(p part, now time.Time) bool {
-	var heir *cause
-	for _, c := range w.group.causes {
-		switch {
-		case c.symptom != w.symptom || c.over || c.Rate > 0 || !w.holds(p, c):
-		case heir == nil:
-			heir = c
-		default:
-			c.over, c.until = true, now
-		}
-	}
-	if heir != nil {
-		if heir.Place != p.place {
-			heir.move(p)
-		}
-		w.claim(heir, now)
-	}
-	return heir != nil
-}
-
-// claim gives a cause the rows of its place, and ends the episodes that they were part of.
-func (w *window) claim(c *cause, now time.Time) {
-	c.forget()
-	calm := func(s *profile, harmed bool) {
-		if w.symptom.Class.mayBeStrangers() && s.Subject.Consumer == "" {
-			s.Volume.fall = fall{}
-		}
-		if t := s.tracker(w.symptom); t != nil && harmed {
-			t.episode, t.block, s.harmed = nil, 0, now
-			if s.Latency != nil {
-				s.Latency.held = histogram{}
-			}
-		}
-	}
-	var first ratio // each node's first report began before the harm
-	w.each(c.Place, func(p *report, r *row) {
-		if r.symptom == w.symptom && r.owner != nil && r.owner.over {
-			r.owner = c // the cause that has ended keeps its count
-		}
-		if c.count(p, r); r.owner == c {
-			calm(w.group.profile, true)
-			p.each(r, calm)
-		}
-		if p.at.Sub(w.reports[0].at) < exportInterval-time.Second {
-			first = c.step
-		}
-	})
-	c.seconds = w.seconds
-	c.recent, c.recentSeconds, c.step, c.reviewed = c.step, c.seconds, ratio{}, now
-	if later := c.recent.minus(first); later.Harmed >= 5 {
-		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
-	}
-	c.assess()
 }

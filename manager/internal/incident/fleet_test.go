@@ -50,6 +50,7 @@ type simNode struct {
 	exported time.Time
 	pending  []request
 	silent   bool
+	canary   binnacle.Revision // replaces that of the fleet
 }
 
 // A route is the traffic to one path. An empty path matches no endpoint.
@@ -167,7 +168,7 @@ func (f *fleet) second() {
 
 // export sends a node's requests as the live activity does.
 func (f *fleet) export(n *simNode) {
-	x := &tally.Export{Group: simGroup, Node: n.id, Revision: f.revision, Since: n.exported, Until: f.now}
+	x := &tally.Export{Group: simGroup, Node: n.id, Revision: cmp.Or(n.canary, f.revision), Since: n.exported, Until: f.now}
 	if x.Until.Sub(x.Since) > 3*f.interval { // it is late
 		x.Since, n.pending = x.Until, nil
 	}
@@ -177,7 +178,7 @@ func (f *fleet) export(n *simNode) {
 		k := tally.Key{Method: "GET", Route: r.route.path, Status: status, Outcome: binnacle.OutcomeOf(status, "")}
 		latency := []tally.Bucket{{Index: tally.BucketOf(took), N: 1}}
 		x.Responses = append(x.Responses, tally.Timed{Count: tally.Count{Key: k, N: 1}, Latency: latency})
-		if r.route.consumer != "" && r.reason != reason.APIKeyInvalid {
+		if r.route.consumer != "" && r.reason != reason.APIKeyInvalid && r.reason != reason.UnknownKey {
 			counter.Add(usage.Request{Consumer: r.route.consumer, Endpoint: &usage.Endpoint{Method: "GET", Route: k.Route}, Status: status, Reason: r.reason, Took: took, End: f.now})
 		}
 		if k.Reason, k.Derived, k.Empty = r.reason, r.derived, r.empty; r.backend {

@@ -86,8 +86,9 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		},
 		func(in *incident) bool { return len(in.findings) > 0 && sharesKey(in) },
 		func(in *incident) bool { return in.findings.includes(f) },
-		func(in *incident) bool { // another consumer's invalid key is another cause
-			return sharesKey(in) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
+		func(in *incident) bool { // another consumer's invalid key is another cause, and so are rejections after failures
+			alike := func(c cause) bool { return c.Symptom.Class.mayBeStrangers() == f.Symptom.Class.mayBeStrangers() }
+			return sharesKey(in) && slices.ContainsFunc(in.worst.Causes, alike) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
 		},
 	} {
 		if i := slices.IndexFunc(w.incidents, fits); i >= 0 {

@@ -51,11 +51,9 @@ type group struct {
 	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
 	weight, seconds float64
 	causes          []*cause
-	// revised is when a node last changed its revision, and revision is that of the latest export.
-	revised  time.Time
-	revision binnacle.Revision
-	// mixed says that the gateways run several revisions.
-	mixed bool
+	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
+	revision, newest  binnacle.Revision
+	revised, compared time.Time
 }
 
 // A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.
@@ -174,10 +172,10 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	s := g.sender(x.Node, now)
 	p := &report{at: now, group: g, node: j.profile(g, subject{Node: x.Node})}
 	if x.Revision != s.revision && !s.until.IsZero() {
-		g.revised = now
+		g.revision, g.revised = x.Revision, now
 	}
-	if g.revision, s.revision = x.Revision, x.Revision; x.Revision != 0 {
-		p.revision = j.profile(g, subject{Revision: x.Revision})
+	if g.revision, s.revision = cmp.Or(g.revision, x.Revision), x.Revision; x.Revision != 0 {
+		p.revision, g.newest = j.profile(g, subject{Revision: x.Revision}), max(g.newest, x.Revision)
 	}
 	j.splitter.split(x, p, s.usage)
 	var requests float64
@@ -253,8 +251,8 @@ type alarm struct {
 	tracker  *tracker
 	onset    time.Time
 	evidence float64
-	// unproven says that the symptom may be the work of strangers, unless only one revision has it.
-	unproven bool
+	// ofClients is the evidence that the requests are not those of strangers.
+	ofClients float64
 }
 
 // judge takes one tick, and returns all causes that last or have just ended. whole says whether
@@ -266,10 +264,11 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			for _, c := range g.causes {
 				c.follow(g, now)
 			}
-			g.endWithBackends()
+			g.endTogether()
 			alarms := g.test(now, whole[name])
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)
+			j.compareRevisions(g, now)
 			j.findSilences(g, now)
 			g.seconds = 0
 		}
@@ -287,10 +286,6 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 
 // test takes the step of each subject of a group.
 func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
-	g.mixed = false
-	for _, s := range g.senders {
-		g.mixed = g.mixed || s.revision != g.revision && now.Sub(s.heard) <= reportDelay
-	}
 	for _, p := range g.all {
 		if p.step.requests > 0 {
 			p.First, p.Last = cmp.Or(p.First, now), now
@@ -304,7 +299,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		}
 		for _, t := range p.Trackers {
 			if t.excused > 0 && p.isCrowdedOut() {
-				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, false})
+				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, certain})
 			}
 			if t.step == 0 && t.episode == nil {
 				continue
@@ -312,10 +307,10 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.observe(p, seconds, now); t.episode == nil {
 				continue
 			}
-			if c, evidence := t.alarm(now); c != nil && g.harms(p, t, c, now) {
-				alarms = append(alarms, alarm{p, t, c.onset, evidence, false})
-			} else if c != nil && t.episode != nil && g.mixed {
-				alarms = append(alarms, alarm{p, t, c.onset, 0, true})
+			if c, evidence := t.alarm(now); c != nil {
+				if ofClients, ok := g.harms(p, t, c, now); ok {
+					alarms = append(alarms, alarm{p, t, c.onset, evidence, ofClients})
+				}
 			}
 		}
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
@@ -347,39 +342,6 @@ func (p *profile) learn(length time.Duration, now time.Time) {
 	}
 	p.Seen = p.Seen.aged(length).plus(momentsOf(ratio{Requests: p.block}))
 	p.block, p.blockStart = 0, now
-}
-
-// harms reports whether the requests of an alarm are those of clients who were being served. It
-// excuses those that prove to be the work of strangers.
-func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) bool {
-	if !t.Symptom.Class.mayBeStrangers() {
-		return true
-	}
-	needed := float64(displacedEvidence)
-	if c.Harmed > 2*c.rate*c.whole.seconds { // strangers have come in any case
-		needed *= 1.25
-	} else if c.share() >= max(0.02, 5*t.expected()) {
-		needed = t.Symptom.proof(c.known >= c.Harmed/2, c.spread-t.Usual.Single.share()*c.Requests >= c.Harmed/6)
-	}
-	evidence := p.Volume.displaced(c)
-	if g.isSilent(p) { // the admitted requests are missing anyway
-		evidence = min(evidence, 0)
-	}
-	// Thin traffic cannot prove that it is still there.
-	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
-	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {
-		t.excuse(c)
-	}
-	return evidence >= needed && t.episode != nil
-}
-
-// isCrowdedOut reports whether an endpoint's steady traffic is no longer admitted, while rejections go
-// on. Beside many strangers, the share of rejections shows that much later.
-func (p *profile) isCrowdedOut() bool {
-	f := &p.Volume.fall
-	t := f.telling()
-	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= 14 && f.loss() >= 0.9 && t.requests-t.admitted >= f.rate*t.seconds &&
-		p.Volume.isSteady() && p.Volume.fallen() >= 11
 }
 
 // reporting counts the groups whose gateways report.

@@ -112,8 +112,9 @@ type splitter struct {
 	endpoints map[*profile]*served
 	order     []*served
 	rows      []row
-	// long has the calls that can have made a request slow, in order of their routes.
-	long []*tally.Timed
+	// long has the calls that can have made a request slow, and failed those that failed, in order of their routes.
+	long   []*tally.Timed
+	failed []*tally.Count
 }
 
 // served holds the requests of one endpoint in one export.
@@ -133,7 +134,7 @@ func (s *splitter) split(x *tally.Export, p *report, consumers []*usage.Report) 
 		s.endpoints = map[*profile]*served{}
 	}
 	clear(s.endpoints)
-	s.report, s.order, s.rows, s.long = p, s.order[:0], s.rows[:0], s.long[:0]
+	s.report, s.order, s.rows, s.long, s.failed = p, s.order[:0], s.rows[:0], s.long[:0], s.failed[:0]
 	for i := range x.Responses {
 		s.addResponse(&x.Responses[i])
 	}
@@ -144,16 +145,16 @@ func (s *splitter) split(x *tally.Export, p *report, consumers []*usage.Report) 
 		}
 	}
 	slices.SortStableFunc(s.long, func(a, b *tally.Timed) int { return cmp.Compare(a.Route, b.Route) })
-	failedCalls := map[[2]string][]tally.Count{}
-	for _, c := range x.FailedCalls {
-		k := [2]string{c.Route, string(c.Backend)}
-		failedCalls[k] = append(failedCalls[k], c)
+	for i := range x.FailedCalls {
+		c := &x.FailedCalls[i]
+		s.failed = append(s.failed, c)
 		if r := p.group.routes[c.Route]; r != nil && !c.Reason.Is(reason.NotTheBackend) && (c.Status == 0 || c.Status >= http.StatusInternalServerError) {
 			r.lastFailure = c.Key
 		}
 	}
+	slices.SortStableFunc(s.failed, func(a, b *tally.Count) int { return cmp.Compare(a.Route, b.Route) })
 	for _, c := range x.Irregular {
-		s.addIrregular(c, slices.Concat(failedCalls[[2]string{c.Route, string(c.Backend)}], failedCalls[[2]string{"", string(c.Backend)}]))
+		s.addIrregular(c, s.callBehind(&c))
 	}
 	for _, e := range s.order {
 		s.addSlow(e)
@@ -219,16 +220,26 @@ func (s *splitter) called(r *routeCalls, id binnacle.BackendID) *profile {
 	return p
 }
 
-// addIrregular gives requests their symptom. calls has the failed calls to the backend that is to blame.
-func (s *splitter) addIrregular(c tally.Count, calls []tally.Count) {
-	e := s.of(c.Method, c.Route)
-	var call tally.Count
-	for _, k := range calls {
-		fits := c.Reason == reason.Incomplete || k.Reason == c.Reason && reason.Explains(k.Status, c.Status)
-		if fits && c.Backend != "" && (k.Status == c.Status || k.N > call.N && call.Status != c.Status) {
-			call = k
+// callBehind returns the failed call that best explains some requests, or zero. Not all calls have a route.
+func (s *splitter) callBehind(c *tally.Count) (call tally.Count) {
+	if c.Backend == "" {
+		return call
+	}
+	for _, route := range [...]string{c.Route, ""} {
+		for i := sort.Search(len(s.failed), func(i int) bool { return s.failed[i].Route >= route }); i < len(s.failed) && s.failed[i].Route == route; i++ {
+			k := s.failed[i]
+			fits := k.Backend == c.Backend && (c.Reason == reason.Incomplete || k.Reason == c.Reason && reason.Explains(k.Status, c.Status))
+			if fits && (k.Status == c.Status || k.N > call.N && call.Status != c.Status) {
+				call = *k
+			}
 		}
 	}
+	return call
+}
+
+// addIrregular gives requests their symptom. call is the failed call behind them, or zero.
+func (s *splitter) addIrregular(c, call tally.Count) {
+	e := s.of(c.Method, c.Route)
 	r := row{endpoint: e.endpoint, n: c.N, status: int32(c.Status)}
 	if e.endpoint != nil {
 		rt := e.endpoint.route

@@ -11,8 +11,12 @@ const (
 	// alarmEvidence is the log-likelihood ratio that raises an alarm. A chart reaches it by chance
 	// at most once in e^16, or nine million, of its starts.
 	alarmEvidence = 16
+	// leastHarmed is the number of unusual requests from which harm matters.
+	leastHarmed = 12.0
 	// clumpTicks covers the reports that one short clump of failures can be part of.
 	clumpTicks = 6
+	// longClump is how long the clumps of a flaky backend may last within a block.
+	longClump = 8 * time.Second
 	// undecidedFor is how long a rise that raises no alarm is kept from being learned.
 	undecidedFor = 20 * time.Minute
 )
@@ -153,6 +157,8 @@ func (t *tracker) expected() float64 {
 	return min(p, 0.999)
 }
 
+func (t *tracker) isFlaky() bool { return t.Usual.Single.share() >= 0.002 }
+
 // dispersion returns how many times the variance of n requests over a time exceeds that of
 // independent ones. Until there is enough history, a share is assumed to vary by its own size.
 func (t *tracker) dispersion(n float64, d time.Duration) float64 {
@@ -163,7 +169,7 @@ func (t *tracker) dispersion(n float64, d time.Duration) float64 {
 		variance = max(variance, t.like.Usual.variance()*min(1, p/max(t.like.Usual.Single.share(), 1e-9)))
 	}
 	variance = 1.5*variance + assumed + 0.02*t.excused*t.excused*(1-t.excused)
-	dispersion := 1 + max(0, inBlock(n, d)-1)*min(1, variance/(p*(1-p)))
+	dispersion := 1 + max(0, inBlock(n, d)-1)*min(longClump.Seconds()/blockLength.Seconds(), variance/(p*(1-p)))
 	if first, _ := t.Symptom.prior(); first == 1 { // only the history says what is usual, and it is a sample too
 		dispersion += n / (2*t.Usual.Single.Requests + 1) * min(1, 4*p)
 	}
@@ -210,6 +216,17 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 	if t.episode == nil {
 		t.Usual = t.Usual.plus(e.held)
 	}
+}
+
+// highest returns the chart with the highest sum.
+func (e *episode) highest() *chart {
+	c := &e.charts[0]
+	for i := range e.charts {
+		if e.charts[i].sum > c.sum {
+			c = &e.charts[i]
+		}
+	}
+	return c
 }
 
 // clump adds a tick's harmed requests, and returns those of the last clumpTicks.
@@ -276,7 +293,7 @@ func (t *tracker) hadLuck(r ratio, d time.Duration, dispersion float64) bool {
 
 // matters reports whether enough requests are harmed, and twice as many as usual.
 func (t *tracker) matters(r ratio) bool {
-	usual, least := t.expected(), 12.0
+	usual, least := t.expected(), leastHarmed
 	if r.share() >= 0.8 {
 		least /= 2
 	}

@@ -2,8 +2,11 @@ package incident
 
 import (
 	"math"
+	"net/http"
 	"slices"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
 // A silence is a cause whose requests no longer reach their place. Either they do not arrive, or they
@@ -31,8 +34,11 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
+		if dbgOn && f.sum > 30 && p.Subject.isEndpoint() && now.Unix()%60 == 0 {
+			println("SIL", now.String(), p.Subject.Route, f.loss(), p.Volume.fallen(), p.Volume.variation(), p.Volume.isSteady(), p.calledAt(f.onset), f.beganAbout(g.revised), g.isPassing(p))
+		}
 		if f.sum < partEvidence/2 || f.loss() < 0.8 || f.lost() < 12 || now.Sub(f.onset) < exportInterval-tick || p.Volume.fallen() < 12 ||
-			f.added(f.whole) >= f.lost()/3 || now.Sub(f.onset) > keepRows*2/3 || !p.Volume.isSteady() || p.Volume.Day.Count < 15 {
+			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || !p.Volume.isSteady() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
 			continue
 		}
 		if p.Subject.isEndpoint() {
@@ -68,7 +74,7 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 			return false
 		}
 	}
-	return f.sum >= alarmEvidence && f.loss() >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
+	return f.sum >= alarmEvidence && max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
 		f.added(f.whole) < f.lost()/3 && f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
 }
 
@@ -84,7 +90,7 @@ func (g *group) mayHaveRemoved(p *profile) bool {
 // isPassing reports whether an endpoint's part of its group's traffic was well above that of the last
 // hours. Such traffic is that of a job, which ends.
 func (g *group) isPassing(p *profile) bool {
-	return p.Volume.fall.rate/g.Volume.Level.perSecond() > 1.4*p.Volume.Day.Count/g.Volume.Day.Count
+	return p.Volume.fall.rate/g.Volume.Level.perSecond() > min(1.4, 1.1+3/math.Sqrt(p.Volume.Level.Count))*p.Volume.Day.Count/g.Volume.Day.Count
 }
 
 // findReplaced begins a silence at subjects whose requests have turned into rejections: those rose
@@ -109,11 +115,52 @@ func (j *judge) findReplaced(g *group, silent []*profile, now time.Time) {
 		most = 1.6
 	}
 	if s == nil || lostRate < usual/4 || min(lost, added) < max(lost/2, 3.5*math.Sqrt(usual*f.whole.seconds+1)) || added > most*lost+3*math.Sqrt(lost) {
-		return
+		if s, usual = j.behindScanner(g, busiest, lost); s == nil {
+			return
+		}
+	}
+	if busiest.Subject.Consumer != "" {
+		// A stranger who tries all endpoints is rejected at those of the consumer too.
+		var all float64
+		if usual, all = j.rejections(g, s, f.onset); all > 1.5*usual*f.whole.seconds+3*lost {
+			return
+		}
 	}
 	for _, p := range silent[:min(len(silent), maxListed)] {
 		j.beginSilence(g, p, *s, usual, now)
 	}
+}
+
+// rejections returns the rate of a symptom's requests without a consumer before an onset, and their number since.
+func (j *judge) rejections(g *group, s *symptom, onset time.Time) (before, since float64) {
+	count := func(w *window) (n float64) {
+		for _, p := range w.reports {
+			for i := range p.rows {
+				if r := &p.rows[i]; r.symptom == s && r.consumer == nil {
+					n += r.n
+				}
+			}
+		}
+		return n
+	}
+	earlier := j.window(g, nil, onset.Add(-time.Minute))
+	earlier.endBefore(onset)
+	return count(earlier) / max(earlier.seconds, 1), count(j.window(g, nil, onset))
+}
+
+// behindScanner returns the symptom of requests without a route, and the rate of those that are a scanner's,
+// if they can include what an endpoint has lost. Their rise does not show then, so the endpoint's steady
+// traffic must have stopped with a new revision.
+func (j *judge) behindScanner(g *group, p *profile, lost float64) (*symptom, float64) {
+	f := &p.Volume.fall
+	if !p.Subject.isEndpoint() || !f.beganAbout(g.revised) || p.Volume.fallen() < alarmEvidence || f.loss() < 0.95 {
+		return nil, 0
+	}
+	s := j.intern(symptom{Class: rejected, Reason: reason.NoRoute, Status: http.StatusNotFound})
+	if _, n := j.rejections(g, s, f.onset); n >= lost {
+		return s, (n - lost) / f.whole.seconds
+	}
+	return nil, 0
 }
 
 // replacement returns the symptom that rose most at the onset among those that the silent subjects'
@@ -122,7 +169,7 @@ func (j *judge) findReplaced(g *group, silent []*profile, now time.Time) {
 func (j *judge) replacement(g *group, silent []*profile, onset, now time.Time) (best *symptom, added, usual float64) {
 	onset = onset.Add(-tick + tickDelay)
 	since := onset.Add(-min(max(5*now.Sub(onset), 2*time.Minute), keepRows))
-	before, after := map[*symptom]float64{}, map[*symptom]float64{}
+	before, lately, after := map[*symptom]float64{}, map[*symptom]float64{}, map[*symptom]float64{}
 	called, seconds := map[*profile]float64{}, 0.0 // the requests of the silent consumers before, by endpoint
 	var rows []placedRow
 	for _, p := range j.reports {
@@ -149,7 +196,9 @@ func (j *judge) replacement(g *group, silent []*profile, onset, now time.Time) (
 		case !r.unmatched() && called[r.endpoint] == 0:
 			continue
 		case r.at.Before(onset):
-			before[r.symptom] += n
+			if before[r.symptom] += n; onset.Sub(r.at) < blockLength && onset.Sub(r.at) >= exportInterval {
+				lately[r.symptom] += n
+			}
 			taken[k] -= n * now.Sub(onset).Seconds() / max(seconds, 1)
 			continue
 		case !r.unmatched(): // a consumer's rejections are where its requests were
@@ -160,7 +209,7 @@ func (j *judge) replacement(g *group, silent []*profile, onset, now time.Time) (
 		}
 	}
 	for s, n := range after {
-		rate := (before[s] + 2*math.Sqrt(before[s])) / max(seconds, 1)
+		rate := max((before[s]+2*math.Sqrt(before[s]))/max(seconds, 1), lately[s]/(blockLength-exportInterval).Seconds())
 		more := n - rate*now.Sub(onset).Seconds()
 		// A rise that began much later has another cause.
 		if more > added && seconds >= exportInterval.Seconds()-1 && (now.Sub(onset) < blockLength || early[s]-rate*middle.Sub(onset).Seconds() >= more/5) {
@@ -220,6 +269,10 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	c.assessSilence(g)
 	if c.Symptom.Class != missing {
 		// This is the cumulative sum for Poisson counts, of the usual rate against that with half of the requests.
+		// A stranger who leaves takes more requests away than the clients could.
+		if rate := step.Harmed / max(g.seconds, 1e-9); (c.Usual/3-rate)*g.seconds > 3 {
+			c.Usual, c.recovery = c.Usual/3, 0
+		}
 		usual := max(c.Usual, c.Rate/20)
 		c.recovery = max(0, c.recovery+c.Rate/2*g.seconds-step.Harmed*math.Log(1+c.Rate/2/usual))
 		c.over = share < 0.5 || c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
@@ -260,17 +313,7 @@ func (c *cause) describeSilence(f *finding) {
 	}
 }
 
-// lockedOut returns the consumers that have fallen silent since credentials began to be rejected,
-// with the requests that each has lost. Rejected requests have no consumer.
-func (g *group) lockedOut(c *cause) map[string]float64 {
-	for _, p := range g.consumers {
-		if f := &p.Volume.fall; f.loss() >= 0.9 && f.beganAbout(c.Onset) && p.Volume.fallen() >= partEvidence && f.lost() <= 1.5*c.harmed {
-			c.consumers[p] = max(c.consumers[p], f.lost())
-		}
-	}
-	found := map[string]float64{}
-	for p, n := range c.consumers {
-		found[p.Subject.Consumer] = n
-	}
-	return found
+// calledAt reports whether a subject still had requests about a time, as far as its rate can tell.
+func (p *profile) calledAt(t time.Time) bool {
+	return t.Sub(p.Last).Seconds() <= 2*exportInterval.Seconds()+4/p.Volume.Level.perSecond()
 }

@@ -55,6 +55,15 @@ func failAll(routes []*route, fail func(int) failure) func() {
 	}
 }
 
+func onFirstNode(fail func(int) failure) func(int) failure {
+	return func(node int) failure {
+		if node == 0 {
+			return fail(node)
+		}
+		return failure{}
+	}
+}
+
 func TestIncidentsAreNamed(t *testing.T) {
 	const promise, short, long = 30 * time.Second, 15 * time.Second, 3 * time.Minute
 	for _, tt := range []struct {
@@ -197,6 +206,18 @@ func TestIncidentsAreNamed(t *testing.T) {
 			routes := f.manyRoutes(3, 10)
 			return func() { routes[0].rate, routes[1].rate, routes[2].rate = 0.1, 0, 0 }
 		}, `o requests to (group shop|GET /e0, GET /e1 and GET /e2) have arrived`},
+		{"some rejections on a canary", long, time.Minute, func(f *fleet) func() {
+			*f = *newFleet(f.t, f.rand.Uint64(), 3)
+			f.restart()
+			r := f.route("/a", 20)
+			f.revision = 1
+			return func() { f.nodes[0].canary, r.fail = 2, onFirstNode(f.share(0.12, tokenMissing)) }
+		}, `rejected since .*, only with revision 2 on gw-1: token missing\.`},
+		{"a removed route behind a scanner", long, promise + exportInterval, func(f *fleet) func() {
+			r, lost := f.manyRoutes(2, 2)[0], f.route("", 30)
+			f.revision, lost.fail = 1, f.share(1, noRoute)
+			return func() { f.revision, r.rate, lost.rate = 2, 0, 32 }
+		}, `^All requests to GET /e0 have been rejected since .*: no route\.`},
 		{"a removed route", long, promise, func(f *fleet) func() {
 			r, lost := f.manyRoutes(2, 5)[0], f.route("", 1)
 			lost.fail = f.share(1, noRoute)
@@ -267,6 +288,26 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 				paths.rate, login.rate = 0, 0
 				if age%(5*time.Minute) > 4*time.Minute {
 					paths.rate, login.rate = 30, 10
+				}
+			}
+		}},
+		{"a stranger who tries a key at every endpoint", 15 * time.Minute, func(f *fleet) func(time.Duration) {
+			for i, r := range f.manyRoutes(20, 0) {
+				r.rate = 10 / float64(i+1)
+			}
+			probes := f.manyRoutes(20, 0)
+			failAll(probes, f.share(1, unknownKey))()
+			return func(age time.Duration) {
+				for i := 0; age == 5*time.Minute && i < len(probes); i++ {
+					probes[i].rate = 0.1
+				}
+			}
+		}},
+		{"a client that is always rejected on the canary", 10 * time.Minute, func(f *fleet) func(time.Duration) {
+			f.revision, f.route("/a", 15).fail = 1, onFirstNode(f.share(0.3, unknownKey))
+			return func(age time.Duration) {
+				if age == 5*time.Minute {
+					f.nodes[0].canary = 2
 				}
 			}
 		}},
@@ -659,6 +700,24 @@ func TestConsumerThatHasFinishedIsNotHarmed(t *testing.T) {
 		f.hold(1, time.Minute)
 		if in := f.watcher.Current()[0]; len(in.Consumers) != 1 || in.Consumers[0].Name != "acme" {
 			f.t.Errorf("got %+v; want only acme", in.Consumers)
+		}
+	})
+}
+
+func TestRotatedKeyNamesItsConsumers(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		var routes []*route
+		for i, name := range []string{"acme", "globex", "initech", "umbrella"} {
+			hit, spared := f.route("/a", 4/float64(1+i*i)), f.route("/b", 5)
+			hit.consumer, spared.consumer, routes = name, name, append(routes, hit)
+		}
+		f.route("/b", 5).consumer = "bystander"
+		f.hold(0, 3*time.Minute)
+		failAll(routes, f.share(1, unknownKey))()
+		f.await(1, 30*time.Second)
+		f.hold(1, time.Minute)
+		if in := f.watcher.Current()[0]; in.ConsumerCount != 4 || in.Consumers[0].Name != "acme" {
+			f.t.Errorf("got %d consumers, %v; want 4, and acme first", in.ConsumerCount, in.Consumers)
 		}
 	})
 }

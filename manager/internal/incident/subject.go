@@ -2,7 +2,6 @@ package incident
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -127,8 +126,8 @@ func (p *profile) suspects(s *symptom) bool {
 	if t == nil || t.episode == nil {
 		return p.excuses(s)
 	}
-	c := slices.MaxFunc(t.episode.charts[:], func(a, b chart) int { return cmp.Compare(a.sum, b.sum) })
-	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(&c) < 2
+	c := t.episode.highest()
+	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(c) < 2
 }
 
 // count adds requests with a symptom to this step.

@@ -84,20 +84,6 @@ func (s *symptom) ofCredentials() bool {
 	return s.Reason != reason.BackendStatus && (s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden)
 }
 
-// proof returns the evidence that rejections need before they count as displacing other requests.
-// known says that they are of consumers, and spread that they are at several endpoints. Strangers
-// have no consumer, and those with a credential seldom follow the traffic.
-func (s *symptom) proof(known, spread bool) float64 {
-	missing := s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing
-	switch {
-	case s.Status != http.StatusTooManyRequests && (spread && !missing || known && s.Status != http.StatusNotFound):
-		return -1.5
-	case known:
-		return displacedEvidence / 2
-	}
-	return displacedEvidence
-}
-
 // prior returns the share that is plausible without any history, and the least that is ever assumed.
 func (s *symptom) prior() (first, least float64) {
 	switch s.Class {

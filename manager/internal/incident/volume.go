@@ -106,6 +106,9 @@ func (f *fall) beganAbout(t time.Time) bool {
 	return f.onset.Sub(t).Abs().Seconds() <= 2*exportInterval.Seconds()+4/f.rate
 }
 
+// isRecent reports whether the rate before a fall still says what to expect.
+func (f *fall) isRecent() bool { return f.whole.seconds <= (keepRows * 2 / 3).Seconds() }
+
 // before returns the rate that the next minutes are expected to have.
 func (v *volume) before() float64 {
 	if v.Level.Seconds == 0 {

@@ -38,6 +38,13 @@ type direct struct {
 	usage  usage.Report
 	rows   map[row]int
 	report tally.Report
+	points []point
+}
+
+// point is the increase of one series.
+type point struct {
+	signal tally.Signal
+	tally.Count
 }
 
 type directNode struct {
@@ -129,9 +136,27 @@ func (d *direct) flush(n *directNode, now time.Duration) {
 	if !d.stock {
 		sent = sent.With(tally.FailedRequests).With(tally.FailedCalls)
 	}
+	for _, p := range d.points {
+		d.report.Add(p.signal, p.Count)
+	}
+	d.points = d.points[:0]
 	d.report.Explain(sent, d.calls)
 	x.Irregular, x.FailedCalls = d.report.Irregular, d.report.Suspects()
 	d.to.Observe(x)
+}
+
+// add counts a request or a call in its series, unless a report would leave it out.
+func (d *direct) add(s tally.Signal, c tally.Count) {
+	if s == tally.Responses && c.Status == http.StatusOK {
+		return
+	}
+	for i := range d.points {
+		if p := &d.points[i]; p.signal == s && p.Key == c.Key {
+			p.N += c.N
+			return
+		}
+	}
+	d.points = append(d.points, point{s, c})
 }
 
 // calls reports whether the export has a call of a route to a backend.
@@ -150,7 +175,7 @@ func (d *direct) count(n *directNode, r *fleet.Request, took time.Duration) {
 	e, k := r.Endpoint, r.Key()
 	c := tally.Count{Key: tally.Key{Method: k.Method, Route: k.Route, Status: k.Status, Outcome: binnacle.OutcomeOf(k.Status, "")}, N: 1}
 	d.time(&d.export.Responses, row{e, nil, k.Status}, &c, took)
-	d.report.Add(tally.Responses, c)
+	d.add(tally.Responses, c)
 	for i := 0; r.Refusal.Status == 0 && i < len(r.Calls); i++ {
 		d.countCall(e, e.Backends[i], r.Calls[i])
 	}
@@ -158,9 +183,9 @@ func (d *direct) count(n *directNode, r *fleet.Request, took time.Duration) {
 		return
 	}
 	if c.Reason = k.Reason; k.Reason != "" {
-		d.report.Add(tally.FailedRequests, c)
+		d.add(tally.FailedRequests, c)
 	} else if isEmpty(r) {
-		d.report.Add(tally.Empty, c)
+		d.add(tally.Empty, c)
 	}
 	if e != nil && e.Protected && r.Caller.Name != "" {
 		counted := n.endpoints[e]
@@ -187,11 +212,11 @@ func (d *direct) countCall(e *fleet.Endpoint, b *fleet.Backend, call fleet.Call)
 		if c.ErrorType = errorTypes[call.Fault]; call.Status >= http.StatusBadRequest {
 			c.ErrorType = strconv.Itoa(call.Status)
 		}
-		d.report.Add(tally.FailedCalls, tally.Count{Key: tally.Key{Backend: c.Backend, Reason: call.Failure()}, N: 1})
+		d.add(tally.FailedCalls, tally.Count{Key: tally.Key{Backend: c.Backend, Reason: call.Failure()}, N: 1})
 	case call.Fault == reason.BackendTimeout:
-		d.report.Add(tally.StockTimeouts, c)
+		d.add(tally.StockTimeouts, c)
 	}
-	d.report.Add(tally.Calls, c)
+	d.add(tally.Calls, c)
 }
 
 // time adds a duration to its entry of list.

@@ -196,7 +196,7 @@ func (r *result) note(w *world, at time.Duration, what, truth string, shownAt ti
 	line := fmt.Sprintf("%s: seed %d at %v: %s", what, w.seed, at.Round(time.Second), truth)
 	for _, e := range episodes[:min(len(episodes), 4)] {
 		in := e.at(shownAt)
-		line += fmt.Sprintf(" || %v for %v, %s %s %v %v: %s", e.from.Round(time.Second), e.to-e.from, in.Severity, in.Key, in.Backends, in.Nodes,
+		line += fmt.Sprintf(" || %v for %v, %s %s %v %v %v: %s", e.from.Round(time.Second), e.to-e.from, in.Severity, in.Key, in.Backends, in.Nodes, in.Consumers,
 			in.Sentence(func(t time.Time) string { return t.Sub(w.begin).Round(time.Second).String() }))
 	}
 	r.notes = append(r.notes, line)

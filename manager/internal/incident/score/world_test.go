@@ -166,6 +166,15 @@ func (w *world) planMess() {
 				w.rollouts = append(w.rollouts, &rollout{span: f.span})
 			}
 		}},
+		{"prober", m, 30 * m, func(d dice, f *flow) { // tries a credential at every endpoint
+			rejected := refuse(http.StatusUnauthorized, oneOf(d, reason.APIKeyInvalid, reason.UnknownKey, reason.APIKeyMissing))
+			endpoints := slices.DeleteFunc(slices.Clone(w.Endpoints), func(e *fleet.Endpoint) bool { return !e.Protected })
+			f.rate, f.draw = between(d, 0.5, 10), func(at time.Duration) *fleet.Request {
+				r := w.WithCalls(w.rng.Rand, &fleet.Request{At: at, Endpoint: oneOf(w.rng, endpoints...), Caller: stranger})
+				rejected(r)
+				return r
+			}
+		}},
 	} {
 		d := newDice(w.seed, 20+uint64(i))
 		for at := time.Duration(0); ; {

@@ -1,0 +1,71 @@
+package incident
+
+import "time"
+
+// A lockout finds the consumers behind rejected credentials. Such requests have no consumer, so it looks
+// for those whose requests to the same endpoints are missing.
+type lockout struct {
+	// rates has the requests per second before the onset.
+	rates map[caller]float64
+	// parts has each consumer's part of the rejected requests.
+	parts map[*profile]float64
+}
+
+type caller struct{ consumer, endpoint *profile }
+
+// ratesBefore returns those of the consumers that were still calling a cause's place at its onset.
+func (j *judge) ratesBefore(g *group, c *cause) map[caller]float64 {
+	w := j.window(g, nil, c.Onset.Add(-3*time.Minute))
+	w.endBefore(c.Onset)
+	rates := map[caller]float64{}
+	_, sent := w.requests(g.Subject)
+	w.each(c.Place, func(_ *report, r *row) {
+		if r.consumer != nil && r.consumer.calledAt(c.Onset) {
+			rates[caller{r.consumer, r.endpoint}] += r.n * min(1/max(w.seconds, 1), r.consumer.Volume.Long.perSecond()/sent[r.consumer]) // not that of a burst
+		}
+	})
+	return rates
+}
+
+// findLockedOut estimates whose requests a cause rejects. The estimate stands once the rates are too old to tell.
+func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
+	l := &c.lockout
+	if !c.Symptom.ofCredentials() || len(c.consumers) > 0 || now.Sub(c.Onset) > keepRows {
+		l.rates = nil
+		return
+	}
+	if l.rates == nil {
+		l.rates = j.ratesBefore(g, c)
+	}
+	// The first reports began before the harm, and gradual harm shows best at its end.
+	w := j.window(g, c.symptom, c.Onset.Add(now.Sub(c.Onset)/2))
+	seen, expected := map[*profile]float64{}, map[*profile]float64{}
+	isHit := func(endpoint *profile) bool { return c.subjects[endpoint] != nil && c.subjects[endpoint].Harmed > 0 }
+	var all ratio
+	w.each(c.Place, func(_ *report, r *row) {
+		if isHit(r.endpoint) {
+			if seen[r.consumer], all.Requests = seen[r.consumer]+r.n, all.Requests+r.n; r.owner == c {
+				all.Harmed += r.n
+			}
+		}
+	})
+	for k, rate := range l.rates {
+		if isHit(k.endpoint) {
+			expected[k.consumer] += rate * w.seconds
+		}
+	}
+	parts, sum := map[*profile]float64{}, 0.0
+	for p, n := range expected {
+		lost := n - seen[p]
+		// Where nobody gets in, a consumer needs no evidence of its own.
+		if lost >= max(1, n/4) && lost <= 1.5*all.Harmed && (all.share() >= 0.9 && lost >= 0.9*n || p.Volume.evidence(seen[p], seen[p], n, w.seconds) >= partEvidence) {
+			parts[p], sum = lost, sum+lost
+		}
+	}
+	for p := range parts {
+		parts[p] /= max(sum, all.Harmed)
+	}
+	if sum > 0 {
+		l.parts = parts
+	}
+}

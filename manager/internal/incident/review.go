@@ -1,0 +1,118 @@
+package incident
+
+import "time"
+
+// review moves a cause to a place that explains its recent harm better.
+func (j *judge) review(g *group, c *cause, now time.Time) {
+	c.reviewed = now
+	j.findLockedOut(g, c, now)
+	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, 200/max(c.all.Harmed, 1)))
+	w := j.window(g, c.symptom, latest(c.Onset, now.Add(-max(blockLength, enough))))
+	all, _ := w.requests(c.Place)
+	current := ratio{all, w.sum(c.Place, anyRow)}
+	if c.mayBeStrangers() && w.hasShrunk(c, current) {
+		c.over = true // strangers may be all that is left, so that endpoint is tested anew
+		return
+	}
+	score := ratio{all, current.excess(c.Usual)}.above(0.001) - cost(c.Place)
+	for _, p := range w.explain() {
+		if p = w.withoutBystanders(p); p.place != c.Place && p.beats(score) && w.holds(p, c) {
+			w.takeOver(p, now)
+			return
+		}
+	}
+}
+
+// hasShrunk reports whether a cause that harmed several endpoints is over at all but one. current has
+// the window's requests of its place.
+func (w *window) hasShrunk(c *cause, current ratio) bool {
+	by := map[*profile]ratio{}
+	var worst *profile
+	w.each(c.Place, func(_ *report, r *row) {
+		add := ratio{Requests: r.n}
+		if r.owner == c {
+			add.Harmed = r.n
+		}
+		if by[r.endpoint] = by[r.endpoint].plus(add); by[r.endpoint].Harmed > by[worst].Harmed {
+			worst = r.endpoint
+		}
+	})
+	if c.subjects[worst] == nil {
+		return false
+	}
+	was, is := c.all.minus(*c.subjects[worst]), current.minus(by[worst])
+	return was.above(c.Usual) >= alarmEvidence && is.evidence(c.Usual, max(was.share()/2, c.Usual)) >= recoveryEvidence
+}
+
+// holds reports whether a part has most of a cause's harm.
+func (w *window) holds(p part, c *cause) bool {
+	owned := func(r placedRow) bool { return r.owner == c }
+	all, _ := w.requests(c.Place)
+	here := ratio{all, w.sum(c.Place, owned)}
+	harm := here.excess(c.Usual)
+	return c.Place == p.place || harm > 0 && w.sum(p.place, owned) >= 0.7*harm && (p.share() >= here.share()/3 || !w.isApart(c.Place, here))
+}
+
+// isApart reports whether a node, a revision or a consumer has far more harm than the others have at
+// the same endpoint or backend. Harm elsewhere then has another cause.
+func (w *window) isApart(place subject, here ratio) bool {
+	others := w.others(place, here)
+	return others.Requests > 0 && others.share() < here.share()/3
+}
+
+// takeOver moves the oldest cause whose harm a part holds to that part, and ends the other such causes.
+// It reports whether there was one.
+func (w *window) takeOver(p part, now time.Time) bool {
+	var heir *cause
+	for _, c := range w.group.causes {
+		switch {
+		case c.symptom != w.symptom || c.over || c.Rate > 0 || !w.holds(p, c):
+		case heir == nil:
+			heir = c
+		default:
+			c.over, c.until = true, now
+		}
+	}
+	if heir != nil {
+		if heir.Place != p.place {
+			heir.move(p)
+		}
+		w.claim(heir, now)
+	}
+	return heir != nil
+}
+
+// claim gives a cause the rows of its place, and ends the episodes that they were part of.
+func (w *window) claim(c *cause, now time.Time) {
+	c.forget()
+	calm := func(s *profile, harmed bool) {
+		if w.symptom.Class.mayBeStrangers() && s.Subject.Consumer == "" {
+			s.Volume.fall = fall{}
+		}
+		if t := s.tracker(w.symptom); t != nil && harmed {
+			t.episode, t.block, s.harmed = nil, 0, now
+			if s.Latency != nil {
+				s.Latency.held = histogram{}
+			}
+		}
+	}
+	var first ratio // each node's first report began before the harm
+	w.each(c.Place, func(p *report, r *row) {
+		if r.symptom == w.symptom && r.owner != nil && r.owner.over {
+			r.owner = c // the cause that has ended keeps its count
+		}
+		if c.count(p, r); r.owner == c {
+			calm(w.group.profile, true)
+			p.each(r, calm)
+		}
+		if p.at.Sub(w.reports[0].at) < exportInterval-time.Second {
+			first = c.step
+		}
+	})
+	c.seconds = w.seconds
+	c.recent, c.recentSeconds, c.step, c.reviewed = c.step, c.seconds, ratio{}, now
+	if later := c.recent.minus(first); later.Harmed >= 5 {
+		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
+	}
+	c.assess()
+}

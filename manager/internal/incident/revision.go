@@ -1,0 +1,74 @@
+package incident
+
+import (
+	"slices"
+	"time"
+)
+
+// compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers
+// and clumps of failures do not choose a revision, and rollouts are few. So this takes less evidence than an alarm.
+func (j *judge) compareRevisions(g *group, now time.Time) {
+	age := now.Sub(g.revised)
+	if age < exportInterval-tick || age > keepRows || now.Sub(g.compared) < age/6 || !g.isMixed(now) {
+		return
+	}
+	g.compared = now
+	for _, t := range g.Trackers {
+		// No node changes its revision within the window, so both sides cover the same time.
+		w := j.window(g, t.symptom, g.revised)
+		if p, ok := w.ofRevision(); ok && p.share() >= 2*j.beforeRevision(w, p).share() && len(g.causes) < maxCauses {
+			j.blame(w, p, g.revised, now)
+		}
+	}
+}
+
+// isMixed reports whether the gateways run several revisions.
+func (g *group) isMixed(now time.Time) bool {
+	for _, s := range g.senders {
+		if s.revision != g.revision && now.Sub(s.heard) <= reportDelay {
+			return true
+		}
+	}
+	return false
+}
+
+// ofRevision returns the place within the newest revision that holds most harm. ok says that the harm
+// matters, that the other revisions are spared beyond chance, and that nothing explains it better.
+func (w *window) ofRevision() (p part, ok bool) {
+	place := subject{Group: w.group.Subject.Group, Revision: w.group.revision}
+	harmed := w.sum(place, anyRow)
+	if place.Revision == 0 || harmed < leastHarmed || w.symptom.Class == slow { // new connections are slow for a moment
+		return p, false
+	}
+	all, inside := w.requests(place)
+	p, ok = w.rate(place, ratio{all, harmed}, w.group.profile)
+	if narrow, found := w.best(p, inside); found && (!ok || narrow.score > p.score) {
+		p, ok = narrow, true
+	}
+	if !ok || p.excess(p.usual) < leastHarmed || p.isMild() || w.isUsualAtBackend(p, nil) {
+		return p, false
+	}
+	others := w.others(p.place, p.ratio)
+	if others.share() >= p.share()/3 || p.differs(others) < 6 || p.evidence+p.differs(others) < alarmEvidence+2 {
+		return p, false
+	}
+	return p, p.place.Node == "" && !slices.ContainsFunc(w.explain(), func(o part) bool { return o.place.Revision == 0 && o.beats(p.score) && o.Harmed >= p.Harmed/2 })
+}
+
+// beforeRevision returns the requests at a part's place that its nodes had under earlier revisions. A client
+// that keeps its connection can be rejected on one node all day.
+func (j *judge) beforeRevision(w *window, p part) (r ratio) {
+	g, place := w.group, p.place
+	place.Revision = 0
+	j.window(g, nil, g.revised.Add(-2*time.Minute)).each(place, func(of *report, row *row) {
+		if of.node == nil || of.revision != nil && of.revision.Subject.Revision == g.revision {
+			return
+		}
+		if s := g.senders[of.node.Subject.Node]; s != nil && s.revision == g.revision {
+			if r.Requests += row.n; row.symptom == w.symptom {
+				r.Harmed += row.n
+			}
+		}
+	})
+	return r
+}

@@ -1,0 +1,95 @@
+package incident
+
+import (
+	"slices"
+	"time"
+)
+
+// A window holds the reports of a group since some time, and looks at one symptom in them.
+type window struct {
+	group   *group
+	symptom *symptom
+	reports []*report
+	seconds float64 // that the reports cover
+	// harmed has the rows with the symptom, apart from those of strangers.
+	harmed []placedRow
+}
+
+type placedRow struct {
+	*report
+	*row
+	explained bool
+}
+
+// window returns the reports that the ticks from since on have seen. s may be nil.
+func (j *judge) window(g *group, s *symptom, since time.Time) *window {
+	w := &window{group: g, symptom: s}
+	first, _ := slices.BinarySearchFunc(j.reports, since.Add(-tick+tickDelay), func(p *report, t time.Time) int { return p.at.Compare(t) })
+	for _, p := range j.reports[first:] {
+		if p.group != g {
+			continue
+		}
+		w.reports, w.seconds = append(w.reports, p), w.seconds+p.seconds
+		for i := range p.rows {
+			if r := &p.rows[i]; s != nil && r.symptom == s && !r.ofStrangers() {
+				w.harmed = append(w.harmed, placedRow{report: p, row: r})
+			}
+		}
+	}
+	return w
+}
+
+// endBefore drops the reports that the ticks from a time on have seen.
+func (w *window) endBefore(t time.Time) {
+	for n := len(w.reports) - 1; n >= 0 && !w.reports[n].at.Before(t.Add(-tick+tickDelay)); n-- {
+		w.reports, w.seconds = w.reports[:n], w.seconds-w.reports[n].seconds
+	}
+}
+
+// each calls do for the rows of a place.
+func (w *window) each(place subject, do func(*report, *row)) {
+	for _, p := range w.reports {
+		for i := range p.rows {
+			if selected, _ := place.selects(p, &p.rows[i]); selected {
+				do(p, &p.rows[i])
+			}
+		}
+	}
+}
+
+// sum counts the harmed requests of a place that match.
+func (w *window) sum(place subject, match func(placedRow) bool) (n float64) {
+	for _, r := range w.harmed {
+		if _, harmed := place.selects(r.report, r.row); harmed && match(r) {
+			n += r.n
+		}
+	}
+	return n
+}
+
+func anyRow(placedRow) bool         { return true }
+func unexplained(r placedRow) bool  { return !r.explained }
+func withoutOwner(r placedRow) bool { return r.owner == nil }
+
+// requests counts those of a place, in all and by its subjects. It leaves out those that some parts account for.
+func (w *window) requests(place subject, except ...part) (all float64, by map[*profile]float64) {
+	by = map[*profile]float64{}
+	w.each(place, func(p *report, r *row) {
+		for i := range except {
+			if selected, harmed := except[i].place.selects(p, r); harmed || selected && r.symptom == nil && len(r.endpoint.route.callees) == 1 {
+				return
+			}
+		}
+		all += r.n
+		p.each(r, func(s *profile, _ bool) { by[s] += r.n })
+	})
+	by[w.group.profile] = all
+	return all, by
+}
+
+func (w *window) length() time.Duration { return time.Duration(w.seconds * 1e9) }
+
+func (w *window) all() (n float64) {
+	w.each(w.group.Subject, func(_ *report, r *row) { n += r.n })
+	return n
+}
