@@ -116,7 +116,9 @@ func (s *shop) drawChange(random *rand.Rand, mistake bool) shopChange {
 			c.name, e["extra_config"].(object)["@examples"] = "new with example", []object{s.example(r)}
 		}
 		if c.after["endpoints"] = append(is, e); mistake {
-			c.name += ": " + s.edit(random, r, e, "", shopFailures, shopFlaws)
+			edit := s.edit(random, r, e, "", shopFailures, shopFlaws)
+			// The example of a write gives the response, so it meets neither the host's data nor its latency.
+			c.name, c.reached = c.name+": "+edit, c.reached && !(r.write && (edit == "staging host" || edit == "short timeout"))
 		}
 	case mistake && kind < 80:
 		first := s.edit(random, r, was[r.n], "", shopFailures)

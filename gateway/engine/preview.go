@@ -156,6 +156,8 @@ type PreviewConfig struct {
 type Preview struct {
 	comparer preview.Comparer
 	examples try.Suite
+	// unproven is the result of unprovenCalls.
+	unproven map[string][]string
 }
 
 // NewPreview checks the candidate as an apply would, and builds both configurations without
@@ -191,7 +193,7 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []ap
 	if c.Candidate, err = buildForPreview(ctx, candidate, is, o); err != nil {
 		return nil, err
 	}
-	return &Preview{c, examples}, nil
+	return &Preview{c, examples, unprovenCalls(&was.file.Config, &is.file.Config)}, nil
 }
 
 // buildForPreview builds parsed, or else c itself. A dry build is released at once.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -143,8 +144,39 @@ func (p *Preview) RunExamples(ctx context.Context, o api.PreviewOrder) {
 		byRoute[route] = append(byRoute[route], r)
 	}
 	for i := range endpoints {
-		endpoints[i].Examples = byRoute[routeOf(endpoints[i].Endpoint)]
+		e, route := &endpoints[i], routeOf(endpoints[i].Endpoint)
+		e.Examples = byRoute[route]
+		if e.Change == api.PreviewAdded && len(e.Examples) > 0 && !slices.ContainsFunc(e.Examples, func(r api.ExampleResult) bool { return r.Live }) {
+			e.Untested = append(e.Untested, p.unproven[route]...)
+		}
 	}
+}
+
+// unprovenCalls names, by route, what neither a given response nor the running configuration shows of
+// a candidate's calls: that a new host is the right one, or that a host responds within a shorter time.
+func unprovenCalls(running, candidate *config.ServiceConfig) map[string][]string {
+	shortest := map[string]time.Duration{} // timeouts by host
+	for _, e := range running.Endpoints {
+		for _, remote := range e.Backend {
+			for _, host := range remote.Host {
+				shortest[host] = min(cmp.Or(shortest[host], e.Timeout), e.Timeout)
+			}
+		}
+	}
+	unproven := map[string][]string{}
+	for _, e := range candidate.Endpoints {
+		calls := func(such func(host string) bool) bool {
+			return slices.ContainsFunc(e.Backend, func(remote *config.Backend) bool { return slices.ContainsFunc(remote.Host, such) })
+		}
+		route := routeOf(previewName(e))
+		if calls(func(host string) bool { return shortest[host] == 0 }) {
+			unproven[route] = append(unproven[route], "a new host that no example has called")
+		}
+		if calls(func(host string) bool { return e.Timeout < shortest[host] }) {
+			unproven[route] = append(unproven[route], "a timeout that is shorter than any other for its host")
+		}
+	}
+	return unproven
 }
 
 // withTry adds the steps by which a try follows its request to the chain of an isolated build.

@@ -286,6 +286,25 @@ func TestExamplesAgainstWhatRan(t *testing.T) {
 	}
 }
 
+func TestGivenResponseProvesNoHostAndNoTimeout(t *testing.T) {
+	const old, given = `{"endpoint": "/a", "backend": [{"url_pattern": "/a"}]}`, `{"backend": [{"response": {"body": {}}}]}`
+	host, other := newPreviewShop(t).URL, newPreviewShop(t).URL
+	for _, c := range []struct {
+		host, timeout, example string
+		untested               int
+	}{{host, "1h", given, 0}, {other, "1h", given, 1}, {host, "900ms", given, 1}, {other, "1h", `{}`, 0}} {
+		added := fmt.Sprintf(`, {"endpoint": "/b", "timeout": %q, "backend": [{"host": [%q], "url_pattern": "/a"}], "extra_config": {"@examples": [%s]}}`, c.timeout, c.host, c.example)
+		p, err := NewPreview(t.Context(), trialConfig(host, old), trialConfig(host, old+added), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.RunExamples(t.Context(), api.PreviewOrder{Seconds: 60, LiveCalls: true})
+		if got := p.comparer.Endpoints[1].Untested; len(got) != c.untested {
+			t.Errorf("%+v: got %q as untested", c, got)
+		}
+	}
+}
+
 // wantOutcome runs a candidate's only example in a preview and as on the canary, each time after reset.
 func wantOutcome(t *testing.T, running, candidate PreviewConfig, want string, reset func()) {
 	t.Helper()
