@@ -34,9 +34,6 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
-		if dbgOn && f.sum > 30 && p.Subject.isEndpoint() && now.Unix()%60 == 0 {
-			println("SIL", now.String(), p.Subject.Route, f.loss(), p.Volume.fallen(), p.Volume.variation(), p.Volume.isSteady(), p.calledAt(f.onset), f.beganAbout(g.revised), g.isPassing(p))
-		}
 		if f.sum < partEvidence/2 || f.loss() < 0.8 || f.lost() < 12 || now.Sub(f.onset) < exportInterval-tick || p.Volume.fallen() < 12 ||
 			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || !p.Volume.isSteady() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
 			continue
