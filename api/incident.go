@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 // IncidentKind says what an incident is about.
@@ -29,6 +30,11 @@ const (
 
 // Incident is one problem with one cause, now or in the past.
 type Incident struct {
+	// ID is the same on all managers, and stays when the incident is reopened. It is empty until
+	// the leader has stored the incident.
+	ID string `json:"id,omitempty"`
+	// Title says in a few words what is wrong and where.
+	Title string `json:"title,omitempty"`
 	// Key is the key of its Trouble. A later incident may have the same key.
 	Key      string       `json:"key"`
 	Kind     IncidentKind `json:"kind"`
@@ -96,6 +102,23 @@ type IncidentEndpoint struct {
 // Sentence writes Summary and Change as one text; moment writes times.
 func (i *Incident) Sentence(moment func(time.Time) string) string {
 	return (&Health{Summary: slices.Concat(i.Summary, i.Change)}).Sentence(moment)
+}
+
+// Harm says in a sentence how many requests and consumers were affected. It may be empty.
+func (i *Incident) Harm() string {
+	var counts []string
+	if i.Requests > 0 && i.Kind == IncidentNoTraffic {
+		counts = append(counts, "about "+words.Count(i.Requests, "missing request"))
+	} else if i.Requests > 0 {
+		counts = append(counts, words.Count(i.Requests, "request"))
+	}
+	if i.ConsumerCount > 0 {
+		counts = append(counts, words.Count(i.ConsumerCount, "consumer"))
+	}
+	if len(counts) == 0 {
+		return ""
+	}
+	return "Affected: " + words.And(counts) + "."
 }
 
 // Incidents calls GET /v1/incidents. It lists the incidents that overlap the time range,

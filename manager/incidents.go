@@ -19,6 +19,7 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 	secret := sha256.Sum256(append([]byte("binnacle incidents "), m.authority.Key().Seed()...))
 	m.incidents, err = incident.Open(ctx, incident.Options{
 		Dir: filepath.Join(m.opts.DataDir, "incidents"), Secret: secret[:], Erased: m.consumers.Erased,
+		Store: m.store, Consumers: m.consumers.Names, Traffic: m.evidence(),
 		Incomplete: m.activity.IncompleteSince, Events: m.events,
 		Node: func(id binnacle.NodeID) (incident.Node, bool) {
 			rec, ok := m.registry.Record(id)

@@ -358,7 +358,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Restored: m.restored, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents, EncryptedKeys: o.keyEncrypter(),
+		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	m.handler = m.operatorAPI.Handler()

@@ -79,6 +79,8 @@ func (f fleetOfPayments) request(rt operatorapi.Route) *http.Request {
 // oneGroup says of the operators' routes that name no group, node, rollout or
 // configuration whether an operator of one group may use them.
 var oneGroup = map[string]bool{
+	"POST /v1/incidents/{id}/notes": true, // on the incidents of its group
+
 	"GET /v1/groups":           true, // it gets its own
 	"GET /v1/rollouts":         true, // likewise
 	"POST /v1/login-codes":     true,

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/postmortem"
 	"github.com/binnacle-project/binnacle/internal/words"
 )
 
@@ -46,7 +47,55 @@ if you may see them.`,
 		},
 	}
 	when.register(cmd.Flags(), "24h before --until")
+	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn))
 	return conn.watchable(cmd)
+}
+
+func newIncidentShow(conn *connection) *cobra.Command {
+	return conn.watchable(&cobra.Command{
+		Use: "show ID", Short: "Show an incident with its cause, harm, example requests and timeline", Args: exactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				d, err := c.Incident(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), d, func(w io.Writer) { printf(w, "%s", document(postmortem.Text(&d, time.Now()))) })
+			})
+		},
+	})
+}
+
+func newIncidentReport(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "report ID", Short: "Print the report of an incident in Markdown, for a postmortem", Args: exactArgs(1),
+		Example: "  binnacle incidents report 12 > incident-12.md",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				report, err := c.IncidentReport(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), map[string]string{"markdown": report}, func(w io.Writer) { printf(w, "%s", document(report)) })
+			})
+		},
+	}
+}
+
+func newIncidentNote(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "note ID TEXT", Short: "Add a note to the timeline of an incident", Args: exactArgs(2),
+		Example: `  binnacle incidents note 12 "The database is failing over."`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				entry, err := c.AddIncidentNote(ctx, args[0], args[1])
+				if err != nil {
+					return err
+				}
+				return conn.done(cmd, entry, "Added the note to incident %s.\n", args[0])
+			})
+		},
+	}
 }
 
 func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
@@ -58,7 +107,7 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 		printf(w, "No incidents in the range from %s to %s.\n", clock(since), end)
 		return
 	}
-	fmt.Fprintln(w, "START\tDURATION\tSEVERITY\tREQUESTS\tWHAT")
+	fmt.Fprintln(w, "ID\tSTART\tDURATION\tSEVERITY\tREQUESTS\tWHAT")
 	for _, in := range slices.Backward(list) {
 		lasted, requests := "ongoing", dash
 		if !in.Until.IsZero() {
@@ -67,24 +116,14 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 		if in.Requests > 0 {
 			requests = strconv.FormatUint(in.Requests, 10)
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\n", clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
 	}
 }
 
 // harm says in sentences whom an incident has harmed, and how often it has returned. It may be empty.
 func harm(in *api.Incident) string {
-	var counts, names, sentences []string
-	if in.Requests > 0 && in.Kind == api.IncidentNoTraffic {
-		counts = append(counts, "about "+words.Count(in.Requests, "missing request"))
-	} else if in.Requests > 0 {
-		counts = append(counts, words.Count(in.Requests, "request"))
-	}
-	if in.ConsumerCount > 0 {
-		counts = append(counts, words.Count(in.ConsumerCount, "consumer"))
-	}
-	if len(counts) > 0 {
-		sentences = append(sentences, "Affected: "+words.And(counts)+".")
-	}
+	var names []string
+	sentences := []string{in.Harm()}
 	for _, c := range in.Consumers {
 		names = append(names, fmt.Sprintf("%s (%d)", c.Name, c.Requests))
 	}
@@ -94,5 +133,5 @@ func harm(in *api.Incident) string {
 	if in.Returns > 0 {
 		sentences = append(sentences, "The cause returned "+words.Agree(in.Returns, "once", words.Count(in.Returns, "time"))+".")
 	}
-	return strings.Join(sentences, " ")
+	return strings.TrimSpace(strings.Join(sentences, " "))
 }

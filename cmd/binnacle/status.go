@@ -23,11 +23,11 @@ func newStatus(conn *connection) *cobra.Command {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
+					printHarm(w, cl.Health)
 					if sentence := cl.Health.Sentence(clock); sentence != "" {
 						printf(w, "%s\n\n", sentence)
 					}
 					printAttention(w, cl.Health)
-					printHarm(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
 					if cl.Activity == nil {
@@ -65,24 +65,21 @@ func printAttention(w io.Writer, h *api.Health) {
 	printf(w, "\n")
 }
 
-// printHarm says whom each incident harms. Several are told apart by their causes.
+// printHarm lists the incidents that last, in the order of the summary, and whom they harm.
 func printHarm(w io.Writer, h *api.Health) {
 	if h == nil {
 		return
 	}
-	end := ""
 	for _, in := range h.Incidents {
-		text := harm(&in)
-		if text == "" {
-			continue
+		printf(w, "%s for %s: %s\n", strings.ToUpper(string(in.Severity)), since(in.Since), firstOf(in.Title, in.Cause))
+		if text := harm(&in); text != "" {
+			printf(w, "  %s\n", text)
 		}
-		if len(h.Incidents) > 1 && len(in.Summary) > 0 {
-			text = in.Summary[0].Text + ", " + in.Cause + ". " + text
+		if in.ID != "" {
+			printf(w, "  See `binnacle incidents show %s`.\n", in.ID)
 		}
-		printf(w, "%s\n", text)
-		end = "\n"
+		printf(w, "\n")
 	}
-	_, _ = io.WriteString(w, end)
 }
 
 // printExemptions warns of nodes that could not be replaced. The summary may leave them

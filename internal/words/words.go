@@ -52,3 +52,11 @@ func Argument(s string) string {
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
+
+// Clip cuts a text after a number of bytes, and marks the cut.
+func Clip(text string, bytes int) string {
+	if len(text) > bytes {
+		return strings.ToValidUTF8(text[:bytes], "") + "…"
+	}
+	return text
+}

@@ -42,8 +42,8 @@ func TestSummaryNamesAChangeOnce(t *testing.T) {
 	got, _ := say(Seen{Nodes: []api.Node{node("a")}, Incidents: []api.Incident{
 		failingIncident("All requests to GET /price", "script error"), failingIncident("All requests to GET /cart", "connection lost"),
 	}})
-	want := "1 node is serving. All requests to GET /cart have failed since 02:49: connection lost. " +
-		"All requests to GET /price have failed since 02:49: script error. No rollout in the last hour."
+	want := "All requests to GET /cart have failed since 02:49: connection lost. " +
+		"All requests to GET /price have failed since 02:49: script error. No rollout in the last hour. 1 node is serving."
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -13,15 +13,28 @@ import (
 const named = 2
 
 // Summary says in a sentence or two how many nodes serve, what fails and since when.
-// It holds no number that moves while the fleet is calm.
+// If clients are harmed, that comes first. It holds no number that moves while the fleet is calm.
 func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
-	phrases := serving(s)
+	nodes, news := nodesAndNews(s, troubles)
+	phrases := slices.Concat(nodes, news)
+	if len(news) > 1 && slices.ContainsFunc(s.Incidents, func(in api.Incident) bool { return needsAttention(&in) }) {
+		phrases = slices.Concat(news, []api.Phrase{{Text: " "}}, nodes)
+		if phrases[0].Text = strings.TrimPrefix(phrases[0].Text, " "); phrases[0].Text == "" {
+			phrases = phrases[1:]
+		}
+	}
 	if !s.CutOff.IsZero() {
 		phrases = append([]api.Phrase{
 			{Text: "This manager has been cut off", Severity: api.Critical, Link: "/managers"}, {Text: " from its group since "}, {Time: s.CutOff},
 			{Text: ", so what follows may be out of date. "},
 		}, phrases...)
 	}
+	return phrases
+}
+
+// nodesAndNews returns the sentences about the nodes, and those about all else, which begin with a space.
+func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase) {
+	nodes = serving(s)
 	var rest, gone []api.Trouble
 	for _, t := range troubles {
 		switch {
@@ -33,14 +46,14 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 		}
 	}
 	if len(rest) == 0 {
-		return append(append(phrases, underWayPhrases(troubles)...), api.Phrase{Text: " Nothing needs attention."})
+		return nodes, append(underWayPhrases(troubles), api.Phrase{Text: " Nothing needs attention."})
 	}
 	if len(gone) > 1 { // many nodes in trouble are one piece of news
-		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(len(gone)) + " are not responding"})
+		nodes = append(nodes, api.Phrase{Text: " " + words.Exact(len(gone)) + " are not responding"})
 		if first := gone[0].Since; !first.IsZero() { // the oldest comes first
-			phrases = append(phrases, api.Phrase{Text: ", the first since "}, api.Phrase{Time: first})
+			nodes = append(nodes, api.Phrase{Text: ", the first since "}, api.Phrase{Time: first})
 		}
-		phrases = append(phrases, api.Phrase{Text: "."})
+		nodes = append(nodes, api.Phrase{Text: "."})
 		rest = without(rest, gone)
 	}
 	shown := rest[:min(named, len(rest))]
@@ -61,7 +74,7 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 		}
 		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(more) + needs})
 	}
-	return phrases
+	return nodes, phrases
 }
 
 // underWayPhrases names the rollouts that go as ordered.

@@ -64,6 +64,8 @@ type Options struct {
 	Firing func() []api.Alert
 	// Incidents is the source of incidents; nil means that there are none.
 	Incidents Incidents
+	// History has them by id; nil means that none has one.
+	History History
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.
 	TraceAPI http.Handler
 	// TraceStore is what TraceAPI reads; nil means Traces.

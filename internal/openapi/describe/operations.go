@@ -447,6 +447,18 @@ var operations = map[string]operation{
 		id: "listIncidents", tag: "events", summary: "List current and past incidents", command: "incidents",
 		params: []param{since, until}, responses: ok(api.List[api.Incident]{}),
 	},
+	"GET /v1/incidents/{id}": {
+		id: "getIncident", tag: "events", summary: "Get an incident with its chart, example requests and timeline", command: "incidents show ID",
+		responses: ok(api.IncidentDetail{}),
+	},
+	"GET /v1/incidents/{id}/report": {
+		id: "getIncidentReport", tag: "events", summary: "Get the report of an incident in Markdown", command: "incidents report ID",
+		responses: okAs("text/markdown", text),
+	},
+	"POST /v1/incidents/{id}/notes": {
+		id: "addIncidentNote", tag: "events", summary: "Add a note to the timeline of an incident", command: "incidents note ID TEXT",
+		body: asJSON(api.IncidentNote{}), responses: created(api.TimelineEntry{}),
+	},
 	"GET /v1/alerts": {
 		id: "getAlerts", tag: "events", summary: "Get the firing alerts and the state of their receivers", command: "alert",
 		responses: ok(api.Alerts{}),

@@ -47,6 +47,7 @@ var pathParams = map[string]param{
 	"nodes/{id}":         {Schema: text, Description: "The id of a node."},
 	"backends/{id}":      {Schema: text, Description: "The host and port of a backend."},
 	"rollouts/{id}":      {Schema: text, Description: "The id of a rollout."},
+	"incidents/{id}":     {Schema: text, Description: "The id of an incident."},
 	"previews/{id}":      {Schema: text, Description: "The id of a preview."},
 	"tokens/{id}":        {Schema: text, Description: "The id of a token."},
 	"sessions/{id}":      {Schema: text, Description: "The id of a session."},

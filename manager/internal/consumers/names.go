@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/state/atomicfile"
@@ -128,4 +129,11 @@ func (s *Store) number(consumers []string, at time.Time) error {
 		consumers[i] = string(e.id.append(nil))
 	}
 	return s.names.save(s.o.Dir, added)
+}
+
+// Names returns the names of all consumers, in any order.
+func (s *Store) Names() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.names.byName))
 }

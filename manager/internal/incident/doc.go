@@ -11,7 +11,8 @@
 //     its requests until it is over (cause.go). silence.go does the same for missing requests.
 //  3. incident.go joins the causes that belong together, and wording.go writes their sentence.
 //     agent.go adds the user agent that their requests share.
-//  4. history.go records starts and ends in the event log.
+//  4. history.go records starts and ends in the control state (archive.go, timeline.go), and detail.go
+//     adds their evidence. ADR 24 explains that.
 //
 // Every manager of a group takes the first three steps. Only the leader takes the last.
 package incident

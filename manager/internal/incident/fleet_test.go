@@ -20,11 +20,15 @@ import (
 	"github.com/binnacle-project/binnacle/internal/reason"
 	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 // A fleet plays one group of gateways to a Watcher, in scenes that a test sets up by hand. Package
 // score draws its scenes at random.
 type fleet struct {
+	store *state.Store
+
 	t        testing.TB
 	rand     *rand.Rand
 	start    time.Time
@@ -82,7 +86,7 @@ type request struct {
 const simGroup = "shop"
 
 func newFleet(t testing.TB, seed uint64, nodes int) *fleet {
-	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), interval: exportInterval}
+	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), store: statetest.Memory(t), interval: exportInterval}
 	f.start = time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
 	f.now = f.start
 	for i := range nodes {
@@ -106,7 +110,7 @@ func (f *fleet) restart() {
 		f.stop()
 	}
 	w, err := open(f.t.Context(), f.now, Options{
-		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f,
+		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store,
 		Node:     func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },

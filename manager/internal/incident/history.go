@@ -17,10 +17,11 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 const (
-	// eventPrefix begins the kinds of the events that hold records.
+	// eventPrefix begins the kinds of the events that tell of incidents.
 	eventPrefix = "incident."
 	// recordEvery is how often the history takes the other lines of the summary and the alerts.
 	recordEvery = 5 * time.Second
@@ -31,27 +32,20 @@ const (
 	maxLines = 100
 	// startGrace is how long a manager that starts has to find a line or an alert again.
 	startGrace = 2 * time.Minute
-	// renewEvery is how often a lasting incident is recorded again, so that the log keeps it.
+	// renewEvery is how often a lasting incident is recorded again, with its counts.
 	renewEvery = 6 * time.Hour
 	// maxText bounds a text from outside in a record.
 	maxText = 1000
 )
 
-// A history keeps incidents in the event log. Each event holds a whole record, so an incident
-// outlives the loss of its earlier events.
+// A history decides what the archive gets, and tells the event log of it.
 type history struct {
-	log    Events
-	habits *habits
-	after  uint64            // the last event that was read
-	open   map[string]stored // by key
+	archive
+	events   Events
+	migrated bool
 	// The budgets keep a storm of incidents from pushing all other events out of the log. Lines
 	// and alerts cannot use up that of the traffic.
 	trafficBudget, lineBudget *rate.Limiter
-}
-
-type stored struct {
-	record
-	at time.Time
 }
 
 // Events is the event log; see package events.
@@ -60,43 +54,21 @@ type Events interface {
 	List(context.Context, events.Filter) ([]api.Event, error)
 }
 
-func newHistory(log Events, habits *habits) *history {
+func newHistory(o *Options, habits *habits) *history {
 	return &history{
-		log: log, habits: habits, open: map[string]stored{},
+		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), habits: habits, log: o.Log, changed: make(chan struct{})},
+		events:        o.Events,
 		trafficBudget: rate.NewLimiter(rate.Every(time.Minute), 4*maxOpen), lineBudget: rate.NewLimiter(rate.Every(2*time.Minute), maxLines),
 	}
 }
 
-// decode returns the record of an event. ok is false if it has none.
-func decode(e api.Event) (r record, ok bool) {
-	err := json.Unmarshal(e.Data, &r)
-	return r, err == nil && r.Key != "" && !r.Since.IsZero()
-}
-
-// catchUp reads the events that any manager has appended since the last call.
-func (h *history) catchUp(ctx context.Context) error {
-	list, err := h.log.List(ctx, events.Filter{Kind: eventPrefix, After: h.after})
-	for _, e := range list {
-		h.after = e.ID
-		if r, ok := decode(e); ok && r.Until.IsZero() {
-			h.open[r.Key] = stored{r, e.Time}
-		} else if ok {
-			delete(h.open, r.Key)
-			if strings.HasPrefix(r.Key, keyPrefix) {
-				h.habits.add(&r)
-			}
-		}
-	}
-	return err
-}
-
-// An entry is an event to append.
+// An entry is a record to store, with the kind of its event.
 type entry struct {
 	kind string
 	record
 }
 
-// plan returns the events that bring the log up to date. current has the incidents that last and
+// plan returns the entries that bring the archive up to date. current has the incidents that last and
 // those that have just ended, the oldest first. An open record that it lacks ends now, but one from
 // before the manager started has startGrace to come back.
 func plan(open map[string]stored, current []record, now, started time.Time) (entries []entry) {
@@ -123,14 +95,14 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		case r.replaces(&old.record):
 			r.Since = old.Since // another manager may have seen it first
 			entries = append(entries, entry{events.IncidentUpdated, r})
-		case now.Sub(old.at) >= renewEvery:
+		case now.Sub(old.Written) >= renewEvery:
 			old.takeCounts(&r)
 			entries = append(entries, entry{events.IncidentUpdated, old.record})
 		}
 		present[r.Key] = true
 	}
 	for _, key := range slices.Sorted(maps.Keys(open)) {
-		if old := open[key]; !present[key] && (old.at.After(started) || now.Sub(started) > startGrace) {
+		if old := open[key]; !present[key] && (old.Written.After(started) || now.Sub(started) > startGrace) {
 			old.end(now)
 			entries = append(entries, entry{events.IncidentEnded, old.record})
 		}
@@ -138,16 +110,19 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 	return entries
 }
 
-// write appends the entries that the budgets allow. Ends need none. It returns how many it left out.
+// write stores the entries that the budgets allow. Ends need none. It returns how many it left out.
 func (h *history) write(ctx context.Context, now time.Time, entries []entry) (skipped int, err error) {
 	for _, e := range entries {
 		budget := h.lineBudget
-		if strings.HasPrefix(e.Key, keyPrefix) {
+		if e.ofTraffic() {
 			budget = h.trafficBudget
 		}
 		if e.kind != events.IncidentEnded && !budget.AllowN(now, 1) {
 			skipped++
 			continue
+		}
+		if err := h.record(ctx, &e.record, now); err != nil {
+			return skipped, err
 		}
 		data, err := json.Marshal(e.record)
 		if err != nil {
@@ -157,11 +132,31 @@ func (h *history) write(ctx context.Context, now time.Time, entries []entry) (sk
 		if e.kind == events.IncidentEnded && e.Wording == (wording{}) {
 			message = "Ended: " + message
 		}
-		if _, err := h.log.Append(ctx, api.Event{Kind: e.kind, Group: e.Group, Actor: "manager", Message: message, Data: data}); err != nil {
+		if _, err := h.events.Append(ctx, api.Event{Kind: e.kind, Group: e.Group, Actor: "manager", Message: message, Data: data}); err != nil {
 			return skipped, err
 		}
 	}
 	return skipped, nil
+}
+
+// record stores r and sets its id: that of the incident which it continues, or the next one.
+func (h *history) record(ctx context.Context, r *record, now time.Time) error {
+	h.writing.Lock()
+	defer h.writing.Unlock()
+	var old *record
+	s := stored{Written: now.UTC()}
+	r.ID, r.Title = h.nextID(), r.title()
+	if last := h.latest(r.Key); last != nil {
+		if old = r.succeed(&last.record); old != nil {
+			s.version = last.version
+		}
+	}
+	s.record = *r
+	timeline, err := h.timeline(ctx, r.ID, observations(old, r, now)...)
+	if err != nil {
+		return err
+	}
+	return h.put(ctx, s, timelinesPrefix, timeline)
 }
 
 func utcClock(t time.Time) string { return t.UTC().Format("15:04 UTC") }
@@ -211,61 +206,4 @@ func validGroup(label string) binnacle.Group {
 
 func sentence(text string) string { return clip(strings.TrimSuffix(text, ".")) + "." }
 
-func clip(text string) string {
-	if len(text) > maxText {
-		return strings.ToValidUTF8(text[:maxText], "") + "…"
-	}
-	return text
-}
-
-// fold turns the events of the log into incidents, each with its latest record. An incident of
-// the traffic that lasts is taken from live, which is newer.
-func fold(list []api.Event, live []record) (incidents []record) {
-	last := map[string]int{} // by key
-	put := func(r record) {
-		at, ok := last[r.Key]
-		if ok && r.Returns > 0 && incidents[at].Until.After(r.Since) { // it was reopened
-			r.Since = incidents[at].Since
-		} else if !ok || !incidents[at].Until.IsZero() {
-			at, incidents = len(incidents), append(incidents, r)
-		}
-		incidents[at], last[r.Key] = r, at
-	}
-	// A line of the summary can come back with the start that it had before it ended.
-	ended, back := map[string]api.Incident{}, map[string]bool{}
-	for _, e := range list {
-		r, ok := decode(e)
-		last := ended[r.Key]
-		again := r.Since.Equal(last.Since) && r.Returns == 0
-		if !ok || again && !r.Until.IsZero() && !back[r.Key] { // two leaders may both record an end
-			continue
-		}
-		if back[r.Key] = again && r.Until.IsZero(); !r.Until.IsZero() {
-			ended[r.Key] = r.Incident
-		}
-		if again && (r.Until.IsZero() || r.Until.After(last.Until)) {
-			r.Since = last.Until
-		}
-		put(r)
-	}
-	for _, r := range live {
-		if r.Until.IsZero() {
-			put(r)
-		}
-	}
-	return incidents
-}
-
-// List returns the incidents that overlap a range of time, the latest first. A zero time leaves
-// that end of the range open.
-func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
-	list, err := w.o.Events.List(ctx, events.Filter{Kind: eventPrefix})
-	if err != nil {
-		return nil, err
-	}
-	incidents := slices.DeleteFunc(fold(list, *w.current.Load()), func(in record) bool {
-		return !in.Until.IsZero() && in.Until.Before(since) || !until.IsZero() && in.Since.After(until)
-	})
-	slices.SortStableFunc(incidents, func(a, b record) int { return b.Since.Compare(a.Since) })
-	return w.withNames(incidents), nil
-}
+func clip(text string) string { return words.Clip(text, maxText) }

@@ -26,7 +26,7 @@ func TestPlan(t *testing.T) {
 	}
 	ended := func(r *record) { r.Until = ago(2) }
 	open := func(since, written int) map[string]stored {
-		return map[string]stored{"k": {rec(since, nil), ago(written)}}
+		return map[string]stored{"k": {record: rec(since, nil), Written: ago(written)}}
 	}
 	for _, tt := range []struct {
 		name    string
@@ -59,15 +59,21 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-func TestFoldALineThatComesBack(t *testing.T) {
+func TestMigrateALineThatComesBack(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2030, 1, 1, 10, minute, 0, 0, time.UTC) }
 	var list []api.Event
 	for _, until := range []time.Time{{}, at(2), at(2), {}, at(5), at(5), {}} {
 		data, _ := json.Marshal(record{Incident: api.Incident{Key: "k", Since: at(0), Until: until}})
-		list = append(list, api.Event{Data: data})
+		list = append(list, api.Event{Kind: events.IncidentUpdated, Data: data})
 	}
 	var got []string
-	for _, in := range fold(list, nil) {
+	f := newFleet(t, 1, 1)
+	f.events = list
+	f.restart()
+	f.run(tick)
+	f.events = nil
+	f.restart()
+	for _, in := range slices.Backward(f.history()) {
 		got = append(got, clock(in.Since)+" "+clock(in.Until))
 	}
 	if want := []string{"10:00 10:02", "10:02 10:05", "10:05 " + clock(time.Time{})}; !slices.Equal(got, want) {

@@ -2,9 +2,6 @@ package incident
 
 import (
 	"cmp"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"maps"
 	"slices"
 	"time"
@@ -130,9 +127,7 @@ func (j *judge) consumer(g *group, name string) *profile {
 	if p != nil || name == "" || j.profiles >= maxProfiles {
 		return p
 	}
-	mac := hmac.New(sha256.New, j.secret)
-	mac.Write([]byte(name))
-	s := subject{Group: g.Subject.Group, Consumer: hex.EncodeToString(mac.Sum(nil)[:8])}
+	s := subject{Group: g.Subject.Group, Consumer: digestOf(j.secret, name)}
 	if g.profiles[s] == nil && j.profiles >= maxProfiles/2 {
 		return nil
 	}

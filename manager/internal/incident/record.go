@@ -2,16 +2,18 @@ package incident
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 // maxSaved bounds the causes in a record. After a restart, the others are found again.
 const maxSaved = 20
 
-// A record is an incident as the data of an event. Its other fields let a manager that starts
+// A record is an incident as the history keeps it. Its other fields let a manager that starts
 // continue the incident. It holds no consumer's name.
 type record struct {
 	api.Incident
@@ -24,6 +26,49 @@ type record struct {
 
 	// harmed selects its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	harmed api.RequestQuery
+}
+
+func (r *record) ofTraffic() bool { return strings.HasPrefix(r.Key, keyPrefix) }
+
+// continues reports whether r is the same incident as an earlier record with its key. Only incidents
+// of the traffic are reopened.
+func (r *record) continues(old *record) bool {
+	if !r.Until.IsZero() && r.Until.Before(old.Since) {
+		return false
+	}
+	return old.Until.IsZero() || r.ofTraffic() && r.Since.Before(old.Until)
+}
+
+// succeed makes r the next record of its key after last. It returns last if both are one incident,
+// and nil otherwise.
+func (r *record) succeed(last *record) *record {
+	if !r.continues(last) {
+		r.Since = latest(r.Since, last.Until) // a line can come back with the start that it had
+		return nil
+	}
+	r.ID, r.Since = last.ID, last.Since
+	r.takeCounts(last)
+	return last
+}
+
+// title says what is wrong and where, in words that stay true after the end.
+func (r *record) title() string {
+	const maxTitle = 120
+	what := map[api.IncidentKind]string{api.IncidentFailing: "Failed requests", api.IncidentSlow: "Slow requests", api.IncidentNoTraffic: "Missing requests"}[r.Kind]
+	// The subject of the traffic's sentences is a quantity of requests, and then their place.
+	if _, place, ok := strings.Cut(r.Wording.Subject, "equests "); ok && what != "" {
+		if harm, ok := strings.CutPrefix(r.Wording.Past, "were "); ok && harm != "" {
+			what = strings.ToUpper(harm[:1]) + harm[1:] + " requests"
+		}
+		return words.Clip(what+" "+place, maxTitle)
+	}
+	subject, rest, _ := strings.Cut(r.Sentence(utcClock), ": ")
+	if r.Kind == api.IncidentAlert {
+		subject = rest
+	} else if r.Wording.Subject != "" {
+		subject = r.Wording.Subject + " " + r.Wording.Past
+	}
+	return words.Clip(strings.TrimSuffix(subject, "."), maxTitle)
 }
 
 // A size says how much an incident affects.
@@ -58,8 +103,8 @@ func (r *record) takeCounts(from *record) {
 	r.ConsumerCount, r.Returns = max(r.ConsumerCount, from.ConsumerCount), max(r.Returns, from.Returns)
 }
 
-// resume continues an incident of the traffic that the event log has as open. One without causes,
-// as earlier versions wrote, ends in the log and is found again.
+// resume continues an incident of the traffic that the history has as open. One without causes,
+// as earlier versions wrote, ends there and is found again.
 func (w *Watcher) resume(s stored, now time.Time) {
 	r := s.record
 	if len(r.Causes) == 0 {
@@ -73,7 +118,7 @@ func (w *Watcher) resume(s stored, now time.Time) {
 	for _, c := range r.Causes {
 		g := w.judge.group(c.Place.Group)
 		w.judge.causes++
-		c.id, c.Usual, c.unseen = w.judge.causes, max(c.Usual, 1e-6), now.Sub(s.at).Seconds()
+		c.id, c.Usual, c.unseen = w.judge.causes, max(c.Usual, 1e-6), now.Sub(s.Written).Seconds()
 		c.begin(w.judge.intern(c.Symptom), now)
 		// Its last share counts for ten requests.
 		if c.recent = (ratio{10, 10 * c.Share}); c.Rate > 0 {

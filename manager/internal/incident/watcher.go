@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/state"
 )
 
 const (
@@ -25,17 +26,23 @@ const (
 	tickDelay = 100 * time.Millisecond
 )
 
-// Options configure a Watcher. All but the first four are required.
+// Options configure a Watcher. Those from Store on are required.
 type Options struct {
 	// Dir keeps what is usual over a restart.
 	Dir string
 	// Secret keys the digests that stand for consumers. The managers of a group need the same.
 	Secret []byte
+	// Consumers returns the names of all consumers that have been counted.
+	Consumers func() []string
+	// Traffic has the roll-ups, for the charts of incidents.
+	Traffic tally.Metrics
 	// Erased reports whether a consumer's name has been erased for the requests of some time.
 	Erased func(name string, at time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 
+	// Store keeps the history.
+	Store *state.Store
 	// Incomplete returns the time from which a group's telemetry is still to come, or zero.
 	Incomplete func(binnacle.Group) time.Time
 	Events     Events
@@ -67,8 +74,11 @@ type Watcher struct {
 	current atomic.Pointer[[]record] // the oldest first
 	skipped *metrics.Counter
 
-	habits habits
-	agents agents
+	habits  habits
+	agents  agents
+	counted countedNames
+	history *history
+	news    chan struct{} // wakes keep
 
 	mu    sync.Mutex // guards judge; no option is called while it is held
 	judge *judge
@@ -77,29 +87,28 @@ type Watcher struct {
 	incidents []*incident
 	groups    int // with gateways that report
 
-	// Only keep uses these.
-	history   *history
+	// Only keep uses this.
 	linesSeen map[string]time.Time
 }
 
-// Open reads from the event log which incidents lasted when the manager stopped. Run continues them.
+// Open reads from the history which incidents lasted when the manager stopped. Run continues them.
 func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, time.Now(), o) }
 
 func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
-		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests},
+		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
 		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
-	w.history = newHistory(o.Events, &w.habits)
+	w.history = newHistory(&o, &w.habits)
 	if err := w.load(now); err != nil {
 		return nil, err
 	}
-	if err := w.history.catchUp(ctx); err != nil {
+	if err := w.history.migrate(ctx, false); err != nil {
 		return nil, fmt.Errorf("read the open incidents: %w", err)
 	}
-	for key, s := range w.history.open {
-		if strings.HasPrefix(key, keyPrefix) {
+	for _, s := range w.history.open() {
+		if s.ofTraffic() {
 			w.resume(s, now)
 		}
 	}
@@ -108,20 +117,24 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	return w, nil
 }
 
-// Run watches until ctx ends. It may be called once. A slow event log does not delay detection.
+// Run watches until ctx ends. It may be called once. A slow control state does not delay detection.
 func (w *Watcher) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	started := time.Now()
+	wg.Go(func() { w.history.follower.Run(ctx, w.history.apply) })
 	wg.Go(func() {
-		w.every(ctx, recordEvery, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
+		w.every(ctx, tidyEvery, nil, "the evidence of incidents is not saved, or old ones are not removed", func(now time.Time) error { return w.tidy(ctx, now) })
 	})
-	wg.Go(func() { w.every(ctx, saveEvery, "what is usual for the traffic is not saved", w.save) })
+	wg.Go(func() {
+		w.every(ctx, recordEvery, w.news, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
+	})
+	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.save) })
 	if w.o.Requests != nil {
 		wg.Go(func() {
-			w.every(ctx, agentsEvery, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
+			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
 		})
 	}
-	w.every(ctx, tick, "", func(now time.Time) error {
+	w.every(ctx, tick, nil, "", func(now time.Time) error {
 		w.detect(ctx, now)
 		return nil
 	})
@@ -147,15 +160,19 @@ func (w *Watcher) ObserveUsage(from binnacle.Origin, r *usage.Report) {
 	w.judge.observeUsage(from, r.Clone(), time.Now())
 }
 
-// every calls do at each multiple of the interval. It logs the first of a series of errors.
-func (w *Watcher) every(ctx context.Context, interval time.Duration, warning string, do func(now time.Time) error) {
+// every calls do at each multiple of the interval, and when it is woken. It logs the first of a series of errors.
+func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan struct{}, warning string, do func(now time.Time) error) {
 	for failing := false; ; {
+		var now time.Time
 		select {
 		case <-ctx.Done():
 			return
+		case <-wake:
+			now = time.Now()
 		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval + tickDelay))):
+			now = time.Now().Truncate(interval)
 		}
-		err := do(time.Now().Truncate(interval))
+		err := do(now)
 		if err != nil && !failing && ctx.Err() == nil {
 			w.o.Log.Warn(warning, "err", err)
 		}
@@ -180,6 +197,10 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) {
 
 	news := w.follow(ctx, now, findings)
 	if w.publish(); news {
+		select {
+		case w.news <- struct{}{}:
+		default:
+		}
 		w.o.Alert()
 	}
 }
@@ -192,47 +213,25 @@ func (w *Watcher) publish() {
 	w.current.Store(&records)
 }
 
-// Current returns the incidents of the traffic that last, and those that ended in the last minutes.
-// Their slices are shared and must not be changed.
-func (w *Watcher) Current() []api.Incident {
-	return w.withNames(*w.current.Load())
-}
-
 // IsOver reports whether the incident with a label has ended in the last minutes.
 func (w *Watcher) IsOver(label string) bool {
 	return slices.ContainsFunc(*w.current.Load(), func(r record) bool { return r.Key == keyPrefix+label && !r.Until.IsZero() })
 }
 
-// withNames returns the incidents of records, with the names of those consumers that are known.
-func (w *Watcher) withNames(records []record) (list []api.Incident) {
-	for _, r := range records {
-		for _, v := range r.WorstHit {
-			w.mu.Lock()
-			name := w.judge.nameOf(r.Groups, v.Digest)
-			w.mu.Unlock()
-			if name != "" && (w.o.Erased == nil || !w.o.Erased(name, r.Since)) {
-				r.Consumers = append(r.Consumers, api.IncidentConsumer{Name: name, Requests: v.Requests})
-			}
-		}
-		list = append(list, r.Incident)
-	}
-	return list
-}
-
 // keep brings the history up to date, if this manager leads.
 func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
-	if err := w.history.catchUp(ctx); err != nil || !w.o.Leads() || !w.o.Ready() {
+	if err := w.history.migrate(ctx, w.o.Leads()); err != nil || !w.history.migrated || !w.o.Leads() || !w.o.Ready() {
 		clear(w.linesSeen)
 		return err
 	}
-	lines := w.o.Lines(ctx)
+	lines, open := w.o.Lines(ctx), w.history.open()
 	for _, t := range lines {
-		if _, ok := w.history.open[t.Key]; ok { // an earlier leader has waited for it
+		if _, ok := open[t.Key]; ok { // an earlier leader has waited for it
 			w.linesSeen[t.Key] = now.Add(-lineAfter)
 		}
 	}
 	current := slices.Concat(*w.current.Load(), lineRecords(lines, w.o.Firing(), w.linesSeen, now))
-	skipped, err := w.history.write(ctx, now, plan(w.history.open, current, now, started))
+	skipped, err := w.history.write(ctx, now, plan(open, current, now, started))
 	w.skipped.Add(skipped)
 	return err
 }

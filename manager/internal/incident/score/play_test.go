@@ -73,7 +73,7 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 	}
 	yes := func() bool { return true }
 	return incident.Options{
-		Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
+		Store: statetest.Memory(t), Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
 		Node: func(id binnacle.NodeID) (incident.Node, bool) {
 			return incident.Node{Name: string(id), Group: fleet.Group}, true
 		},

@@ -1,0 +1,128 @@
+package incident
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// Current returns the incidents of the traffic that last, and those that ended in the last minutes.
+// The slices of the incidents that a Watcher returns are shared and must not be changed.
+func (w *Watcher) Current() (list []api.Incident) {
+	for _, r := range w.live() {
+		list = append(list, w.show(r))
+	}
+	return list
+}
+
+// List returns the incidents that overlap a range of time, the latest first. A zero time leaves
+// that end of the range open.
+func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.Incident, err error) {
+	listed := map[string]bool{}
+	add := func(r *record) {
+		if (r.Until.IsZero() || !r.Until.Before(since)) && (until.IsZero() || !r.Since.After(until)) {
+			list, listed[r.ID] = append(list, w.show(*r)), true
+		}
+	}
+	all := w.history.all() // first, so that none is stored between the two reads and listed twice
+	for _, r := range w.live() {
+		if r.Until.IsZero() {
+			add(&r)
+		}
+	}
+	for _, s := range all {
+		if !listed[s.ID] {
+			add(&s.record)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b api.Incident) int { return b.Since.Compare(a.Since) })
+	return list, nil
+}
+
+// Get returns the incident with an id.
+func (w *Watcher) Get(id string) (api.Incident, bool) { return w.freshest(w.history.get(id)) }
+
+// Latest returns the latest incident with a key, among those that have an id.
+func (w *Watcher) Latest(key string) (api.Incident, bool) { return w.freshest(w.history.latest(key)) }
+
+// Changed returns a channel that is closed at the next change of a stored incident.
+func (w *Watcher) Changed() <-chan struct{} {
+	w.history.mu.Lock()
+	defer w.history.mu.Unlock()
+	return w.history.changed
+}
+
+// freshest returns a stored incident as the detector sees it, if it lasts. s may be nil.
+func (w *Watcher) freshest(s *stored) (api.Incident, bool) {
+	if s == nil {
+		return api.Incident{}, false
+	}
+	for _, r := range w.live() {
+		if r.ID == s.ID && r.Until.IsZero() {
+			return w.show(r), true
+		}
+	}
+	return w.show(s.record), true
+}
+
+// live returns the detector's records, with the ids and starts of those that are stored.
+func (w *Watcher) live() []record {
+	records := slices.Clone(*w.current.Load())
+	for i := range records {
+		r := &records[i]
+		r.ID = ""
+		if s := w.history.latest(r.Key); s != nil && r.continues(&s.record) {
+			r.ID, r.Since = s.ID, s.Since
+		}
+	}
+	return records
+}
+
+// show returns the incident of a record, with the names of those consumers that are known.
+func (w *Watcher) show(r record) api.Incident {
+	r.Title = r.title()
+	for _, v := range r.WorstHit {
+		w.mu.Lock()
+		name := w.judge.nameOf(r.Groups, v.Digest)
+		w.mu.Unlock()
+		if name == "" && w.o.Consumers != nil {
+			name = w.counted.nameOf(v.Digest, &w.o)
+		}
+		if name != "" && (w.o.Erased == nil || !w.o.Erased(name, r.Since)) {
+			r.Consumers = append(r.Consumers, api.IncidentConsumer{Name: name, Requests: v.Requests})
+		}
+	}
+	return r.Incident
+}
+
+// digestOf returns what stands for a consumer's name in all that is stored.
+func digestOf(secret []byte, name string) string {
+	mac := hmac.New(sha256.New, secret)
+	mac.Write([]byte(name))
+	return hex.EncodeToString(mac.Sum(nil)[:8])
+}
+
+// countedNames finds the consumers that have not called lately. It reads their names at most once a minute.
+type countedNames struct {
+	mu       sync.Mutex
+	byDigest map[string]string
+	read     time.Time
+}
+
+func (c *countedNames) nameOf(digest string, o *Options) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.read) > time.Minute {
+		c.byDigest, c.read = map[string]string{}, time.Now()
+		for _, name := range o.Consumers() {
+			c.byDigest[digestOf(o.Secret, name)] = name
+		}
+	}
+	return c.byDigest[digest]
+}

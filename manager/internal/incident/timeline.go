@@ -1,0 +1,93 @@
+package incident
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// maxEntries bounds the manager's entries in a timeline, and again those of people.
+const maxEntries = 100
+
+// ErrTimelineFull is returned for a person's entry that has no room.
+var ErrTimelineFull = fmt.Errorf("its timeline has %d entries by people, which is the limit", maxEntries)
+
+// observations returns what the step from old to r adds to a timeline. old is nil for a new incident.
+func observations(old, r *record, now time.Time) (list []api.TimelineEntry) {
+	add := func(at time.Time, kind, text string) {
+		list = append(list, api.TimelineEntry{Time: at.UTC(), Kind: kind, Text: text})
+	}
+	what := sentence(r.title())
+	if w := r.Wording; w != (wording{}) {
+		what = sentence(w.Subject + " " + w.Past + w.Where + ": " + r.Cause)
+	}
+	if old == nil {
+		add(r.Since, "started", "The incident began.")
+	}
+	switch {
+	case !r.Until.IsZero():
+		add(r.Until, "ended", "The incident ended.")
+	case old == nil:
+		add(latest(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
+	case !old.Until.IsZero():
+		add(now, "reopened", "The cause returned. "+what)
+	case r.Severity != old.Severity:
+		add(now, "escalated", "The severity rose to "+string(r.Severity)+". "+what)
+	case r.Wording != old.Wording || r.Cause != old.Cause:
+		add(now, "updated", what)
+	}
+	return list
+}
+
+// extend adds entries to a timeline. Of the manager's own, it keeps the first and the latest.
+func extend(timeline []api.TimelineEntry, entries ...api.TimelineEntry) ([]api.TimelineEntry, error) {
+	for _, e := range entries {
+		var alike []int
+		for i, old := range timeline {
+			if (old.Actor == "") == (e.Actor == "") {
+				alike = append(alike, i)
+			}
+		}
+		if len(alike) >= maxEntries {
+			if e.Actor != "" {
+				return nil, ErrTimelineFull
+			}
+			middle := alike[maxEntries/2]
+			timeline = slices.Delete(timeline, middle, middle+1)
+		}
+		timeline = append(timeline, e)
+	}
+	return timeline, nil
+}
+
+// timeline returns the stored timeline of an incident, extended by entries.
+func (a *archive) timeline(ctx context.Context, id string, entries ...api.TimelineEntry) ([]api.TimelineEntry, error) {
+	timeline, _, err := state.GetJSON[[]api.TimelineEntry](ctx, a.store, keyOf(timelinesPrefix, id))
+	if err != nil && !errors.Is(err, state.ErrNotFound) {
+		return nil, err
+	}
+	return extend(timeline, entries...)
+}
+
+// Append adds an entry to the timeline of an incident. Its time defaults to now. Only the leader can do
+// that. An unknown id is a state.ErrNotFound.
+func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) error {
+	h := w.history
+	h.writing.Lock()
+	defer h.writing.Unlock()
+	if s := h.get(id); s == nil || s.version == 0 {
+		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
+	}
+	e.Time = cmp.Or(e.Time, time.Now()).UTC()
+	timeline, err := h.timeline(ctx, id, e)
+	if err == nil {
+		_, err = state.PutJSON(ctx, h.store, keyOf(timelinesPrefix, id), timeline)
+	}
+	return err
+}
