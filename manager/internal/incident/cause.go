@@ -194,7 +194,7 @@ func (c *cause) assess() {
 	}
 	// Beside strangers, only the missing requests are those of clients.
 	if missing := c.before*c.seconds - (c.all.Requests - c.all.Harmed); c.mayBeStrangers() && c.before > 0 && c.all.Harmed > 2*missing {
-		harmed = missing
+		harmed, lost = missing, lost && missing >= 0.8*c.before*c.seconds
 	}
 	clump := (c.flaky || c.unknown && c.Share < 0.4) && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
 	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
@@ -209,6 +209,11 @@ func (c *cause) expire(g *group, now time.Time) {
 	c.over = c.over || mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour)
 	if c.over && !c.Critical && c.Rate == 0 && (mild || c.Share < 0.5 && c.until.Sub(c.Onset) < time.Minute) {
 		c.teach()
+	}
+	if c.over && c.Rate == 0 && c.Symptom.ofCredentials() { // it accounts for the requests that consumers lack
+		for p := range c.lockout.parts {
+			p.Volume.fall = fall{}
+		}
 	}
 	if c.Critical || c.Rate > 0 || now.Sub(c.Onset) < acceptAfter {
 		return

@@ -150,7 +150,7 @@ func (j *judge) explainAlarm(g *group, a alarm, now time.Time) {
 		return
 	}
 	chosen, ok := w.placeOf(a, now)
-	if ok && w.isUsualAtBackend(chosen, a.tracker) {
+	if ok && (w.isUsualAtBackend(chosen, a.tracker) || w.reportedFirst(chosen)) {
 		return // its episode goes on
 	}
 	if ok {
@@ -241,6 +241,11 @@ func (w *window) withoutBystanders(p part) part {
 	return p
 }
 
+// reportedFirst reports whether a node may only be the first whose report lies wholly within the harm.
+func (w *window) reportedFirst(p part) bool {
+	return p.place.Node != "" && w.length() < 2*exportInterval && w.others(p.place, p.ratio).share() > p.usual+p.share()/8
+}
+
 // rateBefore returns the rate of a part's admitted requests before a symptom rose, or 0 if it is not known.
 func (p *part) rateBefore(s *symptom) float64 {
 	if p.profile.Subject != p.place || p.place.Node != "" {
@@ -301,7 +306,11 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 		if t.isFlaky() && w.length() < blockLength+exportInterval && calls.share()*w.seconds < longClump.Seconds() {
 			return true
 		}
-		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, last.Sub(first)) < alarmEvidence
+		needed := float64(alarmEvidence)
+		if t.isFlaky() && p.place != backend.Subject { // each clump hits some endpoint and some consumer hardest
+			needed *= 1.5
+		}
+		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, last.Sub(first)) < needed
 	}
 	return false
 }

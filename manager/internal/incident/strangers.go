@@ -62,7 +62,7 @@ func isSpread(beside, usual, harmed float64) bool {
 func (p *profile) isCrowdedOut() bool {
 	f := &p.Volume.fall
 	t := f.telling()
-	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= 14 && f.isRecent() && f.loss() >= 0.9 && t.requests-t.admitted >= f.rate*t.seconds &&
+	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= alarmEvidence && f.isRecent() && f.loss() >= 0.9 && t.requests-t.admitted >= f.rate*t.seconds &&
 		p.Volume.isSteady() && p.Volume.fallen() >= 11
 }
 
