@@ -153,6 +153,10 @@ drill-count: ## Compare the manager's counts with the clients' through a rollout
 drill-consumers: ## Count 10,000 consumers through a rollout, a worker restart and an outage, and print what they cost the manager; five minutes.
 	@scripts/load ./e2e TestDrillConsumers
 
+.PHONY: drill-objectives
+drill-objectives: ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
+	@scripts/load ./e2e TestDrillObjectives
+
 .PHONY: drill-dashboards
 drill-dashboards: ## Ask every dashboard query of an hour of the wide reference fleet, within the limits of 1 GiB; about ten minutes.
 	@scripts/load ./grafana TestDrillWideFleet

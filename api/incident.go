@@ -22,6 +22,8 @@ const (
 	IncidentSlow IncidentKind = "slow"
 	// IncidentNoTraffic means that requests have stopped arriving.
 	IncidentNoTraffic IncidentKind = "no_traffic"
+	// IncidentBurn means that an error budget burns fast, and no other incident explains that.
+	IncidentBurn IncidentKind = "burn"
 	// IncidentAlert is an alert that fired.
 	IncidentAlert IncidentKind = "alert"
 	// IncidentOther is any other line of the summary, such as a node that is down.
@@ -77,6 +79,8 @@ type Incident struct {
 	EndpointCount int                `json:"endpoint_count,omitempty"`
 	// Rollout is the id of the rollout that Change names.
 	Rollout string `json:"rollout,omitempty"`
+	// Objectives lists those whose budgets it has burned fast.
+	Objectives []ObjectiveID `json:"objectives,omitempty"`
 	// Alert is the name of the rule, for IncidentAlert.
 	Alert string `json:"alert,omitempty"`
 

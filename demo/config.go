@@ -55,6 +55,7 @@ func Config(backends map[string]string) map[string]any {
 	}
 	account := ep("/account", be("orders", "/account"))
 	account["extra_config"] = map[string]any{
+		"@objective":           map[string]any{"target": 99.9, "latency": "800ms", "window": "30d"},
 		"auth/validator":       map[string]any{"alg": "EdDSA", "jwk_url": "http://" + backends["billing"] + keysPath, "disable_jwk_security": true, "cache": true},
 		"qos/ratelimit/router": map[string]any{"client_max_rate": clientLimit, "strategy": "ip"},
 	}
@@ -72,6 +73,7 @@ func Config(backends map[string]string) map[string]any {
 		},
 		"extra_config": map[string]any{
 			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway},
+			"@objective":              map[string]any{"target": 95, "latency": "1s"}, // stock and billing often fail
 		},
 	}
 }

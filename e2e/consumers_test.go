@@ -39,7 +39,9 @@ func TestConsumerFromKeyToPage(t *testing.T) {
 	testkit.Parallel(t)
 	const odd = `../<b>a&b</b> "c"?#%2F+🚀`
 	c := startManager(t)
-	n := c.addNode("gw", consumersConfig(t, "acme", odd))
+	conf := consumersConfig(t, "acme", odd)
+	conf["extra_config"].(object)["@objective"] = object{"target": 99.9, "latency": "1ns"}
+	n := c.addNode("gw", conf)
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw": api.Alive})
 	testkit.WaitFor(t, "the node serves", func() error { return once(defaultClient, "http://"+n.addr+"/__health") })
 	for i, path := range []string{"/orders?k=key-0", "/orders?k=key-0", "/orders?k=key-0", "/orders?k=key-1", "/admin?k=key-1", "/orders?k=unknown"} {
@@ -62,6 +64,9 @@ func TestConsumerFromKeyToPage(t *testing.T) {
 		t.Helper()
 		p.wait("the list has "+names, rows+" === "+string(must(json.Marshal(names))))
 	}
+	p.open(c.base + "/objective?name=service")
+	p.wait("the budget by consumer", shows("budget-of-acme", "-99,900")+` && document.querySelector('[data-testid="chart-budget"] canvas')`)
+	p.accessible("an objective")
 	p.open(c.base + "/endpoint?method=GET&route=/admin")
 	lists(odd)
 	p.open(c.base + "/consumers")

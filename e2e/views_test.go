@@ -217,6 +217,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/endpoint?method=GET&route=/failing/{id}", `document.querySelector('[data-testid^="request-row-"]') !== null && ` + shows("statuses", "500")},
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
 		{"/clients", shows("Busiest", "127.0.0.1")},
+		{"/objectives", `document.body.textContent.includes('No node reports an objective')`},
 		{"/consumers", `document.body.textContent.includes('No consumer called')`},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},

@@ -39,6 +39,20 @@ func fleet() Dashboard {
 	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
 		query(bySteps(steadyBytes(inGroup, "group"), native{sentBodies, inGroup}.sum("group", window)), "{{group_name}}")), 8, 9)
 
+	g.row("Objectives")
+	objective := func(title, description, unit, worst, metric string) Panel {
+		p := series(title, description, unit, false, query(worst+" by (group, objective) ("+metric+inGroup+")", "{{group}} {{objective}}")).
+			optional("Needs an @objective in the configuration.").link("Show the objectives", pageURL+"/objectives")
+		p.FieldConfig.Defaults.Min, p.FieldConfig.Defaults.Custom["axisSoftMin"] = nil, 0 // A budget can be negative.
+		return p
+	}
+	g.add(objective("Error budget left", "Share of each budget that is left in its whole window. Below zero, the objective is missed.", "percentunit",
+		"min", "binnacle_objective_budget_left_ratio").lowestFirst(), 8, 9)
+	g.add(objective("Burn rate", "How fast the last hour has spent each budget. At 1 it lasts exactly for its window, and 14.4 is a fast burn.", "none",
+		"max", "binnacle_objective_burn_rate"), 8, 9)
+	g.add(objective("Time without reports", "Time in each window for which no node has reported. It does not count as served.", "s",
+		"min", "binnacle_objective_unreported_seconds"), 8, 9)
+
 	g.row("Why requests fail")
 	failedRequests.add(&g, "")
 	failedCalls.add(&g, "")

@@ -25,6 +25,7 @@ import (
 var known = map[string]map[string][]float64{
 	"fleet.json": {
 		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Serving nodes": {2}, "Nodes lost": {0}, "Alerts": {1},
+		"Error budget left": {0.6}, "Burn rate": {2}, "Time without reports": {90},
 		"Failed requests by reason": {12}, "Failed requests by endpoint and reason": {12},
 		"Failed calls by reason": {4}, "Failed calls by backend and reason": {4},
 		"Requests by outcome": {40}, "Error ratio": {0.05}, "Latency": {0.125, 0.125, 0.125}, "Latency distribution": {40},

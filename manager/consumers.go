@@ -9,22 +9,47 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/objectives"
 )
 
-// openConsumers opens the count by consumer. Erasures hold before anything can be read.
+// openConsumers opens the count by consumer, and the budgets in it. Erasures hold before anything can be read.
 func (m *Manager) openConsumers(ctx context.Context) (err error) {
 	o := m.opts
 	if m.consumers, err = consumers.Open(consumers.Options{
 		Dir: filepath.Join(o.DataDir, consumers.Folder), Retention: o.ConsumersRetention, Backups: o.backupDir(),
 		Undelivered:  func(g binnacle.Group) time.Time { return m.activity.IncompleteSince(g) },
-		Observe:      m.watched.usage,
+		Observe:      m.observeUsage,
 		Unreplicated: m.replication.UsageMissingSince, Damaged: m.damaged, Log: o.Log,
 	}); err != nil {
 		return fmt.Errorf("open the usage of consumers: %w", err)
 	}
 	m.onStop("consumers", func(context.Context) error { return m.consumers.Close() })
+	m.objectives = objectives.New(objectives.Options{
+		Store: m.consumers, Log: o.Log, Metrics: m.set,
+		// These two open later.
+		Incidents: func(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
+			return m.incidents.List(ctx, since, until)
+		},
+		Rollouts: func(ctx context.Context) ([]api.Rollout, error) { return m.rollout.Rollouts(ctx) },
+	})
 	return m.consumers.LoadErasures(ctx, m.store)
+}
+
+func (m *Manager) observeUsage(from binnacle.Origin, r *usage.Report) {
+	if r.Objectives {
+		m.objectives.Observe(from.Group, from.Node, r.Time, true)
+	} else {
+		m.watched.usage(from, r)
+	}
+}
+
+func (m *Manager) observeExport(x *tally.Export) {
+	m.objectives.Observe(x.Group, x.Node, x.Until, false)
+	m.watched.export(x)
 }
 
 type usageBackup struct{ *Manager }

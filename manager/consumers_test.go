@@ -22,10 +22,12 @@ import (
 // callAs stores the count and the span of one request of a consumer to the group edge.
 func callAs(t *testing.T, m *Manager, name string, trace byte) {
 	t.Helper()
-	at, c := time.Now().Add(-time.Minute), usage.NewCounter()
-	c.Add(usage.Request{Consumer: name, Endpoint: &usage.Endpoint{Method: "GET", Route: "/orders"}, Status: 200, End: at})
-	if err := m.replication.WriteUsage(t.Context(), binnacle.Origin{Node: "gw-1", Group: "edge"}, c.Take()[0]); err != nil {
-		t.Fatal(err)
+	at, orders := time.Now().Add(-time.Minute), &usage.Endpoint{Method: "GET", Route: "/orders", Objective: usage.Objective{Target: 99, Window: usage.MaxWindow}}
+	for status, c := range map[int]*usage.Counter{200: usage.NewCounter(), usage.Failed: usage.NewObjectiveCounter()} {
+		c.Add(usage.Request{Consumer: name, Endpoint: orders, Status: status, End: at})
+		if err := m.replication.WriteUsage(t.Context(), binnacle.Origin{Node: "gw-1", Group: "edge"}, c.Take()[0]); err != nil {
+			t.Fatal(err)
+		}
 	}
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()
@@ -51,7 +53,7 @@ func callAs(t *testing.T, m *Manager, name string, trace byte) {
 func TestWhoSeesAConsumer(t *testing.T) {
 	m := startTest(t, nil)
 	callAs(t, m, "globex", 1)
-	counts := []string{"/v1/consumers", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint"}
+	counts := []string{"/v1/consumers", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint", "/v1/objectives/budget?group=edge&name=GET+/orders"}
 	spans := []string{"/v1/requests", "/v1/requests?trace_id=1", "/jaeger/api/traces", "/jaeger/api/traces/1", "/jaeger/api/v3/traces/1", "/api/traces"}
 	searches := []string{"/v1/requests?consumer=globex", "/jaeger/api/traces?tag=binnacle.consumer:globex"}
 	want := func(paths []string, text string, shown bool, rights ...string) {

@@ -28,9 +28,9 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		Requests: func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 			return requests.Find(ctx, m.traceStore(), q)
 		},
-		Rollouts: m.rollout.Rollouts,
-		Lines:    func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
-		Firing:   m.alerts.Firing, Alert: m.alerts.Wake,
+		Rollouts: m.rollout.Rollouts, Budgets: m.objectives,
+		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
+		Firing: m.alerts.Firing, Alert: m.alerts.Wake,
 		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log, Metrics: m.set,
 	})
 	m.watched.Store(m.incidents)

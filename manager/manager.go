@@ -37,6 +37,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/limits"
+	"github.com/binnacle-project/binnacle/manager/internal/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
@@ -84,6 +85,7 @@ type Manager struct {
 	traces      *traces.Store
 	activity    *activity.Aggregator
 	consumers   *consumers.Store
+	objectives  *objectives.Service
 	access      *access.Access
 	proxies     access.TrustedProxies
 	remotes     remotes
@@ -281,7 +283,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	if m.activity, err = activity.Open(activity.Options{
 		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Readmissions: m.registry, Expected: m.mayStillServe,
-		Observe: m.watched.export, Log: o.Log, Metrics: m.set,
+		Observe: m.observeExport, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
@@ -354,7 +356,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares, Quotas: desk, Credentials: m.credentials,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
-		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles, Consumers: m.consumers,
+		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles, Consumers: m.consumers, Objectives: m.objectives,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Restored: m.restored, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,

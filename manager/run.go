@@ -43,6 +43,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("metrics store", m.metrics.Run)
 	run("trace store", m.traces.Run)
 	run("consumers", func(ctx context.Context) error { return m.consumers.Run(ctx, m.store) })
+	run("objectives", m.objectives.Run)
 	run("replication and activity", m.replication.Run)
 	run("manager group", m.runGroup)
 	run("nodes of other managers", m.nodeAPI.FollowGroup)

@@ -57,6 +57,8 @@ func Pages() []string {
 		"/clients",
 		"/consumers",
 		"/consumer",
+		"/objectives",
+		"/objective",
 		"/nodes",
 		"/nodes/{id}",
 		"/backends",

@@ -44,6 +44,7 @@ func TestCostOfARequest(t *testing.T) {
 	t.Cleanup(func() { e.Close(t.Context()) })
 	swapTo(t, e, fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "extra_config": {"@consumer": {"pseudonym_key": "0123456789abcdef"}}, "endpoints": [
 		{"endpoint": "/json", %[1]s},
+		{"endpoint": "/promised", %[1]s, "extra_config": {"@objective": {"target": 99.9, "latency": "1s"}}},
 		{"endpoint": "/noop", "output_encoding": "no-op", %[1]s},
 		{"endpoint": "/noop", "method": "POST", "output_encoding": "no-op", %[1]s},
 		{"endpoint": "/private", "output_encoding": "no-op", %[1]s, "extra_config": {
@@ -55,6 +56,7 @@ func TestCostOfARequest(t *testing.T) {
 		maxAllocations   float64
 	}{
 		{"JSON", "GET /json", "\r\n", 68},
+		{"JSON with an objective", "GET /promised", "\r\n", 68},
 		{"no-op", "GET /noop", "\r\n", 72},
 		{"POST", "POST /noop", "Content-Length: 2\r\n\r\n{}", 77},
 		{"returning token", "GET /private", "Authorization: Bearer " + signWithSecret(t, "/secret", map[string]any{"azp": "acme"}) + "\r\n\r\n", 77},

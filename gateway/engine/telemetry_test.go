@@ -31,6 +31,7 @@ type sink struct {
 	metrics   []pmetric.Metrics
 	revisions []string // of each export of metrics
 	traces    []ptrace.Traces
+	verdicts  []usage.Report
 }
 
 func newSink(t *testing.T) *sink {
@@ -61,6 +62,9 @@ func newSink(t *testing.T) *sink {
 			}
 			s.traces = append(s.traces, req.Traces())
 		case usage.Path:
+			if report := new(usage.Report); report.Decode(body) == nil && report.Objectives {
+				s.verdicts = append(s.verdicts, *report)
+			}
 		default:
 			t.Errorf("sink: %s", r.URL.Path)
 		}

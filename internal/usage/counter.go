@@ -42,6 +42,8 @@ type cell struct {
 	bucket   uint8 // 0 without a duration
 }
 
+func stepOf(t time.Time) uint32 { return uint32(t.Unix() / int64(Step/time.Second)) }
+
 // Counter counts the requests of one process. It remembers no name beyond a report, so a flood
 // of names takes no other consumer's place. It is safe for concurrent use.
 type Counter struct {
@@ -50,9 +52,10 @@ type Counter struct {
 	mu    sync.Mutex // guards cells
 	cells map[cell]uint64
 
-	taking sync.Mutex // guards what follows
-	spare  map[cell]uint64
-	header Report // of the last report
+	taking   sync.Mutex // guards what follows
+	spare    map[cell]uint64
+	header   Report // of the last report
+	declared []*Endpoint
 }
 
 // NewCounter returns an empty Counter.
@@ -65,7 +68,7 @@ func NewCounter() *Counter {
 
 // Add counts a request. It allocates only while its two tables grow to the size that the traffic needs.
 func (c *Counter) Add(r Request) {
-	k := cell{consumer: r.Consumer, reason: r.Reason, endpoint: r.Endpoint, step: uint32(r.End.Unix() / int64(Step/time.Second)), status: uint16(r.Status)}
+	k := cell{consumer: r.Consumer, reason: r.Reason, endpoint: r.Endpoint, step: stepOf(r.End), status: uint16(r.Status)}
 	if r.Took >= 0 {
 		k.bucket = bucketOf(r.Took)
 	}
@@ -96,6 +99,9 @@ func (c *Counter) Take() (reports [][]byte) {
 	c.cells, c.spare = c.spare, cells
 	c.mu.Unlock()
 	defer clear(cells)
+	if len(cells) == 0 && len(c.declared) > 0 {
+		return [][]byte{c.report(stepOf(time.Now()), nil, nil).Append(nil)}
+	}
 
 	keys := slices.AppendSeq(make([]cell, 0, len(cells)), maps.Keys(cells))
 	slices.SortFunc(keys, func(a, b cell) int { return cmp.Compare(a.step, b.step) })
@@ -105,16 +111,16 @@ func (c *Counter) Take() (reports [][]byte) {
 			n = len(keys)
 		}
 		n = min(n, maxCells/2) // keeps the longest names and routes below MaxBytes
-		reports, keys = append(reports, c.report(keys[:n], cells).Append(nil)), keys[n:]
+		reports, keys = append(reports, c.report(keys[0].step, keys[:n], cells).Append(nil)), keys[n:]
 	}
 	return reports
 }
 
 // report returns the next report, of cells that have one step.
-func (c *Counter) report(keys []cell, cells map[cell]uint64) *Report {
+func (c *Counter) report(step uint32, keys []cell, cells map[cell]uint64) *Report {
 	c.header.Sequence++
 	r := c.header
-	start := time.Unix(int64(keys[0].step)*int64(Step/time.Second), 0)
+	start := time.Unix(int64(step)*int64(Step/time.Second), 0)
 	r.Time = start.Add(min(max(time.Since(start), 0), Step-time.Millisecond))
 	consumers, endpoints, rows := map[string]int{}, map[Endpoint]int{}, map[[2]int]int{}
 	for _, k := range keys {
@@ -124,6 +130,9 @@ func (c *Counter) report(keys []cell, cells map[cell]uint64) *Report {
 		if k.bucket != 0 {
 			r.Rows[i].addBucket(bucket{k.bucket, cells[k]})
 		}
+	}
+	for _, e := range c.declared {
+		indexOf(endpoints, *e, &r.Endpoints, *e)
 	}
 	return &r
 }

@@ -22,7 +22,8 @@ const (
 	// MaxBytes bounds an encoded report, and MaxName the name of a consumer.
 	MaxBytes, MaxName = 16 << 20, 256
 
-	version = 1
+	// A report begins with its kind.
+	kindConsumers, kindObjectives = 1, 2
 	// maxItems bounds each list of a report.
 	maxItems = 1 << 18
 )
@@ -34,17 +35,22 @@ var ErrReport = errors.New("invalid usage report")
 type Endpoint struct {
 	Method, Route string
 	Revision      binnacle.Revision
+	// Objective is set in a report of objectives. There, an empty Route stands for the service.
+	Objective Objective
 }
 
 // Report has requests that ended within one step of ten seconds, and that no other report has.
 //
-//	report    1, process, sequence, started, time, [consumer], [endpoint], [row]
-//	endpoint  method, route, revision
+//	report    kind, process, sequence, started, time, [consumer], [endpoint], [row]
+//	endpoint  method, route, revision, and in kind 2 the bits of the target, the latency and the window in nanoseconds
 //	row       consumer's index, endpoint's index, counts
 //	counts    [status, reason, requests], [latency bucket, requests]
 //
 // Numbers are uvarints, and times are in Unix milliseconds. Lists and strings begin with their length.
 type Report struct {
+	// Objectives says that the report has verdicts in place of statuses, also for requests without
+	// a consumer. Such reports have a Process of their own.
+	Objectives bool
 	// Process is random. Sequence numbers its reports from 1, so a repeated one is recognized and
 	// a lost one is noticed.
 	Process, Sequence uint64
@@ -85,13 +91,20 @@ func AppendString(b []byte, s string) []byte { return append(AppendNumbers(b, ui
 
 // Append encodes r.
 func (r *Report) Append(b []byte) []byte {
-	b = AppendNumbers(b, version, r.Process, r.Sequence, uint64(r.Started.UnixMilli()), uint64(r.Time.UnixMilli()), uint64(len(r.Consumers)))
+	kind := uint64(kindConsumers)
+	if r.Objectives {
+		kind = kindObjectives
+	}
+	b = AppendNumbers(b, kind, r.Process, r.Sequence, uint64(r.Started.UnixMilli()), uint64(r.Time.UnixMilli()), uint64(len(r.Consumers)))
 	for _, name := range r.Consumers {
 		b = AppendString(b, name)
 	}
 	b = AppendNumbers(b, uint64(len(r.Endpoints)))
 	for _, e := range r.Endpoints {
 		b = AppendNumbers(AppendString(AppendString(b, e.Method), e.Route), uint64(e.Revision))
+		if r.Objectives {
+			b = e.Objective.append(b)
+		}
 	}
 	b = AppendNumbers(b, uint64(len(r.Rows)))
 	for _, row := range r.Rows {
@@ -193,8 +206,8 @@ func (d *Decoder) AddTo(c *Counts) {
 // Decode replaces r, and reuses its slices. It keeps no reference to b.
 func (r *Report) Decode(b []byte) error {
 	d := Decoder{Rest: b}
-	if d.Number() != version {
-		d.fail("its version is unknown")
+	if r.Objectives = OfObjectives(b); d.Number() != kindConsumers && !r.Objectives {
+		d.fail("its kind is unknown")
 	}
 	r.Process, r.Sequence, r.Started, r.Time = d.Number(), d.Number(), d.Time(), d.Time()
 	for i := range resize(&r.Consumers, d.length(maxItems)) {
@@ -203,7 +216,10 @@ func (r *Report) Decode(b []byte) error {
 		}
 	}
 	for i := range resize(&r.Endpoints, d.length(maxItems)) {
-		r.Endpoints[i] = Endpoint{string(d.Bytes()), string(d.Bytes()), binnacle.Revision(d.Number())}
+		r.Endpoints[i] = Endpoint{Method: string(d.Bytes()), Route: string(d.Bytes()), Revision: binnacle.Revision(d.Number())}
+		if r.Objectives {
+			r.Endpoints[i].Objective = d.objective()
+		}
 	}
 	for i := range resize(&r.Rows, d.length(maxItems)) {
 		row := &r.Rows[i]

@@ -62,6 +62,9 @@ func FuzzDecode(f *testing.F) {
 	c := NewCounter()
 	c.Add(Request{Consumer: "acme", Endpoint: orders, Status: 500, Reason: reason.BackendStatus, End: time.Now(), Took: time.Second})
 	f.Add(c.Take()[0])
+	c = NewObjectiveCounter()
+	c.Declare([]*Endpoint{{Objective: Objective{99.9, time.Second, MaxWindow}}})
+	f.Add(c.Take()[0])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r, again Report
 		if r.Decode(b) != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -54,6 +55,8 @@ type Options struct {
 	Diagnostics *diagnostics.Service
 	// Consumers has the count by consumer.
 	Consumers *consumers.Store
+	// Objectives has the error budgets.
+	Objectives *objectives.Service
 	// Shares has each node's part of its group's rate limits.
 	Shares *shares.Service
 	// Quotas has nodes read and reset quotas.

@@ -27,6 +27,11 @@ const (
 
 func seesConsumers(p access.Principal) bool { return p.May(access.Operator, access.RightConsumersRead) }
 
+func consumersForbidden(p access.Principal, g binnacle.Group) error {
+	return httpkit.Fail(http.StatusForbidden, "%s may not see the consumers of group %s: that needs the right %s or %s",
+		p.Name, g, access.RightToOperate(g), access.RightConsumersRead)
+}
+
 // consumerQueryOf returns a query, and the groups that the caller may see. Nil stands for all.
 func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Group, err error) {
 	get, p := r.URL.Query().Get, principal(r.Context())
@@ -36,8 +41,7 @@ func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Gr
 	}
 	if !seesConsumers(p) {
 		if groups = p.Groups(); q.Group != "" && !p.Operates(q.Group) { // not empty, or the route would have refused the call
-			return q, nil, httpkit.Fail(http.StatusForbidden, "%s may not see the consumers of group %s: that needs the right %s or %s",
-				p.Name, q.Group, access.RightToOperate(q.Group), access.RightConsumersRead)
+			return q, nil, consumersForbidden(p, q.Group)
 		}
 	}
 	if step := get("step"); step != "" {

@@ -57,6 +57,8 @@ func (a *API) Routes() []Route {
 		{"GET /v1/nodes/{id}", access.Viewer, "", wholeCluster, a.handleNode},
 		{"GET /v1/activity", access.Viewer, "", wholeCluster, a.byNodeName(a.handleActivity)},
 		{"GET /v1/activity/stream", access.Viewer, "", wholeCluster, a.handleActivityStream},
+		{"GET /v1/objectives", access.Viewer, "", wholeCluster, a.handleObjectives},
+		{"GET /v1/objectives/budget", access.Viewer, "", wholeCluster, a.handleBudget},
 		{"GET /v1/traffic", access.Viewer, "", wholeCluster, a.byNodeName(a.handleTraffic)},
 		{"GET /v1/reasons", access.Viewer, "", wholeCluster, handleReasons},
 		{"GET /v1/backends", access.Viewer, "", wholeCluster, a.handleBackends},

@@ -42,10 +42,11 @@ type entry struct {
 type kind byte
 
 const (
-	kindMetrics kind = 1 + iota // an OTLP request, after attribution
-	kindTraces                  // likewise
-	kindScrape                  // a scrape as JSON
-	kindUsage                   // a usage.Report
+	kindMetrics  kind = 1 + iota // an OTLP request, after attribution
+	kindTraces                   // likewise
+	kindScrape                   // a scrape as JSON
+	kindUsage                    // a usage.Report
+	kindVerdicts                 // a usage.Report of objectives, which older peers skip
 )
 
 // encoder appends the body of an entry.

@@ -196,7 +196,7 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 		}
 		_, err := rd.sink.WriteTraces(ctx, e.origin, &rd.traces)
 		return err
-	case kindUsage:
+	case kindUsage, kindVerdicts:
 		return rd.r.stores.Usage.Write(e.origin, e.body)
 	case kindScrape:
 		var s scrape

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/usage"
 	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
@@ -34,7 +35,11 @@ func (r *Replicator) WriteUsage(ctx context.Context, o binnacle.Origin, report [
 	if !r.own.on.Load() {
 		return r.stores.Usage.Sync()
 	}
-	_ = r.own.add(kindUsage, o, func(b []byte) ([]byte, error) { return append(b, report...), nil }, true) // peers see the gap
+	k := kindUsage
+	if usage.OfObjectives(report) {
+		k = kindVerdicts
+	}
+	_ = r.own.add(k, o, func(b []byte) ([]byte, error) { return append(b, report...), nil }, true) // peers see the gap
 	end, _ := r.own.end()
 	if err := r.stores.Usage.Sync(); err != nil {
 		return err

@@ -186,6 +186,83 @@ export interface BeginLogin {
   challenge: string;
 }
 
+/** BudgetExpense is what an incident or a rollout has spent. */
+export interface BudgetExpense {
+  /** `id` is that of the incident or the rollout. */
+  id: string;
+  title: string;
+  since: string;
+  /** `bad` counts the failed and slow requests, and `spent` is their share of the budget. */
+  bad: number;
+  /** `bad` counts the failed and slow requests, and `spent` is their share of the budget. */
+  spent: number;
+}
+
+/** BudgetReport says what has spent the budget of an objective. */
+export interface BudgetReport {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+  /** `target` is the percentage of requests that should be good. */
+  target: number;
+  /** `latency_seconds` is the longest that a good request takes, if there is a limit. */
+  latency_seconds?: number;
+  window_seconds: number;
+  state: ObjectiveState;
+  /** `since` is the start of the window, or the first report if that is later. */
+  since: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
+  last_hour: Burn;
+  last_five_minutes: Burn;
+  /** `burning_since` is the minute in which a fast burn began, at most an hour ago. */
+  burning_since?: string;
+  /** `last_report` is when a node last reported the objective. */
+  last_report: string;
+  /** `unreported_seconds` is the time in the window for which no node has reported. It adds nothing to the budget. */
+  unreported_seconds: number;
+  /** `incomplete_since` is set if reports of the window are late or lost. */
+  incomplete_since?: string;
+  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
+  uncounted_nodes?: number;
+  /** `course` has the steps of the window that had requests, the oldest first. */
+  course: BudgetStep[] | null;
+  step_seconds: number;
+  /** `incidents` and `rollouts` list up to 100 each, the costliest first. A request can count in several. */
+  incidents: BudgetExpense[] | null;
+  /** `incidents` and `rollouts` list up to 100 each, the costliest first. A request can count in several. */
+  rollouts: BudgetExpense[] | null;
+  /** `unexplained` counts the bad requests outside all incidents and rollouts. */
+  unexplained: number;
+  /** `consumers` lists the 100 with the most bad requests. It is empty for readers who may not see the group's consumers. */
+  consumers: ConsumerBudget[] | null;
+}
+
+/** BudgetStep is the requests of the step that begins at `time`. */
+export interface BudgetStep {
+  time: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+}
+
+/** Burn says how fast a budget was spent in some recent time. */
+export interface Burn {
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `rate` is 1 if the budget would last exactly for its window. It is null without requests. */
+  rate: number | null;
+}
+
 /** Certificate describes a TLS certificate that a node has in use. */
 export interface Certificate {
   /** `use` is "server" or "client". */
@@ -309,6 +386,20 @@ export interface Condition {
   kind: string;
   cause: string;
   since: string;
+}
+
+/** ConsumerBudget is the budget of one consumer's own requests. */
+export interface ConsumerBudget {
+  /** `consumer` is empty for all other requests, including those without a consumer. */
+  consumer: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
 }
 
 /** ConsumerErasure is the body of POST /v1/consumers/erase. */
@@ -813,6 +904,8 @@ export interface Incident {
   endpoint_count?: number;
   /** `rollout` is the id of the rollout that `change` names. */
   rollout?: string;
+  /** `objectives` lists those whose budgets it has burned fast. */
+  objectives?: ObjectiveID[];
   /** `alert` is the name of the rule, for "alert". */
   alert?: string;
   /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
@@ -835,7 +928,7 @@ export interface IncidentEndpoint {
 }
 
 /** IncidentKind says what an incident is about. */
-export type IncidentKind = "failing" | "slow" | "no_traffic" | "alert" | "other";
+export type IncidentKind = "failing" | "slow" | "no_traffic" | "burn" | "alert" | "other";
 
 /** A list of Incident objects. */
 export interface IncidentList {
@@ -1229,6 +1322,56 @@ export interface NotMoved {
   /** `reason` is one of the NotMoved constants. */
   reason: string;
 }
+
+/** Objective is an objective of a configuration, with its budget. */
+export interface Objective {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+  /** `target` is the percentage of requests that should be good. */
+  target: number;
+  /** `latency_seconds` is the longest that a good request takes, if there is a limit. */
+  latency_seconds?: number;
+  window_seconds: number;
+  state: ObjectiveState;
+  /** `since` is the start of the window, or the first report if that is later. */
+  since: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
+  last_hour: Burn;
+  last_five_minutes: Burn;
+  /** `burning_since` is the minute in which a fast burn began, at most an hour ago. */
+  burning_since?: string;
+  /** `last_report` is when a node last reported the objective. */
+  last_report: string;
+  /** `unreported_seconds` is the time in the window for which no node has reported. It adds nothing to the budget. */
+  unreported_seconds: number;
+  /** `incomplete_since` is set if reports of the window are late or lost. */
+  incomplete_since?: string;
+  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
+  uncounted_nodes?: number;
+}
+
+/** ObjectiveID names an objective. */
+export interface ObjectiveID {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+}
+
+/** A list of Objective objects. */
+export interface ObjectiveList {
+  items: Objective[];
+}
+
+/** ObjectiveState says how an objective stands. */
+export type ObjectiveState = "unreported" | "burning" | "idle" | "missed" | "met";
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
 export interface Overview {

@@ -28,6 +28,7 @@ import { LicensePage } from "./pages/license";
 import { BackendsPage, NodesPage } from "./pages/lists";
 import { ManagersPage } from "./pages/managers";
 import { MatrixPage } from "./pages/matrix";
+import { ObjectivePage, ObjectivesPage } from "./pages/objectives";
 import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
@@ -96,6 +97,10 @@ function view(store: Store, route: Route) {
       return <RequestsPage store={store} />;
     case "clients":
       return <ClientsPage store={store} />;
+    case "objectives":
+      return <ObjectivesPage store={store} />;
+    case "objective":
+      return <ObjectivePage store={store} />;
     case "consumers":
       return <ConsumersPage store={store} />;
     case "consumer":

@@ -4,8 +4,8 @@
 
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
-  ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, TokenList, TrafficList, Trouble, Verdict,
+  ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentList,
+  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { courseStep, showOf, usageWindow } from "./consumers";
 import type { JaegerList, JaegerTrace } from "./jaeger";
@@ -152,6 +152,8 @@ export const changesPath = (group: string, { method, route }: EndpointKey): Path
 const usagePath = (w: Window, params: Record<string, string>): Path<ConsumerList> => withParams("/v1/consumers", { limit: "200", ...params, ...bounds(usageWindow(w), 0) });
 export const exportHref = (w: Window, params: Record<string, string>): string => withParams("/v1/consumers/export", { ...params, ...bounds(w, 0) });
 export const consumersPath = (q: URLSearchParams): Path<ConsumerList> => usagePath(parseWindow(q), { ...endpointOf(q), show: showOf(q), search: q.get("q") ?? "" });
+export const objectivesPath: Path<ObjectiveList> = "/v1/objectives";
+export const budgetPath = (q: URLSearchParams): Path<BudgetReport> => withParams("/v1/objectives/budget", { group: q.get("group") ?? "", name: q.get("name") ?? "" });
 export const quotasPath = (group: string, consumer: string): Path<Quotas> => withParams(`${groupPath(group)}/quotas`, { consumer });
 /** All that is stored of a consumer, by group. */
 export const everPath = (consumer: string): Path<ConsumerList> => withParams("/v1/consumers", { consumer, by: "consumer,group", since: new Date(0).toISOString() });
@@ -354,6 +356,10 @@ export function needs(s: NeedsOf): Need[] {
       return [once(reasonsPath), ...searchPaths(query, data).map(once)]; // rows that move cannot be read or clicked
     case "clients":
       return [each(clientsPath(query.get("node") ?? ""), 5000)];
+    case "objectives":
+      return [usage(objectivesPath)];
+    case "objective":
+      return [usage(budgetPath(query))];
     case "consumers":
       return [usage(consumersPath(query))];
     case "consumer": {

@@ -5,7 +5,7 @@ import { between, windowName } from "./format";
 
 export type Page =
   | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "consumers" | "consumer" | "nodes" | "node" | "backends" | "backend" | "matrix"
-  | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout"
+  | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
 /**
@@ -20,6 +20,8 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/clients", page: "clients" },
   { pattern: "/consumers", page: "consumers" },
   { pattern: "/consumer", page: "consumer" },
+  { pattern: "/objectives", page: "objectives" },
+  { pattern: "/objective", page: "objective" },
   { pattern: "/nodes", page: "nodes" },
   { pattern: "/nodes/{id}", page: "node" },
   { pattern: "/backends", page: "backends" },
@@ -264,6 +266,8 @@ export function withKeys(query: URLSearchParams, values: Record<string, string>)
   const s = q.toString();
   return s === "" ? "" : `?${s}`;
 }
+
+export const objectiveHref = ({ group, name }: { group: string; name: string }): string => `/objective?${new URLSearchParams({ group, name })}`;
 
 /** Compares two windows by value. */
 export function sameWindow(a: Window, b: Window): boolean {

@@ -38,6 +38,8 @@ type Scope struct {
 	keepRate  float64
 	// revision is an attribute of all spans of a managed node.
 	revision []byte
+	// objectives has all of the configuration, including ofService.
+	objectives, ofService Objectives
 }
 
 // ScopeOptions say how one configuration is measured.
@@ -248,6 +250,9 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 	rec.route.table.row(o).series.record(took.Seconds(), rec.sc)
 	s.countResponse(rec)
 	s.countConsumer(rec, o, took, end)
+	if s.objectives != nil && s.t.verdicts != nil {
+		s.countVerdicts(rec, status, took, end)
+	}
 	if rec.sc.IsSampled() {
 		s.writeSpan(rec, r, o, start, end)
 	}
@@ -345,6 +350,8 @@ type recorder struct {
 	identity
 	flight *flight  // nil if the request reached no proxy
 	told   *carried // once somebody is told of identity
+
+	objectives Objectives
 }
 
 // tell returns the request's trace context as a header value. If the request called no

@@ -125,6 +125,7 @@ type Telemetry struct {
 	canceled       metric.Int64Counter
 	own            *ownCounters
 	usage          *usage.Counter // nil unless the node is managed
+	verdicts       *usage.Counter // likewise
 
 	// The first receiver is the one of Options.Endpoint, if there is one.
 	first   bool
@@ -240,8 +241,8 @@ func (t *Telemetry) receive(ctx context.Context, x Exporter, first bool, reader 
 		p := newMetricPipeline(e, reader, x.Interval, o.Metrics, log)
 		p.relay = relay
 		if first && t.managed {
-			t.usage = usage.NewCounter()
-			p.usage = &usageExporter{counter: t.usage, url: x.Endpoint + usage.Path, transport: rt}
+			t.usage, t.verdicts = usage.NewCounter(), usage.NewObjectiveCounter()
+			p.usage = &usageExporter{counter: t.usage, verdicts: t.verdicts, url: x.Endpoint + usage.Path, transport: rt}
 		}
 		t.metrics = append(t.metrics, p)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -30,10 +31,11 @@ func (s *Scope) countConsumer(rec *recorder, o outcome, took time.Duration, end 
 	s.t.usage.Add(usage.Request{Consumer: rec.consumer, Endpoint: rec.route.endpoint, Status: o.status, Reason: rec.failure.Reason, End: end, Took: took})
 }
 
-// usageExporter hands the reports of a Counter to the agent's relay. Each request is in one report
+// usageExporter hands the reports of two Counters to the agent's relay. Each request is in one report
 // only, so it keeps those that the relay has not taken. The mutex of its pipeline guards it.
 type usageExporter struct {
 	counter   *usage.Counter
+	verdicts  *usage.Counter
 	url       string
 	transport http.RoundTripper
 	pending   [][]byte
@@ -44,7 +46,7 @@ func (x *usageExporter) export(ctx context.Context) error {
 	if x == nil {
 		return nil
 	}
-	x.pending = append(x.pending, x.counter.Take()...)
+	x.pending = slices.Concat(x.pending, x.counter.Take(), x.verdicts.Take())
 	size := 0
 	for _, report := range x.pending {
 		size += len(report)

@@ -156,6 +156,19 @@ var operations = map[string]operation{
 		},
 		responses: ok(api.TrafficList{}),
 	},
+	"GET /v1/objectives": {
+		id: "listObjectives", tag: "traffic", summary: "List the objectives with their error budgets", command: "objectives",
+		responses: ok(api.List[api.Objective]{}),
+	},
+	"GET /v1/objectives/budget": {
+		id: "getBudget", tag: "traffic", summary: "Get what has spent the budget of an objective", command: "objectives service",
+		params: []param{
+			query("group", text, "The objective's group. Without it, the group is default."),
+			query("name", text, "An endpoint such as GET /orders, or service, which is the default."),
+			query("consumer", text, "Lists only this consumer. It needs the role operator or the right consumers:read."),
+		},
+		responses: ok(api.BudgetReport{}), errors: []int{404},
+	},
 	"GET /v1/consumers": {
 		id: "listConsumers", tag: "traffic", summary: "Get the usage of consumers for a time range", command: "consumers",
 		details: "The default range is the last 24 hours.",

@@ -32,7 +32,7 @@ func (s *Store) Export(q api.ConsumerQuery, groups []binnacle.Group) (*Export, e
 	if err == nil {
 		err = s.use(false, func(*pebble.DB) error { return nil }) // finds the gaps
 	}
-	p.IncompleteSince = s.incompleteSince(uq, p.Since, p.Until)
+	p.IncompleteSince = s.incompleteSince(kindProcess, uq, p.Since, p.Until)
 	return &Export{p.Usage, s, uq}, err
 }
 

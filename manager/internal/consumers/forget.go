@@ -140,12 +140,12 @@ func (s *Store) expire(now time.Time) error {
 		// Numbers and sequences stay for as long as a day has their counts.
 		oldest := now.Add(-s.o.Retention)
 		lastSeen := map[consumerID]time.Time{}
-		err = errors.Join(err, eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
+		err = errors.Join(err, s.expireVerdicts(b, now), eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
 			if lastSeen[id] = later(lastSeen[id], seen.last); seen.last.Before(oldest.Truncate(day)) {
 				_ = b.Delete(key, nil) // Only indexed batches fail.
 			}
 		}), eachProcess(db, func(key []byte, p process) {
-			if p.runs[len(p.runs)-1].to.Before(oldest.Truncate(day)) {
+			if p.runs[len(p.runs)-1].to.Before(now.Add(-s.retention(key[0])).Truncate(day)) {
 				_ = b.Delete(key, nil)
 				s.mu.Lock()
 				delete(s.gaps, string(key))

@@ -119,7 +119,7 @@ func (s *Store) number(consumers []string, at time.Time) error {
 	var added []byte
 	for i, name := range consumers {
 		e, known := s.names.byName[name]
-		if s.erasedLocked(name, at) {
+		if s.erasedLocked(name, at) || s.o.Retention == 0 {
 			e = entry{}
 		} else if !known && name != "" && len(s.names.byName) < MaxNames {
 			s.names.last++

@@ -36,8 +36,16 @@ type gap struct {
 	from, to time.Time
 }
 
-func processKey(id uint64, node binnacle.NodeID) []byte {
-	return append(binary.BigEndian.AppendUint64([]byte{kindProcess}, id), node...)
+func processKey(kind byte, id uint64, node binnacle.NodeID) []byte {
+	return append(binary.BigEndian.AppendUint64([]byte{kind}, id), node...)
+}
+
+// retention returns how long the counts of a kind of process are kept.
+func (s *Store) retention(kind byte) time.Duration {
+	if kind == kindVerdictProcess {
+		return keepVerdicts
+	}
+	return s.o.Retention
 }
 
 // add notes a report, and returns false if it is known.
@@ -86,11 +94,12 @@ func readProcess(db *pebble.DB, key []byte, r *usage.Report) (process, error) {
 }
 
 func eachProcess(db *pebble.DB, f func(key []byte, p process)) error {
-	return each(db, kindProcess, func(key, value []byte) error {
+	decode := func(key, value []byte) error {
 		p, err := decodeProcess(value)
 		f(key, p)
 		return err
-	})
+	}
+	return errors.Join(each(db, kindProcess, decode), each(db, kindVerdictProcess, decode))
 }
 
 func (s *Store) noteGapsLocked(key []byte, p process) {
@@ -101,7 +110,7 @@ func (s *Store) noteGapsLocked(key []byte, p process) {
 }
 
 // incompleteSince returns the first time of a range from which reports of some groups are missing.
-func (s *Store) incompleteSince(q tally.UsageQuery, since, until time.Time) (first time.Time) {
+func (s *Store) incompleteSince(kind byte, q tally.UsageQuery, since, until time.Time) (first time.Time) {
 	if s.o.Undelivered != nil {
 		if from := s.o.Undelivered(q.Group); !from.IsZero() && from.Before(until) {
 			first = later(from, since).UTC()
@@ -112,9 +121,9 @@ func (s *Store) incompleteSince(q tally.UsageQuery, since, until time.Time) (fir
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, gaps := range s.gaps {
+	for key, gaps := range s.gaps {
 		for _, g := range gaps {
-			if selectsGroup(&q, g.group) && g.from.Before(until) && !g.to.Before(since) {
+			if key[0] == kind && selectsGroup(&q, g.group) && g.from.Before(until) && !g.to.Before(since) {
 				first = earlier(first, later(g.from, since)).UTC()
 			}
 		}

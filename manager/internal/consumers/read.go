@@ -49,7 +49,7 @@ func (s *Store) Scan(ctx context.Context, q tally.UsageQuery, yield func(tally.U
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(s.closing, cancel)()
-		p.IncompleteSince = s.incompleteSince(q, p.Since, p.Until)
+		p.IncompleteSince = s.incompleteSince(kindProcess, q, p.Since, p.Until)
 		if sc.it, err = db.NewIter(nil); err != nil {
 			return err
 		}

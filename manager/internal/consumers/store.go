@@ -1,4 +1,5 @@
 // Package consumers stores the count of requests by consumer, and answers GET /v1/consumers (ADR 21).
+// It also stores the verdicts of objectives, which package objectives reads (ADR 26).
 //
 // Its folder has a Pebble database, in which consumers are numbers, and the file of their names.
 // Erasing a consumer therefore rewrites one small file, in the store and in each backup.
@@ -8,6 +9,11 @@
 //	'm'|'h'|'d' start consumer group method route  a sum of five minutes, an hour or a day
 //	'c' consumer group                             a sum without counts: first and last seen
 //	'p' process node                               the group, and the sequences that were counted
+//	'P' process node                               the same, for reports of objectives
+//	'O' group name                                 an Objective, as JSON
+//	'M'|'H' group name start                       a sum of its verdicts, for a minute or an hour
+//	'C'|'D' group name start consumer              the same of a consumer, for an hour or a day
+//	'B' group name start revision                  the same of a revision, for a step with bad requests
 //
 // Times are Unix milliseconds. They, processes and sequences have eight bytes and consumers four,
 // big-endian. Everything else is encoded as in a usage.Report.
@@ -28,6 +34,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/sleep"
 	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/internal/usage"
@@ -49,7 +56,8 @@ const (
 	// minFree is the free disk space below which reports are refused.
 	minFree = 64 << 20
 
-	kindSeen, kindProcess = 'c', 'p'
+	kindSeen, kindProcess             = 'c', 'p'
+	kindObjective, kindVerdictProcess = 'O', 'P'
 )
 
 // tier is one resolution. The first has the reports themselves.
@@ -72,7 +80,7 @@ func (t tier) key(at time.Time) []byte {
 // Options configure a Store.
 type Options struct {
 	Dir string
-	// Retention is how long counts and names are kept. With 0, nothing is stored.
+	// Retention is how long counts and names are kept. With 0, only the totals of objectives are stored.
 	Retention time.Duration
 	// Backups is the folder of the scheduled backups, from which names are erased too. It may be empty.
 	Backups string
@@ -107,6 +115,9 @@ type Store struct {
 	erased map[digest]time.Time
 	gaps   map[string][]gap // by the key of their process
 
+	objectives map[api.ObjectiveID]Objective
+	tooMany    sync.Once
+
 	failingSince time.Time // zero unless the last Write has failed
 }
 
@@ -132,7 +143,7 @@ func Open(o Options) (*Store, error) {
 		o.fs = vfs.Default
 	}
 	o.Log = o.Log.With("component", "consumers")
-	s := &Store{o: o, erased: map[digest]time.Time{}, gaps: map[string][]gap{}}
+	s := &Store{o: o, erased: map[digest]time.Time{}, gaps: map[string][]gap{}, objectives: map[api.ObjectiveID]Objective{}}
 	s.closing, s.close = context.WithCancel(context.Background())
 	var err error
 	if s.names, err = readNames(o.Dir); errors.Is(err, errDamagedNames) {
@@ -216,7 +227,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 	defer s.mu.Unlock()
 	// The number of an erased consumer must not be used again while it has counts.
 	if err := errors.Join(eachSeen(db, func(_ []byte, id consumerID, _ string, _ sum) { s.names.last = max(s.names.last, id) }),
-		eachProcess(db, func(key []byte, p process) { s.noteGapsLocked(key, p) })); err != nil {
+		eachProcess(db, func(key []byte, p process) { s.noteGapsLocked(key, p) }), each(db, kindObjective, s.loadObjectiveLocked)); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil

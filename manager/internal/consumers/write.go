@@ -24,7 +24,7 @@ const (
 // nothing does, and Sync makes that durable. An error may wrap usage.ErrReport, or have the
 // method RetryAfter.
 func (s *Store) Write(from binnacle.Origin, report []byte) error {
-	if s.o.Retention == 0 {
+	if s.o.Retention == 0 && !usage.OfObjectives(report) {
 		return nil
 	}
 	if s.full() {
@@ -49,13 +49,16 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 		if err := r.Decode(report); err != nil {
 			return err
 		}
-		now := time.Now()
+		now, kind, add := time.Now(), byte(kindProcess), addReport
+		if r.Objectives {
+			kind, add = kindVerdictProcess, s.addVerdicts
+		}
 		if r.Time.After(now.Add(maxAhead)) {
 			r.Time = now
-		} else if r.Time.Before(now.Add(-s.o.Retention)) {
+		} else if r.Time.Before(now.Add(-s.retention(kind))) {
 			return nil
 		}
-		key := processKey(r.Process, from.Node)
+		key := processKey(kind, r.Process, from.Node)
 		p, err := readProcess(db, key, &r)
 		if p.group = from.Group; err != nil || !p.add(r.Sequence, r.Time) {
 			return err
@@ -68,7 +71,7 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 		}
 		b := db.NewBatch()
 		defer b.Close()
-		if err := errors.Join(b.Set(key, p.append(nil), nil), addReport(b, from, &r, now)); err != nil {
+		if err := errors.Join(b.Set(key, p.append(nil), nil), addSeen(b, from.Group, &r), add(b, from, &r, now)); err != nil {
 			return err
 		}
 		if err := b.Commit(pebble.NoSync); err != nil {
@@ -81,6 +84,17 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 	})
 }
 
+// addSeen notes that the consumers of a report, which are numbers, have called.
+func addSeen(b *pebble.Batch, group binnacle.Group, r *usage.Report) (err error) {
+	var key []byte
+	value := sum{first: r.Time, last: r.Time}.append(nil)
+	for _, id := range r.Consumers {
+		key = usage.AppendString(append(append(key[:0], kindSeen), id...), string(group))
+		err = errors.Join(err, b.Merge(key, value, nil))
+	}
+	return err
+}
+
 // addReport writes a report, whose consumers are numbers, to all tiers.
 func addReport(b *pebble.Batch, from binnacle.Origin, r *usage.Report, now time.Time) (err error) {
 	group := usage.AppendString(nil, string(from.Group))
@@ -88,12 +102,7 @@ func addReport(b *pebble.Batch, from binnacle.Origin, r *usage.Report, now time.
 		key := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(tiers[0].key(r.Time), r.Process), r.Sequence)
 		err = b.Set(key, r.Append(usage.AppendString(group[:len(group):len(group)], string(from.Node))), nil)
 	}
-	var key []byte
-	value := sum{first: r.Time, last: r.Time}.append(nil)
-	for _, id := range r.Consumers {
-		key = append(append(append(key[:0], kindSeen), id...), group...)
-		err = errors.Join(err, b.Merge(key, value, nil))
-	}
+	var key, value []byte
 	for _, t := range tiers[1:] {
 		start := t.key(r.Time.Truncate(t.step))
 		for _, row := range r.Rows {

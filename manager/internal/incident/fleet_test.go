@@ -46,6 +46,7 @@ type fleet struct {
 	started time.Time
 	follows bool
 	cutOff  bool
+	budgets budgets
 }
 
 type simNode struct {
@@ -114,7 +115,7 @@ func (f *fleet) restart() {
 		Node:     func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
-		Ready: func() bool { return true }, Leads: func() bool { return !f.follows }, CutOff: func() bool { return f.cutOff }, Alert: func() {},
+		Ready: func() bool { return true }, Leads: func() bool { return !f.follows }, CutOff: func() bool { return f.cutOff }, Alert: func() {}, Budgets: &f.budgets,
 		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
 	})
 	if err != nil {

@@ -86,6 +86,7 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		},
 		func(in *incident) bool { return len(in.findings) > 0 && sharesKey(in) },
 		func(in *incident) bool { return in.findings.includes(f) },
+		func(in *incident) bool { return w.explainsBurn(f, in) },
 		func(in *incident) bool { // another consumer's invalid key is another cause, and so are rejections after failures
 			alike := func(c cause) bool { return c.Symptom.Class.mayBeStrangers() == f.Symptom.Class.mayBeStrangers() }
 			return sharesKey(in) && slices.ContainsFunc(in.worst.Causes, alike) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
@@ -162,7 +163,7 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident) {
 		return
 	}
 	got.Key, got.Since, got.Change, got.Rollout = in.Key, in.Since, in.Change, in.Rollout
-	got.Requests, got.ConsumerCount, got.Returns = in.Requests, in.ConsumerCount, in.Returns
+	got.Requests, got.ConsumerCount, got.Returns, got.Objectives = in.Requests, in.ConsumerCount, in.Returns, in.Objectives
 	if len(in.Summary) == 0 {
 		change := w.changeBefore(ctx, &got, in.Since.Add(reportDelay))
 		got.Change, got.Rollout, got.Since = change.phrases, change.rollout, latest(got.Since, change.at.UTC())

@@ -101,13 +101,16 @@ func (r *record) takeCounts(from *record) {
 		r.Requests, r.WorstHit = from.Requests, from.WorstHit
 	}
 	r.ConsumerCount, r.Returns = max(r.ConsumerCount, from.ConsumerCount), max(r.Returns, from.Returns)
+	if len(from.Objectives) > len(r.Objectives) {
+		r.Objectives = from.Objectives
+	}
 }
 
 // resume continues an incident of the traffic that the history has as open. One without causes,
 // as earlier versions wrote, ends there and is found again.
 func (w *Watcher) resume(s stored, now time.Time) {
 	r := s.record
-	if len(r.Causes) == 0 {
+	if len(r.Causes) == 0 && r.Kind != api.IncidentBurn {
 		return
 	}
 	in := newIncident(r)

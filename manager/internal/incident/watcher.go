@@ -40,6 +40,8 @@ type Options struct {
 	Erased func(name string, at time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	// Budgets tells which objectives burn fast.
+	Budgets Budgets
 
 	// Store keeps the history.
 	Store *state.Store
@@ -85,6 +87,7 @@ type Watcher struct {
 
 	// Only detect uses these.
 	incidents []*incident
+	burns     burns
 	groups    int // with gateways that report
 
 	// Only keep uses this.
@@ -196,6 +199,7 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) {
 	w.mu.Unlock()
 
 	news := w.follow(ctx, now, findings)
+	news = w.followBurns(ctx, now) || news
 	if w.publish(); news {
 		select {
 		case w.news <- struct{}{}:

@@ -20,6 +20,7 @@ const DAILY: readonly Tab[] = [
   { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
   { href: "/requests", label: "Requests", pages: ["requests", "clients", "traces", "trace"] },
   { href: "/alerts", label: "Alerts", pages: ["alerts"] },
+  { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
   { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "groupEndpoints", "editEndpoint", "credentials", "diff", "rollout"] },
   { href: "/events", label: "Events", pages: ["events"] },
 ];

@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/lua"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/martian"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/oauth"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/objective"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/pubsub"
@@ -68,6 +69,7 @@ var Table = module.NewTable(
 	martian.Module,
 	websocket.Module,
 	otel.Module,
+	objective.Module,
 	logs.Module,
 	examples.Module,
 	// The agent reads this block.
