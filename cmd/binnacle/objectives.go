@@ -131,6 +131,6 @@ func warnOfGaps(w io.Writer, list ...api.Objective) {
 		}
 		warn(o.Unreported > 0, fmt.Sprintf("no node reported for %v, which does not count as served", time.Duration(o.Unreported)*time.Second))
 		warn(!o.IncompleteSince.IsZero(), "the counts from "+clock(o.IncompleteSince)+" on are incomplete, because reports are late or lost")
-		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with an older version, another program or another file are not counted")
+		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with an older version or manager, another program or another file are not counted")
 	}
 }

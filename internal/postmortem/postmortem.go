@@ -58,6 +58,9 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.table(some("Endpoints", len(d.Endpoints), d.EndpointCount), []string{"Endpoint", "Group"}, rows(d.Endpoints, func(e api.IncidentEndpoint) []string {
 		return []string{e.Method + " " + e.Route, string(e.Group)}
 	}))
+	doc.table("Error budgets that it burned", []string{"Objective", "Group"}, rows(d.Objectives, func(o api.ObjectiveID) []string {
+		return []string{o.Name, string(o.Group)}
+	}))
 	doc.table("Example requests", []string{"Time", "Request", "Status", "Duration", "Trace", "Error"}, rows(d.ExampleRequests, func(r api.KeptRequest) []string {
 		return []string{doc.time(r.Time), r.Method + " " + r.Path, strconv.Itoa(r.Status), fmt.Sprintf("%.1f ms", 1000*r.Duration), cmp.Or(r.TraceID, "expired"), cmp.Or(r.Error, r.ReasonText)}
 	}))

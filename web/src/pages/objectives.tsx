@@ -51,7 +51,7 @@ function Gaps({ list, now }: { list: readonly Objective[]; now: number }) {
   const gaps = list.flatMap((o) => [
     o.unreported_seconds > 0 && `No node of group ${o.group} reported for ${span(o.unreported_seconds * 1000)}. That time does not count as served.`,
     o.incomplete_since && `The counts of group ${o.group} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
-    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "node")} with an older version, another program or another file, whose requests are not counted.`,
+    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "node")} with an older version or manager, another program or another file, whose requests are not counted.`,
   ]);
   return <>{[...new Set(gaps)].filter(Boolean).map((text) => <p key={text} class="below" data-testid="gap"><Shape tone="warn" /> {text}</p>)}</>;
 }
