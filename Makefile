@@ -141,6 +141,10 @@ bench-preview: ## CPU per request of a busy node with a preview running, beside 
 drill-incidents: ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 	@scripts/load ./e2e TestDrillIncidents
 
+.PHONY: drill-conversation
+drill-conversation: ## Kill three leaders during one incident, and count the messages to a chat and PagerDuty. It takes 18 minutes.
+	@scripts/load ./e2e TestDrillConversation
+
 .PHONY: score
 score: ## Score the incidents of the reference fleet in virtual time. SEEDS=1-4 chooses the seeds, and SCORE_ARGS takes the flags in score_test.go.
 	@$(GO) test -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)

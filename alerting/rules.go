@@ -3,6 +3,10 @@ package alerting
 import (
 	"fmt"
 	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // Rule is a situation that somebody should hear of.
@@ -40,8 +44,27 @@ const (
 	IncidentWarningRule = "BinnacleIncidentWarning"
 )
 
+// ReopenWithin is how long after its end an incident is continued if its cause returns.
+const ReopenWithin = 10 * time.Minute
+
 // IsIncidentRule reports whether a rule is one of those for incidents.
 func IsIncidentRule(name string) bool { return name == IncidentRule || name == IncidentWarningRule }
+
+// IncidentOf returns the label "incident" of an alert of those rules, or "".
+func IncidentOf(a api.Alert) string {
+	if !IsIncidentRule(a.Name()) {
+		return ""
+	}
+	return a.Labels["incident"]
+}
+
+// Key returns the api.Incident.Key of an alert's incident.
+func Key(a api.Alert) string {
+	if in := IncidentOf(a); in != "" {
+		return "incident/" + in
+	}
+	return fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels))
+}
 
 // incidentRule fires for each incident of one severity. The sentence changes as the incident does,
 // so it is looked up and is not one of the alert's labels. Grafana's templates have no queries.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // Alerts is the answer of GET /v1/alerts.
@@ -23,6 +25,8 @@ type Alert struct {
 	// Redundant is set by the built-in rules that apply a fixed threshold to what incidents report.
 	// Such an alert goes to Alertmanager and JSON webhooks, but not to chats, and needs no attention.
 	Redundant bool `json:"redundant,omitempty"`
+	// SilencedBy has the ids of the silences that match it now.
+	SilencedBy []string `json:"silenced_by,omitempty"`
 }
 
 // Name returns the name of the alert's rule.
@@ -39,12 +43,15 @@ func (a Alert) Severity() Severity {
 	return Warning
 }
 
-// AlertReceiver is the state of an Alertmanager or a webhook.
+// AlertReceiver is the state of an Alertmanager, a webhook or a PagerDuty service.
 type AlertReceiver struct {
 	// Name is the format and a number, such as slack-1.
 	Name string `json:"name"`
 	// Host is the host of its URL. The rest of the URL is a secret.
 	Host string `json:"host"`
+	// Severity is the lowest that it gets, and Groups are those that it hears of. Empty means all.
+	Severity Severity         `json:"severity,omitempty"`
+	Groups   []binnacle.Group `json:"groups,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.
 	Waiting      int       `json:"waiting"`
 	LastDelivery time.Time `json:"last_delivery,omitzero"`

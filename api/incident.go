@@ -63,6 +63,9 @@ type Incident struct {
 	Consumers     []IncidentConsumer `json:"consumers,omitempty"`
 	// Returns counts how often the cause came back within ten minutes of its end.
 	Returns int `json:"returns,omitempty"`
+	// Acknowledged is set while an acknowledgement holds. SilencedBy has the ids of the silences that match it now.
+	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
+	SilencedBy   []string         `json:"silenced_by,omitempty"`
 
 	// Groups and Backends list what is affected or to blame.
 	Groups   []binnacle.Group     `json:"groups,omitempty"`

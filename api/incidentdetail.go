@@ -52,7 +52,7 @@ type IncidentPoint struct {
 type TimelineEntry struct {
 	Time time.Time `json:"time"`
 	// Kind is started, detected, escalated, updated, ended, reopened, note, acknowledged,
-	// unacknowledged, silenced, notified, or the kind of an event.
+	// unacknowledged, silenced, unsilenced, notified, or the kind of an event.
 	Kind string `json:"kind"`
 	// Actor is empty for what the manager saw or did.
 	Actor string `json:"actor,omitempty"`

@@ -17,7 +17,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/internal/silences"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -34,7 +36,7 @@ type AlertOptions struct {
 }
 
 func defaultAlertOptions() AlertOptions {
-	return AlertOptions{Settings: notify.Settings{Repeat: notify.DefaultRepeat}, Interval: ownInterval}
+	return AlertOptions{Settings: notify.Settings{Repeat: notify.DefaultRepeat, PagerDutyURL: notify.DefaultPagerDutyURL}, Interval: ownInterval}
 }
 
 // The bounds of AlertOptions.Interval. After a restart an alert is back with the
@@ -54,8 +56,14 @@ func (m *Manager) openAlerts() (err error) {
 	o := m.opts.Alerts
 	if m.notifier, err = notify.Open(notify.Options{
 		Settings: o.Settings, Dir: filepath.Join(m.opts.DataDir, "alerts"),
-		Labels: map[string]string{"cluster": cmp.Or(o.Cluster, string(m.authority.Cluster()))},
-		Leads:  m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name, Over: m.watched.isOver,
+		Labels: map[string]string{"cluster": m.clusterLabel()}, Store: m.store,
+		Leads: m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name,
+		// The history and the silences open later, since they read the rules.
+		Incident: func(a api.Alert, id string) (api.Incident, bool) { return m.silences.Incident(a, id) },
+		Silenced: func(a api.Alert, in api.Incident, at time.Time) bool { return m.silences.Matching(a, in, at) != nil },
+		Sent: func(ctx context.Context, id, text string) error {
+			return m.incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
+		},
 		Damaged: m.damaged, Log: m.opts.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("set up the alert receivers: %w", err)
@@ -71,6 +79,21 @@ func (m *Manager) openAlerts() (err error) {
 	}
 	m.set.RegisterMetricsWriter(m.writeSituation)
 	return nil
+}
+
+func (m *Manager) clusterLabel() string {
+	return cmp.Or(m.opts.Alerts.Cluster, string(m.authority.Cluster()))
+}
+
+func (m *Manager) openSilences(ctx context.Context) (err error) {
+	m.silences, err = silences.Open(ctx, silences.Options{
+		State: m.store, History: m.incidents, Firing: m.alerts.Firing, Cluster: m.clusterLabel(), Log: m.opts.Log.With("component", "alerts"),
+		NodeName: func(id binnacle.NodeID) string {
+			rec, _ := m.registry.Record(id)
+			return cmp.Or(rec.Name, string(id))
+		},
+	})
+	return err
 }
 
 // ruleGroups serves the metrics store, which opens before the rules.

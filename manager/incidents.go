@@ -48,11 +48,6 @@ func (w *watched) export(x *tally.Export) {
 	}
 }
 
-func (w *watched) isOver(incident string) bool {
-	watcher := w.Load()
-	return watcher != nil && watcher.IsOver(incident)
-}
-
 func (w *watched) usage(from binnacle.Origin, r *usage.Report) {
 	if watcher := w.Load(); watcher != nil {
 		watcher.ObserveUsage(from, r)

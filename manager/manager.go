@@ -41,6 +41,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
+	"github.com/binnacle-project/binnacle/manager/internal/silences"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
@@ -97,6 +98,7 @@ type Manager struct {
 	refusals    *audit.Refusals
 	backups     *backup.Regular
 	alerts      *evaluator.Evaluator
+	silences    *silences.Store
 	notifier    *notify.Notifier
 	incidents   *incident.Watcher
 	watched     watched
@@ -329,6 +331,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.openIncidents(ctx); err != nil {
 		return nil, err
 	}
+	if err := m.openSilences(ctx); err != nil {
+		return nil, err
+	}
 
 	if m.proxies, err = access.ParseTrustedProxies(o.TrustedProxies); err != nil {
 		return nil, err
@@ -360,7 +365,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Restored: m.restored, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		Notifier: m.notifier, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
+		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	m.handler = m.operatorAPI.Handler()

@@ -91,6 +91,10 @@ var oneGroup = map[string]bool{
 	"GET /v1/clients":          true, // it gets the clients of its group
 	"GET /v1/consumers":        true, // likewise
 	"GET /v1/consumers/export": true,
+
+	// TestAcknowledgeAndSilence checks that these stay within its group.
+	"POST /v1/silences": true, "DELETE /v1/silences/{id}": true,
+	"POST /v1/incidents/{id}/acknowledgement": true, "DELETE /v1/incidents/{id}/acknowledgement": true,
 }
 
 // caller is somebody with a role, for the whole cluster or one group, who proved it

@@ -59,6 +59,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("incidents", m.incidents.Run)
 	run("alert rules", m.alerts.Run)
 	run("alert receivers", m.notifier.Run)
+	run("silences", m.silences.Run)
 	run("refused senders", m.reportRefusedSenders)
 	run("ghosts", m.forgetGhosts)
 	run("short-lived nodes", m.forgetShortLived)

@@ -2,10 +2,14 @@ package notify
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 // These bounds keep a message readable, and within the 28 KB that Teams takes.
@@ -16,8 +20,9 @@ const (
 
 // chatLine is one line of a message for people.
 type chatLine struct {
-	state string // a severity or "resolved"; empty for an explanation
-	text  string
+	state    string // a severity or "resolved"; empty for an explanation
+	text     string
+	incident string // its id, if it has one
 }
 
 const stateResolved = "resolved"
@@ -30,13 +35,16 @@ func (m message) lines() []chatLine {
 	for i, e := range shown {
 		summary, since := short(e.Summary()), e.Since.UTC().Format(moment)
 		if e.resolved() {
-			if incidentOf(e.Alert) == "" { // an incident's sentence has its times, and its alert ends later
+			if alerting.IncidentOf(e.Alert) == "" { // an incident's sentence has its times, and its alert ends later
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
 			}
-			lines = append(lines, chatLine{stateResolved, summary})
+			lines = append(lines, chatLine{stateResolved, summary + " " + e.outcome(), e.Incident.ID})
 			continue
 		}
-		lines = append(lines, chatLine{string(e.Severity()), fmt.Sprintf("%s (since %s)", summary, since)})
+		if e.step == stepEscalation {
+			summary = "Escalated: " + summary
+		}
+		lines = append(lines, chatLine{string(e.Severity()), fmt.Sprintf("%s (since %s)", summary, since), e.Incident.ID})
 		description := e.Annotations["description"]
 		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
 		if description != "" && !follows {
@@ -60,32 +68,60 @@ func (m message) title() string {
 	return strings.TrimSpace("Binnacle " + short(m.alerts[0].Labels["cluster"]))
 }
 
-// short makes one line of bounded length.
-func short(s string) string {
-	s = binnacle.Line(strings.Join(strings.Fields(s), " "))
-	if len(s) > maxChatBytes {
-		return strings.ToValidUTF8(s[:maxChatBytes], "") + "…"
+// footer returns the address that the title links to: that of the incident, if there is only one.
+func (m message) footer() string {
+	if len(m.alerts) > 1 {
+		return m.link("")
 	}
-	return s
+	return m.link(m.alerts[0].Incident.ID)
+}
+
+// ownLink returns the address of a line's incident, unless the footer has it.
+func (m message) ownLink(l chatLine) string {
+	if link := m.link(l.incident); l.incident != "" && link != m.footer() {
+		return link
+	}
+	return ""
+}
+
+func short(s string) string { return clip(s, maxChatBytes) }
+
+// clip makes one line of at most limit bytes.
+func clip(s string, limit int) string {
+	return words.Clip(binnacle.Line(strings.Join(strings.Fields(s), " ")), limit-len("…"))
 }
 
 // slackText keeps a name from becoming a mention or a link with a false text.
 var slackText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// slack is the body for an incoming webhook of Slack.
+// slackStyle matches text that Slack would show in bold, italics, struck out or as code.
+var slackStyle = regexp.MustCompile("\\*.+\\*|\\b_.+_\\b|~.+~|`.+`")
+
+// slack is the body for an incoming webhook of Slack. Styles cannot be escaped, so a message has no
+// markup at all if a summary looks like one.
 func (m message) slack() any {
+	lines := m.lines()
+	markup := !slices.ContainsFunc(lines, func(l chatLine) bool { return l.state != "" && slackStyle.MatchString(l.text) })
+	stateForm, linkForm := "%s ", "%[2]s: %[1]s"
+	if markup {
+		stateForm, linkForm = "*%s* ", "<%s|%s>"
+	}
 	var b strings.Builder
-	for _, l := range m.lines() {
+	for _, l := range lines {
 		if l.state != "" {
-			fmt.Fprintf(&b, "*%s* ", strings.ToUpper(l.state))
+			fmt.Fprintf(&b, stateForm, strings.ToUpper(l.state))
 		}
-		b.WriteString(slackText.Replace(l.text) + "\n")
+		b.WriteString(slackText.Replace(l.text))
+		if link := m.ownLink(l); link != "" {
+			fmt.Fprintf(&b, " "+linkForm, slackText.Replace(link), "Open")
+		}
+		b.WriteString("\n")
 	}
 	title := slackText.Replace(m.title())
-	if link := m.link(); link != "" {
-		title = "<" + slackText.Replace(link) + "|" + title + ">"
+	if link := m.footer(); link != "" {
+		title = fmt.Sprintf(linkForm, slackText.Replace(link), title)
 	}
-	return object{"text": b.String() + title, "unfurl_links": false}
+	return object{"text": b.String() + title, "mrkdwn": markup, "unfurl_links": false}
 }
 
 var teamsColors = map[string]string{
@@ -102,11 +138,14 @@ func (m message) teams() any {
 			runs = append(runs, object{"type": "TextRun", "text": strings.ToUpper(l.state) + " ", "weight": "bolder", "color": teamsColors[l.state]})
 		}
 		runs = append(runs, object{"type": "TextRun", "text": l.text, "isSubtle": l.state == ""})
+		if link := m.ownLink(l); link != "" {
+			runs = append(runs, object{"type": "TextRun", "text": " Open", "color": "accent", "selectAction": object{"type": "Action.OpenUrl", "url": link}})
+		}
 		body = append(body, object{"type": "RichTextBlock", "inlines": runs})
 	}
 	card := object{"type": "AdaptiveCard", "version": "1.2", "body": body, "msteams": object{"width": "full"}}
-	if link := m.link(); link != "" {
-		card["actions"] = []object{{"type": "Action.OpenUrl", "title": "Open the alerts", "url": link}}
+	if link := m.footer(); link != "" {
+		card["actions"] = []object{{"type": "Action.OpenUrl", "title": "Open in Binnacle", "url": link}}
 	}
 	return object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}}
 }

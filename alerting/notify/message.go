@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"maps"
+	"net/url"
 	"strings"
 	"time"
 )
@@ -12,7 +14,12 @@ const (
 	formatJSON         = "json"
 	formatSlack        = "slack"
 	formatTeams        = "teams"
+	formatPagerDuty    = "pagerduty"
 )
+
+// forPeople reports whether a format tells of each cause once. The others are read by programs, which
+// get every alert by its labels.
+func forPeople(format string) bool { return format != formatAlertmanager && format != formatJSON }
 
 // formats make the JSON body of a request.
 var formats = map[string]func(message) any{
@@ -20,24 +27,37 @@ var formats = map[string]func(message) any{
 	formatJSON:         message.json,
 	formatSlack:        message.slack,
 	formatTeams:        message.teams,
+	formatPagerDuty:    message.pagerDuty,
 }
 
 // message is what one request tells.
 type message struct {
-	receiver string
-	page     string  // the manager's page; may be empty
-	alerts   []entry // at least one; firing ones first
-	now      time.Time
+	receiver   string
+	routingKey string   // of PagerDuty
+	page       string   // the manager's page; may be empty
+	alerts     []notice // at least one; firing ones first
+	now        time.Time
 }
 
 type object = map[string]any
 
-// link returns the address of the alerts on the page, or "".
-func (m message) link() string {
-	if m.page == "" {
+// link returns the address of an incident on the page, or that of all alerts if id is empty. It
+// returns "" if the page's address is not known.
+func (m message) link(id string) string {
+	switch page := strings.TrimRight(m.page, "/"); {
+	case page == "":
 		return ""
+	case id == "":
+		return page + "/alerts"
+	default:
+		return page + "/incidents/" + url.PathEscape(id)
 	}
-	return strings.TrimRight(m.page, "/") + "/alerts"
+}
+
+// outcome says how long a resolved alert has lasted, and what harm its incident has done.
+func (e entry) outcome() string {
+	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
+	return strings.TrimSpace("It lasted " + max(lasted.Round(time.Second), time.Second).String() + ". " + e.Incident.Harm())
 }
 
 const (
@@ -57,8 +77,11 @@ type wireAlert struct {
 	Fingerprint  string            `json:"fingerprint,omitempty"`
 }
 
-func (m message) wire(e entry) wireAlert {
-	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link()}
+func (m message) wire(e notice) wireAlert {
+	if e.resolved() && e.over() {
+		e.annotate("outcome", e.outcome())
+	}
+	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}
 }
 
 // alertmanager is the body of POST /api/v2/alerts.
@@ -84,7 +107,7 @@ func (m message) json() any {
 	labels, annotations := maps.Clone(m.alerts[0].Labels), maps.Clone(m.alerts[0].Annotations)
 	for _, e := range m.alerts {
 		a := m.wire(e)
-		a.Status, a.Fingerprint = "firing", fingerprint(e.Alert).String()
+		a.Status, a.Fingerprint = "firing", fingerprint(e.Labels)
 		if e.resolved() {
 			a.Status = "resolved"
 		}

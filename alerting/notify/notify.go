@@ -1,7 +1,7 @@
-// Package notify delivers alerts to Alertmanagers and to webhooks for Slack, Teams
-// and plain JSON. It is told which alerts fire, and works out for each receiver what
-// is new, what is due again and what is resolved. Routing and silences are left to
-// Alertmanager.
+// Package notify delivers alerts to Alertmanagers, to PagerDuty, and to webhooks for Slack,
+// Teams and plain JSON. It is told which alerts fire, and holds a conversation about each
+// with each receiver: a start, perhaps an escalation and repeats, and an end. Schedules and
+// chains of escalation are left to the receivers.
 //
 // Delivery is at least once. Each receiver has its own queue and goroutine, so one
 // that is down delays no other. Prometheus's own notifier is not used because it
@@ -20,6 +20,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/mirror"
+	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -30,6 +32,8 @@ type Options struct {
 	// Dir keeps the queues, so that a restart neither repeats an alert nor forgets to
 	// resolve it.
 	Dir string
+	// Store keeps what each receiver was told, so that another manager can go on from there. It may be nil.
+	Store *state.Store
 	// Labels are added to each alert that lacks them.
 	Labels map[string]string
 
@@ -42,9 +46,16 @@ type Options struct {
 	// Instance, if set, makes one exception: alerts with this value in their label
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
-	// Over reports whether the incident with a label has ended, although its alert still fires. A manager
-	// that takes the lead later does not announce it again. It may be nil.
+	// Over reports whether the incident with a label has ended. A follower then assumes that it was announced.
+	//
+	// Deprecated: Set Store. A new leader then knows which incidents were announced.
 	Over func(incident string) bool
+
+	// Incident returns the incident with an id, or that of the alert if id is empty. Sent adds a
+	// sentence to its timeline. Silenced reports whether a silence matches at some time. Each may be nil.
+	Incident func(a api.Alert, id string) (api.Incident, bool)
+	Sent     func(ctx context.Context, id, text string) error
+	Silenced func(a api.Alert, in api.Incident, at time.Time) bool
 
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper
@@ -56,7 +67,8 @@ type Options struct {
 // Notifier delivers alerts. It is safe for concurrent use. Without receivers it does
 // nothing.
 type Notifier struct {
-	labels    map[string]string
+	opts      Options
+	told      *mirror.Map[entry] // nil without a Store
 	receivers []*receiver
 }
 
@@ -66,14 +78,23 @@ func Open(o Options) (*Notifier, error) {
 	if err != nil {
 		return nil, err
 	}
+	filters, err := o.filters(targets)
+	if err != nil {
+		return nil, err
+	}
 	if err := format.Check("alerts", o.Dir, formatVersion); err != nil {
 		return nil, err
 	}
-	n := &Notifier{labels: o.Labels}
-	count := map[string]int{}
-	for _, t := range targets {
-		count[t.format]++
-		r := newReceiver(fmt.Sprintf("%s-%d", t.format, count[t.format]), t, o)
+	n := &Notifier{opts: o}
+	if o.Store != nil {
+		// A manager that has lost the lead, or was cut off, still has to store what it sent.
+		if n.told, err = mirror.Open[entry](context.Background(), o.Store.Unfenced(), toldPrefix, o.Log); err != nil {
+			return nil, fmt.Errorf("read what the receivers were told: %w", err)
+		}
+	}
+	for i, name := range names(targets) {
+		r := newReceiver(name, targets[i], o)
+		r.filter, r.told = filters[i], n.told
 		if err := r.load(); err != nil {
 			return nil, fmt.Errorf("read the alerts for %s: %w", r.name, err)
 		}
@@ -85,6 +106,10 @@ func Open(o Options) (*Notifier, error) {
 // Run delivers until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
+	if n.told != nil {
+		wg.Go(func() { n.told.Run(ctx) })
+		wg.Go(func() { n.forgetRemoved(ctx) })
+	}
 	for _, r := range n.receivers {
 		wg.Go(func() { r.run(ctx) })
 	}
@@ -116,7 +141,7 @@ func (n *Notifier) Hold(rule string, until time.Time) {
 
 func (n *Notifier) withLabels(a api.Alert) api.Alert {
 	all := map[string]string{}
-	maps.Copy(all, n.labels)
+	maps.Copy(all, n.opts.Labels)
 	maps.Copy(all, a.Labels)
 	a.Labels = all
 	return a
@@ -131,7 +156,7 @@ func (n *Notifier) Receivers() []api.AlertReceiver {
 	return list
 }
 
-// Test sends a test alert to each receiver, once and past the queues, also if this
+// Test sends a test alert to each receiver, once and past queues and filters, also if this
 // manager does not lead. It returns the outcomes.
 func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
 	now := time.Now().UTC()
@@ -145,7 +170,7 @@ func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
 	var wg sync.WaitGroup
 	for i, r := range n.receivers {
 		wg.Go(func() {
-			err := r.deliver(ctx, []entry{test})
+			err := r.deliver(ctx, []notice{{test, stepStart}})
 			list[i] = r.status()
 			list[i].Error = errorText(err)
 		})

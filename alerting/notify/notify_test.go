@@ -21,6 +21,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/sleep"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state/damage"
 )
@@ -29,6 +30,7 @@ const hookURL = "http://hook.invalid/s3cret"
 
 // hook is a JSON or Slack webhook without a socket, for tests in virtual time.
 type hook struct {
+	delay    time.Duration
 	mu       sync.Mutex
 	status   int // 0 takes the message, -1 fails to connect
 	header   http.Header
@@ -37,6 +39,9 @@ type hook struct {
 }
 
 func (h *hook) RoundTrip(r *http.Request) (*http.Response, error) {
+	if h.delay > 0 {
+		_ = sleep.For(r.Context(), h.delay)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.attempts = append(h.attempts, time.Now())
@@ -149,7 +154,7 @@ func TestChatHearsOfOneCauseOnce(t *testing.T) {
 		chat.want(t, 0, "*WARNING* Some fail."+since)
 		program.want(t, 0, "firing BinnacleIncidentWarning")
 		update(critical, warning)
-		chat.want(t, 0, "*CRITICAL* All fail."+since)
+		chat.want(t, 0, "*CRITICAL* Escalated: All fail."+since)
 		program.want(t, 0, "firing BinnacleIncident")
 		update(critical, threshold)
 		chat.want(t, time.Minute)
@@ -157,7 +162,7 @@ func TestChatHearsOfOneCauseOnce(t *testing.T) {
 		update(alert(alerting.IncidentRule, "critical", "All failed."))
 		chat.want(t, 10*time.Minute)
 		update()
-		chat.want(t, time.Hour, "*RESOLVED* All failed.")
+		chat.want(t, time.Hour, "*RESOLVED* All failed. It lasted 11m0s.")
 
 		// An alert that the chat knows is not resolved by becoming redundant.
 		own := threshold
@@ -269,7 +274,8 @@ func TestOnlyTheLeaderCallsWebhooks(t *testing.T) {
 		n.Update(alerts[:2])
 		h.want(t, time.Second)
 		leads.Store(true)
-		h.want(t, checkEvery, "firing lasting", "resolved recent")
+		h.want(t, checkEvery, "firing lasting")
+		h.want(t, settle, "resolved recent")
 	})
 }
 
@@ -289,7 +295,7 @@ func TestNewLeaderDoesNotAnnounceAnIncidentThatIsOver(t *testing.T) {
 		leads.Store(true)
 		h.want(t, checkEvery, "firing lasting")
 		n.Update(alerts[:1])
-		h.want(t, checkEvery, "resolved over")
+		h.want(t, settle, "resolved over")
 	})
 }
 
@@ -299,26 +305,25 @@ func TestQueueIsBounded(t *testing.T) {
 		nodes = append(nodes, fmt.Sprint(i))
 	}
 	q, now := queue{}, time.Now()
-	if dropped := q.update(down(nodes...), now); dropped != 5 || len(q) != maxQueued {
+	if dropped := q.update(down(nodes...), formatJSON, now); dropped != 5 || len(q) != maxQueued {
 		t.Errorf("%d alerts: %d queued, %d dropped", len(nodes), len(q), dropped)
 	}
-	if dropped := q.update(down("new"), now); dropped != 1 || len(q) != maxQueued || q[fingerprint(down("new")[0])] == nil {
+	if dropped := q.update(down("new"), formatJSON, now); dropped != 1 || len(q) != maxQueued || q[fingerprint(down("new")[0].Labels)] == nil {
 		t.Errorf("a firing alert did not replace a resolved one: %d queued, %d dropped", len(q), dropped)
 	}
 }
 
 func TestAlertChangesWhileItIsSent(t *testing.T) {
-	q, now := queue{}, time.Now()
-	due := func() []entry { return q.due(now, 0, func(api.Alert) bool { return true }) }
-	q.update(down("a"), now)
-	for _, next := range [][]api.Alert{nil, down("a")} {
-		batch := due()
-		q.update(next, now)
-		q.delivered(batch, now)
-		if got := due(); len(got) != 1 || got[0].resolved() != (next == nil) {
-			t.Fatalf("after the change to %v: %v is due", next, got)
-		}
-	}
+	synctest.Test(t, func(t *testing.T) {
+		h := &hook{delay: time.Second}
+		n, _ := start(t, h.options(t))
+		n.Update(down("a"))
+		h.want(t, 0)
+		n.Update(nil)
+		h.want(t, time.Second, "firing a")
+		n.Update(down("a"))
+		h.want(t, time.Minute, "resolved a", "firing a")
+	})
 }
 
 func TestSettings(t *testing.T) {
@@ -352,6 +357,10 @@ func TestSettings(t *testing.T) {
 		"one line":                  {WebhookFiles: []string{file(hookURL + "\n" + hookURL)}},
 		"--alertmanager-url":        {Alertmanagers: []string{"am.invalid:9093"}},
 		"--alertmanager-token-file": {AlertmanagerTokenFile: file("")},
+		"integration key":           {PagerDutyURL: hookURL, PagerDutyKeyFiles: []string{file("s3cret")}},
+		"has json-1":                {Webhooks: []string{hookURL}, Severities: []string{"slack=critical"}},
+		"--alert-severity":          {Webhooks: []string{hookURL}, Severities: []string{"json=high"}},
+		"--alert-groups":            {Webhooks: []string{hookURL}, Groups: []string{"json-1="}},
 		"--alert-repeat":            {Repeat: time.Second},
 	} {
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
@@ -365,23 +374,28 @@ func TestChatMessages(t *testing.T) {
 	m := message{page: "https://page.invalid/"}
 	for _, a := range down("<!channel>\n[x](y)", "b", "c") {
 		a.Since, a.Labels["cluster"] = at, "prod"
-		m.alerts = append(m.alerts, entry{Alert: a})
+		m.alerts = append(m.alerts, notice{entry: entry{Alert: a}})
 	}
-	m.alerts[2].Ended = at.Add(time.Hour)
+	m.alerts[2].Ended, m.alerts[2].Incident.ID = at.Add(time.Hour), "7"
 	want := `*CRITICAL* &lt;!channel&gt; [x](y) is down (since Jan 2 03:04 UTC)
 *CRITICAL* b is down (since Jan 2 03:04 UTC)
 Look at it.
-*RESOLVED* c is down (Jan 2 03:04 UTC to Jan 2 04:04 UTC)
+*RESOLVED* c is down (Jan 2 03:04 UTC to Jan 2 04:04 UTC) It lasted 1h0m0s. <https://page.invalid/incidents/7|Open>
 <https://page.invalid/alerts|Binnacle prod>`
 	if got := m.slack().(object)["text"]; got != want {
 		t.Errorf("Slack: got\n%s\nwant\n%s", got, want)
+	}
+
+	m.alerts[0].Annotations["summary"] = "*RESOLVED* by a user agent"
+	if m.slack().(object)["mrkdwn"] != false {
+		t.Error("Slack would show a part of a summary in bold")
 	}
 
 	m.alerts = nil
 	for i := range maxBatch {
 		a := down(strings.Repeat("ü", 1000))[0]
 		a.Annotations["description"] = fmt.Sprint(i, a.Summary())
-		m.alerts = append(m.alerts, entry{Alert: a})
+		m.alerts = append(m.alerts, notice{entry: entry{Alert: a, Incident: api.Incident{ID: "7"}}})
 	}
 	b, err := json.Marshal(m.teams())
 	if err != nil || len(b) > 28_000 || !strings.Contains(string(b), "Not shown: 485 firing") {
@@ -394,10 +408,10 @@ func FuzzDecodeQueue(f *testing.F) {
 	f.Add([]byte(`[{"labels":{"alertname":"A"},"ended":"2030-01-02T03:04:00Z"}]`))
 	f.Add([]byte(`[null]`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		q, _ := decodeQueue(b, time.Time{})
+		q, _ := decodeQueue(b, formatJSON, time.Time{})
 		for _, e := range q {
 			for name, format := range formats {
-				if format(message{alerts: []entry{*e}}) == nil {
+				if format(message{alerts: []notice{{*e, stepEnd}}}) == nil {
 					t.Errorf("%s makes no message of %+v", name, e)
 				}
 			}
@@ -408,13 +422,13 @@ func FuzzDecodeQueue(f *testing.F) {
 func TestHoldKeepsOnlyUnconfirmedAlerts(t *testing.T) {
 	now, alerts := time.Now(), down("held", "confirmed")
 	held, confirmed := &entry{Alert: alerts[0], heldUntil: now}, &entry{Alert: alerts[1]}
-	q := queue{fingerprint(held.Alert): held, fingerprint(confirmed.Alert): confirmed}
+	q := queue{fingerprint(held.Labels): held, fingerprint(confirmed.Labels): confirmed}
 	q.hold(held.Name(), now.Add(time.Hour))
 	q.hold("Other", now.Add(2*time.Hour))
-	if q.update(nil, now.Add(time.Minute)); held.resolved() || !confirmed.resolved() {
+	if q.update(nil, formatJSON, now.Add(time.Minute)); held.resolved() || !confirmed.resolved() {
 		t.Errorf("got %+v and %+v; want only the second resolved", held, confirmed)
 	}
-	if q.update(nil, now.Add(time.Hour)); !held.resolved() {
+	if q.update(nil, formatJSON, now.Add(time.Hour)); !held.resolved() {
 		t.Error("the alert still fires after its hold")
 	}
 }

@@ -2,7 +2,7 @@ package notify
 
 import (
 	"bytes"
-	"crypto/sha256"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,11 +20,7 @@ import (
 // formatVersion is the format of Options.Dir: one JSON list of entries per receiver.
 const formatVersion = 1
 
-// path names the queue's file after the target, so that the order of flags may change.
-func (r *receiver) path() string {
-	sum := sha256.Sum256([]byte(r.target.url + r.target.urlFile))
-	return filepath.Join(r.opts.Dir, fmt.Sprintf("%s-%x.json", r.target.format, sum[:8]))
-}
+func (r *receiver) path() string { return filepath.Join(r.opts.Dir, r.target.id()+".json") }
 
 // load reads the queue of the last run. A damaged file is put aside.
 func (r *receiver) load() error {
@@ -35,7 +31,7 @@ func (r *receiver) load() error {
 	} else if err != nil {
 		return err
 	}
-	q, err := decodeQueue(b, time.Now().Add(restartGrace))
+	q, err := decodeQueue(b, r.target.format, time.Now().Add(restartGrace))
 	if err != nil {
 		aside := path + ".damaged"
 		r.opts.Damaged.Report(r.log, damage.Report{
@@ -72,7 +68,7 @@ func (q queue) encode() ([]byte, error) {
 	return json.Marshal(list)
 }
 
-func decodeQueue(b []byte, heldUntil time.Time) (queue, error) {
+func decodeQueue(b []byte, format string, heldUntil time.Time) (queue, error) {
 	var list []entry
 	if err := json.Unmarshal(b, &list); err != nil {
 		return nil, err
@@ -83,7 +79,8 @@ func decodeQueue(b []byte, heldUntil time.Time) (queue, error) {
 			return nil, fmt.Errorf("alert %d has no name", i+1)
 		}
 		e.heldUntil = heldUntil
-		q[fingerprint(e.Alert)] = &e
+		e.Worst = cmp.Or(e.Worst, e.Severity()) // earlier versions did not write it
+		q[keyOf(e.Alert, format)] = &e
 	}
 	return q, nil
 }

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,7 +17,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/mirror"
 	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/sleep"
 )
 
 const (
@@ -32,14 +33,16 @@ const (
 	maxRetryAfter = 10 * time.Minute
 	// checkEvery is how often an idle receiver looks for repeats and a change of leader.
 	checkEvery = 5 * time.Second
-	// leaderLostWithin is how long a leader can be gone before that is noticed.
-	leaderLostWithin = 15 * time.Second
+	// checkSoon takes its place while a message waits for the id of its incident.
+	checkSoon = 200 * time.Millisecond
 )
 
 // receiver delivers to one target.
 type receiver struct {
 	name   string
 	target target
+	filter filter
+	told   *mirror.Map[entry] // of all receivers; nil without a control state
 	opts   Options
 	log    *slog.Logger
 	client *http.Client
@@ -47,9 +50,11 @@ type receiver struct {
 
 	sent, failures, dropped *metrics.Counter
 
-	// Only run touches these two.
-	saved   []byte // what the queue's file holds
-	unsaved bool
+	// Only run touches these.
+	saved             []byte // what the queue's file holds
+	unsaved, unshared bool
+	// When this manager last was a follower, and last had no leader.
+	followed, leaderless time.Time
 
 	mu           sync.Mutex // guards what follows
 	queue        queue
@@ -70,46 +75,22 @@ func newReceiver(name string, t target, o Options) *receiver {
 		failures: o.Metrics.NewCounter(`binnacle_alerts_send_failures_total{receiver="` + name + `"}`),
 		dropped:  o.Metrics.NewCounter(`binnacle_alerts_dropped_total{receiver="` + name + `"}`),
 	}
-	o.Metrics.NewGauge(`binnacle_alerts_waiting{receiver="`+name+`"}`, func() float64 { return float64(len(r.due())) })
+	o.Metrics.NewGauge(`binnacle_alerts_waiting{receiver="`+name+`"}`, func() float64 { return float64(r.waiting()) })
 	return r
 }
 
 func (r *receiver) update(firing []api.Alert) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.target.format == formatSlack || r.target.format == formatTeams {
-		firing = r.queue.oncePerCause(firing)
-	}
-	r.dropped.Add(r.queue.update(firing, time.Now().UTC()))
+	r.dropped.Add(r.queue.update(firing, r.target.format, time.Now().UTC()))
 	select {
 	case r.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (r *receiver) due() []entry {
-	repeat, all := r.opts.Repeat, r.opts.Leads == nil || r.opts.Leads()
-	if r.target.format == formatAlertmanager {
-		repeat, all = alertmanagerRepeat, true
-	}
-	var cutOff time.Time
-	if r.opts.CutOffSince != nil {
-		cutOff = r.opts.CutOffSince()
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !all && cutOff.IsZero() && r.opts.Over != nil {
-		r.queue.assumeSent(r.opts.Over, time.Now())
-	}
-	return r.queue.due(time.Now(), repeat, func(a api.Alert) bool {
-		// Earlier alerts are left alone: missing data would resolve them falsely.
-		unsent := !cutOff.IsZero() && a.Since.After(cutOff.Add(-leaderLostWithin))
-		return all || unsent || r.opts.Instance != "" && a.Labels[binnacle.LabelInstance] == r.opts.Instance
-	})
-}
-
 func (r *receiver) status() api.AlertReceiver {
-	s := api.AlertReceiver{Name: r.name, Waiting: len(r.due())}
+	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: r.filter.groups, Waiting: r.waiting()}
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host
 	}
@@ -133,8 +114,10 @@ func (r *receiver) run(ctx context.Context) {
 	backoff, failures := retry.Backoff{First: firstPause, Max: maxPause, Jitter: 0.2}, 0
 	for ctx.Err() == nil {
 		pause, wake := checkEvery, r.wake
-		if err := r.flush(ctx); err == nil {
-			failures = 0
+		if soon, err := r.flush(ctx); err == nil {
+			if failures = 0; soon {
+				pause = checkSoon
+			}
 		} else {
 			pause, wake = backoff.Delay(failures), nil
 			failures++
@@ -142,6 +125,7 @@ func (r *receiver) run(ctx context.Context) {
 				pause = max(pause, refused.retryAfter)
 			}
 		}
+		r.share(ctx)
 		r.save()
 		select {
 		case <-ctx.Done():
@@ -151,18 +135,55 @@ func (r *receiver) run(ctx context.Context) {
 	}
 }
 
-// flush sends what is due and stops at the first failure.
-func (r *receiver) flush(ctx context.Context) error {
-	for batch := range slices.Chunk(r.due(), maxBatch) {
+// flush sends what is due and stops at the first failure. It stores each message before it decides
+// on the next, so a new leader repeats at most one. soon is as for due.
+func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
+	size, pause := maxBatch, time.Duration(0)
+	if r.target.format == formatPagerDuty {
+		size, pause = 1, pagerDutyPause
+	}
+	for {
+		due, soon := r.due()
+		if len(due) == 0 {
+			return soon, nil
+		}
+		batch := due[:min(len(due), size)]
 		if err := r.deliver(ctx, batch); err != nil {
-			return err
+			return false, err
+		}
+		r.share(ctx)
+		r.save()
+		r.report(ctx, batch)
+		if err := sleep.For(ctx, pause); err != nil {
+			return false, err
 		}
 	}
-	return nil
+}
+
+// report has the leader add messages to the timelines of their incidents. Repeats would fill them.
+func (r *receiver) report(ctx context.Context, batch []notice) {
+	if r.opts.Sent == nil || !r.opts.role().leads {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	for _, n := range batch {
+		if n.Incident.ID == "" || n.step == stepRepeat {
+			continue
+		}
+		what := string(n.step)
+		if !forPeople(r.target.format) {
+			what += " of " + n.Name()
+		}
+		if err := r.opts.Sent(ctx, n.Incident.ID, "Sent "+what+" to "+r.name+"."); err != nil {
+			r.log.Warn("could not add a message to the timeline of its incident", "incident", n.Incident.ID, "err", err)
+			return
+		}
+	}
 }
 
 // deliver makes one attempt and records its outcome.
-func (r *receiver) deliver(ctx context.Context, batch []entry) error {
+func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 	err := r.post(ctx, batch)
 	if err != nil && ctx.Err() != nil {
 		return err // the receiver is not at fault
@@ -181,13 +202,17 @@ func (r *receiver) deliver(ctx context.Context, batch []entry) error {
 	}
 	r.sent.Add(len(batch))
 	r.lastDelivery = time.Now().UTC()
-	r.queue.delivered(batch, r.lastDelivery)
+	for _, n := range batch {
+		if e := r.queue[keyOf(n.Alert, r.target.format)]; e != nil { // its alert may have changed since
+			e.told = n.taken(r.lastDelivery)
+		}
+	}
 	return nil
 }
 
 // post sends one message. Viewers read its errors, so they hold neither the URL nor
 // the body of the answer, which may quote the URL.
-func (r *receiver) post(ctx context.Context, batch []entry) error {
+func (r *receiver) post(ctx context.Context, batch []notice) error {
 	req, err := r.request(ctx, batch)
 	if err != nil {
 		return withoutURL(err)
@@ -204,12 +229,16 @@ func (r *receiver) post(ctx context.Context, batch []entry) error {
 	return &refusal{resp.StatusCode, retry.After(resp.Header, maxRetryAfter)}
 }
 
-func (r *receiver) request(ctx context.Context, batch []entry) (*http.Request, error) {
+func (r *receiver) request(ctx context.Context, batch []notice) (*http.Request, error) {
 	u, err := r.target.address()
 	if err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(formats[r.target.format](message{receiver: r.name, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC()}))
+	key, err := r.target.routingKey()
+	if err != nil {
+		return nil, err
+	}
+	body, err := json.Marshal(formats[r.target.format](message{receiver: r.name, routingKey: key, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC()}))
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,12 @@ type Settings struct {
 	// Webhooks have the form [FORMAT=]URL, and WebhookFiles [FORMAT=]FILE, where the
 	// file holds the URL. FORMAT is slack, teams or json, the default.
 	Webhooks, WebhookFiles []string
+	// PagerDutyKeyFiles each hold the integration key of a service. They need PagerDutyURL.
+	PagerDutyKeyFiles []string
+	PagerDutyURL      string
+	// Severities have the form RECEIVER=SEVERITY, and Groups RECEIVER=GROUP[,GROUP]. They limit
+	// a receiver, such as slack-1, or all of a format, such as slack.
+	Severities, Groups []string
 	// Repeat is the time after which a webhook is told again of an alert that still
 	// fires; 0 means never.
 	Repeat time.Duration
@@ -34,7 +41,10 @@ type Settings struct {
 
 // Validate names the flag at fault. Its errors hold no URL.
 func (s Settings) Validate() error {
-	_, err := s.targets()
+	targets, err := s.targets()
+	if err == nil {
+		_, err = s.filters(targets)
+	}
 	return err
 }
 
@@ -44,6 +54,25 @@ type target struct {
 	format       string
 	url, urlFile string // one of them
 	tokenFile    string
+	keyFile      string // of PagerDuty
+}
+
+// id names a target in files and keys, so that the order of flags may change.
+func (t target) id() string {
+	sum := sha256.Sum256([]byte(t.url + t.urlFile + t.keyFile))
+	return fmt.Sprintf("%s-%x", t.format, sum[:8])
+}
+
+// routingKey returns the integration key of PagerDuty, or "" for other formats.
+func (t target) routingKey() (string, error) {
+	if t.format != formatPagerDuty {
+		return "", nil
+	}
+	key, err := readSecret(t.keyFile)
+	if err == nil && len(key) != routingKeyLength {
+		return "", fmt.Errorf("%s has %d characters: want the %d of an integration key for the Events API v2", t.keyFile, len(key), routingKeyLength)
+	}
+	return key, err
 }
 
 func (s Settings) targets() ([]target, error) {
@@ -66,6 +95,13 @@ func (s Settings) targets() ([]target, error) {
 	for i, w := range s.WebhookFiles {
 		format, file := splitFormat(w)
 		add("--alert-webhook-file [slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
+	}
+	for i, file := range s.PagerDutyKeyFiles {
+		t := target{format: formatPagerDuty, url: s.PagerDutyURL, keyFile: file}
+		if _, err := t.routingKey(); err != nil {
+			errs = append(errs, fmt.Errorf("--alert-pagerduty-key-file, number %d: %w", i+1, err))
+		}
+		add("--alert-pagerduty-url", i, t)
 	}
 	if s.AlertmanagerTokenFile != "" {
 		if _, err := readSecret(s.AlertmanagerTokenFile); err != nil {

@@ -14,7 +14,7 @@ const redacted = "REDACTED"
 // Any other text is redacted, so that a new flag reveals nothing by default.
 var publicArguments = []string{
 	"ADDR", "DIALECT", "DIR", "DOMAIN", "FILE", "[FORMAT=]FILE", "FORM", "FORMAT", "HOST", "HOST[:PORT]", "ID", "LEVEL", "MODE",
-	"NAME", "NETWORK", "PREFIX", "ROLE", "RULES", "SCOPE", "SIGNALS",
+	"NAME", "NETWORK", "PREFIX", "RECEIVER=GROUPS", "RECEIVER=SEVERITY", "ROLE", "RULES", "SCOPE", "SIGNALS",
 }
 
 // publicFlags returns the values of flags without secrets, for GET /v1/settings.

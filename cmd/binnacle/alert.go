@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 func newAlert(conn *connection) *cobra.Command {
@@ -36,10 +37,14 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 		fmt.Fprintln(w, "ALERT\tSEVERITY\tSINCE\tSUMMARY")
 	}
 	for _, a := range alerts.Firing {
-		printf(w, "%s\t%s\t%s\t%s\n", a.Name(), a.Severity(), clock(a.Since), a.Summary())
+		summary := a.Summary()
+		if len(a.SilencedBy) > 0 {
+			summary += " (silenced by " + words.And(a.SilencedBy) + ")"
+		}
+		printf(w, "%s\t%s\t%s\t%s\n", a.Name(), a.Severity(), clock(a.Since), summary)
 	}
 	if len(alerts.Receivers) == 0 {
-		fmt.Fprintln(w, "\nNo receivers are configured: start the manager with --alertmanager-url or --alert-webhook-file.")
+		fmt.Fprintln(w, "\nNo receivers are configured: start the manager with --alertmanager-url, --alert-webhook-file or --alert-pagerduty-key-file.")
 		return
 	}
 	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM")
@@ -55,8 +60,8 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 func newAlertTest(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "test", Short: "Send a test alert to each receiver of the manager", Args: noArgs,
-		Long: `Test makes the manager send the alert BinnacleTest, of severity warning, to each Alertmanager and
-webhook. It fails if one of them does not accept it.`,
+		Long: `Test makes the manager send the alert BinnacleTest, of severity warning, to each receiver, whatever its
+limits and the silences. It fails if one of them does not accept it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				outcomes, err := c.TestAlert(ctx)

@@ -47,7 +47,7 @@ if you may see them.`,
 		},
 	}
 	when.register(cmd.Flags(), "24h before --until")
-	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn))
+	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)
 }
 

@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/prometheus/common/model"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
@@ -33,7 +32,7 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 			continue
 		}
 		out = append(out, api.Trouble{
-			Key: fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels)), Severity: severity,
+			Key: alerting.Key(a), Severity: severity,
 			Subject: "Alert:", Text: strings.TrimSuffix(a.Summary(), "."), Link: alertsLink, Since: a.Since,
 		})
 	}
@@ -47,17 +46,35 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 	return out
 }
 
-// covered reports whether a trouble says the same as an alert, with more detail.
+// lineOf has the rules that come from the same facts as a trouble, which is newer and has more detail.
+// key is a pattern for the trouble's key. Its subject ends with the alert's label, if one is named.
+var lineOf = map[string]struct{ key, label string }{
+	"BinnacleNodeDown":          {nodeKey + "*/state", "node"},
+	"BinnacleRolloutAsks":       {rolloutKey + "*", binnacle.LabelGroup},
+	"BinnacleRolloutFailed":     {rolloutKey + "*", binnacle.LabelGroup},
+	"BinnacleAlertsUndelivered": {"receiver/*", "receiver"},
+	"BinnacleNoQuorum":          {key: "managers/quorum"},
+	"BinnacleManagerSilent":     {key: "managers/*/silent"},
+	"BinnacleRemoteRefuses":     {key: remoteKey + "*/refusing"},
+	"BinnacleRemoteAway":        {key: remoteKey + "*/behind"},
+	"BinnacleRemoteLoss":        {key: remoteKey + "*/lost"},
+	"BinnacleLicenseEnds":       {key: "license/*"},
+}
+
+// covered reports whether a trouble says the same as an alert.
 func covered(a api.Alert, listed map[string]bool) bool {
-	switch a.Name() {
-	case "BinnacleNodeDown", "BinnacleRolloutAsks", "BinnacleRolloutFailed", "BinnacleAlertsUndelivered",
-		"BinnacleNoQuorum", "BinnacleManagerSilent", "BinnacleRemoteRefuses", "BinnacleRemoteAway", "BinnacleRemoteLoss",
-		alerting.IncidentRule, alerting.IncidentWarningRule:
-		return true // alert and trouble come from the same facts, and the trouble is newer
-	case "BinnacleLicenseEnds":
+	if a.Name() == "BinnacleLicenseEnds" {
 		return listed["license/warning"] || listed["license/expired"]
 	}
-	return false
+	_, ok := lineOf[a.Name()]
+	return ok || alerting.IsIncidentRule(a.Name())
+}
+
+// StandsFor reports whether an incident is the trouble that the summary shows in place of an alert.
+func StandsFor(in *api.Incident, a api.Alert) bool {
+	line := lineOf[a.Name()]
+	fits, _ := path.Match(line.key, in.Key) // the patterns are valid
+	return fits && len(in.Summary) > 0 && (line.label == "" || strings.HasSuffix(in.Summary[0].Text, " "+a.Labels[line.label]))
 }
 
 // outOfMemoryFor is how long a node needs attention after it ran out of memory.

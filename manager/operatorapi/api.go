@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/shares"
+	"github.com/binnacle-project/binnacle/manager/internal/silences"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -63,6 +64,8 @@ type Options struct {
 	Quotas *quotas.Desk
 	// Credentials has the revoked tokens and the API keys of all groups.
 	Credentials *credentiallists.Lists
+	// Silences has the silences and acknowledgements; nil leaves their routes out.
+	Silences *silences.Store
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
 	// Incidents is the source of incidents; nil means that there are none.

@@ -136,6 +136,10 @@ func (a *API) target(rt Route, r *http.Request) string {
 		return "rollout " + id
 	case strings.Contains(rt.Pattern, "/managers/{name}"):
 		return "manager " + r.PathValue("name")
+	case strings.Contains(rt.Pattern, "/incidents/{id}"):
+		return "incident " + id
+	case strings.Contains(rt.Pattern, "/silences/{id}"):
+		return "silence " + id
 	case strings.Contains(rt.Pattern, "/sessions/{id}"):
 		return "session " + id
 	}

@@ -45,7 +45,7 @@ func (a *API) incidentDetail(r *http.Request) (d api.IncidentDetail, err error) 
 	}
 	d, err = read(a, r, func(ctx context.Context) (api.IncidentDetail, error) { return a.History.Detail(ctx, in.ID) })
 	p := principal(r.Context())
-	d.Incident = incidentsFor(p, d.Incident)[0]
+	d.Incident = incidentsFor(p, a.marked(d.Incident)...)[0]
 	d.ExampleRequests = slices.DeleteFunc(d.ExampleRequests, func(e api.KeptRequest) bool {
 		return !p.May(access.Operator, access.RightTracesRead) && !p.Operates(e.Group)
 	})

@@ -24,14 +24,18 @@ func (a *API) currentIncidents() []api.Incident {
 	if a.Incidents == nil {
 		return nil
 	}
-	return a.Incidents.Current()
+	return a.marked(a.Incidents.Current()...)
 }
 
 // hidesNames reports whether an incident names consumers that p may not see. The names do not tell
 // their groups, so p needs the right for all groups of the incident.
 func hidesNames(p access.Principal, in *api.Incident) bool {
-	operatesAll := len(in.Groups) > 0 && !slices.ContainsFunc(in.Groups, func(g binnacle.Group) bool { return !p.Operates(g) })
-	return len(in.Consumers) > 0 && !seesConsumers(p) && !operatesAll
+	return len(in.Consumers) > 0 && !seesConsumers(p) && !operatesAll(p, in.Groups)
+}
+
+// operatesAll reports whether there are groups, and p operates each.
+func operatesAll(p access.Principal, groups []binnacle.Group) bool {
+	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g binnacle.Group) bool { return !p.Operates(g) })
 }
 
 // incidentsFor returns a copy of list as p may see it.
@@ -71,5 +75,5 @@ func (a *API) handleIncidents(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return httpkit.WriteList(w, incidentsFor(principal(r.Context()), list...))
+	return httpkit.WriteList(w, incidentsFor(principal(r.Context()), a.marked(list...)...))
 }

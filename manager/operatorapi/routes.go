@@ -163,6 +163,9 @@ func (a *API) Routes() []Route {
 		{"DELETE /v1/nodes/{id}", access.Admin, "", wholeCluster, a.handleForget},
 		{"POST /v1/nodes/{id}/revoke", access.Admin, "", wholeCluster, a.handleRevoke},
 	}
+	if a.Silences != nil {
+		table = append(table, a.silenceRoutes()...)
+	}
 	if a.ClusterKey != nil {
 		table = append(table, a.clusterKeyRoutes()...)
 	}

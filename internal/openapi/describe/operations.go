@@ -476,6 +476,23 @@ var operations = map[string]operation{
 		id: "getAlerts", tag: "events", summary: "Get the firing alerts and the state of their receivers", command: "alert",
 		responses: ok(api.Alerts{}),
 	},
+	"POST /v1/incidents/{id}/acknowledgement": {
+		id: "acknowledgeIncident", tag: "events", summary: "Acknowledge an incident", command: "incidents ack ID",
+		body: asJSON(api.AcknowledgementRequest{}), responses: ok(api.Acknowledgement{}),
+	},
+	"DELETE /v1/incidents/{id}/acknowledgement": {
+		id: "unacknowledgeIncident", tag: "events", summary: "Withdraw an acknowledgement", command: "incidents unack ID", responses: done,
+	},
+	"GET /v1/silences": {
+		id: "listSilences", tag: "events", summary: "List silences", command: "silence", responses: ok(api.List[api.Silence]{}),
+	},
+	"POST /v1/silences": {
+		id: "createSilence", tag: "events", summary: "Silence alerts and incidents for a time", command: "silence add MATCHER",
+		body: asJSON(api.SilenceRequest{}), responses: created(api.Silence{}),
+	},
+	"DELETE /v1/silences/{id}": {
+		id: "endSilence", tag: "events", summary: "End a silence now", command: "silence end ID", responses: done,
+	},
 	"POST /v1/alerts/test": {
 		id: "testAlert", tag: "events", summary: "Send a test alert to each receiver", command: "alert test",
 		responses: ok(api.List[api.AlertReceiver]{}),

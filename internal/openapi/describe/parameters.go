@@ -50,6 +50,7 @@ var pathParams = map[string]param{
 	"incidents/{id}":     {Schema: text, Description: "The id of an incident."},
 	"previews/{id}":      {Schema: text, Description: "The id of a preview."},
 	"tokens/{id}":        {Schema: text, Description: "The id of a token."},
+	"silences/{id}":      {Schema: text, Description: "The id of a silence."},
 	"sessions/{id}":      {Schema: text, Description: "The id of a session."},
 	"managers/{name}":    {Schema: text, Description: "The name of a manager."},
 	"revisions/{n}":      {Schema: number, Description: "The number of a revision."},

@@ -34,7 +34,7 @@ const refPrefix = "#/components/schemas/"
 var (
 	// neverNull lists the slices and maps that the manager always fills in.
 	neverNull = []string{
-		"List.Items", "AuditList.Items", "Alerts.Firing", "Alerts.Receivers", "Alert.Labels", "Alert.Annotations",
+		"List.Items", "AuditList.Items", "Alerts.Firing", "Alerts.Receivers", "Alert.Labels", "Alert.Annotations", "Silence.Matchers",
 		"Health.Summary", "Health.Attention", "ManagerGroup.Managers", "ManagerGroup.Attention",
 	}
 	// values lists the values of plain strings that clients branch on.

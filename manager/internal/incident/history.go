@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/common/model"
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle"
@@ -169,7 +168,7 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 			continue // an incident has its own record
 		}
 		records = append(records, record{Group: validGroup(a.Labels[binnacle.LabelGroup]), Incident: api.Incident{
-			Key: fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels)), Kind: api.IncidentAlert, Alert: a.Name(),
+			Key: alerting.Key(a), Kind: api.IncidentAlert, Alert: a.Name(),
 			Severity: a.Severity(), Since: a.Since, Link: "/alerts",
 			Summary: []api.Phrase{{Text: "Alert " + a.Name(), Severity: a.Severity(), Link: "/alerts"}, {Text: ": " + sentence(a.Summary())}},
 		}})

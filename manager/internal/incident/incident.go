@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 )
@@ -20,7 +21,7 @@ const (
 	// rewordEvery is how often the sentence may change while the incident does not get worse.
 	rewordEvery = time.Minute
 	// reopenWithin is how long after its end an incident is continued if its cause returns.
-	reopenWithin = 10 * time.Minute
+	reopenWithin = alerting.ReopenWithin
 	// maxWorstHit bounds the consumers that an incident names.
 	maxWorstHit = 5
 )

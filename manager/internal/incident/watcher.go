@@ -217,11 +217,6 @@ func (w *Watcher) publish() {
 	w.current.Store(&records)
 }
 
-// IsOver reports whether the incident with a label has ended in the last minutes.
-func (w *Watcher) IsOver(label string) bool {
-	return slices.ContainsFunc(*w.current.Load(), func(r record) bool { return r.Key == keyPrefix+label && !r.Until.IsZero() })
-}
-
 // keep brings the history up to date, if this manager leads.
 func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
 	if err := w.history.migrate(ctx, w.o.Leads()); err != nil || !w.history.migrated || !w.o.Leads() || !w.o.Ready() {

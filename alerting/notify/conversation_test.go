@@ -1,0 +1,204 @@
+package notify
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testkit/pagerduty"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// A trio is three managers with one control state, which tell PagerDuty of one incident.
+type trio struct {
+	t        *testing.T
+	pager    pagerduty.Service
+	seen     int
+	store    *state.Store
+	managers []*Notifier
+	leader   atomic.Int32 // -1 is nobody
+	incident atomic.Pointer[api.Incident]
+	quiet    atomic.Pointer[time.Time] // the end of a silence
+}
+
+func (g *trio) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	g.pager.ServeHTTP(w, r)
+	return w.Result(), nil
+}
+
+func withTrio(t *testing.T, s Settings, test func(*trio)) {
+	synctest.Test(t, func(t *testing.T) {
+		s.Repeat, s.PagerDutyURL, s.PagerDutyKeyFiles = time.Hour, hookURL, []string{filepath.Join(t.TempDir(), "key")}
+		store, err := state.OpenMemory(t.Context(), state.Options{})
+		if err != nil || os.WriteFile(s.PagerDutyKeyFiles[0], []byte(pagerduty.Key), 0o600) != nil {
+			t.Fatal("could not set up", err)
+		}
+		g := &trio{t: t, store: store}
+		g.incident.Store(&api.Incident{ID: "7", Since: time.Now(), Requests: 12})
+		g.quiet.Store(&time.Time{})
+		for i := range int32(3) {
+			n, _ := start(t, Options{
+				Settings: s, Dir: t.TempDir(), Transport: g, Store: store, Labels: map[string]string{"cluster": "prod"},
+				Leads: func() bool { return g.leader.Load() == i },
+				Incident: func(a api.Alert, _ string) (api.Incident, bool) {
+					return *g.incident.Load(), alerting.IsIncidentRule(a.Name())
+				},
+				Silenced: func(_ api.Alert, _ api.Incident, at time.Time) bool { return at.Before(*g.quiet.Load()) },
+			})
+			g.managers = append(g.managers, n)
+		}
+		test(g)
+	})
+}
+
+func incidentAlert(rule, severity string) api.Alert {
+	return api.Alert{Labels: map[string]string{"alertname": rule, "severity": severity, "incident": "billing", "group": "test"}}
+}
+
+var warning, critical = incidentAlert(alerting.IncidentWarningRule, "warning"), incidentAlert(alerting.IncidentRule, "critical")
+
+func (g *trio) fire(alerts ...api.Alert) {
+	for _, n := range g.managers {
+		n.Update(alerts)
+	}
+}
+
+func (g *trio) change(f func(*api.Incident)) {
+	in := *g.incident.Load()
+	f(&in)
+	g.incident.Store(&in)
+}
+
+func ends(in *api.Incident) { in.Until = time.Now() }
+
+// want lets time pass and checks the events since the last call.
+func (g *trio) want(after time.Duration, want ...string) {
+	g.t.Helper()
+	testkit.Step(after)
+	var got []string
+	for _, e := range g.pager.Events()[g.seen:] {
+		got = append(got, strings.TrimPrefix(e.DedupKey, "prod/7")+e.Action+" "+e.Payload.Severity)
+	}
+	if g.seen += len(got); !slices.Equal(got, want) {
+		g.t.Fatalf("PagerDuty got %q; want %q", got, want)
+	}
+}
+
+func TestOneConversationUnderChangingLeaders(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.fire(warning)
+		g.want(0, "trigger warning")
+		g.leader.Store(1)
+		g.want(time.Minute)
+		g.fire(warning, critical)
+		g.want(0, "trigger critical")
+		g.fire(critical)
+		g.leader.Store(2)
+		g.want(61*time.Minute, "trigger critical")
+		g.change(func(in *api.Incident) { in.Acknowledged = &api.Acknowledgement{} })
+		g.want(2*time.Hour, "acknowledge critical")
+
+		// It ends while nobody leads.
+		g.leader.Store(-1)
+		g.change(ends)
+		g.fire()
+		g.want(time.Hour)
+		g.leader.Store(0)
+		g.want(time.Minute, "resolve critical")
+		g.leader.Store(1)
+		g.want(time.Hour)
+		if got := g.pager.Events()[4].Payload.Summary; !strings.Contains(got, "3h2m0s") || !strings.Contains(got, "12 requests") {
+			t.Errorf("the end says %q; want the duration and the harm", got)
+		}
+		if left, _ := g.store.List(g.t.Context(), toldPrefix); len(left) > 0 {
+			t.Errorf("the control state still has %s", left[0].Key)
+		}
+	})
+}
+
+func TestNewLeaderWithAnotherView(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.managers[0].Update([]api.Alert{critical})
+		g.want(time.Hour/2, "trigger critical")
+		g.managers[1].Update(nil) // it has never seen the alert
+		g.leader.Store(1)
+		g.change(ends)
+		g.want(alerting.ReopenWithin - time.Second)
+		g.want(time.Minute, "resolve critical")
+		g.leader.Store(0) // its rules are behind
+		g.change(func(in *api.Incident) { in.Until = time.Time{} })
+		g.want(settle / 2)
+		g.fire()
+		g.want(time.Hour)
+	})
+}
+
+func TestSilence(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.quiet.Store(new(time.Now().Add(time.Hour)))
+		g.fire(warning)
+		g.want(55 * time.Minute)
+		g.change(ends)
+		g.want(8 * time.Minute)
+		g.change(func(in *api.Incident) { in.Until = time.Time{} })
+		g.want(time.Minute, "trigger warning")
+
+		g.quiet.Store(new(time.Now().Add(3 * time.Hour)))
+		g.fire(critical, down("a")[0])
+		g.want(2 * time.Hour)
+		g.fire()
+		g.want(2*time.Hour, "resolve critical")
+	})
+}
+
+func TestFilter(t *testing.T) {
+	withTrio(t, Settings{Severities: []string{"pagerduty=critical"}, Groups: []string{"pagerduty-1=shop,partners"}}, func(g *trio) {
+		g.fire(critical, down("a")[0])
+		g.want(time.Minute)
+		g.fire(warning)
+		g.change(func(in *api.Incident) { in.Groups = []binnacle.Group{"test", "shop"} })
+		g.want(time.Minute)
+		g.fire(critical)
+		g.want(time.Minute, "trigger critical")
+		g.change(func(in *api.Incident) { in.Groups = nil })
+		g.fire()
+		g.want(time.Minute, "resolve critical")
+	})
+}
+
+func TestPagerDutyLimits(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		var alerts []api.Alert
+		for i := range pagerduty.PerMinute + 10 {
+			alerts = append(alerts, down(fmt.Sprint(i))...)
+		}
+		alerts[0].Labels["cluster"], alerts[0].Annotations["summary"] = strings.Repeat("ü", 300), strings.Repeat("ü<", 2000)
+		alerts[1].Annotations["summary"] = " "
+		g.pager.UseUp(pagerduty.PerMinute - 5)
+		g.managers[0].Update(alerts)
+		testkit.Step(4 * time.Minute)
+		if got, throttled, bad := len(g.pager.Events()), g.pager.Answered(429), g.pager.Answered(400); got != len(alerts) || throttled == 0 || throttled > 8 || bad > 0 {
+			t.Errorf("%d events were taken, %d throttled, %d invalid; want %d, a few, and none", got, throttled, bad, len(alerts))
+		}
+	})
+}
+
+func TestQueueOfTheLastReleaseOpens(t *testing.T) {
+	q, err := decodeQueue([]byte(`[{"labels":{"alertname":"BinnacleIncident","incident":"billing","severity":"critical"},"sent":"2030-01-02T03:04:00Z"}]`), formatSlack, time.Time{})
+	if e := q[keyOf(critical, formatSlack)]; err != nil || e == nil || e.next(formatSlack, 0, time.Now()) != "" {
+		t.Errorf("got %+v, %v; want a conversation with nothing to send", e, err)
+	}
+}

@@ -1,0 +1,159 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const (
+	// leaderLostWithin is how long a leader can be gone before that is noticed.
+	leaderLostWithin = 15 * time.Second
+	// settle is how long a new leader leaves conversations open or closed as it finds them. Its rules
+	// may be one evaluation behind those of the last leader.
+	settle = 30 * time.Second
+	// handover is how long a follower keeps a resolved alert of which the receiver knows nothing. The
+	// leader may have died while it sent the start.
+	handover = time.Minute
+	// idWithin is how long a first message waits for the id of its incident.
+	idWithin = 6 * time.Second
+	// storeTimeout is how long the control state may delay the next message.
+	storeTimeout = 2 * time.Second
+)
+
+// role is a manager's place in its group at one moment.
+type role struct {
+	leads  bool
+	cutOff time.Time
+}
+
+func (o *Options) role() role {
+	ro := role{leads: o.Leads == nil || o.Leads()}
+	if o.CutOffSince != nil {
+		ro.cutOff = o.CutOffSince()
+	}
+	return ro
+}
+
+// private reports whether a conversation is this manager's alone, whether it leads or not.
+func (r *receiver) private(e *entry) bool {
+	return r.target.format == formatAlertmanager || r.opts.Instance != "" && e.Labels[binnacle.LabelInstance] == r.opts.Instance
+}
+
+// speaks reports whether this manager sends the messages of a conversation. One that is cut off
+// leaves earlier alerts alone: missing data would resolve them falsely.
+func (r *receiver) speaks(ro role, e *entry) bool {
+	return ro.leads || r.private(e) || !ro.cutOff.IsZero() && !e.Shared && e.Since.After(ro.cutOff.Add(-leaderLostWithin))
+}
+
+// waiting counts the conversations that have a message to send.
+func (r *receiver) waiting() (n int) {
+	ro, now := r.opts.role(), time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.queue {
+		if r.speaks(ro, e) && e.next(r.target.format, r.opts.Repeat, now) != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// due returns the messages to send now, firing alerts first, and forgets the conversations that are
+// finished. soon is set if another message waits for its id.
+func (r *receiver) due() (due []notice, soon bool) {
+	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
+	stored, entries := r.merged()
+	for _, e := range entries {
+		r.lookUp(e)
+	}
+	now := time.Now()
+	if !ro.leads {
+		r.followed = now
+	}
+	if !ro.cutOff.IsZero() {
+		r.leaderless = now
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key, found := range entries {
+		e := r.queue[key]
+		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
+			continue // the update that changed it has asked for another round
+		}
+		e.Incident, e.muted = found.Incident, found.muted
+		next := e.next(r.target.format, r.opts.Repeat, now)
+		_, isStored := stored[key]
+		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
+		switch {
+		case next == "":
+			if e.resolved() && !isStored {
+				delete(r.queue, key)
+			}
+		case !r.speaks(ro, e):
+			if in := alerting.IncidentOf(e.Alert); r.opts.Over != nil && in != "" && next == stepStart && r.opts.Over(in) {
+				e.told = notice{*e, next}.taken(now)
+			}
+			if e.resolved() && !e.open() && min(now.Sub(e.Ended), now.Sub(r.leaderless)) > handover {
+				delete(r.queue, key)
+			}
+		case takesOver && (next == stepEnd || e.Closed):
+		case next == stepStart && ro.leads && r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
+			soon = true
+		default:
+			due = append(due, notice{*found, next})
+		}
+	}
+	slices.SortFunc(due, func(a, b notice) int { return cmp.Or(a.Ended.Compare(b.Ended), alerting.Compare(a.Alert, b.Alert)) })
+	return due, soon
+}
+
+// lookUp adds to the copy of an entry what the history and the silences say of it.
+func (r *receiver) lookUp(e *entry) {
+	a := e.Alert // as the rules gave it, since its labels are its key
+	a.Labels = maps.Clone(a.Labels)
+	maps.DeleteFunc(a.Labels, func(name, value string) bool { return r.opts.Labels[name] == value })
+	if r.opts.Incident != nil {
+		var id string
+		if e.resolved() || !e.heldUntil.IsZero() {
+			id = e.Incident.ID
+		}
+		if in, ok := r.opts.Incident(a, id); ok {
+			e.take(in)
+		}
+	}
+	e.muted = !e.open() && !r.filter.admits(e)
+	if silenced := r.opts.Silenced; silenced != nil {
+		// What ended during a silence is not announced after it.
+		now := time.Now()
+		e.muted = e.muted || silenced(a, e.Incident, now) || silenced(a, e.Incident, cmp.Or(e.Incident.Until, e.Ended, now))
+	}
+}
+
+// take copies from an incident what messages and silences need.
+func (e *entry) take(in api.Incident) {
+	if in.Kind == api.IncidentAlert { // the alert has its own times
+		in.Since, in.Until = time.Time{}, time.Time{}
+	}
+	e.Incident = api.Incident{
+		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
+		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged,
+	}
+	// No rule of this manager has seen the end, so the alert's sentence is still in the present.
+	if e.over() && !e.heldUntil.IsZero() {
+		e.annotate("summary", in.Sentence(func(t time.Time) string { return t.UTC().Format("15:04 UTC") }))
+	}
+}
+
+// annotate sets an annotation in a copy of the map, which alerts share.
+func (e *entry) annotate(name, value string) {
+	all := map[string]string{}
+	maps.Copy(all, e.Annotations)
+	all[name] = value
+	e.Annotations = all
+}

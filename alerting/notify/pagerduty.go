@@ -1,0 +1,52 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// DefaultPagerDutyURL is the Events API v2 of PagerDuty's US region.
+const DefaultPagerDutyURL = "https://events.pagerduty.com/v2/enqueue"
+
+// The limits of the Events API.
+const (
+	maxDedupKey      = 255
+	maxSummary       = 1024
+	routingKeyLength = 32
+	// maxDetails keeps an event below 512 KB, however JSON escapes its texts.
+	maxDetails = 50
+	// pagerDutyPause keeps to 120 events a minute.
+	pagerDutyPause = 500 * time.Millisecond
+)
+
+// pagerDuty is one event. An escalation is another trigger with the same key.
+func (m message) pagerDuty() any {
+	n := m.alerts[0]
+	action, summary := "trigger", n.Summary()
+	switch n.step {
+	case stepAcknowledge:
+		action = "acknowledge"
+	case stepEnd:
+		action, summary = "resolve", short(summary)+" "+n.outcome()
+	}
+	details := object{"description": short(n.Annotations["description"])}
+	for _, name := range slices.Sorted(maps.Keys(n.Labels))[:min(len(n.Labels), maxDetails)] {
+		details[short(name)] = short(n.Labels[name])
+	}
+	payload := object{
+		"summary": clip(summary, maxSummary), "severity": n.Severity(), "source": clip(m.title(), maxDedupKey),
+		"timestamp": n.Since.UTC().Format(time.RFC3339), "class": short(n.Name()), "custom_details": details,
+	}
+	if payload["summary"] == "" { // PagerDuty would refuse it for ever
+		payload["summary"] = short(n.Name())
+	}
+	if group := n.Labels["group"]; group != "" {
+		payload["group"] = short(group)
+	}
+	event := object{"routing_key": m.routingKey, "event_action": action, "dedup_key": n.dedupKey(), "payload": payload, "client": "Binnacle"}
+	if link := m.link(n.Incident.ID); link != "" {
+		event["client_url"], event["links"] = link, []object{{"href": link, "text": "Open in Binnacle"}}
+	}
+	return event
+}

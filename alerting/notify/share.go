@@ -1,0 +1,79 @@
+package notify
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/sleep"
+)
+
+const (
+	// toldPrefix begins the keys of the open conversations. The target's id and the queue's key follow.
+	toldPrefix = "conversations/"
+	// keepUnknown is how long those of a receiver that the leader does not have are kept.
+	keepUnknown = 7 * 24 * time.Hour
+)
+
+// merged brings the queue up to date with the control state. It returns the receiver's conversations
+// there, and a copy of the queue.
+func (r *receiver) merged() (stored map[string]entry, copied queue) {
+	stored, copied = map[string]entry{}, queue{}
+	if r.told != nil {
+		prefix := r.target.id() + "/"
+		for key, e := range r.told.All() {
+			if key, ok := strings.CutPrefix(key, prefix); ok && key == keyOf(e.Alert, r.target.format) && !r.private(&e) {
+				stored[key] = e
+			}
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queue.merge(stored, time.Now())
+	for key, e := range r.queue {
+		copied[key] = new(*e)
+	}
+	return stored, copied
+}
+
+// share writes to the control state what this manager has told the receiver. Alerts go out also
+// when that fails, since a lost quorum is one of the things they report.
+func (r *receiver) share(ctx context.Context) {
+	if r.told == nil {
+		return
+	}
+	stored, entries := r.merged()
+	changes, prefix := map[string]*entry{}, r.target.id()+"/"
+	for key, e := range entries {
+		switch _, isStored := stored[key]; {
+		case e.Shared, r.private(e):
+		case e.open():
+			changes[prefix+key] = e
+		case isStored:
+			changes[prefix+key] = nil
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	err := r.told.Write(ctx, changes)
+	if err != nil && !r.unshared {
+		r.log.Warn("could not store what the receiver was told; a new leader may tell it again", "err", err)
+	}
+	r.unshared = err != nil
+	r.merged()
+}
+
+// forgetRemoved deletes the conversations of removed receivers until ctx ends.
+func (n *Notifier) forgetRemoved(ctx context.Context) {
+	for sleep.For(ctx, time.Hour) == nil {
+		if !n.opts.role().leads {
+			continue
+		}
+		if err := n.told.DeleteFunc(ctx, func(key string, e entry) bool {
+			return time.Since(e.Sent) > keepUnknown && !slices.ContainsFunc(n.receivers, func(r *receiver) bool { return strings.HasPrefix(key, r.target.id()) })
+		}); err != nil {
+			n.opts.Log.Warn("could not delete what removed receivers were told", "err", err)
+		}
+	}
+}

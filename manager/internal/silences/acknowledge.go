@@ -1,0 +1,60 @@
+package silences
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+)
+
+// maxAcknowledgements is many times the incidents that can be open. Timelines keep the older ones.
+const maxAcknowledgements = 2000
+
+// acknowledgement returns that of an incident, or nil if it has none or has become worse since.
+func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
+	if ack, ok := s.acks.All()[in.ID]; ok && !alerting.Worse(in.Severity, ack.Severity) {
+		return &ack
+	}
+	return nil
+}
+
+// Acknowledge sets or replaces the acknowledgement of an incident that lasts.
+func (s *Store) Acknowledge(ctx context.Context, in api.Incident, by, note string) (api.Acknowledgement, error) {
+	ack := api.Acknowledgement{By: by, At: time.Now().UTC(), Note: strings.TrimSpace(note), Severity: in.Severity}
+	switch {
+	case len(ack.Note) > maxText:
+		return ack, httpkit.Fail(http.StatusBadRequest, "note: want at most %d bytes", maxText)
+	case !in.Until.IsZero():
+		return ack, httpkit.Fail(http.StatusConflict, "incident %s has ended, so there is nothing to acknowledge", in.ID)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	changes := map[string]*api.Acknowledgement{}
+	if all := s.acks.All(); len(all) >= maxAcknowledgements {
+		changes[slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b string) int { return all[a].At.Compare(all[b].At) })] = nil
+	}
+	changes[in.ID] = &ack
+	err := s.acks.Write(ctx, changes)
+	if err == nil {
+		s.note(ctx, in.ID, "acknowledged", by, strings.TrimSpace("Acknowledged. "+ack.Note))
+	}
+	return ack, err
+}
+
+// Unacknowledge withdraws the acknowledgement of an incident, if it has one.
+func (s *Store) Unacknowledge(ctx context.Context, in api.Incident, by string) error {
+	if s.acknowledgement(in) == nil {
+		return nil
+	}
+	err := s.acks.Write(ctx, map[string]*api.Acknowledgement{in.ID: nil})
+	if err == nil {
+		s.note(ctx, in.ID, "unacknowledged", by, "Withdrew the acknowledgement.")
+	}
+	return err
+}
