@@ -26,6 +26,20 @@ export interface APIKeys {
   coverage: Coverage;
 }
 
+/** Acknowledgement says that somebody is working on an incident. Receivers get no repeats while it holds. */
+export interface Acknowledgement {
+  by: string;
+  at: string;
+  note?: string;
+  /** `severity` is that of the incident at the time. A higher one ends the acknowledgement. */
+  severity: Severity;
+}
+
+/** AcknowledgementRequest is the body of POST /v1/incidents/{id}/acknowledgement. */
+export interface AcknowledgementRequest {
+  note?: string;
+}
+
 /** Activity holds live request rates, errors and latency. A null *Activity means that there is no data. With zero requests, its ratio and latency are null. */
 export interface Activity {
   /** `window` is the length of the sliding window in seconds. */
@@ -76,14 +90,20 @@ export interface Alert {
   since: string;
   /** `redundant` is set by the built-in rules that apply a fixed threshold to what incidents report. Such an alert goes to Alertmanager and JSON webhooks, but not to chats, and needs no attention. */
   redundant?: boolean;
+  /** `silenced_by` has the ids of the silences that match it now. */
+  silenced_by?: string[];
 }
 
-/** AlertReceiver is the state of an Alertmanager or a webhook. */
+/** AlertReceiver is the state of an Alertmanager, a webhook or a PagerDuty service. */
 export interface AlertReceiver {
   /** `name` is the format and a number, such as slack-1. */
   name: string;
   /** `host` is the host of its URL. The rest of the URL is a secret. */
   host: string;
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of. Empty means all. */
+  severity?: Severity;
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of. Empty means all. */
+  groups?: string[];
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
   last_delivery?: string;
@@ -864,6 +884,10 @@ export interface Impact {
 
 /** Incident is one problem with one cause, now or in the past. */
 export interface Incident {
+  /** `id` is the same on all managers, and stays when the incident is reopened. It is empty until the leader has stored the incident. */
+  id?: string;
+  /** `title` says in a few words what is wrong and where. */
+  title?: string;
   /** `key` is the key of its Trouble. A later incident may have the same key. */
   key: string;
   kind: IncidentKind;
@@ -888,6 +912,10 @@ export interface Incident {
   consumers?: IncidentConsumer[];
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
+  /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
+  acknowledged?: Acknowledgement;
+  /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
+  silenced_by?: string[];
   /** `groups` and `backends` list what is affected or to blame. */
   groups?: string[];
   /** `groups` and `backends` list what is affected or to blame. */
@@ -914,10 +942,88 @@ export interface Incident {
   examples?: string;
 }
 
+/** IncidentChart is the traffic that an incident concerns, from before its start to after its end. */
+export interface IncidentChart {
+  /** `scope` says whose requests these are, such as "the affected endpoints". */
+  scope: string;
+  /** `step` is the number of seconds between points. Times without data have no point. */
+  step: number;
+  points: IncidentPoint[] | null;
+}
+
 /** IncidentConsumer is a consumer that an incident has harmed. */
 export interface IncidentConsumer {
   name: string;
   requests: number;
+}
+
+/** IncidentDetail answers GET /v1/incidents/{id}. */
+export interface IncidentDetail {
+  /** `id` is the same on all managers, and stays when the incident is reopened. It is empty until the leader has stored the incident. */
+  id?: string;
+  /** `title` says in a few words what is wrong and where. */
+  title?: string;
+  /** `key` is the key of its Trouble. A later incident may have the same key. */
+  key: string;
+  kind: IncidentKind;
+  severity: Severity;
+  /** `summary` is a sentence that says what is wrong, since when and why. */
+  summary: Phrase[] | null;
+  /** `change` is a sentence that names the change just before the incident, or says that there was none. It begins with a space. Only incidents of the traffic have one. */
+  change?: Phrase[];
+  /** `since` is the start, and `until` the end. `until` is zero while the incident lasts. */
+  since: string;
+  /** `since` is the start, and `until` the end. `until` is zero while the incident lasts. */
+  until?: string;
+  /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
+  cause?: string;
+  /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
+  reason?: string;
+  /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
+  requests?: number;
+  /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
+  consumer_count?: number;
+  /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
+  consumers?: IncidentConsumer[];
+  /** `returns` counts how often the cause came back within ten minutes of its end. */
+  returns?: number;
+  /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
+  acknowledged?: Acknowledgement;
+  /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
+  silenced_by?: string[];
+  /** `groups` and `backends` list what is affected or to blame. */
+  groups?: string[];
+  /** `groups` and `backends` list what is affected or to blame. */
+  backends?: string[];
+  /** `nodes` is set if only some nodes of the group are affected. */
+  nodes?: string[];
+  /** `revision` is set if only the requests of one revision are affected. */
+  revision?: number;
+  /** `user_agent` is a product in the User-Agent header, such as Shop/5.2, if the affected requests share it and the others do not. */
+  user_agent?: string;
+  /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
+  endpoints?: IncidentEndpoint[];
+  /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
+  endpoint_count?: number;
+  /** `rollout` is the id of the rollout that `change` names. */
+  rollout?: string;
+  /** `objectives` lists those whose budgets it has burned fast. */
+  objectives?: ObjectiveID[];
+  /** `alert` is the name of the rule, for "alert". */
+  alert?: string;
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  link?: string;
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  examples?: string;
+  chart?: IncidentChart;
+  /** `example_requests` has up to five affected requests, for readers who may see requests. Those whose traces have expired lack ids, client and consumer, and their path is the route. */
+  example_requests?: KeptRequest[];
+  /** `changes` has the last changes in the hour before the start, and `timeline` what followed. Both have the oldest first. */
+  changes?: TimelineEntry[];
+  /** `changes` has the last changes in the hour before the start, and `timeline` what followed. Both have the oldest first. */
+  timeline?: TimelineEntry[];
+  /** `warnings` say what could not be read. */
+  warnings?: string[];
 }
 
 /** IncidentEndpoint names an endpoint. */
@@ -933,6 +1039,25 @@ export type IncidentKind = "failing" | "slow" | "no_traffic" | "burn" | "alert" 
 /** A list of Incident objects. */
 export interface IncidentList {
   items: Incident[];
+}
+
+/** IncidentNote is the body of POST /v1/incidents/{id}/notes. */
+export interface IncidentNote {
+  /** `text` has at most 2,000 bytes. Every viewer can read it. */
+  text: string;
+}
+
+/** IncidentPoint is the traffic around one moment. */
+export interface IncidentPoint {
+  time: string;
+  /** `requests` and `failures` are per second. `failures` are the requests that were not served in full. */
+  requests: number;
+  /** `requests` and `failures` are per second. `failures` are the requests that were not served in full. */
+  failures?: number;
+  /** `p50` and `p95` are in seconds. */
+  p50?: number;
+  /** `p50` and `p95` are in seconds. */
+  p95?: number;
 }
 
 /** InstallLicense is the body of PUT /v1/license. */
@@ -1147,6 +1272,14 @@ export interface ManagerHistory {
 
 /** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
+
+/** Matcher compares a label of an alert, or the incident_id, group, backend or node of its incident. */
+export interface Matcher {
+  name: string;
+  /** `op` is =, !=, =~ or !~, as in PromQL. The default is =. */
+  op?: string;
+  value: string;
+}
 
 /** Me answers GET /v1/me: the caller's identity and role. */
 export interface Me {
@@ -1871,6 +2004,38 @@ export interface Settings {
 /** Severity says how soon a person should look. */
 export type Severity = "critical" | "warning" | "info";
 
+/** Silence keeps receivers from hearing of the alerts and incidents that it matches. */
+export interface Silence {
+  id: string;
+  /** `matchers` must all match. */
+  matchers: Matcher[];
+  starts_at: string;
+  ends_at: string;
+  author: string;
+  reason: string;
+  state: SilenceState;
+}
+
+/** A list of Silence objects. */
+export interface SilenceList {
+  items: Silence[];
+}
+
+/** SilenceRequest is the body of POST /v1/silences. */
+export interface SilenceRequest {
+  matchers: Matcher[] | null;
+  /** `starts_at` is now if it is not given or has passed. */
+  starts_at?: string;
+  /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
+  ends_at?: string;
+  /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
+  duration?: string;
+  reason: string;
+}
+
+/** SilenceState says whether a silence is in effect. */
+export type SilenceState = "pending" | "active" | "expired";
+
 /** SimulatedNode is one node of a Simulation. */
 export interface SimulatedNode {
   id: string;
@@ -1934,6 +2099,16 @@ export interface TargetGroup {
 export interface TimeRange {
   from: string;
   to: string;
+}
+
+/** TimelineEntry is something that the manager saw or a person did. */
+export interface TimelineEntry {
+  time: string;
+  /** `kind` is started, detected, escalated, updated, ended, reopened, note, acknowledged, unacknowledged, silenced, unsilenced, notified, or the kind of an event. */
+  kind: string;
+  /** `actor` is empty for what the manager saw or did. */
+  actor?: string;
+  text: string;
 }
 
 /** Token is a join or API token without its secret. */
