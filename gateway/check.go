@@ -16,6 +16,15 @@ import (
 // what would be ignored. It opens no port. An error means that the file could
 // not be read.
 func Check(ctx context.Context, file string) (faults, warnings []api.Fault, err error) {
+	return checkFile(file, func(s *krakendfile.Source) (_, _ []api.Fault) { return engine.Inspect(ctx, s, true) })
+}
+
+// Lint is Check, but counts mistakes as faults, such as a misspelt key.
+func Lint(ctx context.Context, file string) (faults, warnings []api.Fault, err error) {
+	return checkFile(file, func(s *krakendfile.Source) (_, _ []api.Fault) { return engine.Lint(ctx, s) })
+}
+
+func checkFile(file string, inspect func(*krakendfile.Source) (faults, warnings []api.Fault)) (faults, warnings []api.Fault, err error) {
 	s, err := configfile.Read(file, os.Environ())
 	var broken *krakendfile.Error
 	if errors.As(err, &broken) {
@@ -23,7 +32,7 @@ func Check(ctx context.Context, file string) (faults, warnings []api.Fault, err 
 	} else if err != nil {
 		return nil, nil, err
 	}
-	faults, warnings = engine.Inspect(ctx, s, true)
+	faults, warnings = inspect(s)
 	// What does not parse has its fault already.
 	if len(faults) == 0 || faults[0].Stage != krakendfile.StageParse {
 		if _, err := ParseBlock(s.JSON); err != nil {

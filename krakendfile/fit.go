@@ -127,7 +127,7 @@ func (f Fit) fields(path string, m map[string]any, t reflect.Type) {
 			f.Value(at, m[k], fields[i].Type)
 		case f.Unread != nil && f.Unread.JudgeKey(at, k, m[k]):
 		case !IsComment(k):
-			f.Report.Warn(at, "the key %q is not known here and is ignored%s", k, suggestion(k, fields))
+			f.Report.Mistake(at, "the key %q is not known here and is ignored%s", k, suggestion(k, fields))
 		}
 	}
 }
@@ -162,12 +162,12 @@ func (f Fit) scalar(path string, v any, t reflect.Type) {
 		ok = true
 	case t == durationType:
 		if ok = isNumber; ok && n != 0 {
-			f.Report.Warn(path, "a duration without a unit is read as nanoseconds: write \"3s\" or \"500ms\"")
+			f.Report.Mistake(path, "a duration without a unit is read as nanoseconds: write \"3s\" or \"500ms\"")
 		}
 		if isText && s != "" {
 			_, err := time.ParseDuration(s)
 			if ok = err == nil; !ok && f.Loose && MeansOff(s) {
-				f.Report.Warn(path, "this value is ignored, and the default applies: want %s, found %q", Known(KindName(t)), s)
+				f.Report.Mistake(path, "this value is ignored, and the default applies: want %s, found %q", Known(KindName(t)), s)
 				return
 			}
 		}
@@ -200,7 +200,7 @@ func (f Fit) wrong(path, want string, v any) {
 		found = []byte(err.Error())
 	}
 	if f.AllowOff && MeansOff(v) {
-		f.Report.Warn(path, "this value is ignored: want %s, found %s", Known(want), found)
+		f.Report.Mistake(path, "this value is ignored: want %s, found %s", Known(want), found)
 		return
 	}
 	f.Report.Fault(f.Stage, path, "want %s, found %s", Known(want), found)

@@ -19,6 +19,8 @@ import (
 type Report struct {
 	Faults   []api.Fault
 	Warnings []api.Fault
+	// Mistakes are the warnings that Mistake has added.
+	Mistakes []api.Fault
 
 	source *Source
 }
@@ -42,6 +44,12 @@ func (r *Report) Fault(stage, path, format string, args ...any) {
 // Warn adds a warning: the setting is accepted, but may not do what its author expects.
 func (r *Report) Warn(path, format string, args ...any) {
 	r.Warnings = r.add(r.Warnings, StageSchema, path, format, args)
+}
+
+// Mistake adds a warning about a setting that is not valid for KrakenD either, such as a misspelt key.
+func (r *Report) Mistake(path, format string, args ...any) {
+	r.Warn(path, format, args...)
+	r.Mistakes = r.add(r.Mistakes, StageSchema, path, format, args)
 }
 
 // Advise adds a warning of [StageAdvice].

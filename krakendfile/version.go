@@ -12,9 +12,7 @@ const versionOfKrakenD3 = 4
 // that the other faults of the file are found too.
 func (f *File) checkVersion() {
 	switch v := f.Config.Version; {
-	case v == config.ConfigVersion, f.faulty("/version"):
-	case v == versionOfKrakenD3:
-		f.Warn("/version", "version 4 is read as version 3, with those additions of KrakenD 3 that are supported; the others are refused")
+	case v == config.ConfigVersion, v == versionOfKrakenD3, f.faulty("/version"):
 	case v == 1 || v == 2:
 		f.Fault(StageInit, "/version", `want "version": 3, found %d; convert the file with KrakenD's migration tool, since keys were renamed, or %s`, v, Supervise)
 	default:

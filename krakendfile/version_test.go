@@ -9,7 +9,7 @@ import (
 func TestVersions(t *testing.T) {
 	for _, c := range []struct{ version, fault, warning string }{
 		{"3", "", ""},
-		{"4", "", "read as version 3"},
+		{"4", "", ""},
 		{"2", "migration tool", ""},
 		{"5", "found 5", ""},
 		{`"three"`, "want a whole number", ""},

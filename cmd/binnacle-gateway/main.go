@@ -61,6 +61,9 @@ var errFaults = errors.New("the configuration is invalid")
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := newRoot()
+	if len(args) > 0 && isKrakenD(args[0]) { // KrakenD's image takes its name among the arguments
+		args = args[1:]
+	}
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -115,7 +118,7 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run -c FILE",
 		Short: "Serve a configuration; with an @cluster block in it, as a node of a cluster",
-		Args:  noArgs,
+		Args:  krakendArgs,
 	}
 	file := config(cmd)
 	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "always stop the worker when this process exits (for demos and tests); otherwise the worker keeps serving after a crash")
@@ -160,7 +163,7 @@ func newCheck() *cobra.Command {
 		Use:     "check -c FILE",
 		Aliases: []string{"validate"},
 		Short:   "Validate a configuration and list all errors, without opening a port",
-		Args:    noArgs,
+		Args:    krakendArgs,
 	}
 	file := config(cmd)
 	format := cmd.Flags().String("format", "text", "text; json: an array of faults on stdout, [] when there are none; or report: an object with faults and warnings, like -o json")
@@ -168,7 +171,7 @@ func newCheck() *cobra.Command {
 	revision := cmd.Flags().Bool("revision", false, "validate standard input as a revision for other machines, without resolving their files and variables")
 	f := cmd.Flags()
 	f.BoolP("test-gin-routes", "t", false, "accepted for compatibility; routes are always checked")
-	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as errors; advice stays a warning")
+	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as errors; advice stays a warning. If the program is called krakend, only mistakes are errors")
 	f.BoolVarP(strict, "lint-no-network", "n", false, "the same as --lint; no check uses the network")
 	debug := f.CountP("debug", "d", "list the endpoints that would be served")
 	verbose := f.BoolP("verbose", "v", false, "show which endpoints use the fast path, and which keys prevent the others from using it")
@@ -188,6 +191,7 @@ func newCheck() *cobra.Command {
 			return usageError{errors.New("--verbose cannot be combined with --format, --output or --revision")}
 		}
 		name := *file
+		lenient := *strict && !*revision && isKrakenD(os.Args[0])
 		var r report
 		var err error
 		if *revision {
@@ -196,13 +200,15 @@ func newCheck() *cobra.Command {
 			if text, err = io.ReadAll(cmd.InOrStdin()); err == nil {
 				r.Faults, r.Warnings = gateway.CheckRevision(cmd.Context(), text)
 			}
+		} else if lenient {
+			r.Faults, r.Warnings, err = gateway.Lint(cmd.Context(), name)
 		} else {
 			r.Faults, r.Warnings, err = gateway.Check(cmd.Context(), name)
 		}
 		if err != nil {
 			return usageError{err}
 		}
-		if *strict {
+		if *strict && !lenient {
 			r.tighten()
 		}
 		if *debug > 0 && *format == "text" && !*revision {

@@ -2,11 +2,13 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
+	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -37,6 +39,9 @@ func (r *programRunner) takeOver(context.Context, []byte) (inherited *process.Pr
 func (r *programRunner) prepare(_ []byte, c config) (*prepared, error) {
 	if c.ref.Number == 0 {
 		return &prepared{config: c, effective: c.raw}, nil
+	}
+	if name := engine.ExclusiveCheck(c.raw); name != "" {
+		return nil, fmt.Errorf("a supervised KrakenD would ignore %s and leave its endpoints open; serve this group with `binnacle-gateway run`", name)
 	}
 	effective, _, err := r.redactor.resolve(c.raw, r.allow, r.program.Fill)
 	if err != nil {

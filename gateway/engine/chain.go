@@ -20,8 +20,12 @@ import (
 func (b *builder) chain() []module.Step {
 	return []module.Step{
 		// Before the router.
-		{Server: b.observing},   // first, so that telemetry sees every response
-		{Phase: module.Origins}, // preflights match no route, and rejections need CORS headers too
+		{Server: b.observing}, // first, so that telemetry sees every response
+		{Phase: module.Export},
+		{Phase: module.Compress},    // it obeys the headers as they are sent
+		{Phase: module.EditHeaders}, // also those of CORS
+		{Phase: module.Reserve},     // before anything can trust a header
+		{Phase: module.Origins},     // preflights match no route, and rejections need CORS headers too
 
 		// In the router, for all requests.
 		{Router: func(_ *module.Env, r *gin.Engine) { r.Use(b.transfers.Serve) }}, // all that follows notes its failures here
@@ -34,6 +38,7 @@ func (b *builder) chain() []module.Step {
 		{Phase: module.ScriptService},
 		{Phase: module.ScreenService}, // after the script, as in KrakenD
 		{Router: debugRoutes},         // behind the service's checks
+		{Phase: module.ServeFiles},    // likewise, and in place of any endpoint
 
 		// The filters of an endpoint.
 		{Phase: module.Count},  // first, so that a rejection counts for its endpoint

@@ -2,10 +2,13 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -49,18 +52,45 @@ func check(ctx context.Context, raw []byte) (faults, warnings []api.Fault) {
 // that the files which it names are looked at. Nothing is looked up on the
 // network, and no script runs.
 func Inspect(ctx context.Context, s *krakendfile.Source, here bool) (faults, warnings []api.Fault) {
+	r := inspectSource(ctx, s, here)
+	return r.Faults, r.Warnings
+}
+
+// Lint is Inspect for this machine, but counts mistakes as faults; see krakendfile.Report.Mistake.
+func Lint(ctx context.Context, s *krakendfile.Source) (faults, warnings []api.Fault) {
+	r := inspectSource(ctx, s, true)
+	return append(r.Faults, r.Mistakes...), slices.DeleteFunc(r.Warnings, func(w api.Fault) bool { return slices.Contains(r.Mistakes, w) })
+}
+
+func inspectSource(ctx context.Context, s *krakendfile.Source, here bool) krakendfile.Report {
 	f := read(s, krakendfile.ToCheck)
 	if f.Document == nil {
-		return f.Faults, nil
+		return krakendfile.Report{Faults: f.Faults}
 	}
 	g, err := build(ctx, buildOptions{log: discard, dry: true, here: here, file: f})
 	if err == nil {
 		g.release()
 	} else if ctx.Err() != nil { // the build may still be at work on f
-		return FaultsOf(err), nil
+		return krakendfile.Report{Faults: FaultsOf(err)}
 	}
 	f.Sort()
-	return f.Faults, f.Warnings
+	return f.Report
+}
+
+// ExclusiveCheck names a block of raw that protects an endpoint only in Binnacle's own gateway, or returns "".
+func ExclusiveCheck(raw []byte) string {
+	var doc map[string]any
+	_ = json.Unmarshal(raw, &doc) // what is not JSON has no blocks
+	for _, e := range module.Objects("", doc, "endpoints") {
+		for _, extra := range module.Objects("", e, module.ExtraConfig) {
+			for n := range table.Blocks(extra, module.AtEndpoint) {
+				if n.Is(module.Exclusive) {
+					return n.Name
+				}
+			}
+		}
+	}
+	return ""
 }
 
 // FaultsOf returns the faults that an error of this package carries, or one that

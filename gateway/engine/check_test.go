@@ -121,13 +121,13 @@ func TestCheckGivesUp(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	raw := `{"$schema": "x", "version": 3, "tiemout": "3s", "timeout": 3000, "extra_config": {
-			"@cluster": {}, "telemetry/metrics": {}, "telemetry/opentelemetry": {"exporters": {"prometheus": []}}},
+			"@cluster": {}, "telemetry/metrics": {}, "telemetry/opentelemetry": {"exporters": {"zipkin": []}}},
 		"endpoints": [
 			{"endpoint": "/u", "timeout": "1s", "Cache_TTL": "1m", "@comment": "x", "extra_config": {"vendor/thing": {}}, "backend": [{"hosts": [], "url_pattern": "/x"}]},
 			{"endpoint": "/v", "extra_config": {"vendor/thing": {}, "proxy": {}}, ` + okBackend + `}]}`
 	want := []string{
 		"/extra_config/telemetry~1metrics",
-		"/extra_config/telemetry~1opentelemetry/exporters/prometheus",
+		"/extra_config/telemetry~1opentelemetry/exporters/zipkin",
 		"/endpoints/0/backend/0/hosts",
 		"/endpoints/0/extra_config/vendor~1thing",
 		"/tiemout", "/timeout",

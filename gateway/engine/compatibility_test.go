@@ -190,7 +190,7 @@ func TestChecksFollowTheTable(t *testing.T) {
 						ignores = append(ignores, f.Message)
 					}
 				}
-				wantIgnored := n.Support == module.Ignored || n.Support == module.Supported && n.Levels&l == 0 || n.Unused != nil
+				wantIgnored := n.Support == module.Ignored || n.Support == module.Supported && n.Levels&l == 0 && !n.Is(module.Exclusive) || n.Unused != nil
 				if (len(refusals) > 0) != (n.Support == module.Refused) {
 					t.Errorf("%s is %s: refusals %q", where, n.Support, refusals)
 				}

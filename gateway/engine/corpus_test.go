@@ -102,7 +102,8 @@ func TestCorpusCoversTheTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, _ := filepath.Glob("internal/modules/*/*_test.go") // the pattern is valid
+	own, _ := filepath.Glob("internal/modules/*/*_test.go")       // the pattern is valid
+	own = append(own, "authorizers_test.go", "responses_test.go") // these share the engine's helpers
 	for _, file := range append(recorded, own...) {
 		b, err := os.ReadFile(file)
 		if err != nil {

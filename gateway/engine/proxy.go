@@ -61,8 +61,7 @@ func (b *builder) overHTTP(remote *config.Backend) (client.HTTPRequestExecutor, 
 	if remote.Encoding != encoding.NOOP {
 		status, parser = closing(b.boundingErrors(client.GetHTTPStatusHandler(remote))), b.decoding(remote)
 	}
-	transport := wrap(b, remote, b.transportOf(remote), func(s *module.Step) wrapper[*config.Backend, http.RoundTripper] { return s.Transport })
-	c := &http.Client{Transport: transport, CheckRedirect: httpbackend.RedirectPolicy(b.Env, remote)}
+	c := &http.Client{Transport: b.roundTripper(remote), CheckRedirect: httpbackend.RedirectPolicy(b.Env, remote)}
 	send := wrap(b, remote, newExecutor(remote, c, b.other), func(s *module.Step) wrapper[*config.Backend, client.HTTPRequestExecutor] { return s.Send })
 	plain := proxy.NewHTTPProxyDetailed(remote, send, status, parser)
 	if b.fast.endpoints[remote] == nil || b.other != nil {
@@ -77,6 +76,19 @@ func (b *builder) overHTTP(remote *config.Backend) (client.HTTPRequestExecutor, 
 		},
 	}
 	return send, call.do
+}
+
+// roundTripper builds the transport of a backend's client.
+func (b *builder) roundTripper(remote *config.Backend) http.RoundTripper {
+	for _, m := range b.modules {
+		if m.Local == nil {
+			continue
+		}
+		if local := m.Local(b.Env, remote); local != nil {
+			return local
+		}
+	}
+	return wrap(b, remote, b.transportOf(remote), func(s *module.Step) wrapper[*config.Backend, http.RoundTripper] { return s.Transport })
 }
 
 // newExecutor sends the requests of one backend through c. Lura's default asks for a

@@ -154,6 +154,8 @@ func reasonCases(t *testing.T) []reasonCase {
 		{name: "revoked token", endpoint: jwts, backends: ok, token: valid, status: 401, reason: reason.TokenRevoked, text: "claim aud", before: func(_ *testing.T, e *Engine) {
 			e.shared.credentials.Update([]api.Credential{{Kind: api.CredentialToken, Field: "aud", Value: "shop", Revoked: true}})
 		}},
+		{name: "authorizer away", endpoint: extra("auth/introspection", `{"url": "$dead/?key=s3cret"}`), backends: ok, token: "s3cret", status: 503, reason: reason.AuthorizerUnavailable, text: "refused"},
+		{name: "authorizer denies", endpoint: extra("auth/forward", `{"url": "$api/status/403"}`), backends: ok, status: 403, reason: reason.AuthorizerDenied},
 		{name: "no API key", endpoint: extra("auth/api-keys", `{}`), backends: ok, status: 401, reason: reason.APIKeyMissing},
 		{name: "unknown API key", endpoint: extra("auth/api-keys", `{}`), backends: ok, token: "s3cret", status: 401, reason: reason.APIKeyInvalid},
 		{name: "no JWT", endpoint: jwts, backends: ok, token: "s3cret", status: 401, reason: reason.TokenInvalid},

@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/textproto"
 	"net/url"
@@ -162,7 +160,7 @@ func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	case "", encoding.JSON, encoding.STRING, encoding.NOOP, "json-collection", "fast-json", luragin.NEGOTIATE, luragin.XML, luragin.YAML:
 	default:
 		if !isStream(e.OutputEncoding) { // see prepareStreams
-			b.Warn(path+"/output_encoding", "output_encoding is ignored unless it is json, json-collection, string, no-op, xml, yaml, negotiate or a stream encoding: found %q", e.OutputEncoding)
+			b.Mistake(path+"/output_encoding", "output_encoding is ignored unless it is json, json-collection, string, no-op, xml, yaml, negotiate or a stream encoding: found %q", e.OutputEncoding)
 		}
 	}
 	for j, remote := range e.Backend {
@@ -200,7 +198,7 @@ func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *conf
 	case "yaml", "grpc", "protobuf": // reading these as JSON would fail every request
 		b.Fault(at+"/encoding", "encoding %q is not supported; use no-op to pass responses through, or %s", krakendfile.Known(remote.Encoding), krakendfile.Supervise)
 	default: // a made-up name does no harm in front of a JSON backend
-		b.Warn(at+"/encoding", "want json, safejson, string, no-op, xml or rss; responses are read as json, as in KrakenD: found %q", remote.Encoding)
+		b.Mistake(at+"/encoding", "want json, safejson, string, no-op, xml or rss; responses are read as json, as in KrakenD: found %q", remote.Encoding)
 	}
 }
 
@@ -337,14 +335,11 @@ func checkParams(c *gin.Context) {
 // hideVersion is hide_version_header.
 func hideVersion(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		next.ServeHTTP(&versionHider{w}, r)
+		next.ServeHTTP(&versionHider{request.Writer{ResponseWriter: w}}, r)
 	})
 }
 
-type versionHider struct{ http.ResponseWriter }
-
-// Unwrap serves http.ResponseController.
-func (w *versionHider) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+type versionHider struct{ request.Writer }
 
 // WriteHeader hides the version just before the header goes out; gin always
 // calls it.
@@ -353,21 +348,6 @@ func (w *versionHider) WriteHeader(code int) {
 		h.Set(core.KrakendHeaderName, "Version undefined")
 	}
 	w.ResponseWriter.WriteHeader(code)
-}
-
-// Flush, Hijack and CloseNotify exist because gin asserts them.
-func (w *versionHider) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
-
-func (w *versionHider) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	return http.NewResponseController(w.ResponseWriter).Hijack()
-}
-
-func (w *versionHider) CloseNotify() <-chan bool {
-	//lint:ignore SA1019 what wraps the writer below may still need it
-	if n, ok := w.ResponseWriter.(http.CloseNotifier); ok {
-		return n.CloseNotify()
-	}
-	return make(chan bool)
 }
 
 // observing returns the telemetry around the router, and what decides what it sees.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/staticfiles"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
@@ -54,8 +55,13 @@ func patternOf(e *config.EndpointConfig, path string) spelling.Pattern {
 	return spelling.Parse(path)
 }
 
+// callTemplate returns what a backend is asked for. Folders can contain each other, so a file has its whole path.
+func callTemplate(remote *config.Backend) string {
+	return staticfiles.Root(remote) + routing.BackendTemplate(remote)
+}
+
 func callDoor(e *config.EndpointConfig, remote *config.Backend) *door {
-	path, query, _ := strings.Cut(routing.BackendTemplate(remote), "?")
+	path, query, _ := strings.Cut(callTemplate(remote), "?")
 	if routing.TakesRest(e) {
 		path = strings.TrimSuffix(path, "/") + "/*"
 	}
@@ -164,7 +170,7 @@ func guardDoors(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 		}
 		own := callDoor(e, remote)
 		call := guardedCall{others: indexOf(all.calls, func(d *door) bool { return reaches(own, d) && d.sharesHost(own) && d.avoidedBy(e.ExtraConfig) })}
-		if call.prefix, _, _ = strings.Cut(routing.BackendTemplate(remote), "?"); !anyMethod {
+		if call.prefix, _, _ = strings.Cut(callTemplate(remote), "?"); !anyMethod {
 			call.method = own.method
 		}
 		if call.others != nil {

@@ -43,6 +43,7 @@ const (
 	ResponseTooLarge       Reason = "response_too_large"
 	BreakerOpen            Reason = "breaker_open"
 	KeysUnavailable        Reason = "keys_unavailable"
+	AuthorizerUnavailable  Reason = "authorizer_unavailable"
 	CredentialsUnavailable Reason = "credentials_unavailable"
 	RedisUnavailable       Reason = "redis_unavailable"
 	ScriptError            Reason = "script_error"
@@ -58,6 +59,7 @@ const (
 	CredentialsInvalid     Reason = "credentials_invalid"
 	UnknownKey             Reason = "unknown_key"
 	Role                   Reason = "role"
+	AuthorizerDenied       Reason = "authorizer_denied"
 	Denied                 Reason = "denied"
 	RateLimit              Reason = "rate_limit"
 	RateLimitShare         Reason = "rate_limit_share"
@@ -105,7 +107,7 @@ const (
 	// Circumstantial means that load, time or the client decided, so the same request can get
 	// another response from the same revision.
 	Circumstantial Traits = 1 << iota
-	// IdentityProvider means that the cause lies with the provider of signing keys, which groups share.
+	// IdentityProvider means that the cause lies with the provider of signing keys or an authorizer, which groups share.
 	IdentityProvider
 	// NotTheBackend means that a call with this reason says nothing about how its backend fails.
 	NotTheBackend
@@ -129,6 +131,7 @@ var All = []Description{
 	{ResponseTooLarge, Failed, "response too large", 0},
 	{BreakerOpen, Failed, "circuit breaker open", Circumstantial | NotTheBackend},
 	{KeysUnavailable, Failed, "signing keys unavailable", IdentityProvider},
+	{AuthorizerUnavailable, Failed, "authorizer unavailable", IdentityProvider},
 	{CredentialsUnavailable, Failed, "no access token for the backend", 0},
 	{RedisUnavailable, Failed, "Redis unavailable", Circumstantial},
 	{ScriptError, Failed, "script error", 0},
@@ -144,6 +147,7 @@ var All = []Description{
 	{CredentialsInvalid, Rejected, "invalid credentials", 0},
 	{UnknownKey, Rejected, "unknown signing key", IdentityProvider},
 	{Role, Rejected, "missing role or scope", 0},
+	{AuthorizerDenied, Rejected, "denied by the authorizer", 0},
 	{Denied, Rejected, "denied by a rule", 0},
 	{RateLimit, Rejected, "rate limit", Circumstantial},
 	{RateLimitShare, Rejected, "rate limit of the group", Circumstantial},

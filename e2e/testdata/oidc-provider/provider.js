@@ -1,4 +1,5 @@
 // An OpenID Connect provider for sso_test.go, with the client that docs/access.md describes.
+// The gateway's test of introspection uses the client "shop".
 //
 // Usage: node provider.js PORT MANAGER_URL SETTINGS_FILE
 //
@@ -17,9 +18,15 @@ const provider = new Provider(`http://127.0.0.1:${port}`, {
     client_secret: "client-secret",
     redirect_uris: [`${manager}/login/sso/callback`],
     grant_types: ["authorization_code", "refresh_token", "urn:ietf:params:oauth:grant-type:device_code"],
+  }, {
+    client_id: "shop",
+    client_secret: "a+b:c%",
+    grant_types: ["client_credentials"],
+    response_types: [],
   }],
+  scopes: ["openid", "offline_access", "orders"],
   claims: { email: ["email", "email_verified"], profile: ["preferred_username", "groups"] },
-  features: { deviceFlow: { enabled: true } },
+  features: Object.fromEntries(["deviceFlow", "clientCredentials", "introspection", "revocation"].map((name) => [name, { enabled: true }])),
   rotateRefreshToken: true,
   ttl: { IdToken: 10 }, // so that renewals are due soon
   findAccount(_, sub) {

@@ -142,7 +142,8 @@ func override(raw []byte, env map[string]string) ([]byte, error) {
 	values := map[string]string{}
 	for name, v := range env {
 		key, ok := strings.CutPrefix(name, envPrefix)
-		if key = strings.ToLower(key); ok && slices.Contains(scalars, key) {
+		// Kubernetes sets KRAKEND_PORT=tcp://… in the pods beside a service called krakend.
+		if key = strings.ToLower(key); ok && slices.Contains(scalars, key) && (key != "port" || !strings.Contains(v, "://")) {
 			values[key] = v
 		}
 	}

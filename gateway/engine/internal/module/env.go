@@ -245,6 +245,9 @@ func (env *Env) Faults() int { return len(env.file.Faults) }
 // Warn adds a warning; see krakendfile.Report.
 func (env *Env) Warn(path, format string, args ...any) { env.file.Warn(path, format, args...) }
 
+// Mistake adds a warning of a mistake; see krakendfile.Report.
+func (env *Env) Mistake(path, format string, args ...any) { env.file.Mistake(path, format, args...) }
+
 // Advise adds advice; see krakendfile.Report.
 func (env *Env) Advise(path, format string, args ...any) { env.file.Advise(path, format, args...) }
 

@@ -5,6 +5,7 @@ package module
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
-// A Module is one feature. Only Namespaces is required.
+// A Module is one feature. All its parts are optional.
 type Module struct {
 	Namespaces []Namespace
 	// Setup runs once in each build, before the endpoints are built. It may change them.
@@ -26,6 +27,9 @@ type Module struct {
 	// Prepare checks or completes a backend before it is built.
 	Prepare func(*Env, *config.Backend)
 	Steps   []Step
+	// Local returns what answers the calls to a backend within the process, or nil. It takes the
+	// place of all Transport steps.
+	Local func(*Env, *config.Backend) http.RoundTripper
 	// Agent builds an async agent, of which e is the endpoint. newProxy returns nil after a fault.
 	Agent func(env *Env, a *config.AsyncAgent, e *config.EndpointConfig, newProxy func() proxy.Proxy)
 	// Reason returns the reason of a request that fails with an error of the module, or "".
@@ -45,6 +49,8 @@ type Namespace struct {
 	// Note says what is different here, what stands in for an ignored block, or what would
 	// happen without a refused one.
 	Note string
+	// Instead says what can replace a refused block.
+	Instead string
 
 	// Shape is a zero value of what the block decodes into; nil is anything. A wrong type is a
 	// fault, and an unknown key a warning. Exact says that keys are read in their exact case.
@@ -153,7 +159,7 @@ func Ignore(because string, keys ...string) Unread { return Unread{keys, Ignored
 func Refuse(without string, keys ...string) Unread { return Unread{keys, Refused, without} }
 
 // A Trait is a fact about a block on which other features depend.
-type Trait uint16
+type Trait uint32
 
 const (
 	// Fast blocks read no values of a response, so their endpoints can take the fast path.
@@ -179,7 +185,7 @@ const (
 	CopiesResponse
 	// NoWebSocket marks a block that cannot work on a WebSocket's handshake.
 	NoWebSocket
-	// HasClaims marks a block that validates a JWT.
+	// HasClaims marks a block that validates a token with claims.
 	HasClaims
 	// Opaque marks a block whose nested objects are the user's own data.
 	Opaque
@@ -187,6 +193,8 @@ const (
 	Rewrites
 	// ForBrowsers marks the block that tells browsers which origins may read a response.
 	ForBrowsers
+	// Exclusive marks a check that no edition of KrakenD has. It is never ignored.
+	Exclusive
 )
 
 // families has the traits that the first part of a name implies, so that no module can forget

@@ -15,13 +15,18 @@ type Phase string
 
 // The phases.
 const (
-	Origins Phase = "origins"
+	Export      Phase = "export"
+	Compress    Phase = "compress"
+	EditHeaders Phase = "edit headers"
+	Reserve     Phase = "reserve headers"
+	Origins     Phase = "origins"
 
 	LogAccess     Phase = "log access"
 	Identify      Phase = "identify"
 	SecureService Phase = "secure the service"
 	ScriptService Phase = "script of the service"
 	ScreenService Phase = "screen clients of the service"
+	ServeFiles    Phase = "serve files"
 
 	Count         Phase = "count"
 	Secure        Phase = "secure"

@@ -31,10 +31,16 @@ type Survey struct {
 
 // ignore warns of a block without effect.
 func (s *Survey) ignore(path, name, format string, args ...any) {
-	if !slices.Contains(s.ignored, name) {
-		s.ignored = append(s.ignored, name)
+	if s.noteIgnored(name) {
 		s.Warn(path, format, args...)
 	}
+}
+
+func (s *Survey) noteIgnored(name string) (first bool) {
+	if first = !slices.Contains(s.ignored, name); first {
+		s.ignored = append(s.ignored, name)
+	}
+	return first
 }
 
 // Survey is the step between reading and building. It adds faults and warnings to
@@ -134,14 +140,18 @@ func (s *Survey) known(path string, l Level, n *Namespace, block any) {
 		s.ignore(path, n.Name, "extra_config %q is ignored: %s", krakendfile.Known(n.Name), krakendfile.Known(n.Note))
 	case n.Support == Refused && n.FaultUnlessStored && s.Stored:
 		s.ignore(path, n.Name, "extra_config %q is not supported and is ignored", krakendfile.Known(n.Name))
+	case n.Support == Refused && n.Instead != "":
+		s.Fault(krakendfile.StageSchema, path, "extra_config %q is not supported; %s, or %s", krakendfile.Known(n.Name), krakendfile.Known(n.Instead), krakendfile.Supervise)
 	case n.Support == Refused:
 		s.Fault(krakendfile.StageSchema, path, "extra_config %q is not supported, and without it %s; %s", krakendfile.Known(n.Name), krakendfile.Known(n.Note), krakendfile.Supervise)
 	case s.enterpriseKeys(path, n, block):
 	case n.IgnoredAt&l != 0:
 		s.ignore(path, n.Name, "extra_config %q is ignored at the %s level, where it has no effect on traffic", krakendfile.Known(n.Name), krakendfile.Known(l.String()))
+	case n.Levels&l == 0 && n.Is(Exclusive):
+		s.Fault(krakendfile.StageSchema, path, "extra_config %q protects nothing here; move it to the endpoint", krakendfile.Known(n.Name))
 	case n.Levels&l == 0:
 		s.ignored = append(s.ignored, n.Name)
-		s.Warn(path, "extra_config %q is ignored at the %s level; it belongs to: %s", krakendfile.Known(n.Name), krakendfile.Known(l.String()), krakendfile.Known(n.Levels.String()))
+		s.Mistake(path, "extra_config %q is ignored at the %s level; it belongs to: %s", krakendfile.Known(n.Name), krakendfile.Known(l.String()), krakendfile.Known(n.Levels.String()))
 	default:
 		s.block(path, l, n, block)
 	}
@@ -170,12 +180,15 @@ func (s *Survey) unknown(path, name string) {
 		s.FaultUnlessStored(path, "this extra_config is not supported, and its name suggests that it limits, checks or changes traffic; correct or remove it, or %s: found %q", krakendfile.Supervise, name)
 		return
 	}
-	// The names of KrakenD 1 begin with github.com or github_com, and files often mix them up.
-	if n := s.table.byName[strings.NewReplacer("github.com", "github_com", "github_com", "github.com").Replace(name)]; n != nil {
-		s.ignore(path, name, "this extra_config is ignored, as in KrakenD; its name should be %q: found %q", krakendfile.Known(n.Name), name)
+	if !s.noteIgnored(name) {
 		return
 	}
-	s.ignore(path, name, "this extra_config is not known and is ignored: found %q", name)
+	// The names of KrakenD 1 begin with github.com or github_com, and files often mix them up.
+	if n := s.table.byName[strings.NewReplacer("github.com", "github_com", "github_com", "github.com").Replace(name)]; n != nil {
+		s.Mistake(path, "this extra_config is ignored, as in KrakenD; its name should be %q: found %q", krakendfile.Known(n.Name), name)
+		return
+	}
+	s.Mistake(path, "this extra_config is not known and is ignored: found %q", name)
 }
 
 // enterpriseKeys refuses keys of KrakenD's Enterprise Edition in a block that is

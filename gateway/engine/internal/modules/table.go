@@ -11,14 +11,17 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/botdetector"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/breaker"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cache"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/compress"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/conditions"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cors"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/forwardauth"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/graphql"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpsecurity"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/introspection"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jsonschema"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/lambda"
@@ -32,8 +35,11 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/pubsub"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/quota"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/ratelimit"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/responseheaders"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/revoker"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/scrape"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/staticfiles"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/websocket"
 )
 
@@ -49,10 +55,13 @@ var Table = module.NewTable(
 	amqp.Module,
 	lambda.Module,
 	pubsub.Module,
+	staticfiles.Module,
 	consumer.Module,
 	apikeys.Module,
 	basicauth.Module,
 	jwt.Module,
+	introspection.Module,
+	forwardauth.Module, // after the others, so that it can send the headers that they fill
 	revoker.Module,
 	oauth.Module,
 	cors.Module,
@@ -70,6 +79,9 @@ var Table = module.NewTable(
 	websocket.Module,
 	otel.Module,
 	objective.Module,
+	scrape.Module,
+	responseheaders.Module,
+	compress.Module,
 	logs.Module,
 	examples.Module,
 	// The agent reads this block.
@@ -87,9 +99,9 @@ var Table = module.NewTable(
 	}),
 
 	lacking(module.Refused, community, []module.Namespace{
-		{Name: "plugin/http-server", Library: "github_com/devopsfaith/krakend/transport/http/server/handler", Levels: service, Note: "the plugin would not run"},
-		{Name: "plugin/http-client", Library: "github.com/devopsfaith/krakend/transport/http/client/executor", Levels: backend, Note: "the plugin would not run"},
-		{Name: "plugin/req-resp-modifier", Library: "github.com/devopsfaith/krakend/proxy/plugin", Levels: endpoint | backend, Note: "the plugin would not run"},
+		{Name: "plugin/http-server", Library: "github_com/devopsfaith/krakend/transport/http/server/handler", Levels: service, Note: "the plugin would not run", Instead: builtIn},
+		{Name: "plugin/http-client", Library: "github.com/devopsfaith/krakend/transport/http/client/executor", Levels: backend, Note: "the plugin would not run", Instead: builtIn},
+		{Name: "plugin/req-resp-modifier", Library: "github.com/devopsfaith/krakend/proxy/plugin", Levels: endpoint | backend, Note: "the plugin would not run", Instead: builtIn},
 	}),
 
 	lacking(module.Refused, enterprise, []module.Namespace{
@@ -106,18 +118,15 @@ var Table = module.NewTable(
 		{Name: "modifier/response-body", Levels: endpoint | backend, FaultUnlessStored: true, Note: "responses would not be transformed"},
 		{Name: "modifier/request-body-extractor", Levels: service | endpoint, FaultUnlessStored: true, Note: "fields would not be extracted"},
 		{Name: "modifier/request-body-extractor/early", Levels: endpoint, FaultUnlessStored: true, Note: "fields would not be extracted"},
-		{Name: "modifier/response-headers", Levels: service | endpoint, Note: "headers would not be changed"},
 		{Name: "backend/grpc", Levels: backend, Note: "there would be no backend"},
 		{Name: "backend/soap", Levels: backend, Note: "there would be no backend"},
-		{Name: "backend/static-filesystem", Levels: backend, Note: "there would be no backend"},
 		{Name: "backend/conditional", Levels: backend, Note: "the condition would not be evaluated"},
 		{Name: "backend/pubsub/publisher/kafka", Levels: backend, FaultUnlessStored: true, Note: "there would be no backend"},
 		{Name: "backend/pubsub/subscriber/kafka", Levels: backend, FaultUnlessStored: true, Note: "there would be no backend"},
 		{Name: "async/kafka", Levels: agent, TightenedAt: module.AnyLevel, Note: "no messages would be consumed"},
 		{Name: "ai/llm", Levels: backend, FaultUnlessStored: true, Note: "requests would not be translated for the model"},
 		{Name: "ai/mcp", Levels: service | endpoint, FaultUnlessStored: true, Note: "there would be no MCP server"},
-		{Name: "plugin/middleware", Levels: endpoint | backend, FaultUnlessStored: true, Note: "the plugin would not run"},
-		{Name: "server/static-filesystem", Levels: service, Note: "files would not be served"},
+		{Name: "plugin/middleware", Levels: endpoint | backend, FaultUnlessStored: true, Note: "the plugin would not run", Instead: builtIn},
 		{Name: "server/virtualhost", Levels: service, Note: "virtual hosts would not be routed separately"},
 		{Name: "grpc", Levels: service, Note: "there would be no gRPC server"},
 		{Name: "workflow", Levels: endpoint | backend, Note: "the workflow would not run"},
@@ -137,6 +146,9 @@ const (
 	service, endpoint, backend, agent = module.AtService, module.AtEndpoint, module.AtBackend, module.AtAgent
 	community, enterprise             = false, true
 )
+
+const builtIn = "replace the plugin by auth/forward, auth/introspection, server/static-filesystem, backend/static-filesystem, " +
+	"modifier/response-headers, no_redirect or a Lua script (see https://github.com/binnacle-project/binnacle/blob/main/docs/plugins.md)"
 
 // lacking returns the blocks of one edition of KrakenD that no module implements.
 func lacking(support module.Support, isEnterprise bool, blocks []module.Namespace) module.Module {

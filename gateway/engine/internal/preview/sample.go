@@ -41,6 +41,8 @@ type sample struct {
 	TLS                           bool
 	Header                        http.Header
 	Body                          body
+	// Answers are the pairs of a key and its JSON that Remember has kept.
+	Answers [][2]string
 
 	Outcome Outcome
 	Calls   []*call

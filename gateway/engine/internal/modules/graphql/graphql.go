@@ -49,8 +49,8 @@ func readQuery(env *module.Env, remote *config.Backend) {
 func graphqlPitfalls(s *module.Survey, path string, _ module.Level, block any) {
 	var c graphql.Options
 	if module.Decode(block, &c) != nil {
-		s.Warn(path, "the whole block is ignored because a value has the wrong type, as in KrakenD")
+		s.Mistake(path, "the whole block is ignored because a value has the wrong type, as in KrakenD")
 	} else if !strings.EqualFold(string(c.Type), "query") && !strings.EqualFold(string(c.Type), "mutation") {
-		s.Warn(path, "the block is ignored unless its type is query or mutation")
+		s.Mistake(path, "the block is ignored unless its type is query or mutation")
 	}
 }

@@ -5,6 +5,7 @@ package jwt
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
+	josejson "github.com/go-jose/go-jose/v3/json"
 	"github.com/go-jose/go-jose/v3/jwt"
 	revokerconfig "github.com/krakend/bloomfilter/v2/krakend"
 	"github.com/krakend/go-auth0/v2"
@@ -68,6 +70,9 @@ var Module = module.Module{
 		Note:    "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries",
 		Preview: module.Contained, Traits: module.NoWebSocket,
 		Destination: keyService, Secrets: []string{"cypher_key", "secret_url"}, Files: []string{"jwk_local_path"}, StreamObstacle: func(any) string { return "auth/signer" },
+	}, {
+		Name: "auth/jwk-client", Levels: module.AtService, Shape: sharedCache{}, Preview: module.Contained,
+		Note: "`shared_cache_duration` works as in the service's `auth/validator`",
 	}},
 	Steps: []module.Step{
 		{Phase: module.Authenticate, Handler: validator},
@@ -111,11 +116,11 @@ func keyAge(env *module.Env, c *jose.SignatureConfig) time.Duration {
 		return uncachedKeyAge
 	}
 	seconds := cmp.Or(c.CacheDuration, defaultKeySeconds)
-	var service struct {
-		Seconds uint32 `json:"shared_cache_duration"`
-	}
-	if block, ok := env.Config.ExtraConfig[jose.ValidatorNamespace]; ok && module.Decode(block, &service) == nil {
-		seconds = max(seconds, cmp.Or(service.Seconds, defaultKeySeconds))
+	for _, name := range []string{jose.ValidatorNamespace, "auth/jwk-client"} {
+		var service sharedCache
+		if _, ok := env.Read(nil, name, &service); ok {
+			seconds = max(seconds, cmp.Or(service.Seconds, defaultKeySeconds))
+		}
 	}
 	return time.Duration(seconds) * time.Second
 }
@@ -123,26 +128,15 @@ func keyAge(env *module.Env, c *jose.SignatureConfig) time.Duration {
 // tokenValidator checks the tokens of one endpoint by the rules of krakend-jose. That
 // module's own handler cannot be given another source of keys.
 type tokenValidator struct {
-	conf             *jose.SignatureConfig
-	endpoint         *config.EndpointConfig
-	keys             *keySource
-	signed           *tokencache.Validator[*signedToken] // nil if the fast path is off
-	keyID            jose.TokenIDGetter
-	revoked          *revokerconfig.Rejecter // nil without auth/revoker
-	conditions       *condition.Set
-	credentials      module.Credentials
-	namer            *consumer.Namer
-	leeway, cooldown time.Duration
-	params           []string // the claims that backends use as {JWT.name}
-	log              *luralog.Log
-	next             gin.HandlerFunc
+	*Rules
+	keys     *keySource
+	signed   *tokencache.Validator[*signedToken] // nil if the fast path is off
+	keyID    jose.TokenIDGetter
+	cooldown time.Duration
 }
 
 func newTokenValidator(env *module.Env, e *config.EndpointConfig, c *jose.SignatureConfig, keys *keySource, next gin.HandlerFunc) *tokenValidator {
-	v := &tokenValidator{
-		conf: c, endpoint: e, keys: keys, log: env.Lura, next: next, credentials: env.Credentials, namer: consumer.Of(env),
-		keyID: jose.TokenIDGetterFactory(c.KeyIdentifyStrategy), revoked: revoker.Of(env), conditions: conditions.Of(env, e),
-	}
+	v := &tokenValidator{Rules: NewRules(env, e, c, next), keys: keys, keyID: jose.TokenIDGetterFactory(c.KeyIdentifyStrategy)}
 	if on, _ := routerblock.FastPath(env.Config.ExtraConfig); on {
 		v.signed = module.Once(env, newTokenCache).NewValidator()
 	}
@@ -150,20 +144,13 @@ func newTokenValidator(env *module.Env, e *config.EndpointConfig, c *jose.Signat
 	leeway, _ := time.ParseDuration(c.Leeway)
 	v.leeway = max(leeway, time.Second)
 	v.cooldown, _ = time.ParseDuration(c.UnknownKeysTTL)
-	for _, remote := range e.Backend {
-		for _, match := range routing.Param.FindAllStringSubmatch(remote.URLPattern, -1) {
-			if claim, ok := strings.CutPrefix(match[1], "JWT."); ok {
-				v.params = append(v.params, claim)
-			}
-		}
-	}
 	return v
 }
 
 func (v *tokenValidator) serve(c *gin.Context) {
-	text, err := v.tokenText(c.Request)
+	text, err := v.TokenText(c.Request)
 	if err != nil {
-		v.refuse(c, tokenReason(err), err)
+		v.Refuse(c, tokenReason(err), err)
 		return
 	}
 	if v.signed != nil {
@@ -177,7 +164,7 @@ func (v *tokenValidator) serve(c *gin.Context) {
 	}
 	token, err := v.parse(text)
 	if err != nil {
-		v.refuse(c, tokenReason(err), err)
+		v.Refuse(c, tokenReason(err), err)
 		return
 	}
 	v.revalidateKeys(c)
@@ -189,7 +176,7 @@ func (v *tokenValidator) serve(c *gin.Context) {
 		ctx, cancel := context.WithTimeout(outer, v.endpoint.Timeout)
 		defer cancel()
 		if key, err = v.keys.get(ctx, id, v.cooldown); err != nil {
-			v.refuse(c, keyReason(err), fmt.Errorf("get the key %.64q: %w", id.Value, err))
+			v.Refuse(c, keyReason(err), fmt.Errorf("get the key %.64q: %w", id.Value, err))
 			return
 		}
 		c.Request = c.Request.WithContext(ctx)
@@ -197,7 +184,7 @@ func (v *tokenValidator) serve(c *gin.Context) {
 	}
 	signed, err := v.checkSignature(token, id, key)
 	if err != nil {
-		v.refuse(c, tokenReason(err), err)
+		v.Refuse(c, tokenReason(err), err)
 		return
 	}
 	if v.signed != nil {
@@ -212,19 +199,62 @@ func (v *tokenValidator) revalidateKeys(c *gin.Context) {
 	}
 }
 
+// Rules judge the claims of an endpoint's tokens, whether a signature or a provider vouches for them.
+type Rules struct {
+	conf        *jose.SignatureConfig
+	endpoint    *config.EndpointConfig
+	revoked     *revokerconfig.Rejecter // nil without auth/revoker
+	conditions  *condition.Set
+	credentials module.Credentials
+	namer       *consumer.Namer
+	leeway      time.Duration
+	params      []string // the claims that backends use as {JWT.name}
+	log         *luralog.Log
+	next        gin.HandlerFunc
+}
+
+// NewRules returns rules without leeway, which pass the requests that they admit to next.
+func NewRules(env *module.Env, e *config.EndpointConfig, c *jose.SignatureConfig, next gin.HandlerFunc) *Rules {
+	v := &Rules{
+		conf: c, endpoint: e, log: env.Lura, next: next, credentials: env.Credentials, namer: consumer.Of(env),
+		revoked: revoker.Of(env), conditions: conditions.Of(env, e),
+	}
+	for _, remote := range e.Backend {
+		for _, match := range routing.Param.FindAllStringSubmatch(remote.URLPattern, -1) {
+			if claim, ok := strings.CutPrefix(match[1], "JWT."); ok {
+				v.params = append(v.params, claim)
+			}
+		}
+	}
+	return v
+}
+
+// AdmitClaims serves or refuses a request by the claims that a provider has given for its token.
+// If they are malformed, it does neither and returns an error.
+func (v *Rules) AdmitClaims(c *gin.Context, token string, claims []byte) error {
+	sum := sha256.Sum256([]byte(token))
+	t := &signedToken{payload: claims, id: string(sum[:])}
+	if err := cmp.Or(josejson.Unmarshal(claims, &t.registered), josejson.Unmarshal(claims, &t.claims)); err != nil {
+		return fmt.Errorf("read the claims: %w", err)
+	}
+	t.consumer = v.namer.OfToken(t.claims, claims)
+	v.admit(c, t)
+	return nil
+}
+
 // admit serves a request if its token is valid now and has the required rights.
-func (v *tokenValidator) admit(c *gin.Context, t *signedToken) {
+func (v *Rules) admit(c *gin.Context, t *signedToken) {
 	err := v.verify(t, request.Of(c).Handshake.Time())
 	// A provider's keys also sign the tokens of other tenants and services, who choose their own claims.
 	if !errors.Is(err, jwt.ErrInvalidIssuer) && !errors.Is(err, jwt.ErrInvalidAudience) {
 		v.namer.IdentifyByToken(request.Of(c), t.consumer)
 	}
 	if err != nil {
-		v.refuse(c, tokenReason(err), err)
+		v.Refuse(c, tokenReason(err), err)
 		return
 	}
 	if err := v.authorize(t.claims); err != nil {
-		v.refuse(c, reason.Role, err)
+		v.Refuse(c, reason.Role, err)
 		return
 	}
 	request.Authenticated(c, request.Credential{ID: t.id, Header: v.tokenHeader(c.Request)}, t)
@@ -233,7 +263,7 @@ func (v *tokenValidator) admit(c *gin.Context, t *signedToken) {
 }
 
 // verify checks that a token is meant for the endpoint, and neither expired nor revoked.
-func (v *tokenValidator) verify(t *signedToken, now time.Time) error {
+func (v *Rules) verify(t *signedToken, now time.Time) error {
 	expected := jwt.Expected{Issuer: v.conf.Issuer, Audience: v.conf.Audience, Time: now}
 	if err := t.registered.ValidateWithLeeway(expected, v.leeway); err != nil {
 		return err
@@ -248,7 +278,7 @@ func (v *tokenValidator) verify(t *signedToken, now time.Time) error {
 }
 
 // authorize checks roles and scopes.
-func (v *tokenValidator) authorize(claims map[string]any) error {
+func (v *Rules) authorize(claims map[string]any) error {
 	c := v.conf
 	hasRole, hasScopes := jose.CanAccess, jose.ScopesAnyMatcher
 	if c.RolesKeyIsNested && !strings.HasPrefix(c.RolesKey, "http") { // the dots of a URL do not nest
@@ -267,7 +297,7 @@ func (v *tokenValidator) authorize(claims map[string]any) error {
 }
 
 // propagate passes claims on as parameters and headers. They replace the client's headers.
-func (v *tokenValidator) propagate(c *gin.Context, claims jose.Claims) {
+func (v *Rules) propagate(c *gin.Context, claims jose.Claims) {
 	for _, name := range v.params {
 		if value, ok := claims.Get(name); ok {
 			c.Params = append(c.Params, gin.Param{Key: "JWT." + name, Value: value})
@@ -316,7 +346,8 @@ func keyReason(err error) reason.Reason {
 	return reason.KeysUnavailable
 }
 
-func (v *tokenValidator) refuse(c *gin.Context, why reason.Reason, err error) {
+// Refuse ends a request with 401, or with 403 if it lacks a role or a scope.
+func (v *Rules) Refuse(c *gin.Context, why reason.Reason, err error) {
 	request.Fail(c, why, err)
 	status := http.StatusUnauthorized
 	if why == reason.Role {
@@ -328,10 +359,18 @@ func (v *tokenValidator) refuse(c *gin.Context, why reason.Reason, err error) {
 	c.AbortWithStatus(status)
 }
 
-// claimHeaders returns the headers that an endpoint fills from a token.
-func claimHeaders(e *config.EndpointConfig) (names []string) {
+func claimHeaders(e *config.EndpointConfig) []string {
+	return ClaimHeaders(e.ExtraConfig[jose.ValidatorNamespace])
+}
+
+func tokenHeaders(_ *module.Env, e *config.EndpointConfig) []string {
+	return PersonalHeaders(e.ExtraConfig[jose.ValidatorNamespace])
+}
+
+// ClaimHeaders returns the headers that a block fills from a token.
+func ClaimHeaders(block any) (names []string) {
 	var c jose.SignatureConfig
-	_ = module.Decode(e.ExtraConfig[jose.ValidatorNamespace], &c) // the endpoint reports its own faults
+	_ = module.Decode(block, &c) // the endpoint reports its own faults
 	for _, pair := range c.PropagateClaimsToHeader {
 		if len(pair) > 1 {
 			names = append(names, pair[1])
@@ -340,13 +379,13 @@ func claimHeaders(e *config.EndpointConfig) (names []string) {
 	return names
 }
 
-// tokenHeaders returns the headers that can hold the token of an endpoint, or its claims.
-func tokenHeaders(_ *module.Env, e *config.EndpointConfig) []string {
+// PersonalHeaders returns the headers that can hold the token of a block, or its claims.
+func PersonalHeaders(block any) []string {
 	var c jose.SignatureConfig
-	if block := e.ExtraConfig[jose.ValidatorNamespace]; block == nil || module.Decode(block, &c) != nil {
+	if block == nil || module.Decode(block, &c) != nil {
 		return nil
 	}
-	return append(claimHeaders(e), cmp.Or(c.AuthHeaderName, "Authorization"), "Cookie")
+	return append(ClaimHeaders(block), cmp.Or(c.AuthHeaderName, "Authorization"), "Cookie")
 }
 
 func tokenDetail(err error) string {
@@ -361,12 +400,24 @@ func tokenDetail(err error) string {
 	return ""
 }
 
-func revokedToken(env *module.Env) func(any, time.Time) bool {
+// RevokedClaims returns a function that reports whether the group or the node has revoked a token.
+func RevokedClaims(env *module.Env) func(claims map[string]any, payload []byte, at time.Time) bool {
 	list, port := env.Credentials.List, revoker.Of(env)
+	return func(claims map[string]any, payload []byte, at time.Time) bool {
+		return list.RevokedClaim(claims, func() []byte { return payload }, at) != "" || port != nil && port.RejectToken(claims)
+	}
+}
+
+func revokedToken(env *module.Env) func(any, time.Time) bool {
+	revoked := RevokedClaims(env)
 	return func(credential any, opened time.Time) bool {
 		t, ok := credential.(*signedToken)
-		return ok && (list.RevokedClaim(t.claims, func() []byte { return t.payload }, opened) != "" || port != nil && port.RejectToken(t.claims))
+		return ok && revoked(t.claims, t.payload, opened)
 	}
+}
+
+type sharedCache struct {
+	Seconds uint32 `json:"shared_cache_duration"`
 }
 
 type validatorShape struct {

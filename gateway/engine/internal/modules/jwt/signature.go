@@ -31,8 +31,8 @@ type signedToken struct {
 	id, consumer string
 }
 
-// tokenText returns the token of a request, from the header or else the cookie, as krakend-jose does.
-func (v *tokenValidator) tokenText(r *http.Request) (string, error) {
+// TokenText returns the token of a request, from the header or else the cookie, as krakend-jose does.
+func (v *Rules) TokenText(r *http.Request) (string, error) {
 	const scheme = "Bearer "
 	text := r.Header.Get(cmp.Or(v.conf.AuthHeaderName, "Authorization"))
 	if len(text) > len(scheme) && strings.EqualFold(text[:len(scheme)], scheme) {
@@ -48,8 +48,8 @@ func (v *tokenValidator) tokenText(r *http.Request) (string, error) {
 	return cookie.Value, nil
 }
 
-// tokenHeader returns the value of the header in which tokenText has found a token.
-func (v *tokenValidator) tokenHeader(r *http.Request) string {
+// tokenHeader returns the value of the header in which TokenText has found a token.
+func (v *Rules) tokenHeader(r *http.Request) string {
 	if value := r.Header.Get(cmp.Or(v.conf.AuthHeaderName, "Authorization")); value != "" {
 		return value
 	}

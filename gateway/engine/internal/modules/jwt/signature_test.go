@@ -8,9 +8,12 @@ import (
 	gojose "github.com/go-jose/go-jose/v3"
 	josejwt "github.com/go-jose/go-jose/v3/jwt"
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/krakend/krakend-jose/v2"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // The cache is bounded only if no token holds more than its estimate.
@@ -34,7 +37,7 @@ func TestSignedTokenSize(t *testing.T) {
 		for i := range held {
 			token, err := josejwt.ParseSigned(text)
 			if err == nil {
-				held[i], err = (&tokenValidator{namer: new(consumer.Namer)}).checkSignature(token, jwks.ID{}, key)
+				held[i], err = (&tokenValidator{Rules: &Rules{namer: new(consumer.Namer)}}).checkSignature(token, jwks.ID{}, key)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -51,4 +54,17 @@ func liveBytes() int {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
+}
+
+func TestSharedKeyAge(t *testing.T) {
+	for _, name := range []string{jose.ValidatorNamespace, "auth/jwk-client"} {
+		source, err := krakendfile.NewSource("", []byte(`{"version": 3, "extra_config": {"`+name+`": {"shared_cache_duration": 3600}}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		env := module.NewEnv(krakendfile.Read(source, krakendfile.ToCheck), module.NewTable(Module), module.Grants{})
+		if got := keyAge(env, &jose.SignatureConfig{CacheEnabled: true}); got.Hours() != 1 {
+			t.Errorf("%s: got %v; want an hour", name, got)
+		}
+	}
 }

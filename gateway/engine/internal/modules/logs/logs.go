@@ -89,7 +89,7 @@ func loggingBlocks(env *module.Env) config.ExtraConfig {
 			block["level"] = "DEBUG" // KrakenD's logger without this module has it
 		case !logLevels[strings.ToUpper(level)]:
 			_, path, _ := env.Block(nil, gologging.Namespace)
-			env.Warn(path+"/level", "want DEBUG, INFO, WARNING, ERROR or CRITICAL; the gateway logs at INFO: found %q", level)
+			env.Mistake(path+"/level", "want DEBUG, INFO, WARNING, ERROR or CRITICAL; the gateway logs at INFO: found %q", level)
 			block["level"] = "INFO"
 		}
 	}

@@ -5,6 +5,7 @@ package otel
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -21,7 +22,7 @@ import (
 var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "telemetry/opentelemetry", Levels: module.AtService | module.AtEndpoint | module.AtBackend,
-		Note:    "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, [`@keep_rate`](reasons.md#which-requests-are-kept), `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), and of `layers`: `global.disable_traces`, static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys, including `exporters.prometheus`, are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics follow the semantic conventions and use exponential histograms",
+		Note:    "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, [`@keep_rate`](reasons.md#which-requests-are-kept), `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), [`exporters.prometheus`](plugins.md#keep-your-dashboards), and of `layers`: `global.disable_traces`, static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics over OTLP follow the semantic conventions and use exponential histograms",
 		Preview: module.Reporting, Traits: module.Fast, Check: telemetryPitfalls,
 		Own: []module.Key{{Name: "@keep_rate", Levels: module.AtService, Help: "How many failed or slow requests a second [keep their traces](reasons.md#which-requests-are-kept) without being sampled."}},
 	}},
@@ -89,6 +90,21 @@ const nsTelemetry = "telemetry/opentelemetry"
 // Path points at the block of the service.
 const Path = "/extra_config/telemetry~1opentelemetry"
 
+var (
+	// scrapeKeys are the paths in layers that only module scrape reads.
+	scrapeKeys = strings.Fields(`global/disable_metrics global/semantic_convention proxy/disable_metrics proxy/metrics_static_attributes
+		backend/metrics/disable_stage backend/metrics/round_trip backend/metrics/detailed_connection`)
+	// krakendKeys are the keys of KrakenD that can be without effect here. Any other is a mistake.
+	krakendKeys = strings.Fields(`backend proxy global exporters_override instance_id histogram_buckets disable_metrics disable_traces disable_propagation disable_stage
+		round_trip read_payload detailed_connection semantic_convention metrics_static_attributes static_attributes report_headers skip_headers`)
+)
+
+// scraped reports whether the service has a Prometheus exporter.
+func scraped(s *module.Survey) bool {
+	var block struct{ Exporters struct{ Prometheus []any } }
+	return module.Decode(s.Config.ExtraConfig[nsTelemetry], &block) == nil && len(block.Exporters.Prometheus) > 0
+}
+
 // telemetryPitfalls says which keys of the telemetry block have no effect on that level.
 func telemetryPitfalls(s *module.Survey, path string, l module.Level, block any) {
 	var c telemetryBlock
@@ -110,7 +126,13 @@ func telemetryPitfalls(s *module.Survey, path string, l module.Level, block any)
 		return
 	}
 	for _, k := range keys {
-		s.Warn(path+"/"+k, "this key of %q has no effect here and is ignored: found %s", krakendfile.Known(nsTelemetry), strings.ReplaceAll(k, "/", "."))
+		warn := s.Mistake
+		if key := k[strings.LastIndexByte(k, '/')+1:]; scraped(s) && slices.Contains(scrapeKeys, strings.TrimPrefix(k, "layers/")) {
+			continue
+		} else if slices.Contains(krakendKeys, key) {
+			warn = s.Warn
+		}
+		warn(path+"/"+k, "this key of %q has no effect here and is ignored: found %s", krakendfile.Known(nsTelemetry), strings.ReplaceAll(k, "/", "."))
 	}
 }
 

@@ -88,12 +88,16 @@ type otlpBlock struct {
 		DisableTraces   bool    `json:"disable_traces"`
 		ReportingPeriod float64 `json:"custom_metric_reporting_period"` // seconds
 	} `json:"otlp"`
+	Prometheus any `json:"prometheus"`
 }
+
+// portKeys are those of a Prometheus exporter, which module scrape reads.
+var portKeys = []string{"name", "port", "listen_ip", "host", "process_metrics", "go_metrics", "disable_metrics"}
 
 // effective are the paths of the service's block that have an effect, beside
 // those of its layers.
 var effective = []string{
-	"service_name", "service_version", "deploy_env", "trace_sample_rate", "skip_paths", "metric_reporting_period", "exporters/otlp",
+	"service_name", "service_version", "deploy_env", "trace_sample_rate", "skip_paths", "metric_reporting_period", "exporters/otlp", "exporters/prometheus",
 	"layers/global/disable_traces",
 }
 
@@ -144,7 +148,14 @@ func Read(e config.ExtraConfig) (s Settings, ignored []string, err error) {
 	for _, p := range slices.Concat(globalKeys, globalHeaderKeys, proxyKeys, backendLayerKeys) {
 		known = append(known, "layers/"+p)
 	}
-	return s, without(block, "", known), nil
+	ignored = without(block, "", known)
+	ports, _ := v.Exporters.Prometheus.([]any)
+	for i, port := range ports {
+		for _, key := range without(port, "", portKeys) {
+			ignored = append(ignored, fmt.Sprintf("exporters/prometheus/%d/%s", i, key))
+		}
+	}
+	return s, ignored, nil
 }
 
 // exporters are the receivers that the block names.

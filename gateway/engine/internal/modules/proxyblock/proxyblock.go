@@ -243,7 +243,7 @@ func flatmapPitfalls(s *module.Survey, path string, block any) {
 				s.FaultUnlessStored(at, "%s needs two args: a source and a target", krakendfile.Known(op.Type))
 			}
 		default:
-			s.Warn(at, "the operation is ignored unless its type is move, append or del: found %q", op.Type)
+			s.Mistake(at, "the operation is ignored unless its type is move, append or del: found %q", op.Type)
 		}
 	}
 }

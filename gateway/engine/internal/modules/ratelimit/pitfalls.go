@@ -20,9 +20,9 @@ func checkLimit(s *module.Survey, path, name string, block any) {
 	for _, key := range []string{"max_rate", "client_max_rate"} {
 		v, set := m[key]
 		if rate, _ := v.(float64); rate < 0 && !onRedis { // where it is a fault
-			s.Warn(path+"/"+key, "a negative %s sets no limit; write a positive number, or remove the key", krakendfile.Known(key))
+			s.Mistake(path+"/"+key, "a negative %s sets no limit; write a positive number, or remove the key", krakendfile.Known(key))
 		} else if set && v == nil {
-			s.Warn(path+"/"+key, "%s is null, which sets no limit; write a positive number, or remove the key", krakendfile.Known(key))
+			s.Mistake(path+"/"+key, "%s is null, which sets no limit; write a positive number, or remove the key", krakendfile.Known(key))
 		}
 	}
 	scopePitfalls(s, path, name, m)

@@ -21,7 +21,7 @@ import (
 var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "router", Library: luragin.Namespace, Aliases: []string{"github.com/luraproject/lura/router/gin"}, Levels: module.AtService, Shape: Config{},
-		Unread:         []module.Unread{module.Ignore("the gateway compresses no responses", "disable_gzip", "gzip_profile")},
+		Unread:         []module.Unread{module.Ignore("only @compress in the extra_config of the service turns compression on", "disable_gzip", "gzip_profile")},
 		EnterpriseKeys: []string{"decompress_gzip"},
 		Note:           "all keys, `error_body` included, and Enterprise's `max_payload`",
 		Preview:        module.Contained,

@@ -1,0 +1,196 @@
+// Package forwardauth is the module of auth/forward, which describes each request to another service
+// and obeys the status of its answer. Package authorizer makes the calls.
+package forwardauth
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/luraproject/lura/v2/config"
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/authorizer"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/internal/reason"
+)
+
+const name = "auth/forward"
+
+// Module is the row of the table.
+var Module = module.Module{
+	Namespaces: []module.Namespace{{
+		Name: name, Levels: module.AtService | module.AtEndpoint, Shape: shape{}, Exact: true,
+		Note:    "only in Binnacle: [asks another service](authorizers.md#forward-authentication) whether a request may pass",
+		Preview: module.Contained, Traits: module.Fast | module.Exclusive,
+		Auth: &module.Auth{
+			Credential: "authorizer's consent", Reasons: []reason.Reason{reason.AuthorizerDenied},
+			Neutral: []string{"timeout", "cache_ttl", "consumer_header", "propagate_headers"},
+			Fills:   filled, Personal: personal, Revoked: revoked,
+		},
+		Help: map[string]string{
+			"url":               "The address of the authorizer. A 2xx status lets the request pass.",
+			"method":            "GET, the default, or POST. The call has no body.",
+			"timeout":           "How long to wait for the authorizer. The default is the endpoint's timeout.",
+			"cache_ttl":         "How long a 2xx answer holds for equal requests. By default none is cached.",
+			"input_headers":     "The client's headers that the authorizer gets. The default is Authorization and Cookie.",
+			"headers_only":      "Sends no method and URI, so that one answer holds for all paths.",
+			"propagate_headers": "The headers of the answer that backends get. Clients cannot set them.",
+			"consumer_header":   "The header of the answer that names the consumer.",
+		},
+	}},
+	Setup: setUp,
+	Steps: []module.Step{authorizer.Reserve(filled), {Phase: module.Authenticate, Handler: protect}},
+}
+
+type shape struct {
+	authorizer.Settings
+	Method      string   `json:"method"`
+	Input       []string `json:"input_headers"`
+	HeadersOnly bool     `json:"headers_only"`
+	Propagate   []string `json:"propagate_headers"`
+	Consumer    string   `json:"consumer_header"`
+}
+
+// read returns the zero value for an endpoint without the block.
+func read(e *config.EndpointConfig) (s shape, err error) {
+	if block := e.ExtraConfig[name]; block != nil {
+		s.Method, s.Input = http.MethodGet, []string{"Authorization", "Cookie"}
+		err = module.Decode(block, &s)
+	}
+	return s, err
+}
+
+func setUp(env *module.Env) {
+	for _, e := range authorizer.Inherit(env, name) {
+		s, _ := read(e) // protect reports the error
+		if authorizer.PassOn(e, s.Propagate); !s.HeadersOnly {
+			// The verdict can depend on the path, so the guard of side doors must not find two blocks equal.
+			e.ExtraConfig[name].(map[string]any)["endpoint"] = module.EndpointPlace(e)
+		}
+	}
+}
+
+// filled leaves out the headers that the authorizer needs from the client. guard.serve replaces those.
+func filled(e *config.EndpointConfig) []string {
+	s, _ := read(e)
+	return slices.DeleteFunc(s.Propagate, func(out string) bool {
+		return slices.ContainsFunc(s.Input, func(in string) bool { return strings.EqualFold(in, out) })
+	})
+}
+
+func personal(_ *module.Env, e *config.EndpointConfig) []string {
+	s, _ := read(e)
+	return append(s.Input, s.Propagate...)
+}
+
+// guard checks the requests of one endpoint.
+type guard struct {
+	shape
+	client  *authorizer.Client
+	namer   *consumer.Namer
+	revoked func(credential any, at time.Time) bool
+	next    gin.HandlerFunc
+}
+
+func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
+	_, path, ok := env.Block(e, name)
+	if !ok {
+		return next
+	}
+	s, err := read(e)
+	if err != nil {
+		env.Fault(path, "%v", err)
+	}
+	if s.Method != http.MethodGet && s.Method != http.MethodPost {
+		env.Fault(path, "method must be GET or POST: found %q", s.Method)
+	}
+	if env.CheckHeaders(path, slices.Concat(s.Input, s.Propagate)...); s.Consumer != "" {
+		env.CheckHeaders(path, s.Consumer)
+	}
+	return (&guard{s, authorizer.New(env, e, path, s.Settings, cacheable), consumer.Of(env), revoked(env), next}).serve
+}
+
+func allows(a *authorizer.Answer) bool { return a.Status/100 == 2 }
+
+// denies is false for the statuses that point to a wrong url or a failure.
+func denies(a *authorizer.Answer) bool {
+	return (a.Status/100 == 3 || a.Status/100 == 4) && !slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusRequestTimeout}, a.Status)
+}
+
+func cacheable(a *authorizer.Answer) bool {
+	return allows(a) && !httpguts.HeaderValuesContainsToken(a.Header["Cache-Control"], "no-store")
+}
+
+func (g *guard) serve(c *gin.Context) {
+	q, credential := g.question(c)
+	now, who := request.Of(c).Handshake.Time(), callerOf(q.Header)
+	a, err := g.client.Ask(c.Request.Context(), q, who.expired(now))
+	if err == nil && !allows(a) && !denies(a) {
+		err = fmt.Errorf("it responded with status %d", a.Status)
+	}
+	if err != nil {
+		g.client.Fail(c, err)
+		return
+	}
+	if subject := a.Header.Get(g.Consumer); subject != "" {
+		request.Of(c).Identify(g.namer.Name(subject))
+		who = append(who, token{claims: map[string]any{"sub": subject}})
+	}
+	switch {
+	case denies(a):
+		request.Fail(c, reason.AuthorizerDenied, fmt.Errorf("the authorizer responded with status %d", a.Status))
+		copyHeaders(c.Writer.Header(), a.Header, "Content-Type", "Content-Encoding", "Location", "Retry-After", "Set-Cookie", "WWW-Authenticate")
+		c.AbortWithStatus(a.Status)
+		_, _ = c.Writer.Write(a.Body) // the client may be gone
+	case g.revoked(who, now):
+		request.Fail(c, reason.TokenRevoked, errors.New("the token or its subject is revoked"))
+		c.AbortWithStatus(http.StatusUnauthorized)
+	default:
+		request.Authenticated(c, credential, who)
+		authorizer.Remove(c.Request.Header, g.Propagate)
+		copyHeaders(c.Request.Header, a.Header, g.Propagate...)
+		g.next(c)
+	}
+}
+
+// question describes a request by the headers that the authorizers of other proxies expect.
+// The first of input_headers that the request has is its credential.
+func (g *guard) question(c *gin.Context) (authorizer.Question, request.Credential) {
+	r, h, value := c.Request, http.Header{}, ""
+	copyHeaders(h, r.Header, g.Input...)
+	for _, header := range g.Input {
+		if strings.EqualFold(header, "X-Forwarded-For") {
+			h.Set(header, c.ClientIP())
+		}
+		value = cmp.Or(value, h.Get(header))
+	}
+	h.Set("X-Forwarded-Host", r.Host)
+	if r.TLS != nil {
+		h.Set("X-Forwarded-Proto", "https")
+	} else if h.Get("X-Forwarded-Proto") == "" {
+		h.Set("X-Forwarded-Proto", "http")
+	}
+	if !g.HeadersOnly {
+		h.Set("X-Forwarded-Method", r.Method)
+		h.Set("X-Forwarded-Uri", r.URL.RequestURI())
+	}
+	id := sha256.Sum256([]byte(value))
+	return authorizer.Question{Method: g.Method, Header: h}, request.Credential{ID: string(id[:]), Header: value}
+}
+
+func copyHeaders(to, from http.Header, names ...string) {
+	for _, header := range names {
+		for _, value := range from.Values(header) {
+			to.Add(header, value)
+		}
+	}
+}
