@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -29,6 +30,11 @@ type image struct {
 	program
 	args, env, health []string
 	ports             map[string]struct{}
+
+	// Only a variant sets these. variant ends its name, and files returns its last layer.
+	variant, dir, entrypoint, path string
+	user                           int
+	files                          func(r *release, arch string) *tree
 }
 
 var images = []image{{
@@ -52,25 +58,31 @@ func (r *release) writeImages() error {
 	if err != nil {
 		return err
 	}
-	for _, spec := range images {
-		tag, err := name.NewTag(spec.name + ":" + r.version)
+	for _, spec := range append(slices.Clone(images), standIn) {
+		title, archs := spec.name+spec.variant, r.archs
+		if spec.variant == standIn.variant {
+			if archs = r.standInArchs(); archs == nil {
+				continue
+			}
+		}
+		tag, err := name.NewTag(title + ":" + r.version)
 		if err != nil {
 			return err
 		}
 		var index v1.ImageIndex = empty.Index
-		for _, arch := range r.archs {
+		for _, arch := range archs {
 			img, err := r.buildImage(spec, arch, base)
 			if err != nil {
 				return err
 			}
-			file := fmt.Sprintf("%s_%s_%s.docker.tar", spec.name, r.version, arch)
+			file := fmt.Sprintf("%s_%s_%s.docker.tar", title, r.version, arch)
 			if err := r.create(file, func(w io.Writer) error { return tarball.Write(tag, img, w) }); err != nil {
 				return err
 			}
 			platform := v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}
 			index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: platform})
 		}
-		file := fmt.Sprintf("%s_%s.oci.tar", spec.name, r.version)
+		file := fmt.Sprintf("%s_%s.oci.tar", title, r.version)
 		if err := r.create(file, func(w io.Writer) error { return r.writeLayout(w, index) }); err != nil {
 			return err
 		}
@@ -110,20 +122,32 @@ func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, 
 		}
 		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: program}})
 	}
+	if spec.files != nil {
+		layer, err := r.layer(spec.files(r, arch))
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "files of the variant"}})
+	}
+	var health *v1.HealthConfig
+	if spec.health != nil {
+		health = &v1.HealthConfig{Test: spec.health, Interval: 10 * time.Second, Timeout: 5 * time.Second, StartPeriod: time.Minute, Retries: 3}
+	}
 	summary, _, _ := strings.Cut(spec.description, "\n")
 	img := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	img, err := mutate.ConfigFile(img, &v1.ConfigFile{
 		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{
-			User:         fmt.Sprintf("%d:%[1]d", imageUser),
-			Entrypoint:   []string{"/usr/local/bin/" + spec.name},
+			User:         fmt.Sprintf("%d:%[1]d", cmp.Or(spec.user, imageUser)),
+			WorkingDir:   spec.dir,
+			Entrypoint:   []string{cmp.Or(spec.entrypoint, "/usr/local/bin/"+spec.name)},
 			Cmd:          spec.args,
-			Env:          append([]string{"PATH=/usr/local/bin"}, spec.env...),
+			Env:          append([]string{"PATH=" + cmp.Or(spec.path, "/usr/local/bin")}, spec.env...),
 			ExposedPorts: spec.ports,
 			Volumes:      map[string]struct{}{"/data": {}},
-			Healthcheck:  &v1.HealthConfig{Test: spec.health, Interval: 10 * time.Second, Timeout: 5 * time.Second, StartPeriod: time.Minute, Retries: 3},
+			Healthcheck:  health,
 			Labels: map[string]string{
-				"org.opencontainers.image.title":       spec.name,
+				"org.opencontainers.image.title":       spec.name + spec.variant,
 				"org.opencontainers.image.description": summary,
 				"org.opencontainers.image.version":     r.version,
 				"org.opencontainers.image.revision":    r.commit,

@@ -26,6 +26,11 @@ func packed(t *testing.T, umask int) *release {
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte("text"), 0o666))
 	}
 	write(r.work, licensesFile)
+	for _, arch := range r.archs {
+		for _, name := range []string{"bin/busybox", "control", "usr/share/doc/busybox-static/copyright"} {
+			write(r.shellDir(arch), name)
+		}
+	}
 	page, err := r.pagePackages()
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +84,7 @@ func TestRelease(t *testing.T) {
 		{"tar -xzOf *_amd64.tar.gz binnacle_1.2.3-rc.1_linux_amd64/lib/systemd/system/binnacle-manager.service", "ExecStart=/usr/local/bin/"},
 		{"tar -xzOf *.tgz binnacle/Chart.yaml binnacle/files/dashboards/fleet.json", "appVersion: 1.2.3-rc.1"},
 		{"skopeo --override-os linux --override-arch arm64 inspect --config oci-archive:binnacle-gateway_1.2.3-rc.1.oci.tar", `"User": "65532:65532"`},
+		{"tar -xOf binnacle-gateway-krakend_*_arm64.docker.tar --wildcards '*.tar.gz' | tar -tvzi", "usr/bin/krakend -> ../local/bin/binnacle-gateway"},
 		{"grep image: *-group.yaml", `"binnacle-manager:1.2.3-rc.1"`},
 		{"grep purl *_amd64.cdx.json", "pkg:npm/preact@"},
 		{`jq -r '.components[] | select(.purl // "" | startswith("pkg:npm")) | .licenses[0].license.id' *_amd64.cdx.json`, "Apache-2.0"},

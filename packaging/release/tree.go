@@ -19,9 +19,10 @@ import (
 // file is an entry of a tree. It takes neither mode, owner nor time from the disk,
 // since those differ between checkouts.
 type file struct {
-	data  []byte
-	mode  int64
-	owner int
+	data   []byte
+	mode   int64
+	owner  int
+	target string // of a symbolic link
 }
 
 // tree holds files by their relative paths; those of folders end in a slash.
@@ -36,6 +37,8 @@ func newTree() *tree { return &tree{files: map[string]file{}} }
 func (t *tree) add(name string, mode int64, data []byte) {
 	t.files[name] = file{data: data, mode: mode}
 }
+
+func (t *tree) link(name, target string) { t.files[name] = file{mode: 0o777, target: target} }
 
 func (t *tree) read(elem ...string) []byte {
 	data, err := os.ReadFile(filepath.Join(elem...))
@@ -81,7 +84,11 @@ func (t *tree) writeTar(w io.Writer, prefix string, at time.Time) error {
 	tw := tar.NewWriter(w)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		f := all[name]
-		if err := tw.WriteHeader(&tar.Header{Name: name, Mode: f.mode, Size: int64(len(f.data)), Uid: f.owner, Gid: f.owner, ModTime: at}); err != nil {
+		h := &tar.Header{Name: name, Mode: f.mode, Size: int64(len(f.data)), Uid: f.owner, Gid: f.owner, ModTime: at}
+		if f.target != "" {
+			h.Typeflag, h.Linkname = tar.TypeSymlink, f.target
+		}
+		if err := tw.WriteHeader(h); err != nil {
 			return err
 		}
 		if _, err := tw.Write(f.data); err != nil {
