@@ -24,6 +24,19 @@ func (g givenIncidents) List(context.Context, time.Time, time.Time) ([]api.Incid
 	return g, nil
 }
 
+// givenHistory has one incident, whose example request names its consumer.
+type givenHistory struct {
+	operatorapi.History
+	in api.Incident
+}
+
+func (g givenHistory) Get(string) (api.Incident, bool) { return g.in, true }
+
+func (g givenHistory) Detail(context.Context, string) (d api.IncidentDetail, err error) {
+	d.Incident, d.ExampleRequests = g.in, []api.KeptRequest{{Group: g.in.Groups[0], Consumer: g.in.Consumers[0].Name, Path: "/private"}}
+	return d, nil
+}
+
 // lineWith returns the first line of a response that has a text. The response stays open.
 func lineWith(t *testing.T, url, token, text string) string {
 	t.Helper()
@@ -57,6 +70,7 @@ func TestWhoSeesTheConsumersOfAnIncident(t *testing.T) {
 	}
 	o := m.operatorAPI.Options
 	o.Incidents = givenIncidents{harming("acme", "edge"), harming("globex", "edge", "shop"), harming("hooli")}
+	o.History = givenHistory{in: harming("acme", "edge")}
 	a := operatorapi.New(o)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = a.Run(t.Context()) })
@@ -70,6 +84,13 @@ func TestWhoSeesTheConsumersOfAnIncident(t *testing.T) {
 		"operator@edge operator@shop": "acme globex", "consumers:read": "acme globex hooli",
 	} {
 		token := newAPIToken(t, m, "viewer", strings.Fields(rights)...).Secret
+		seesRequests := rights == "traces:read" || strings.Contains(rights, "@edge")
+		for _, path := range []string{"/v1/incidents/1", "/v1/incidents/1/report"} {
+			got := bodyOf(a.Handler(), http.MethodGet, path, token, "")
+			if strings.Contains(got, "acme") != (want != "") || strings.Contains(got, "/private") != seesRequests {
+				t.Errorf("%s with %q: got %s; want the names %q, and requests: %t", path, rights, got, want, seesRequests)
+			}
+		}
 		for _, path := range []string{"/v1/cluster", "/v1/incidents", "/v1/activity/stream"} {
 			got := lineWith(t, server.URL+path, token, "consumer_count")
 			for _, name := range []string{"acme", "globex", "hooli"} {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -98,9 +99,13 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	return list.Items, err
 }
 
+// calledURL matches a URL in the text of an error. What follows its host can come from the caller.
+var calledURL = regexp.MustCompile(`(://[^/?\s"]+)[/?][^\s"]*`)
+
 // WithoutCallers returns what may be kept of requests after their traces have expired.
 func WithoutCallers(list []api.KeptRequest) (kept []api.KeptRequest) {
 	for _, r := range list {
+		r.Error = calledURL.ReplaceAllString(r.Error, "$1/…")
 		for _, personal := range []string{r.Path, r.Consumer, r.Client} {
 			if personal != "" && personal != r.Route {
 				r.Error = strings.ReplaceAll(r.Error, personal, "…")

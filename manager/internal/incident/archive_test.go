@@ -1,0 +1,88 @@
+package incident
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+func TestIncidentOutlivesItsSources(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	r := f.route("/a", 5)
+	r.consumer = "acme"
+	f.run(time.Minute)
+	for range 2 {
+		r.fail = f.share(1, noConnection)
+		f.await(1, time.Minute)
+		f.run(10 * time.Second)
+		f.restart()
+		if got := f.watcher.Current(); len(got) != 1 || got[0].ID != "1" {
+			t.Fatalf("after a restart: got %+v; want incident 1", got)
+		}
+		f.run(time.Minute)
+		r.fail = nil
+		f.run(4 * time.Minute)
+	}
+	f.events = []api.Event{{Kind: events.NodeDrained, Time: f.start}, {Kind: events.NodeDrained, Time: f.start, Group: "other"}}
+	f.watcher.o.Requests = func(context.Context, api.RequestQuery) (api.RequestList, error) {
+		return api.RequestList{Items: []api.KeptRequest{{Path: "/a/7", Consumer: "acme", Client: "192.0.2.1", Error: "acme: http://orders/item/7"}}}, nil
+	}
+	if err := errors.Join(f.watcher.Append(t.Context(), "1", api.TimelineEntry{Time: f.now, Kind: "note", Actor: "admin"}), f.watcher.tidy(t.Context(), f.now)); err != nil {
+		t.Fatal(err)
+	}
+
+	f.events = nil
+	f.restart()
+	f.watcher.o.Consumers = func() []string { return []string{"acme", "globex"} }
+	d, err := f.watcher.Detail(t.Context(), "1")
+	if err != nil || len(d.Consumers) != 1 || d.Consumers[0].Name != "acme" || len(d.ExampleRequests) != 1 || len(d.Changes) != 1 {
+		t.Fatalf("got %+v, %v; want acme, an example and a change", d, err)
+	}
+	var kinds []string
+	for _, e := range d.Timeline {
+		if e.Kind != "updated" && e.Kind != "escalated" {
+			kinds = append(kinds, e.Kind)
+		}
+	}
+	f.want(strings.Join(kinds, " "), "^started detected ended reopened ended note$")
+	f.want(d.Title, "^Failed requests to GET /a$")
+	all, _ := f.store.List(t.Context(), "")
+	for _, kv := range all {
+		if slices.ContainsFunc([]string{"acme", "192.0.2.1", "/7"}, func(s string) bool { return strings.Contains(string(kv.Value), s) }) {
+			t.Errorf("%s tells the caller: %s", kv.Key, kv.Value)
+		}
+	}
+}
+
+func TestNoiseDisplacesNoOutage(t *testing.T) {
+	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
+	ended := func(id, key string, until time.Time) *stored {
+		return &stored{record: record{Incident: api.Incident{ID: id, Key: key, Severity: api.Critical, Until: until}}}
+	}
+	all := append(slices.Repeat([]*stored{ended("noise", "alert/a", now)}, maxKept+1),
+		ended("outage", keyPrefix, now.AddDate(0, -13, 1)), ended("old", keyPrefix, now.AddDate(0, -13, -1)), ended("open", "alert/b", time.Time{}))
+	if got, want := expired(all, now), []string{"noise", "old"}; !slices.Equal(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
+func TestTimelineIsBounded(t *testing.T) {
+	note := api.TimelineEntry{Actor: "admin"}
+	timeline := slices.Repeat([]api.TimelineEntry{note}, maxEntries)
+	for i := range 300 {
+		timeline, _ = extend(timeline, api.TimelineEntry{Text: fmt.Sprint(i)})
+	}
+	if len(timeline) != 2*maxEntries || timeline[maxEntries].Text != "0" || timeline[len(timeline)-1].Text != "299" {
+		t.Errorf("got %v; want all notes, and the first and the latest entries", timeline)
+	}
+	if _, err := extend(timeline, note); !errors.Is(err, ErrTimelineFull) {
+		t.Errorf("one more note: got %v; want ErrTimelineFull", err)
+	}
+}
