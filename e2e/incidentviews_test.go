@@ -17,10 +17,13 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	quoted.Header.Set("X-Request-Id", "ticket-4711")
 	must(defaultClient.Do(quoted)).Body.Close()
 
-	const example = `[...document.querySelectorAll('[data-testid="example"]')].find(a => a.textContent.includes('/gone/'))`
-	// The link is gone while the page loads a newer example, so one script finds and follows it.
-	p.wait("the overview names the cause, with an example on the first screen", fmt.Sprintf(
-		"document.querySelector('.headline').textContent.includes(%q) && (a => a.getBoundingClientRect().bottom <= innerHeight && (a.click(), true))(%s)", cause, example))
+	// Links are replaced as the page loads newer data, so one script finds and follows each.
+	const link = `[...document.querySelectorAll('%s')].find(a => a.textContent.includes('/gone/'))`
+	p.wait("the overview names the cause on the first screen", fmt.Sprintf(
+		"(a => a.textContent.includes(%q) && a.getBoundingClientRect().bottom <= innerHeight && (a.click(), true))("+link+")", cause, `.headline a[href^="/incidents/"]`))
+	p.wait("the incident has its cause and its chart", shows("cause", cause)+" && document.querySelector('.plot canvas') !== null")
+	p.accessible("an incident")
+	p.wait("the incident has an example", fmt.Sprintf("("+link+".click(), true)", testid("example")))
 	p.wait("the trace begins with reason and error", shows("outcome", cause+" at "+b.gone)+" && "+shows("outcome", "dial tcp"))
 	p.accessible("a failed request")
 

@@ -212,7 +212,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		shows string
 	}{
 		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0`},
-		{"/?w=1h", `document.querySelector('[data-testid="incidents"] table') !== null`},
+		{"/?w=1h", `document.querySelector('[data-testid="incidents"] :is(.incidents, .calm)') !== null`},
 		{"/endpoints", shows("endpoint-row-GET /failing/{id}", "backend returned an error status")},
 		{"/endpoint?method=GET&route=/failing/{id}", `document.querySelector('[data-testid^="request-row-"]') !== null && ` + shows("statuses", "500")},
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},

@@ -51,6 +51,8 @@ func Assets() (files fs.FS, built bool) {
 func Pages() []string {
 	return []string{
 		"/{$}",
+		"/incidents",
+		"/incidents/{id}",
 		"/endpoints",
 		"/endpoint",
 		"/requests",

@@ -1,10 +1,10 @@
 // What a visitor may set going: calls that change something, and how they go.
 // Components describe an Action and read its Doing from the store.
 
-import type { NewAPIKey, NewRevocations, NewRollout, Rollout } from "./api";
+import type { NewAPIKey, NewRevocations, NewRollout, Rollout, SilenceRequest } from "./api";
 import type { Role } from "./access";
 import { type Call, CallError, send } from "./client";
-import { endpointPath } from "./resources";
+import { endpointPath, incidentPath } from "./resources";
 import type { Doing, Store } from "./store";
 
 export interface Action extends Call {
@@ -46,6 +46,11 @@ export const revokeAPIKey = (group: string, name: string): Action => change(grou
 export const resetQuotas = (group: string, consumer: string): Action => change(group, `reset-quotas/${group}/${consumer}`, `/v1/groups/${esc(group)}/quotas/reset`, { consumer });
 export const eraseConsumer = (consumer: string): Action => ({ ...post(`erase/${consumer}`, "/v1/consumers/erase", { consumer }), role: "admin" });
 export const installLicense = (license: string): Action => ({ key: "license", role: "admin", method: "PUT", path: "/v1/license", body: { license } });
+export const addNote = (id: string, text: string): Action => post(`note/${id}`, `${incidentPath(id)}/notes`, { text });
+export const acknowledge = (id: string): Action => post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`, {});
+export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`), method: "DELETE" });
+export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
+export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });
 /** The page has asked before: the manager need not. */

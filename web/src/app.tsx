@@ -24,6 +24,7 @@ import { EndpointsPage } from "./pages/endpoints";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupEndpointsPage } from "./pages/groupendpoints";
+import { IncidentPage, IncidentsPage } from "./pages/incident";
 import { LicensePage } from "./pages/license";
 import { BackendsPage, NodesPage } from "./pages/lists";
 import { ManagersPage } from "./pages/managers";
@@ -89,6 +90,10 @@ function view(store: Store, route: Route) {
   switch (route.page) {
     case "overview":
       return <OverviewPage store={store} />;
+    case "incidents":
+      return <IncidentsPage store={store} />;
+    case "incident":
+      return <IncidentPage store={store} id={route.id} key={route.id} />;
     case "endpoints":
       return <EndpointsPage store={store} />;
     case "endpoint":

@@ -21,6 +21,9 @@ export const namesBackend = (id: string) => (i: Incident): boolean => i.backends
 export const affects = (i: Incident, e: { method?: string; route?: string; group?: string }): boolean =>
   (i.endpoints ?? []).some((x) => x.route === e.route && (!e.method || x.method === e.method) && (!e.group || x.group === e.group));
 
+/** The start and end of an incident in Unix seconds. One that lasts has no end. */
+export const periodOf = (i: Incident): [number, number] => [Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : Infinity];
+
 const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
 
 /** The most severe incident, and among equals the one that affected the most requests. */

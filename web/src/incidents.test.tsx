@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Incident, KeptRequest, Me } from "./api";
+import { parseMatchers } from "./components/silences";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
 import { page, tag } from "./fixtures.render";
 import { needs } from "./resources";
@@ -14,7 +15,7 @@ const ENDPOINT = "/endpoint?method=GET&route=%2Faccount";
 const PAST = "from=1795300000&to=1795303600";
 
 const incident: Incident = {
-  key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
+  id: "7", title: evil, groups: ["default"], key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
   consumer_count: 7, consumers: [{ name: evil, requests: 900 }], returns: 2,
   endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"],
   link: ENDPOINT, examples: "/requests?reason=unknown_key",
@@ -37,6 +38,7 @@ const RESPONSES: Record<string, unknown> = {
   "/v1/traffic": traffic(row),
   "/v1/requests": { items: [request] },
   "/v1/incidents": { items: [{ ...incident, since: iso(1795301000_000), until: iso(1795301300_000) }] },
+  "/v1/incidents/7": { ...incident, example_requests: [request], timeline: [{ time: iso(NOW), kind: "note", actor: evil, text: evil }] },
   "/v1/clients": { since: iso(NOW), busiest: ranking, rejected: ranking },
   "/v1/nodes/n-1/logs": { items: [{ first: iso(NOW), last: iso(NOW), count: 3, level: "error", source: "worker", message: evil }] },
   "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: {}, spans: [span] }] },
@@ -50,17 +52,24 @@ const draw = (path: string, me = admin): string =>
   page(path, o, NOW, me, Object.fromEntries(read(path, me).map((p) => [p, RESPONSES[p.split("?")[0] ?? ""] ?? {}])));
 
 describe("during an incident", () => {
-  test.each(["/", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
+  test.each(["/", "/incidents/7", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
     expect(tag(draw(path), "example")).toContain('href="/traces/t1?span=s1"');
   });
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
   ])("%s links each reason to its requests", (path, search) => expect(draw(path)).toContain(`href="/requests?${search}&amp;reason=unknown_key"`));
-  test("the overview shows it above the charts once, whether or not the summary names it", () => {
-    expect(draw("/")).toMatch(/data-testid="concern".*data-testid="example".*class="charts"/);
-    const html = page("/", overview([node("n-1")], [], { health: { summary: incident.summary ?? [], attention: troubles, incidents: [incident] } }), NOW, admin);
-    expect(html).toMatch(/data-testid="examples".*class="charts"/);
-    expect(html).not.toContain('data-testid="concern"');
+  test("the overview leads with who is harmed, and has the charts before the figures", () => {
+    expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts".*cluster-license/);
+    expect(draw("/")).not.toContain('data-testid="attention"');
+  });
+  test("only its operators are offered to act", () => {
+    const offered = (me: Me) => ["acknowledge", "silence", "add-note", "report"].filter((id) => tag(draw("/incidents/7", me), id) !== "");
+    expect(offered({ ...viewer, rights: ["operator@default"] })).toHaveLength(4);
+    expect(offered({ ...viewer, rights: ["operator@other"] })).toEqual(["report"]);
+  });
+  test("a mistyped matcher does not widen a silence", () => {
+    expect(parseMatchers('group = "a b"\nnode!~gw.*\n')).toEqual([{ name: "group", op: "=", value: "a b" }, { name: "node", op: "!~", value: "gw.*" }]);
+    expect(parseMatchers("group=a\nnode")).toEqual([]);
   });
   test("a trace leads with its reason", () => {
     const html = draw("/traces/t1");
@@ -84,7 +93,7 @@ describe("one judge", () => {
     expect(page(path, fleet([{ ...incident, kind: "slow", severity: "warning" }]), NOW, admin)).toContain("shape-warn");
   });
   test.each(["/nodes", "/backends", "/endpoints"])("%s follows the incidents of a past window", (path) => expect(draw(`${path}?${PAST}`)).toContain("shape-bad"));
-  test.each(["/", "/alerts", "/backends/b%3A1"])("%s says who is harmed", (path) => {
+  test.each([ENDPOINT, "/backends/b%3A1"])("%s says who is harmed", (path) => {
     expect(draw(path)).toMatch(/1,234\srequests and 7\sconsumers.*?href="\/consumer\?name=%3Cimg[^>]*><bdi>&lt;img.*?900.*?2\stimes/);
   });
 });
@@ -97,9 +106,9 @@ describe("a past window", () => {
     expect(html).not.toContain('data-testid="concern"');
     for (const p of read(path + PAST, admin).filter((x) => /^\/v1\/(traffic|requests|incidents)/.test(x))) expect(p).toContain("until=2026-11-21T23%3A26%3A40");
   });
-  test.each(["/", "/alerts"])("%s lists its incidents, with links to their time", (path) => {
+  test.each(["/", "/alerts", "/incidents"])("%s lists its incidents, with links to their pages", (path) => {
     const html = draw(`${path}?${PAST}`);
-    expect(html).toContain('href="/requests?reason=unknown_key&amp;from=1795300940&amp;to=1795301360" title="Find these requests">1,234<');
+    expect(html).toContain('href="/incidents/7"');
     expect(html).not.toContain("It is broken.");
   });
   test("is summed up by its worst incident", () => {
@@ -112,7 +121,7 @@ describe("a past window", () => {
 });
 
 test.each([
-  "/", "/alerts", "/endpoints", ENDPOINT, "/requests?client=x", "/clients", "/traces/t1", "/nodes/n-1", "/backends/b%3A1",
+  "/", "/incidents", "/incidents/7", "/alerts", "/endpoints", ENDPOINT, "/requests?client=x", "/clients", "/traces/t1", "/nodes/n-1", "/backends/b%3A1",
 ])("texts stay text on %s", (path) => {
   const html = draw(path);
   expect(html).toContain("&lt;img src=x");

@@ -167,9 +167,9 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Endpoints", "Backends", "Nodes", "Alerts", "Objectives", "Events", "Admin", "Managers", "License"]);
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Incidents", "Endpoints", "Backends", "Nodes", "Alerts", "Objectives", "Events", "Admin", "Managers", "License"]);
     expect(links(page("/", o, NOW, me("operator")))).toEqual(
-      ["Overview", "Endpoints", "Consumers", "Backends", "Nodes", "Requests", "Alerts", "Objectives", "Configuration", "Events", "Admin", "Managers", "License"],
+      ["Overview", "Incidents", "Endpoints", "Consumers", "Backends", "Nodes", "Requests", "Alerts", "Objectives", "Configuration", "Events", "Admin", "Managers", "License"],
     );
     expect(links(page("/", o, NOW, me("admin")))).toContain("Tokens");
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");

@@ -4,8 +4,8 @@
 
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
-  ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, TokenList, TrafficList, Trouble, Verdict,
+  ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
+  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { courseStep, showOf, usageWindow } from "./consumers";
 import type { JaegerList, JaegerTrace } from "./jaeger";
@@ -109,10 +109,16 @@ export const repeatedPath = (w: Window, kind: "failovers" | "retries"): Path<Pro
 /** What lists of requests and the history of incidents cover in the window NOW, in seconds. */
 export const REQUESTS_S = 3600;
 export const HISTORY_S = 86_400;
+export const WHOLE_HISTORY_S = 30 * HISTORY_S;
 
 export const reasonsPath: Path<ReasonList> = "/v1/reasons";
 export const trafficPath = (w: Window, params: { by: string } & Search): Path<TrafficList> => withParams("/v1/traffic", { ...params, ...bounds(w, FIGURES_S) });
-export const incidentsPath = (w: Window): Path<IncidentList> => withParams("/v1/incidents", bounds(w, HISTORY_S));
+export const incidentsPath = (w: Window, atNow = HISTORY_S): Path<IncidentList> => withParams("/v1/incidents", bounds(w, atNow));
+export const incidentPath = (id: string): Path<IncidentDetail> => `/v1/incidents/${esc(id)}`;
+/** The rollout before an incident that lasts, if the visitor could take it back. */
+export const incidentRolloutPath = (i: Incident | undefined, me: Me | undefined): Path<Rollout> | undefined =>
+  i?.rollout && !i.until && i.groups?.some((g) => may(me, "operator", "", g)) ? rolloutPath(i.rollout) : undefined;
+export const silencesPath: Path<SilenceList> = "/v1/silences";
 export const eventsPath = (w: Window): Path<EventList> => withParams("/v1/events", { limit: "1000", ...bounds(w, 0) });
 export const nodeLogsPath = (id: string, w: Window): Path<NodeLogs> => withParams(`/v1/nodes/${esc(id)}/logs`, bounds(w, 0));
 export const clientsPath = (node: string): Path<Clients> => withParams("/v1/clients", { node });
@@ -338,6 +344,12 @@ export function needs(s: NeedsOf): Need[] {
   switch (page) {
     case "overview":
       return [...["cluster", "endpoint", "backend"].map((by) => traffic({ by })), ...past(traffic({ by: "node" }), history), ...events, ...examples];
+    case "incidents":
+      return [{ ...history, path: incidentsPath(w, WHOLE_HISTORY_S), costly: true }];
+    case "incident": {
+      const rollout = incidentRolloutPath(loaded(data, incidentPath(id)).body, me);
+      return [{ ...each(incidentPath(id), 5000), costly: true }, ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+    }
     case "endpoints":
       return [traffic({ by: "endpoint", group: query.get("group") ?? "" }), ...colors];
     case "endpoint": {
@@ -429,7 +441,7 @@ export function needs(s: NeedsOf): Need[] {
     case "license":
       return [each(licensePath)];
     case "alerts":
-      return [each(alertsPath, 5000), history];
+      return [each(alertsPath, 5000), history, each(silencesPath)];
     case "audit":
       return [each(auditPath), once(auditVerdictPath)];
     case "tokens":

@@ -4,6 +4,7 @@
 import { between, windowName } from "./format";
 
 export type Page =
+  | "incidents" | "incident"
   | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "consumers" | "consumer" | "nodes" | "node" | "backends" | "backend" | "matrix"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
@@ -14,6 +15,8 @@ export type Page =
  */
 export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/{$}", page: "overview" },
+  { pattern: "/incidents", page: "incidents" },
+  { pattern: "/incidents/{id}", page: "incident" },
   { pattern: "/endpoints", page: "endpoints" },
   { pattern: "/endpoint", page: "endpoint" },
   { pattern: "/requests", page: "requests" },
@@ -86,6 +89,8 @@ export function endpointHref(e: { method?: string; route?: string; group?: strin
 export const requestsHref = (filter: Record<string, string>): string => `/requests${withKeys(new URLSearchParams(), filter)}`;
 /** The name is in the query, because a path cannot hold one such as "..". */
 export const consumerHref = (name: string): string => `/consumer?${new URLSearchParams({ name })}`;
+/** An incident that has no id yet leads to the view that shows most about it. */
+export const incidentHref = (i: { id?: string; link?: string }): string => (i.id ? `/incidents/${encodeURIComponent(i.id)}` : (i.link ?? "/"));
 export const nodeHref = (id: string): string => `/nodes/${encodeURIComponent(id)}`;
 export const backendHref = (id: string): string => `/backends/${encodeURIComponent(id)}`;
 export const groupHref = (name: string): string => `/config/${encodeURIComponent(name)}`;
@@ -161,7 +166,7 @@ export function formatLength(seconds: number): string {
 
 /** Views that show the window, or hand it on to the next view. In a diff, from and to are revisions. */
 const WINDOWED: readonly (Page | undefined)[] = [
-  "overview", "endpoints", "endpoint", "backends", "backend", "matrix", "nodes", "node",
+  "overview", "incidents", "endpoints", "endpoint", "backends", "backend", "matrix", "nodes", "node",
   "requests", "clients", "consumers", "consumer", "traces", "trace", "alerts", "events", "config", "group", "rollout",
 ];
 

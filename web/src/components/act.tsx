@@ -21,6 +21,8 @@ export interface ActProps {
   danger?: boolean;
   primary?: boolean;
   disabled?: boolean;
+  /** A field in the effect is still to be filled in. */
+  incomplete?: boolean;
   /** What to say when it is done; empty for nothing. */
   done?: (d: Doing) => ComponentChildren;
   after?: (d: Doing) => void;
@@ -65,7 +67,7 @@ export function Act(p: ActProps) {
           <div class="effect">{p.effect}</div>
           <div class="choices">
             <button type="button" class="button button-plain" onClick={() => dialog.current?.close()} data-testid="cancel">Cancel</button>
-            <button type="button" class={`button button-${p.danger ? "danger" : "primary"}`} onClick={() => void go()} data-testid="confirm">{p.label}</button>
+            <button type="button" class={`button button-${p.danger ? "danger" : "primary"}`} onClick={() => void go()} disabled={p.incomplete} data-testid="confirm">{p.label}</button>
           </div>
         </dialog>
       )}
@@ -80,7 +82,7 @@ export function Progress({ store, of, done }: { store: Store; of: string; done?:
   if (!d || (d.state === "done" && now - d.at > SHOWN_MS)) return null;
   if (d.state === "failed") return <p class="problem" role="alert" data-testid={`progress-${of}`}>Failed: {d.problem}</p>;
   const words = d.state === "running" ? `waiting for the manager… ${now - d.at > 2000 ? `${Math.floor((now - d.at) / 1000)} s` : ""}` : (done?.(d) ?? `done at ${clock(d.at, true)}`);
-  return <p class="going" role="status" data-testid={`progress-${of}`}>{words}</p>;
+  return words === "" ? null : <p class="going" role="status" data-testid={`progress-${of}`}>{words}</p>;
 }
 
 const SHOWN_MS = 120_000;

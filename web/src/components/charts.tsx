@@ -8,12 +8,14 @@ import type { Event } from "../api";
 import type { Exemplar } from "../exemplars";
 import { clock, rate, ratio, seconds, when } from "../format";
 import { mayReadRequests } from "../access";
+import { periodOf } from "../health";
 import { remoteNotice } from "../remote";
 import { parseWindow, traceHref, withoutZoom, withWindow } from "../routes";
 import { type ChartData, extent, needsLog, scopeOf, stack } from "../series";
 import { managerNow, type Store, useEvents, useStore } from "../store";
 import { navigate } from "../navigate";
 import { plain } from "../words";
+import { useIncidents } from "./incidents";
 import { useMedia, WALL } from "./media";
 import { type Dot, type Line, type Mark, Plot, PLOT_INSET } from "./plot";
 
@@ -52,6 +54,7 @@ export function Charts({ store }: { store: Store }) {
   const data = charts.data;
   const w = parseWindow(route.query);
 
+  const periods = useIncidents(store).filter((i) => route.page === "overview" && i.requests).map(periodOf);
   const marks = useMemo(() => marksOf(events, data), [events, data]);
   const zoom = (from: number, to: number): void => navigate(store, withWindow(route.query, { kind: "fixed", from, to }));
   const reset = (): void => {
@@ -75,7 +78,7 @@ export function Charts({ store }: { store: Store }) {
       {data ? (
         <Three
           slow={mayReadRequests(me)} route={route.query.get("route") ?? ""} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false}
-          data={data} hover={hover} setHover={setHover} marks={marks} events={events} names={names} zoom={zoom} reset={reset}
+          data={data} hover={hover} setHover={setHover} marks={marks} periods={periods} events={events} names={names} zoom={zoom} reset={reset}
           now={managerNow(store.state, Date.now())}
         />
       ) : (
@@ -109,6 +112,7 @@ interface ThreeProps {
   data: ChartData;
   hover: number | undefined;
   setHover: (i: number | undefined) => void;
+  periods: [number, number][];
   marks: readonly Mark[];
   events: readonly Event[];
   names: ReadonlyMap<string, string>;
@@ -117,7 +121,7 @@ interface ThreeProps {
   now: number;
 }
 
-function Three({ slow, route, exemplars, calls, data, hover, setHover, marks, events, names, zoom, reset, now }: ThreeProps) {
+function Three({ slow, route, exemplars, calls, data, hover, setHover, marks, periods, events, names, zoom, reset, now }: ThreeProps) {
   const withLimited = data.limited.some((v) => v !== null && v > 0);
   const lines = useMemo(() => (withLimited ? RATE_LINES : RATE_LINES.slice(0, 3)), [withLimited]);
   const rates = useMemo(() => {
@@ -130,7 +134,7 @@ function Three({ slow, route, exemplars, calls, data, hover, setHover, marks, ev
   const scale = useMedia(WALL) ? 1.75 : 1;
   const dots = useMemo(() => exemplars.map(dotOf), [exemplars]);
   const i = hover ?? lastKnown(data);
-  const shared = { from: data.from, to: data.to, marks, onHover: setHover, onZoom: zoom, onReset: reset };
+  const shared = { from: data.from, to: data.to, marks, periods, onHover: setHover, onZoom: zoom, onReset: reset };
   const pick = (c: readonly (number | null)[]): number | null => (i === undefined ? null : (c[i] ?? null));
   const total = rates.plain.reduce<number | null>((sum, c) => {
     const v = pick(c);

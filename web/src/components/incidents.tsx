@@ -2,14 +2,13 @@
 
 import { useMemo, useState } from "preact/hooks";
 import type { Incident, Phrase } from "../api";
-import { exact, NONE, parseTime, plural, span, when } from "../format";
+import { and, exact, parseTime, plural, span, when } from "../format";
 import { TONES, worstOf } from "../health";
-import { examplePath, HISTORY_S, incidentsPath } from "../resources";
-import { aroundHref, consumerHref, requestHref, windowLabel } from "../routes";
-import { managerNow, type Store, useData, useStore, useWindow } from "../store";
+import { examplePath, HISTORY_S, incidentsPath, WHOLE_HISTORY_S } from "../resources";
+import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
+import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
-import { Mark, Time } from "./marks";
-import { arrange, type Column, MANY, Table } from "./table";
+import { Shape, Time } from "./marks";
 
 export function Phrases({ phrases, now, link = (href) => href }: { phrases: readonly Phrase[]; now: number; link?: (href: string) => string }) {
   return (
@@ -24,7 +23,7 @@ export function Phrases({ phrases, now, link = (href) => href }: { phrases: read
   );
 }
 
-const sentenceOf = (i: Incident): Phrase[] => [...(i.summary ?? []), ...(i.change ?? [])];
+export const sentenceOf = (i: Incident): Phrase[] => [...(i.summary ?? []), ...(i.change ?? [])];
 
 /** The unusual incidents of the traffic that color a view: those of a fixed window, or else the current ones. */
 export function useIncidents(store: Store): readonly Incident[] {
@@ -34,16 +33,45 @@ export function useIncidents(store: Store): readonly Incident[] {
   return useMemo(() => (w.kind === "fixed" ? (past ?? []).filter((i) => i.severity !== "info") : (current ?? [])), [w.kind, current, past]);
 }
 
+const requestsOf = (i: Incident): string =>
+  !i.requests ? "" : i.kind === "no_traffic" ? `about ${plural(i.requests, "missing request")}` : plural(i.requests, "request");
+
+export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
+
+/** Names the consumers that were hit worst, and counts the others. */
+function whom({ consumers = [], consumer_count: count = 0 }: Incident): string {
+  const names = consumers.slice(0, 2).map((c) => c.name);
+  return count === 0 ? "" : and(count > names.length ? [...names, plural(count - names.length, names.length > 0 ? "other" : "consumer")] : names);
+}
+
+/** Incidents as rows, each a link to its page. */
+export function IncidentList({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
+  const now = managerNow(store.state, useNow());
+  return (
+    <ul class="incidents">
+      {incidents.map((i) => (
+        <li key={i.key + i.since}>
+          <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
+            <span><strong>{i.title}</strong><small>{i.cause}</small></span>
+            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : "ongoing"}</small></span>
+            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
+            <span>{whom(i)}<small>{requestsOf(i)}</small></span>
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 /** Says how many requests and consumers an incident has harmed, who was hit worst, and how often it returned. */
-export function Harm({ incident: i, link = (href) => href }: { incident: Incident; link?: (href: string) => string }) {
-  const requests = i.requests && (i.kind === "no_traffic" ? `about ${plural(i.requests, "missing request")}` : plural(i.requests, "request"));
-  const counts = [requests, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
+function Harm({ incident: i }: { incident: Incident }) {
+  const counts = [requestsOf(i), i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
   if (!counts && !i.returns) return null;
   return (
     <p class="harm" data-testid="harm">
       {counts && `Affected: ${counts}.`}
       {i.consumers?.map((c, n, all) => (
-        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={link(consumerHref(c.name))}><bdi>{c.name}</bdi></a> ({exact(c.requests)}){n === all.length - 1 && "."}</span>
+        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={consumerHref(c.name)}><bdi>{c.name}</bdi></a> ({exact(c.requests)}){n === all.length - 1 && "."}</span>
       ))}
       {i.returns ? ` The cause returned ${i.returns === 1 ? "once" : plural(i.returns, "time")}.` : null}
     </p>
@@ -75,7 +103,7 @@ export function IncidentNotes({ store, incidents }: { store: Store; incidents: r
     <>
       {incidents.map((i) => (
         <div key={i.key + i.since} class={i.severity === "critical" ? "note concern concern-bad" : "note concern"} data-testid="concern">
-          <p><Phrases phrases={sentenceOf(i)} now={now} /></p>
+          <p><Phrases phrases={sentenceOf(i)} now={now} /> {i.id && <a href={incidentHref(i)}>Open incident {i.id}</a>}</p>
           <Harm incident={i} />
           <Example store={store} incident={i} />
         </div>
@@ -98,56 +126,23 @@ export function PastSentence({ store }: { store: Store }) {
   );
 }
 
-/** The history begins with so many rows, so that the charts below it stay near. */
-const FIRST_INCIDENTS = 8;
+/** Beside other content the history begins with few rows. It grows by a page at a time. */
+const ROWS = { few: 8, page: 100 };
 
-/** The alerts and summary lines of the window. Their links lead to the time of each. */
-export function IncidentHistory({ store }: { store: Store }) {
+/** The incidents, alerts and summary lines of the window. Those that last come first. */
+export function IncidentHistory({ store, whole = false }: { store: Store; whole?: boolean }) {
   const w = useWindow(store);
-  const got = useData(store, incidentsPath(w));
-  const [sort, setSort] = useState("");
-  const [most, setMost] = useState(FIRST_INCIDENTS);
-  const now = managerNow(store.state, Date.now());
-  const start = (i: Incident): number => parseTime(i.since) ?? now;
-  const end = (i: Incident): number => parseTime(i.until) ?? now;
-  const then = (i: Incident) => (href: string) => aroundHref(href, start(i) / 1000, i.until ? end(i) / 1000 : undefined, now / 1000);
-  const requests = (i: Incident) => {
-    const count = i.requests ? `${i.kind === "no_traffic" ? "about " : ""}${exact(i.requests)}` : NONE;
-    return i.examples ? <a href={then(i)(i.examples)} title="Find these requests">{i.requests ? count : "find"}</a> : count;
-  };
-  const columns: Column<Incident>[] = [
-    {
-      key: "what", label: "What happened, and why", wrap: true, sort: (i) => i.severity,
-      cell: (i) => (
-        <div class="happened">
-          <Mark tone={TONES[i.severity]} />
-          <Phrases phrases={sentenceOf(i)} now={now} link={then(i)} />
-          {(i.consumer_count || i.returns) && <Harm incident={i} link={then(i)} />}
-        </div>
-      ),
-    },
-    {
-      key: "since", label: "Start", sort: start,
-      cell: (i) => <a href={then(i)(i.link ?? "/")} title="Show this time range"><Time at={start(i)} now={now} exact /></a>,
-    },
-    { key: "until", label: "End", sort: end, cell: (i) => (i.until ? <Time at={end(i)} now={now} exact /> : <strong>ongoing</strong>) },
-    { key: "lasted", label: "Duration", num: true, sort: (i) => end(i) - start(i), cell: (i) => span(end(i) - start(i)) },
-    { key: "requests", label: "Requests", title: "requests affected", num: true, sort: (i) => i.requests, raw: (i) => i.requests, cell: requests },
-  ];
-  const all = arrange({ rows: got.body?.items ?? [], columns, sort });
+  const atNow = whole ? WHOLE_HISTORY_S : HISTORY_S;
+  const got = useData(store, incidentsPath(w, atNow));
+  const [most, setMost] = useState(whole ? ROWS.page : ROWS.few);
+  const all = [...(got.body?.items ?? [])].sort((a, b) => Number(!b.until) - Number(!a.until));
   return (
     <section aria-labelledby="incidents-title" data-testid="incidents">
-      <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, now, HISTORY_S)}</span></header>
+      <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, managerNow(store.state, Date.now()), atNow)}</span></header>
       <Pending what="The incidents" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        <Table
-          caption="Incidents and alerts" columns={columns} rows={all.slice(0, most)} id={(i) => i.key + i.since + i.until}
-          testid={(i) => `incident-row-${i.key}`} sort={sort} onSort={setSort} empty="No incident or alert was recorded in this window."
-        />
+        {all.length > 0 ? <IncidentList store={store} incidents={all.slice(0, most)} /> : <p class="calm">No incident or alert was recorded in this window.</p>}
         {all.length > most && (
-          <p class="aside below">
-            {most} of {exact(all.length)} are shown.{" "}
-            {most < MANY ? <button type="button" class="linkish" onClick={() => setMost(MANY)}>Show more</button> : "Sort them, or choose a shorter window."}
-          </p>
+          <p class="aside below">{most} of {exact(all.length)} are shown. <button type="button" class="linkish" onClick={() => setMost(most + ROWS.page)}>Show more</button></p>
         )}
       </Pending>
     </section>

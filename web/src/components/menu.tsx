@@ -14,6 +14,7 @@ interface Tab {
 
 const DAILY: readonly Tab[] = [
   { href: "/", label: "Overview", pages: ["overview"] },
+  { href: "/incidents", label: "Incidents", pages: ["incidents", "incident"] },
   { href: "/endpoints", label: "Endpoints", pages: ["endpoints", "endpoint"] },
   { href: "/consumers", label: "Consumers", pages: ["consumers", "consumer"] },
   { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },

@@ -52,6 +52,8 @@ export interface PlotProps {
   /** Whether times stand below. */
   withTimes: boolean;
   marks: readonly Mark[];
+  /** The starts and ends of incidents, in Unix seconds. */
+  periods?: readonly (readonly [number, number])[];
   dots?: readonly Dot[];
   /** The cursor is on the point with this index; undefined when it has left. */
   onHover: (index: number | undefined) => void;
@@ -137,9 +139,24 @@ function options(p: PlotProps, width: number, current: () => PlotProps, drawn: (
           current().onZoom(u.posToVal(left, "x"), u.posToVal(left + w, "x"));
         },
       ],
-      draw: [(u) => drawMarks(u, current().marks), drawn],
+      draw: [(u) => drawPeriods(u, current().periods), (u) => drawMarks(u, current().marks), drawn],
     },
   };
+}
+
+/** Shades each period, between lines at its start and its end. */
+function drawPeriods(u: uPlot, periods: PlotProps["periods"] = []): void {
+  const { ctx, bbox: { left, top, width, height } } = u;
+  const x = (time: number): number => Math.min(left + width, Math.max(left, u.valToPos(time, "x", true)));
+  ctx.save();
+  ctx.fillStyle = color("bad-mark");
+  for (const [start, end] of periods) {
+    ctx.globalAlpha = 0.07;
+    ctx.fillRect(x(start), top, x(end) - x(start), height);
+    ctx.globalAlpha = 1;
+    for (const edge of [x(start), x(end)]) if (edge > left && edge < left + width) ctx.fillRect(edge, top, 1.5 * devicePixelRatio, height);
+  }
+  ctx.restore();
 }
 
 /** Draws thin vertical lines where events happened. */
@@ -207,7 +224,7 @@ export function Plot(props: PlotProps) {
 
   useEffect(() => {
     plot.current?.redraw(false);
-  }, [props.marks]);
+  }, [props.marks, props.periods?.join()]);
 
   useEffect(() => {
     if (props.dots) plot.current?.setData(props.columns as uPlot.AlignedData); // the scale covers them, too

@@ -6,6 +6,7 @@ import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { IncidentHistory } from "../components/incidents";
 import { Mark, Time } from "../components/marks";
+import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
@@ -24,20 +25,21 @@ export function AlertsPage({ store }: { store: Store }) {
           {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
         </Pending>
       </section>
+      <Silences store={store} now={now} />
       <IncidentHistory store={store} />
       {got.body && <Receivers store={store} receivers={receivers} now={now} />}
     </>
   );
 }
 
-function Firing({ alert: { labels, annotations, since, redundant }, now }: { alert: Alert; now: number }) {
+function Firing({ alert: { labels, annotations, since, redundant, silenced_by }, now }: { alert: Alert; now: number }) {
   const tone = redundant || labels.severity === "info" ? "info" : labels.severity === "critical" ? "bad" : "warn";
   const words = (annotations.description ?? "").split("`"); // commands stand between backticks
   return (
     <li data-testid="alert">
       <p>
         <Mark tone={tone} />
-        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{redundant && ", not sent to chats"}</span>
+        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{redundant && ", not sent to chats"}{silenced_by && ", silenced"}</span>
       </p>
       <p>{words.map((w, i) => (i % 2 === 1 ? <code key={i}>{w}</code> : w))}</p>
     </li>

@@ -1,4 +1,4 @@
-// Is the fleet well? The sentence, the three charts, what needs attention, the
+// Is the fleet well? The incidents or the sentence, the three charts, what needs attention, the
 // tables; and, before the first node, how to join one.
 
 import type { ComponentChildren } from "preact";
@@ -6,7 +6,7 @@ import type { Overview, Trouble } from "../api";
 import { Charts } from "../components/charts";
 import { EndpointsTable } from "../components/endpoints";
 import { BackendsTable, NodesTable } from "../components/fleet";
-import { Concerns, Example, Harm, IncidentHistory, PastSentence, Phrases, useIncidents } from "../components/incidents";
+import { Example, IncidentHistory, IncidentList, PastSentence, Phrases } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
 import { WindowName, WindowPicker } from "../components/window";
@@ -25,6 +25,8 @@ export function OverviewPage({ store }: { store: Store }) {
   if (!overview) return <Frame store={store} />;
   if ((overview.nodes ?? []).length === 0 && isNow(w)) return <Empty overview={overview} />;
   const troubles = overview.cluster.health?.attention ?? [];
+  const harmed = w.kind === "live" && (overview.cluster.health?.incidents ?? []).length > 0;
+  const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
   const table = (name: string, href: string, content: ComponentChildren) => (
     <section aria-label={name}>
       <header class="bar"><h2><a href={href}>{name}</a></h2><WindowName store={store} /></header>
@@ -36,15 +38,16 @@ export function OverviewPage({ store }: { store: Store }) {
       <section class="headline" aria-label="Summary">
         <header class="bar"><h1>Overview</h1>{w.kind === "fixed" && <Meanwhile troubles={troubles} />}<WindowPicker store={store} /></header>
         {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <PastSentence store={store} />}
-        <Tiles store={store} overview={overview} />
+        {!harmed && <Tiles store={store} overview={overview} />}
       </section>
       <div class="upper">
         <Charts store={store} />
-        <div class={w.kind === "live" ? "side" : "side alone"}>
-          {w.kind === "live" && <Attention store={store} troubles={troubles.filter((t) => t.severity !== "info")} notices={troubles.filter((t) => t.severity === "info")} />}
+        <div class={lines.length > 0 ? "side" : "side alone"}>
+          {lines.length > 0 && <Attention store={store} troubles={lines.filter((t) => t.severity !== "info")} notices={lines.filter((t) => t.severity === "info")} />}
           <Latest store={store} />
         </div>
       </div>
+      {harmed && <Tiles store={store} overview={overview} />}
       {!isNow(w) && <IncidentHistory store={store} />}
       {table("Endpoints", "/endpoints", <EndpointsTable store={store} whole={false} />)}
       <div class="pairs wall">
@@ -74,20 +77,18 @@ const attentionWords = (troubles: readonly Trouble[]): string => {
   return count === 0 ? "" : `${plural(count, "thing needs", "things need")} attention`;
 };
 
-/** So many critical incidents that the summary leaves out are shown below it. */
-const MOST_UNNAMED = 3;
+const MOST_INCIDENTS = 5;
 
-/** The manager's summary, with an example request of each incident that it names. */
+/** The incidents that last, with an example request of the worst. Without any, it is the manager's summary. */
 function Sentence({ store, overview }: { store: Store; overview: Overview }) {
-  const { summary = [], attention = [] } = overview.cluster.health ?? {};
-  const incidents = attention.flatMap((t) => t.incident ?? []);
-  const named = incidents.filter((i) => (i.summary ?? []).every((p) => summary.some((s) => s.text === p.text && s.link === p.link)));
-  const unnamed = incidents.filter((i) => i.severity === "critical" && !named.includes(i)).slice(0, MOST_UNNAMED);
+  const { summary = [], attention = [], incidents = [] } = overview.cluster.health ?? {};
+  const [worst] = incidents;
   return (
     <>
-      <p class="sentence" data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
-      {named.map((i) => <div key={i.key}><Harm incident={i} /><Example store={store} incident={i} /></div>)}
-      <Concerns store={store} keep={(i) => unnamed.some((u) => u.key === i.key)} />
+      {worst && <IncidentList store={store} incidents={incidents.slice(0, MOST_INCIDENTS)} />}
+      {incidents.length > MOST_INCIDENTS && <p><a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a></p>}
+      <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
+      {worst && <Example store={store} incident={worst} />}
       <p class="sr" role="status">{attentionWords(attention) || "Nothing needs attention"}</p>
     </>
   );
@@ -141,25 +142,23 @@ function Attention({ store, troubles, notices }: { store: Store; troubles: reado
   return (
     <section class="attention" aria-labelledby="attention-title" data-testid="attention">
       <header class="bar">
-        <h2 id="attention-title">Needs attention</h2>
+        <h2 id="attention-title">{troubles.length > 0 ? "Needs attention" : "In progress"}</h2>
       </header>
-      {troubles.length === 0 ? (
-        <p class="calm">Nothing needs attention.</p>
-      ) : (
+      {troubles.length > 0 && (
         <ul>
-          {troubles.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}
+          {troubles.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} trouble={t} now={now} />)}
         </ul>
       )}
       {troubles.length > MOST_TROUBLES && (
         <details>
           <summary>{exact(troubles.length - MOST_TROUBLES)} more</summary>
-          <ul>{troubles.slice(MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
+          <ul>{troubles.slice(MOST_TROUBLES).map((t) => <Line key={t.key} trouble={t} now={now} />)}</ul>
         </details>
       )}
       {notices.length > 0 && (
         <>
-          <h3>In progress</h3>
-          <ul>{notices.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} store={store} trouble={t} now={now} />)}</ul>
+          {troubles.length > 0 && <h3>In progress</h3>}
+          <ul>{notices.slice(0, MOST_TROUBLES).map((t) => <Line key={t.key} trouble={t} now={now} />)}</ul>
           {notices.length > MOST_TROUBLES && <p class="aside">and {exact(notices.length - MOST_TROUBLES)} more</p>}
         </>
       )}
@@ -184,11 +183,9 @@ function Latest({ store }: { store: Store }) {
 
 const everything = (): boolean => true;
 
-function Line({ store, trouble: t, now }: { store: Store; trouble: Trouble; now: number }) {
+function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
   const tone = TONES[t.severity];
   const since = parseTime(t.since);
-  const caused = useIncidents(store).filter((i) => t.severity === "critical" && t.key === `rollout/${i.rollout}`);
-  const incidents = t.incident ? [t.incident] : caused;
   return (
     <li class={`item item-${tone}`}>
       <a href={t.link}>
@@ -199,7 +196,6 @@ function Line({ store, trouble: t, now }: { store: Store; trouble: Trouble; now:
         </span>
         {since !== undefined && <span class="since"><time dateTime={t.since} title={hoverTime(since, now)}>since {when(since, now)}</time></span>}
       </a>
-      {incidents.map((i) => <div key={i.key}><Harm incident={i} /><Example store={store} incident={i} /></div>)}
     </li>
   );
 }

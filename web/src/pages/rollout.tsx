@@ -85,13 +85,8 @@ const sentenceOf = (text: string): string => `${(text[0] ?? "").toUpperCase()}${
 /** Buttons that say what they do, for a rollout under way; and the way back, or another try, for one that ended. */
 function Steer({ store, r }: { store: Store; r: Rollout }) {
   const me = useStore(store, (s) => s.me);
-  const overview = useStore(store, (s) => s.overview);
-  const now = useData(store, groupsPath).body?.items?.find((g) => g.name === r.group);
+  const { group } = useGroup(store, r);
   if (!may(me, "operator", "", r.group)) return null;
-  const back = now?.desired === r.to ? now.rollback_to : undefined;
-  const group = (overview?.nodes ?? []).filter((n) => n.managed && n.group === r.group && n.state !== "left");
-  const traffic = rate(group.reduce((sum, n) => sum + (n.activity?.requests_per_second ?? 0), 0));
-  const key = steerRollout(r, "abort").key;
   const count = touched(r);
   const verdict = r.steps?.[r.step ?? 0]?.verdict;
   const after = r.steps?.[(r.step ?? 0) + 1];
@@ -113,28 +108,52 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
         )}
         {steered && r.state === "running" && <Act store={store} action={steerRollout(r, "pause")} label="Pause" testid="pause" />}
         {steered && r.state === "paused" && <Act store={store} action={steerRollout(r, "resume")} label="Resume" testid="resume" effect={<p>The rollout continues from step {exact((r.step ?? 0) + 1)}.</p>} />}
-        {underWay(r.state) && r.state !== "rolling_back" && (
-          <Act
-            store={store} action={steerRollout(r, "abort")} danger testid="abort"
-            label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "node")} to ${r.from === 0 ? "own files" : r.from}`}
-            effect={r.strategy === "restart" ? <p>The remaining nodes will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
-          />
-        )}
-        {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
-          <Act
-            store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "node")} from ${r.to} to ${back}`} danger testid="rollback"
-            effect={<p><strong>{plural(group.length, "node")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
-            after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
-          />
-        )}
+        <TakeBack store={store} r={r} follow />
         {r.state === "completed" && <a class="button button-plain" href={groupHref(r.group)}>Go to group {r.group}</a>}
         {(r.state === "failed" || r.state === "aborted" || r.state === "superseded") && r.strategy !== "restart" && <a class="button button-plain" href={`${groupHref(r.group)}?rollout=${r.to}`}>Try revision {r.to} again…</a>}
       </div>
-      <Progress store={store} of={key} />
-      <Progress store={store} of={rollBack(r.group, r.to).key} />
+      <TakeBackProgress store={store} r={r} />
       {underWay(r.state) && <Progress store={store} of={startRollout(r.group, { revision: r.to, strategy: "" }).key} done={() => "Started."} />}
     </div>
   );
+}
+
+/** The nodes of a rollout's group, and what they serve. */
+function useGroup(store: Store, r: Rollout) {
+  const overview = useStore(store, (s) => s.overview);
+  const group = (overview?.nodes ?? []).filter((n) => n.managed && n.group === r.group && n.state !== "left");
+  const traffic = rate(group.reduce((sum, n) => sum + (n.activity?.requests_per_second ?? 0), 0));
+  return { group, traffic };
+}
+
+/** The button that undoes a rollout, while that is possible. With follow, it opens the rollback. */
+export function TakeBack({ store, r, follow = false }: { store: Store; r: Rollout; follow?: boolean }) {
+  const { group, traffic } = useGroup(store, r);
+  const now = useData(store, groupsPath).body?.items?.find((g) => g.name === r.group);
+  const back = now?.desired === r.to ? now.rollback_to : undefined;
+  const count = touched(r);
+  return (
+    <>
+      {underWay(r.state) && r.state !== "rolling_back" && (
+        <Act
+          store={store} action={steerRollout(r, "abort")} danger testid="abort"
+          label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "node")} to ${r.from === 0 ? "own files" : r.from}`}
+          effect={r.strategy === "restart" ? <p>The remaining nodes will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
+        />
+      )}
+      {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
+        <Act
+          store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "node")} from ${r.to} to ${back}`} danger testid="rollback"
+          effect={<p><strong>{plural(group.length, "node")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
+          after={(d) => follow && d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
+        />
+      )}
+    </>
+  );
+}
+
+export function TakeBackProgress({ store, r }: { store: Store; r: Rollout }) {
+  return <><Progress store={store} of={steerRollout(r, "abort").key} /><Progress store={store} of={rollBack(r.group, r.to).key} /></>;
 }
 
 const ERROR_LINES: readonly Line[] = [{ label: "canary", stroke: "canary", width: 1.75 }, { label: "control", stroke: "control", dash: [4, 3] }];

@@ -1,0 +1,169 @@
+// The list of incidents, and one incident in the order of its report.
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { may, mayReadConsumers } from "../access";
+import { acknowledge, addNote, unacknowledge } from "../actions";
+import type { Incident, IncidentDetail, KeptRequest, TimelineEntry } from "../api";
+import { Act, Pending, Progress } from "../components/act";
+import { Fact, Facts, Gone } from "../components/facts";
+import { IncidentCharts } from "../components/incidentchart";
+import { IncidentHistory, lasted, Phrases, sentenceOf } from "../components/incidents";
+import { Shape, Time } from "../components/marks";
+import { SilenceButton } from "../components/silences";
+import { WindowPicker } from "../components/window";
+import { exact, NONE, parseTime, plural, seconds } from "../format";
+import { TONES } from "../health";
+import { incidentPath, incidentRolloutPath } from "../resources";
+import { aroundHref, consumerHref, endpointHref, objectiveHref, requestHref } from "../routes";
+import { managerNow, type Store, useData, useNow, useStore } from "../store";
+import { TakeBack, TakeBackProgress } from "./rollout";
+
+export function IncidentsPage({ store }: { store: Store }) {
+  return (
+    <>
+      <header class="bar"><h1>Incidents</h1><span class="aside">kept for 13 months</span><WindowPicker store={store} /></header>
+      <IncidentHistory store={store} whole />
+    </>
+  );
+}
+
+export function IncidentPage({ store, id }: { store: Store; id: string }) {
+  const got = useData(store, incidentPath(id));
+  const now = managerNow(store.state, useNow());
+  if (got.status === 404) return <Gone what="incident" id={id} loading={false} href="/incidents" all="All incidents" />;
+  return (
+    <Pending what="The incident" state={got.state} problem={got.problem} has={got.body !== undefined}>
+      {got.body && <Report store={store} i={got.body} now={now} />}
+    </Pending>
+  );
+}
+
+function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: number }) {
+  const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
+  const then = (href: string): string => aroundHref(href, since / 1000, until && until / 1000, now / 1000);
+  return (
+    <>
+      <section aria-labelledby="title">
+        <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.title}</h1></header>
+        <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
+        <Facts>
+          <Fact name="Severity"><Shape tone={TONES[i.severity]} /> {i.severity}</Fact>
+          <Fact name="Start"><Time at={since} now={now} exact /></Fact>
+          <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
+          <Fact name="Duration">{lasted(i, now)}</Fact>
+          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : "Affected requests"}>{exact(i.requests)}</Fact>}
+          {i.consumer_count && <Fact name="Consumers">{exact(i.consumer_count)}</Fact>}
+          {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
+          {i.objectives?.map((o) => <Fact key={objectiveHref(o)} name="Burned the budget of"><a href={objectiveHref(o)}>{o.name}</a></Fact>)}
+        </Facts>
+      </section>
+      <Respond store={store} i={i} now={now} />
+      {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
+      {i.chart && <IncidentCharts store={store} incident={i} chart={i.chart} />}
+      <div class="parts">
+        {i.consumer_count && (
+          <Part title="Consumers hit worst">
+            {i.consumers?.map((c) => <li key={c.name}><a href={then(consumerHref(c.name))}><bdi>{c.name}</bdi></a><span>{plural(c.requests, "request")}</span></li>)}
+            {i.consumers ? <More count={i.consumer_count - i.consumers.length} /> : (
+              <li class="aside">{mayReadConsumers(store.state.me) ? "Their names are not available." : "Their names need the role operator or the right consumers:read."}</li>
+            )}
+          </Part>
+        )}
+        {i.endpoints && (
+          <Part title="Endpoints">
+            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref(e))}>{e.method} {e.route}</a><span class="aside">{e.group}</span></li>)}
+            <More count={(i.endpoint_count ?? 0) - i.endpoints.length} />
+          </Part>
+        )}
+      </div>
+      {i.example_requests && (
+        <Part title="Example requests" timed more={i.examples && <a href={then(i.examples)}>All affected requests</a>}>
+          {i.example_requests.map((r) => <Request key={r.time + r.span_id} r={r} now={now} />)}
+        </Part>
+      )}
+      {i.changes && <Part title="Changes before it" timed><Entries entries={i.changes} now={now} /></Part>}
+      <Part title="Timeline" timed><Entries entries={i.timeline ?? []} now={now} /></Part>
+      <NoteForm store={store} i={i} />
+    </>
+  );
+}
+
+function Part({ title, timed, more, children }: { title: string; timed?: boolean; more?: ComponentChildren; children: ComponentChildren }) {
+  return (
+    <section aria-label={title}>
+      <header class="bar"><h2>{title}</h2>{more}</header>
+      <ol class={timed ? "panel part timed" : "panel part"}>{children}</ol>
+    </section>
+  );
+}
+
+const More = ({ count }: { count: number }) => (count > 0 ? <li class="aside">and {exact(count)} more</li> : null);
+
+/** A request whose trace has expired has no link. */
+function Request({ r, now }: { r: KeptRequest; now: number }) {
+  const name = `${r.method} ${r.path}`;
+  return (
+    <li>
+      <Time at={parseTime(r.time)} now={now} exact />
+      <span>
+        {r.trace_id ? <a href={requestHref(r)} data-testid="example">{name}</a> : name} got {r.status || NONE} after {seconds(r.duration)}
+        {r.consumer && <> for <bdi>{r.consumer}</bdi></>} <code class="errortext">{r.error ?? r.reason_text}</code>
+      </span>
+    </li>
+  );
+}
+
+function Entries({ entries, now }: { entries: readonly TimelineEntry[]; now: number }) {
+  return (
+    <>
+      {entries.map((e) => (
+        <li key={e.time + e.kind + e.text} data-kind={e.kind}>
+          <Time at={parseTime(e.time)} now={now} exact />
+          <span>{e.actor && <strong><bdi>{e.actor}</bdi>: </strong>}{e.text}</span>
+        </li>
+      ))}
+    </>
+  );
+}
+
+/** The groups whose operators may act on an incident. No right names the group "*", so that needs the role. */
+const groupsOf = (i: Incident): string[] => (i.groups ?? [""]).map((g) => g || "*");
+
+/** What a person can do about an incident. It stays in view. */
+function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) {
+  const me = useStore(store, (s) => s.me);
+  const rollout = useData(store, incidentRolloutPath(i, me)).body;
+  const id = i.id ?? "";
+  const acts = !i.until && groupsOf(i).every((g) => may(me, "operator", "", g));
+  return (
+    <div class="respond">
+      <div class="row">
+        {acts && <Act store={store} action={(i.acknowledged ? unacknowledge : acknowledge)(id)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
+        {acts && !i.silenced_by && <SilenceButton store={store} incident={id} />}
+        {rollout && <TakeBack store={store} r={rollout} />}
+        <a class="button button-plain" href={`${incidentPath(id)}/report`} download data-testid="report">Download report</a>
+        {i.acknowledged && <span data-testid="acknowledged">Acknowledged by <bdi>{i.acknowledged.by}</bdi>, <Time at={parseTime(i.acknowledged.at)} now={now} /></span>}
+        {i.silenced_by && <a href="/alerts" data-testid="silenced">Silenced</a>}
+      </div>
+      <Progress store={store} of={acknowledge(id).key} done={() => ""} />
+      {rollout && <TakeBackProgress store={store} r={rollout} />}
+    </div>
+  );
+}
+
+function NoteForm({ store, i }: { store: Store; i: Incident }) {
+  const [text, setText] = useState("");
+  const action = addNote(i.id ?? "", text);
+  if (!groupsOf(i).some((g) => may(store.state.me, "operator", "", g))) return null;
+  return (
+    <div class="form">
+      <label class="field">
+        A note for the timeline, which every viewer can read
+        <textarea rows={2} maxLength={2000} value={text} onInput={(e) => setText(e.currentTarget.value)} data-testid="note" />
+      </label>
+      <Act store={store} action={action} label="Add note" disabled={text.trim() === ""} after={(d) => d.state === "done" && setText("")} testid="add-note" />
+      <Progress store={store} of={action.key} done={() => ""} />
+    </div>
+  );
+}
