@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 )
@@ -18,13 +19,15 @@ func TestIncidentOutlivesItsSources(t *testing.T) {
 	r := f.route("/a", 5)
 	r.consumer = "acme"
 	f.run(time.Minute)
-	for range 2 {
+	for _, rollout := range []string{"r1", "r2"} {
+		f.rollouts = append(f.rollouts, api.Rollout{ID: rollout, Group: simGroup, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"}})
+		f.run(exportInterval)
 		r.fail = f.share(1, noConnection)
 		f.await(1, time.Minute)
 		f.run(10 * time.Second)
 		f.restart()
-		if got := f.watcher.Current(); len(got) != 1 || got[0].ID != "1" {
-			t.Fatalf("after a restart: got %+v; want incident 1", got)
+		if got := f.watcher.Current(); len(got) != 1 || got[0].ID != "1" || got[0].Rollout != rollout {
+			t.Fatalf("after a restart: got %+v; want incident 1 of rollout %s", got, rollout)
 		}
 		f.run(time.Minute)
 		r.fail = nil
