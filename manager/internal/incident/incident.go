@@ -124,7 +124,8 @@ func (w *Watcher) start(f *finding) *incident {
 // update takes over the findings of one tick.
 func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 	if !in.closed.IsZero() {
-		if c := w.changeBefore(ctx, &in.Incident, now); c.at.After(in.closed) { // such as a second try of a rollout
+		// A second try of a rollout is named. A cause that keeps returning needs no change to explain it.
+		if c := w.changeBefore(ctx, &in.Incident, now); in.Returns == 0 && c.at.After(in.closed) {
 			in.Change, in.Rollout = c.phrases, c.rollout
 		}
 		in.closed, in.Until, in.worded = time.Time{}, time.Time{}, time.Time{}
