@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,47 +61,48 @@ func TestDrillConversation(t *testing.T) {
 		name := g.await("any one", "a", "b", "c")
 		g.by[name].manager.kill(t)
 		t.Logf("%s killed %s; %s leads", time.Now().Format(time.TimeOnly), name, g.await("one more failure", g.except(name)...))
-		time.Sleep(40 * time.Second)
+		time.Sleep(10 * time.Second)
 		g.by[name].runManager()
 		g.await("any one", "a", "b", "c")
 	}
-	var failing atomic.Int64 // of 20 requests
+	var backends []*drillBackend
+	respond := func(h http.HandlerFunc) {
+		for _, b := range backends {
+			b.set(h)
+		}
+	}
+	failure := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }
 	for _, group := range []string{"shop", "staging"} {
-		var calls atomic.Int64
 		s := newStage(a, scene{name: group})
 		b := s.backend()
-		b.set(func(w http.ResponseWriter, r *http.Request) {
-			if calls.Add(1)%20 < failing.Load() {
-				w.WriteHeader(http.StatusServiceUnavailable)
-			}
-			healthyResponse(w, r)
-		})
+		backends = append(backends, b)
 		s.node(drillConfig(drillEndpoint("/orders", b.URL)))
-		s.client("/orders", 30)
+		s.client("/orders", 10)
 		s.open()
 	}
 	g.by["b"].must("silence", "add", "group=staging", "--for", "1h", "--reason", "load test")
 	time.Sleep(time.Minute)
 
-	failing.Store(1)
+	respond(respondAfter(800 * time.Millisecond))
 	await(1, 0)
 	killLeader()
 	pager.UseUp(pagerduty.PerMinute)
-	failing.Store(20)
+	respond(failure)
 	await(2, 1)
 	_, id, _ := strings.Cut(pager.Events()[0].DedupKey, "/")
 	g.by["c"].must("incidents", "ack", id, "--note", "<!channel> on it")
 	await(2, 2)
 	killLeader()
-	failing.Store(0)
-	time.Sleep(90 * time.Second)
-	killLeader()
-	failing.Store(20) // the cause returns
+	respond(healthyResponse)
+	time.Sleep(time.Minute)
+	respond(failure) // the cause returns
 	time.Sleep(20 * time.Second)
-	failing.Store(0)
+	respond(healthyResponse)
+	time.Sleep(2 * time.Minute)
+	killLeader()
 	await(2, 2)
 	await(3, 3)
-	time.Sleep(30 * time.Second)
+	time.Sleep(10 * time.Second)
 	await(3, 3)
 
 	var events []string
