@@ -142,7 +142,7 @@ drill-incidents: ## Play incidents and healthy situations on real processes, and
 	@scripts/load ./e2e TestDrillIncidents
 
 .PHONY: drill-conversation
-drill-conversation: ## Kill three leaders during one incident, and count the messages to a chat and PagerDuty. It takes 18 minutes.
+drill-conversation: ## Kill three leaders during one incident, and count the messages to a chat and PagerDuty. It takes 16 minutes.
 	@scripts/load ./e2e TestDrillConversation
 
 .PHONY: score

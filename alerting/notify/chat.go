@@ -34,8 +34,9 @@ func (m message) lines() []chatLine {
 	shown := m.alerts[:min(len(m.alerts), maxChatAlerts)]
 	for i, e := range shown {
 		summary, since := short(e.Summary()), e.Since.UTC().Format(moment)
+		timed := alerting.IncidentOf(e.Alert) != "" // its sentence has its times, and its alert lags behind
 		if e.resolved() {
-			if alerting.IncidentOf(e.Alert) == "" { // an incident's sentence has its times, and its alert ends later
+			if !timed {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
 			}
 			lines = append(lines, chatLine{stateResolved, summary + " " + e.outcome(), e.Incident.ID})
@@ -44,7 +45,10 @@ func (m message) lines() []chatLine {
 		if e.step == stepEscalation {
 			summary = "Escalated: " + summary
 		}
-		lines = append(lines, chatLine{string(e.Severity()), fmt.Sprintf("%s (since %s)", summary, since), e.Incident.ID})
+		if !timed {
+			summary += " (since " + since + ")"
+		}
+		lines = append(lines, chatLine{string(e.Severity()), summary, e.Incident.ID})
 		description := e.Annotations["description"]
 		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
 		if description != "" && !follows {

@@ -151,10 +151,10 @@ func TestChatHearsOfOneCauseOnce(t *testing.T) {
 		threshold.Redundant = true
 
 		update(warning)
-		chat.want(t, 0, "*WARNING* Some fail."+since)
+		chat.want(t, 0, "*WARNING* Some fail.")
 		program.want(t, 0, "firing BinnacleIncidentWarning")
 		update(critical, warning)
-		chat.want(t, 0, "*CRITICAL* Escalated: All fail."+since)
+		chat.want(t, 0, "*CRITICAL* Escalated: All fail.")
 		program.want(t, 0, "firing BinnacleIncident")
 		update(critical, threshold)
 		chat.want(t, time.Minute)

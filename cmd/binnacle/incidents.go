@@ -120,7 +120,7 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 	}
 }
 
-// harm says in sentences whom an incident has harmed, and how often it has returned. It may be empty.
+// harm says in sentences whom an incident has harmed, how often it has returned, and what keeps it quiet. It may be empty.
 func harm(in *api.Incident) string {
 	var names []string
 	sentences := []string{in.Harm()}
@@ -132,6 +132,12 @@ func harm(in *api.Incident) string {
 	}
 	if in.Returns > 0 {
 		sentences = append(sentences, "The cause returned "+words.Agree(in.Returns, "once", words.Count(in.Returns, "time"))+".")
+	}
+	if in.Acknowledged != nil {
+		sentences = append(sentences, "Acknowledged by "+in.Acknowledged.By+".")
+	}
+	if len(in.SilencedBy) > 0 {
+		sentences = append(sentences, "Silenced by "+words.And(in.SilencedBy)+".")
 	}
 	return strings.TrimSpace(strings.Join(sentences, " "))
 }
