@@ -5,8 +5,6 @@ import (
 	"context"
 	"net/http"
 	"time"
-
-	"github.com/binnacle-project/binnacle"
 )
 
 // Alerts is the answer of GET /v1/alerts.
@@ -49,9 +47,9 @@ type AlertReceiver struct {
 	Name string `json:"name"`
 	// Host is the host of its URL. The rest of the URL is a secret.
 	Host string `json:"host"`
-	// Severity is the lowest that it gets, and Groups are those that it hears of. Empty means all.
-	Severity Severity         `json:"severity,omitempty"`
-	Groups   []binnacle.Group `json:"groups,omitempty"`
+	// Severity is the lowest that it gets, and Groups are those that it hears of, with commas. Empty means all.
+	Severity Severity `json:"severity,omitempty"`
+	Groups   string   `json:"groups,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.
 	Waiting      int       `json:"waiting"`
 	LastDelivery time.Time `json:"last_delivery,omitzero"`

@@ -15,12 +15,12 @@ import (
 // A filter says which conversations a receiver begins. The zero value admits all.
 type filter struct {
 	severity api.Severity
-	groups   []binnacle.Group
+	groups   []string
 }
 
 func (f filter) admits(e *entry) bool {
-	concerned := func(g binnacle.Group) bool {
-		return string(g) == e.Labels[binnacle.LabelGroup] || slices.Contains(e.Incident.Groups, g)
+	concerned := func(g string) bool {
+		return g == e.Labels[binnacle.LabelGroup] || slices.Contains(e.Incident.Groups, binnacle.Group(g))
 	}
 	return !alerting.Worse(f.severity, e.Severity()) && (f.groups == nil || slices.ContainsFunc(f.groups, concerned))
 }
@@ -64,7 +64,7 @@ func (s Settings) filters(targets []target) ([]filter, error) {
 			if err := binnacle.CheckName("group", group); err != nil {
 				return err
 			}
-			f.groups = append(f.groups, binnacle.Group(group))
+			f.groups = append(f.groups, group)
 		}
 		return nil
 	})

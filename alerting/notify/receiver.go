@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -90,7 +91,7 @@ func (r *receiver) update(firing []api.Alert) {
 }
 
 func (r *receiver) status() api.AlertReceiver {
-	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: r.filter.groups, Waiting: r.waiting()}
+	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: strings.Join(r.filter.groups, ","), Waiting: r.waiting()}
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host
 	}

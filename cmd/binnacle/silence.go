@@ -51,7 +51,7 @@ func newSilenceAdd(conn *connection) *cobra.Command {
 	var r api.SilenceRequest
 	var from, until string
 	cmd := &cobra.Command{
-		Use: "add MATCHER...", Short: "Keep receivers from hearing of some alerts and incidents for a time",
+		Use: "add MATCHER...", Short: "Keep receivers from hearing of some alerts and incidents for a time", Args: cobra.ArbitraryArgs,
 		Long: `Add silences what all matchers match. A matcher is NAME=VALUE, or has !=, =~ or !~ as in PromQL. NAME is
 a label of an alert, such as alertname or severity, or the incident_id, group, backend or node of an
 incident. The history goes on, and a receiver that has heard of a start still gets the end.`,

@@ -114,6 +114,9 @@ func (w *Watcher) resume(s stored, now time.Time) {
 		return
 	}
 	in := newIncident(r)
+	for _, key := range r.subjects() {
+		in.keys[key] = true
+	}
 	in.worded, in.past = now, harm{float64(r.Requests), map[string]float64{}}
 	for _, v := range r.WorstHit {
 		in.past.consumers[v.Digest] = float64(v.Requests)
@@ -130,6 +133,35 @@ func (w *Watcher) resume(s stored, now time.Time) {
 		g.causes, in.findings = append(g.causes, &c), append(in.findings, c.finding(g))
 	}
 	w.incidents = append(w.incidents, in)
+}
+
+// subjects returns those keys of its findings that a record still shows.
+func (r *record) subjects() []string {
+	_, first, _ := strings.Cut(strings.TrimPrefix(r.Key, keyPrefix), "/")
+	keys := []string{first}
+	if strings.HasPrefix(first, "backend/") && len(r.Backends) <= maxSeparate {
+		for _, b := range r.Backends {
+			keys = append(keys, "backend/"+string(b))
+		}
+	}
+	return keys
+}
+
+// agree gives incidents the keys under which the leader has stored them. A key follows from the
+// first symptom, which may differ between managers.
+func (w *Watcher) agree(open map[string]stored) {
+	for _, in := range w.incidents {
+		if _, ok := open[in.Key]; ok || !in.closed.IsZero() {
+			continue
+		}
+		for key, s := range open {
+			taken := slices.ContainsFunc(w.incidents, func(other *incident) bool { return other.Key == key })
+			if s.ofTraffic() && !taken && slices.ContainsFunc(s.subjects(), func(subject string) bool { return in.keys[subject] }) {
+				in.Key, in.Group, in.worst.Key, in.worst.Group = key, s.Group, key, s.Group
+				break
+			}
+		}
+	}
 }
 
 // end sets the end of an incident, and puts its sentence into the past.

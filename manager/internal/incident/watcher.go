@@ -200,6 +200,9 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) {
 
 	news := w.follow(ctx, now, findings)
 	news = w.followBurns(ctx, now) || news
+	if len(findings) > 0 {
+		w.agree(w.history.open())
+	}
 	if w.publish(); news {
 		select {
 		case w.news <- struct{}{}:
