@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"manager", "gateway", "demo"},
 	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
 	{"events"},
-	{"krakendfile", "internal/nodelog", "internal/topclients", "internal/findings", "internal/credentials", "internal/openapi", "internal/sparse", "internal/postmortem"},
+	{"krakendfile", "internal/nodelog", "internal/topclients", "internal/findings", "internal/credentials", "internal/openapi", "internal/sparse", "internal/postmortem", "internal/mirror"},
 	{"api", "state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
 	{""},         // the root package

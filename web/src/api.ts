@@ -100,10 +100,10 @@ export interface AlertReceiver {
   name: string;
   /** `host` is the host of its URL. The rest of the URL is a secret. */
   host: string;
-  /** `severity` is the lowest that it gets, and `groups` are those that it hears of. Empty means all. */
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
   severity?: Severity;
-  /** `severity` is the lowest that it gets, and `groups` are those that it hears of. Empty means all. */
-  groups?: string[];
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
+  groups?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
   last_delivery?: string;
