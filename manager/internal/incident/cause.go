@@ -315,7 +315,9 @@ func (c *cause) finding(g *group) finding {
 	for _, list := range [][]hit{f.endpoints, f.backends, f.nodes} {
 		slices.SortFunc(list, func(a, b hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.compare(b.subject)) })
 	}
-	f.backends = c.blamed(f.backends)
+	if f.backends = c.blamed(f.backends); len(f.nodes) >= len(g.senders) {
+		f.nodes = nil // none stands out
+	}
 	for p, part := range c.lockout.parts {
 		f.consumers[p.Subject.Consumer] = max(1, part*f.harmed)
 	}
