@@ -53,11 +53,10 @@ type archive struct {
 	// writing is held from the read of a record or a timeline to its write.
 	writing sync.Mutex
 
-	mu      sync.Mutex         // guards what follows; the records do not change
-	byID    map[string]*stored // all
-	byKey   map[string]*stored // the latest of each key
-	last    int                // the highest id
-	changed chan struct{}
+	mu    sync.Mutex         // guards what follows; the records do not change
+	byID  map[string]*stored // all
+	byKey map[string]*stored // the latest of each key
+	last  int                // the highest id
 }
 
 // apply takes changes of the control state.
@@ -70,7 +69,6 @@ func (a *archive) apply(ctx context.Context, changes []state.Change) error {
 	for _, c := range changes {
 		a.applyLocked(c)
 	}
-	a.wakeLocked()
 	return nil
 }
 
@@ -90,12 +88,6 @@ func (a *archive) replace(all []state.KV) {
 	for _, kv := range all {
 		a.applyLocked(state.Change{KV: kv})
 	}
-	a.wakeLocked()
-}
-
-func (a *archive) wakeLocked() {
-	close(a.changed)
-	a.changed = make(chan struct{})
 }
 
 // applyLocked skips a malformed record, because the history must not keep a manager from starting.

@@ -55,7 +55,7 @@ type Events interface {
 
 func newHistory(o *Options, habits *habits) *history {
 	return &history{
-		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), habits: habits, log: o.Log, changed: make(chan struct{})},
+		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), habits: habits, log: o.Log},
 		events:        o.Events,
 		trafficBudget: rate.NewLimiter(rate.Every(time.Minute), 4*maxOpen), lineBudget: rate.NewLimiter(rate.Every(2*time.Minute), maxLines),
 	}

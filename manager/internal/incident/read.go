@@ -51,13 +51,6 @@ func (w *Watcher) Get(id string) (api.Incident, bool) { return w.freshest(w.hist
 // Latest returns the latest incident with a key, among those that have an id.
 func (w *Watcher) Latest(key string) (api.Incident, bool) { return w.freshest(w.history.latest(key)) }
 
-// Changed returns a channel that is closed at the next change of a stored incident.
-func (w *Watcher) Changed() <-chan struct{} {
-	w.history.mu.Lock()
-	defer w.history.mu.Unlock()
-	return w.history.changed
-}
-
 // freshest returns a stored incident as the detector sees it, if it lasts. s may be nil.
 func (w *Watcher) freshest(s *stored) (api.Incident, bool) {
 	if s == nil {

@@ -275,7 +275,7 @@ func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
 		span := now.Sub(c.onset)
 		dispersion := t.dispersion(c.Requests, span+exportInterval)
 		if v := c.sum / dispersion; v >= max(alarmEvidence, evidence) && t.matters(c.ratio) && c.lasts(c.last.Sub(c.onset), e.usual, dispersion) &&
-			!t.hadLuck(c.ratio, span+exportInterval, dispersion) {
+			!t.hadLuck(c, span+exportInterval, dispersion) {
 			best, evidence = c, v
 		}
 	}
@@ -283,9 +283,11 @@ func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
 }
 
 // hadLuck reports whether a short history can have missed a share that is usual after all. It is only a
-// sample, and a few calm blocks do not rule out short outages. No such doubt extends to a sixth of the requests.
-func (t *tracker) hadLuck(r ratio, d time.Duration, dispersion float64) bool {
-	if t.Symptom.ofCall() {
+// sample, and a few calm blocks do not rule out short outages, unless the harm has been even for a minute.
+// No such doubt extends to a sixth of the requests.
+func (t *tracker) hadLuck(c *chart, d time.Duration, dispersion float64) bool {
+	r, mean := c.ratio, c.Harmed*float64(clumpTicks*tick)/float64(d)
+	if even := d >= time.Minute && c.peak <= min(c.Harmed/3.5, 3*mean); t.Symptom.ofCall() && !even {
 		dispersion = max(dispersion, inBlock(r.Requests, d)*0.06*math.Exp(-t.Usual.blocks()/10))
 	}
 	return r.share() < 1./6 && r.differs(t.Usual.Single.plus(ratio{20, 1}))/dispersion < alarmEvidence

@@ -113,6 +113,9 @@ func TestIncidentsAreNamed(t *testing.T) {
 		{"a partial failure", long, promise + exportInterval, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.2, noConnection))
 		}, `^About [123]\d % of requests to GET /e0 have failed`},
+		{"a few even failures after a short history", long, 2 * time.Minute, func(f *fleet) func() {
+			return failAll(f.manyRoutes(1, 30), f.share(0.05, noConnection))
+		}, `^About \d+ % of requests to GET /e0 have failed`},
 		{"half of the tokens have expired", blockLength, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
 		}, `^About [456]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
