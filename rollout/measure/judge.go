@@ -23,12 +23,15 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 		// The removed keys are meant to fail. The watch of consumers protects the others.
 		q.Intent = append(slices.Clone(q.Intent), string(reason.APIKeyInvalid))
 	}
-	if base == nil {
+	if base == nil && r.baseline == nil {
 		b, slow, err := r.readBaseline(ctx, q)
 		if err != nil {
 			return api.Verdict{}, nil, err
 		}
-		base, g.Slow = &b, slow
+		r.baseline, r.slow = &b, slow
+	}
+	if base == nil {
+		base, g.Slow = r.baseline, r.slow
 	}
 	hosts, err := r.ejectedHosts(ctx, q)
 	if err != nil {

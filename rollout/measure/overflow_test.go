@@ -33,7 +33,7 @@ func TestOverflowSeriesDoesNotReplaceTheTotal(t *testing.T) {
 		t.Errorf("quantiles: got %v, %v; want %v", got, err, want)
 	}
 	peaks, err := r.peakErrors(t.Context(), cohort, peakWindows[0], time.Now())
-	if err != nil || len(peaks) != 1 || peaks[0].All != 0.1 {
+	if err != nil || len(peaks) != 1 || peaks[0].All != 0.1 || peaks[0].Endpoints["GET /a"] != 0.2 {
 		t.Errorf("peakErrors: got %v, %v; want one peak of 0.1 for all traffic", peaks, err)
 	}
 }

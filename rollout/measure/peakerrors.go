@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -25,9 +27,25 @@ func peakErrorQuery(by, selector string, length, over time.Duration) string {
 		served(fmt.Sprintf(`%s!=%q`, binnacle.LabelOutcome, binnacle.Limited.String())), promDuration(over))
 }
 
+// routesWithErrors returns a regular expression for the routes that can have a peak within a window, or "".
+// Looking for one at each endpoint of a wide fleet takes longer than a gate may.
+func (r *Reader) routesWithErrors(ctx context.Context, s Cohort, window time.Duration, at time.Time) (string, error) {
+	failed := s.endpoints(fmt.Sprintf(",%s=%q", binnacle.LabelOutcome, binnacle.Error.String()))
+	v, err := r.t.Query(ctx, fmt.Sprintf("sum by (%s) (histogram_count(increase(%s[%s]))) > 0", labelRoute, failed, promDuration(window+peakWindows[len(peakWindows)-1])), at)
+	var routes []string
+	for _, x := range v {
+		routes = append(routes, regexp.QuoteMeta(x.Metric.Get(labelRoute)))
+	}
+	return strings.Join(routes, "|"), err
+}
+
 // peakErrors reads a cohort's peak error rates within the window that ends at the given
 // time.
 func (r *Reader) peakErrors(ctx context.Context, s Cohort, window time.Duration, at time.Time) ([]gate.Spell, error) {
+	routes, err := r.routesWithErrors(ctx, s, window, at)
+	if err != nil {
+		return nil, err
+	}
 	var out []gate.Spell
 	for _, length := range peakWindows {
 		if length > window {
@@ -35,8 +53,11 @@ func (r *Reader) peakErrors(ctx context.Context, s Cohort, window time.Duration,
 		}
 		w := gate.Spell{Seconds: length.Seconds(), Endpoints: map[string]float64{}}
 		total := peakErrorQuery("", s.longRange(), length, window)
-		byEndpoint := peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(""), length, window)
-		for _, expr := range []string{total, byEndpoint} {
+		queries := []string{total}
+		if routes != "" {
+			queries = append(queries, peakErrorQuery(fmt.Sprintf("by (%s, %s) ", labelMethod, labelRoute), s.endpoints(fmt.Sprintf(",%s=~%q", labelRoute, routes)), length, window))
+		}
+		for _, expr := range queries {
 			v, err := r.t.Query(ctx, expr, at)
 			if err != nil {
 				return nil, err

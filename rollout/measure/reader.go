@@ -39,6 +39,9 @@ type Sources interface {
 type Reader struct {
 	t         Telemetry
 	consumers *consumerBaseline
+	// baseline and its thresholds outlast a first verdict that runs out of time.
+	baseline *Baseline
+	slow     map[string][2]float64
 }
 
 // NewReader returns a Reader that queries t.
