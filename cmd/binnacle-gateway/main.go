@@ -171,6 +171,7 @@ func newCheck() *cobra.Command {
 	revision := cmd.Flags().Bool("revision", false, "validate standard input as a revision for other machines, without resolving their files and variables")
 	f := cmd.Flags()
 	f.BoolP("test-gin-routes", "t", false, "accepted for compatibility; routes are always checked")
+	f.StringP("indent", "i", "", "accepted for compatibility; the `TEXT` has no effect")
 	strict := f.BoolP("lint", "l", false, "treat warnings, such as unknown keys, as errors; advice stays a warning. If the program is called krakend, only mistakes are errors")
 	f.BoolVarP(strict, "lint-no-network", "n", false, "the same as --lint; no check uses the network")
 	debug := f.CountP("debug", "d", "list the endpoints that would be served")

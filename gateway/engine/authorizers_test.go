@@ -146,6 +146,7 @@ func TestFaultsOfReplacementsForPlugins(t *testing.T) {
 		`"auth/forward": {}`, `"auth/forward": null`, `"auth/forward": false`, `"auth/forward": {"url": "auth:80"}`,
 		`"auth/forward": {"url": "http://a", "cache_ttl": "5"}`, `"auth/forward": {"url": "http://a", "input_headers": ["*"]}`,
 		`"auth/introspection": {"url": "http://a", "propagate_claims": [["sub"]]}`, `"auth/introspection": {"url": "http://a", "scopes_matcher": "ALL"}`,
+		`"auth/introspection": {"url": "http://a", "scope": ["orders"]}`,
 		`"modifier/response-headers": {"add": {"A": ["b\nc"]}}`, `"modifier/response-headers": {"delete": ["content-length"]}`,
 	} {
 		if Check(t.Context(), conf(`{"endpoint": "/a", "extra_config": {`+block+`}, `+okBackend+`}`)) == nil {

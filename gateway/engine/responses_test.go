@@ -20,7 +20,7 @@ var longPage = strings.Repeat("<p>page</p>", 200)
 // newSite returns a folder, beside which there is a secret.
 func newSite(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "site")
-	for name, text := range map[string]string{"index.html": longPage, "data/a.json": `{"a": 1, "b": 2}`, ".env": "x", "../secret": "x", "paid/a": "x", "skipped/a": "x"} {
+	for name, text := range map[string]string{"index.html": longPage, "app/index.html": "x", "data/a.json": `{"a": 1, "b": 2}`, ".env": "x", "../secret": "x", "paid/a": "x", "skipped/a": "x"} {
 		name = filepath.Join(dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
@@ -42,7 +42,7 @@ func TestStaticFiles(t *testing.T) {
 		`{"endpoint": "/paid/*", "extra_config": {"auth/introspection": {"url": "http://127.0.0.1:10"}}, "backend": [{"url_pattern": "/", `+from("/paid"),
 		`{"endpoint": "/mock", "backend": [{"url_pattern": "/a.json", "allow": ["a"], `+from("/data")))
 	for _, prefix := range []string{"/s", "/b"} {
-		for target, status := range map[string]int{"/": 200, "/data/a.json": 200, "/data/": 403, "/none": 404, "/.env": 404, "/link": 404} {
+		for target, status := range map[string]int{"/": 200, "/app": 301, "/app/": 200, "/data/a.json": 200, "/data/": 403, "/none": 404, "/.env": 404, "/link": 404} {
 			expectStatus(t, e, status, prefix+target)
 		}
 	}

@@ -193,7 +193,7 @@ const (
 	Rewrites
 	// ForBrowsers marks the block that tells browsers which origins may read a response.
 	ForBrowsers
-	// Exclusive marks a check that no edition of KrakenD has. It is never ignored.
+	// Exclusive marks a check that no edition of KrakenD has. Neither it nor a key in it is ever ignored.
 	Exclusive
 )
 

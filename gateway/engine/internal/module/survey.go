@@ -239,6 +239,8 @@ type unreadJudge struct {
 // JudgeKey implements krakendfile.KeyJudge.
 func (j unreadJudge) JudgeKey(path, key string, value any) bool {
 	switch u := j.row.FindUnread(key); {
+	case u == nil && j.row.Is(Exclusive) && !krakendfile.IsComment(key):
+		j.file.Fault(krakendfile.StageSchema, path, "%q has no such key, and ignoring it could drop a check; correct or remove it: found %q", krakendfile.Known(j.row.Name), key)
 	case u == nil:
 		return false
 	case u.Support == Ignored:

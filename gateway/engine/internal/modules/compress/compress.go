@@ -41,7 +41,7 @@ var (
 
 func check(s *module.Survey, path string, l module.Level, block any) {
 	if _, ok := block.(bool); !ok && l == module.AtService {
-		s.Warn(path, "responses are not compressed, because @compress is neither true nor false")
+		s.Mistake(path, "responses are not compressed, because @compress is neither true nor false")
 	}
 }
 

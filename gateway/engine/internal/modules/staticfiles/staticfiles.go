@@ -11,14 +11,16 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
-const serverName, backendName = "server/static-filesystem", "backend/static-filesystem"
+const serverName, backendName, clientName = "server/static-filesystem", "backend/static-filesystem", "backend/http/client"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -66,7 +68,10 @@ func Root(remote *config.Backend) string {
 func setUp(env *module.Env) {
 	for _, e := range env.Config.Endpoints {
 		for _, remote := range e.Backend {
-			replaceHost(env, remote)
+			// Browsers must see the redirect of a folder, or its relative links break.
+			if replaceHost(env, remote); Root(remote) != "" && routing.TakesRest(e) && remote.Encoding == encoding.NOOP && remote.ExtraConfig[clientName] == nil {
+				remote.ExtraConfig[clientName] = map[string]any{"no_redirect": true}
+			}
 		}
 	}
 }
