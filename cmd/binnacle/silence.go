@@ -84,7 +84,7 @@ incident. The history goes on, and a receiver that has heard of a start still ge
 	return cmd
 }
 
-var matcherForm = regexp.MustCompile(`^(\w+)(=~|!~|!=|=)(.*)$`)
+var matcherForm = regexp.MustCompile(`^(\w+)(=~|!~|!=|=)([^=].*|)$`)
 
 func parseMatchers(args []string) (list []api.Matcher, err error) {
 	for _, arg := range args {

@@ -65,7 +65,8 @@ func (s Sources) chart(ctx context.Context, in *api.Incident, end time.Time) (*a
 	}
 	step := (end.Sub(start) / maxPoints).Truncate(tally.Step) + tally.Step
 	window := max(step, 3*tally.Step)
-	rate := func(series string) string { return fmt.Sprintf("sum(rate(%s[%ds]))", series, window/time.Second) }
+	// The extra second includes the sample at the start. Extrapolating to it would show a dip wherever a series begins.
+	rate := func(series string) string { return fmt.Sprintf("sum(rate(%s[%ds]))", series, window/time.Second+1) }
 	scope, requests, failures := selectors(in)
 
 	points := map[int64]api.IncidentPoint{}

@@ -282,7 +282,7 @@ type victim struct {
 
 func (h harm) worstHit() (list []victim) {
 	for digest, n := range h.consumers {
-		list = append(list, victim{digest, uint64(n + 0.5)})
+		list = append(list, victim{digest, uint64(min(n, h.requests) + 0.5)})
 	}
 	slices.SortFunc(list, func(a, b victim) int {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Digest, b.Digest))

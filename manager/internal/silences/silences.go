@@ -108,6 +108,11 @@ func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string)
 	if err != nil {
 		return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
+	for _, m := range created.Matchers {
+		if _, ok := s.o.History.Get(m.Value); !ok && m.Name == LabelIncidentID && m.Op == "=" { // it would silence a later incident
+			return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "there is no incident %.40q; `binnacle incidents` lists their ids", m.Value)
+		}
+	}
 	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
 
 	s.mu.Lock()

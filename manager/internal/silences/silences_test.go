@@ -80,9 +80,9 @@ func request(matchers string) api.SilenceRequest {
 
 func TestMatching(t *testing.T) {
 	alert := api.Alert{Labels: map[string]string{"severity": "warning", "group": "test"}}
-	in := api.Incident{ID: "7", Groups: []binnacle.Group{"test", "shop"}, Backends: []binnacle.BackendID{"db:80"}, Nodes: []binnacle.NodeID{"1"}}
+	in := api.Incident{ID: "1", Groups: []binnacle.Group{"test", "shop"}, Backends: []binnacle.BackendID{"db:80"}, Nodes: []binnacle.NodeID{"1"}}
 	for matchers, want := range map[string]bool{
-		"group = test": false, "group =~ test|shop": true, "cluster = prod, group != shop": false, "incident_id = 7": true,
+		"group = test": false, "group =~ test|shop": true, "cluster = prod, group != shop": false, "incident_id = 1": true,
 		"backend = db:80, node = gw-1": true, "backend =~ db": false, "cluster = prod, severity !~ crit.*": true, "other = x": false,
 	} {
 		withStore(t, func(t *testing.T, open func() *Store) {
@@ -105,7 +105,7 @@ func TestRefusalsAndBounds(t *testing.T) {
 	withStore(t, func(t *testing.T, open func() *Store) {
 		s, good := open(), request("a = b")
 		for _, r := range []api.SilenceRequest{
-			request("a =~ ("), request("a == b"), request("a-b = c"), request("a != b"), {Duration: "1h", Reason: "x"},
+			request("a =~ ("), request("a == b"), request("a-b = c"), request("a != b"), request("incident_id = 9"), {Duration: "1h", Reason: "x"},
 			{Matchers: good.Matchers, Duration: "1h", Reason: " "}, {Matchers: good.Matchers, Reason: "x"},
 			{Matchers: good.Matchers, Duration: "400d", Reason: "x"}, {Matchers: good.Matchers, EndsAt: time.Now(), Reason: "x"},
 		} {
