@@ -103,7 +103,8 @@ func (r *receiver) due() (due []notice, soon bool) {
 				delete(r.queue, key)
 			}
 		case takesOver && (next == stepEnd || e.Closed):
-		case next == stepStart && ro.leads && r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
+		case next == stepStart && (ro.leads || ro.cutOff.IsZero() && alerting.IncidentOf(e.Alert) != "") &&
+			r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
 			soon = true
 		default:
 			due = append(due, notice{*found, next})
