@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/tally"
 	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/manager/internal/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/requests"
 )
@@ -27,6 +28,13 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		},
 		Requests: func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 			return requests.Find(ctx, m.traceStore(), q)
+		},
+		Endpoints: func(ctx context.Context, g binnacle.Group, n binnacle.Revision) ([]api.Endpoint, error) {
+			_, config, err := m.rollout.Revision(ctx, g, n)
+			if err != nil {
+				return nil, err
+			}
+			return endpoints.Summaries(config)
 		},
 		Rollouts: m.rollout.Rollouts, Budgets: m.objectives,
 		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later

@@ -41,6 +41,7 @@ type fleet struct {
 	rollouts []api.Rollout
 	dir      string
 	revision binnacle.Revision
+	declared []api.Endpoint
 
 	watcher *Watcher
 	started time.Time
@@ -112,7 +113,10 @@ func (f *fleet) restart() {
 	}
 	w, err := open(f.t.Context(), f.now, Options{
 		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store,
-		Node:     func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
+		Node: func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
+		Endpoints: func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error) {
+			return f.declared, nil
+		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
 		Ready: func() bool { return true }, Leads: func() bool { return !f.follows }, CutOff: func() bool { return f.cutOff }, Alert: func() {}, Budgets: &f.budgets,
@@ -166,6 +170,9 @@ func (f *fleet) second() {
 		return
 	}
 	f.watcher.detect(f.t.Context(), f.now)
+	if err := f.watcher.readEndpoints(f.t.Context()); err != nil {
+		f.t.Fatal(err)
+	}
 	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil {
 		f.t.Fatal(err)
 	}

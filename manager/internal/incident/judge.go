@@ -51,6 +51,9 @@ type group struct {
 	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
 	revision, newest  binnacle.Revision
 	revised, compared time.Time
+	// declared has the endpoints of the revision declaredBy.
+	declared   map[subject]bool
+	declaredBy binnacle.Revision
 }
 
 // A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.

@@ -1,9 +1,44 @@
 package incident
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
+
+// readEndpoints gives each group the endpoints of its latest revision. Each revision is read once.
+func (w *Watcher) readEndpoints(ctx context.Context) (err error) {
+	due := map[*group]binnacle.Revision{}
+	w.mu.Lock()
+	for _, g := range w.judge.groups {
+		if g.revision != g.declaredBy && g.revision != 0 && !g.revised.IsZero() {
+			due[g] = g.revision
+		}
+	}
+	w.mu.Unlock()
+	for g, revision := range due {
+		list, readErr := w.o.Endpoints(ctx, g.Subject.Group, revision)
+		declared := map[subject]bool{}
+		for _, e := range list {
+			declared[subject{Group: g.Subject.Group, Method: e.Method, Route: e.Path}] = true
+		}
+		w.mu.Lock()
+		g.declared, g.declaredBy, err = declared, revision, errors.Join(err, readErr)
+		w.mu.Unlock()
+	}
+	return err
+}
+
+// lacks reports whether the latest revision may be without an endpoint. It allows some time for reading that.
+func (g *group) lacks(endpoint subject, now time.Time) bool {
+	if g.declaredBy == g.revision {
+		return !g.declared[endpoint]
+	}
+	return now.Sub(g.revised) >= exportInterval
+}
 
 // compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers
 // and clumps of failures do not choose a revision, and rollouts are few. So this takes less evidence than an alarm.

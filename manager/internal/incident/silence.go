@@ -44,7 +44,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 			consumers = append(consumers, p)
 		}
 	}
-	j.findReplaced(g, slices.DeleteFunc(slices.Clone(endpoints), func(p *profile) bool { return !g.mayHaveRemoved(p) }), now)
+	j.findReplaced(g, slices.DeleteFunc(slices.Clone(endpoints), func(p *profile) bool { return !g.mayHaveRemoved(p, now) }), now)
 	if len(consumers) <= maxLockedOut {
 		j.findReplaced(g, consumers, now)
 	}
@@ -76,10 +76,10 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 }
 
 // mayHaveRemoved reports whether an endpoint's requests can have stopped because its route is gone. Where
-// routes come from revisions, that takes a new one at that time.
-func (g *group) mayHaveRemoved(p *profile) bool {
+// routes come from revisions, that takes a new one at that time, which lacks it.
+func (g *group) mayHaveRemoved(p *profile, now time.Time) bool {
 	if f := &p.Volume.fall; g.revision != 0 {
-		return g.revised.After(f.onset) || f.beganAbout(g.revised)
+		return g.lacks(p.Subject, now) && (g.revised.After(f.onset) || f.beganAbout(g.revised))
 	}
 	return !g.isPassing(p)
 }

@@ -361,6 +361,15 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 		}},
 		{"a job that ends as a scanner begins", 8 * time.Minute, jobThenScanner(0)},
 		{"the same some minutes after a rollout", 8 * time.Minute, jobThenScanner(1)},
+		{"the same during a rollout that keeps its route", 8 * time.Minute, func(f *fleet) func(time.Duration) {
+			each := jobThenScanner(1)(f)
+			f.declared = []api.Endpoint{{Method: "GET", Path: "/export"}}
+			return func(age time.Duration) {
+				if each(age); age == 6*time.Minute+20*time.Second {
+					f.revision++
+				}
+			}
+		}},
 		{"a scanner soon after the start", 2 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.route("/a", 2)
 			login := f.route("/a", 0)

@@ -40,6 +40,8 @@ type Options struct {
 	Erased func(name string, at time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	// Endpoints lists those of a revision.
+	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
 	// Budgets tells which objectives burn fast.
 	Budgets Budgets
 
@@ -132,6 +134,11 @@ func (w *Watcher) Run(ctx context.Context) error {
 		w.every(ctx, recordEvery, w.news, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
 	})
 	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.save) })
+	if w.o.Endpoints != nil {
+		wg.Go(func() {
+			w.every(ctx, tick, nil, "the endpoints of a revision are not known", func(time.Time) error { return w.readEndpoints(ctx) })
+		})
+	}
 	if w.o.Requests != nil {
 		wg.Go(func() {
 			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })

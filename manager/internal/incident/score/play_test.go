@@ -77,6 +77,14 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 		Node: func(id binnacle.NodeID) (incident.Node, bool) {
 			return incident.Node{Name: string(id), Group: fleet.Group}, true
 		},
+		Endpoints: func(_ context.Context, _ binnacle.Group, revision binnacle.Revision) (list []api.Endpoint, _ error) {
+			for _, e := range w.Endpoints {
+				if !slices.ContainsFunc(w.faults, func(f *fault) bool { return f.revision == revision && f.endpoint == e }) {
+					list = append(list, api.Endpoint{Method: e.Method, Path: e.Route})
+				}
+			}
+			return list, nil
+		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return w.recentRollouts(), nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
 		Secret: []byte("score"), Erased: func(string, time.Time) bool { return false },
