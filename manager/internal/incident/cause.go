@@ -84,7 +84,8 @@ func (c *cause) count(p *report, r *row) {
 		return
 	}
 	selected, harmed := c.Place.selects(p, r)
-	if !selected {
+	// A bot's rejections must not make an outage look partial.
+	if s := r.symptom; !selected || s != nil && s != c.symptom && (c.Symptom.ofCall() && s.ofCredentials() && r.backend == nil || r.ofStrangers()) {
 		return
 	}
 	add := ratio{Requests: r.n}

@@ -92,7 +92,8 @@ func (r *record) replaces(old *record) bool {
 	}
 	milder := old.Size.Share > r.Size.Share+0.15 || old.Size.Seconds > 1.25*r.Size.Seconds
 	moved := r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
-	return !milder && (r.Size.exceeds(old.Size) || moved) || moved && r.Size.Endpoints > old.Size.Endpoints
+	spread := len(old.Causes) > 0 && old.Causes[0].Place.Consumer != "" && r.ConsumerCount > 2*old.ConsumerCount
+	return spread || !milder && (r.Size.exceeds(old.Size) || moved) || moved && r.Size.Endpoints > old.Size.Endpoints
 }
 
 // takeCounts copies the figures that only grow.

@@ -178,6 +178,10 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.hold(0, 80*time.Second)
 			return func() { users.fail = denied }
 		}, `^All requests to GET /login have been rejected since 10:01: status 401 from backend orders:80\.`},
+		{"a dead backend beside a bot", long, promise + exportInterval, func(f *fleet) func() {
+			f.route("/e0", 15).fail = f.share(1, tokenMissing)
+			return failAll(f.manyRoutes(1, 4), f.share(1, noConnection))
+		}, `^All requests to GET /e0 have failed`},
 		{"empty responses", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, failure{empty: true}))
 		}, `^All requests to GET /e0 have had empty responses since`},
