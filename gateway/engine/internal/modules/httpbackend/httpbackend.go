@@ -81,6 +81,13 @@ func RedirectPolicy(env *module.Env, remote *config.Backend) func(*http.Request,
 	return routing.KeepRedirect
 }
 
+// PassRedirects sets no_redirect for a backend that has no settings for its client.
+func PassRedirects(remote *config.Backend) {
+	if remote.ExtraConfig[clientName] == nil {
+		remote.ExtraConfig[clientName] = map[string]any{"no_redirect": true}
+	}
+}
+
 // KeepsBodies reports whether Lura copies a request's body, to send it again after a redirect.
 func KeepsBodies(remote *config.Backend) bool {
 	block, _ := remote.ExtraConfig[clientName].(map[string]any)

@@ -14,13 +14,14 @@ import (
 	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/reason"
 )
 
-const serverName, backendName, clientName = "server/static-filesystem", "backend/static-filesystem", "backend/http/client"
+const serverName, backendName = "server/static-filesystem", "backend/static-filesystem"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -69,8 +70,8 @@ func setUp(env *module.Env) {
 	for _, e := range env.Config.Endpoints {
 		for _, remote := range e.Backend {
 			// Browsers must see the redirect of a folder, or its relative links break.
-			if replaceHost(env, remote); Root(remote) != "" && routing.TakesRest(e) && remote.Encoding == encoding.NOOP && remote.ExtraConfig[clientName] == nil {
-				remote.ExtraConfig[clientName] = map[string]any{"no_redirect": true}
+			if replaceHost(env, remote); Root(remote) != "" && routing.TakesRest(e) && remote.Encoding == encoding.NOOP {
+				httpbackend.PassRedirects(remote)
 			}
 		}
 	}
