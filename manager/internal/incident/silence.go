@@ -262,6 +262,8 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	share := 1 - min(1, c.recent.Requests/max(c.recentSeconds, 1)/c.Rate)
 	if share >= c.Share-0.15 {
 		c.until, c.Share = now, max(c.Share, share)
+	} else if c.Symptom.Class == missing && share >= 0.5 && now.Sub(c.until) > blockLength { // only a part is back
+		c.until, c.Share = now, share
 	}
 	c.assessSilence(g)
 	if c.Symptom.Class != missing {
