@@ -108,6 +108,10 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"GET /v1/groups/default/api-keys": filled[api.APIKeys](), "POST /v1/groups/default/api-keys": filled[api.CreatedAPIKey](),
 		"/v1/groups/default/api-keys/revoke": filled[api.CredentialChange](),
 		"/v1/alerts":                         filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
+		"GET /v1/silences":   list[api.Silence](),
+		"POST /v1/silences":  filled[api.Silence](),
+		"/v1/objectives":     list[api.Objective](),
+		"/v1/incidents/{id}": filled[api.IncidentDetail](),
 		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
 		"/jaeger/api/services": services, "/jaeger/api/services/{s}/operations": services, "/prometheus/api/v1/{kind}": series,
 	} {
@@ -139,11 +143,12 @@ func TestTextStaysText(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What stands for the arguments in a command's line of use.
-	arguments := map[string]string{"FILE": file, "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events"}
+	arguments := map[string]string{"FILE": file, "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events", "MATCHER...": "a=b"}
 	flags := map[string][]string{
 		"binnacle top": {"-n", "1"}, "binnacle config show": {"1"}, "binnacle license simulate": {"--expire-in", "1h"},
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
 		"binnacle endpoint add": {"--backend", "http://a/b"}, "binnacle endpoint set": {"--timeout", "1s"},
+		"binnacle silence add":    {"--for", "1h", "--reason", wicked},
 		"binnacle login sso":      {"--device"},
 		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},
 		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
