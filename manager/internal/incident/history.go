@@ -33,6 +33,8 @@ const (
 	startGrace = 2 * time.Minute
 	// renewEvery is how often a lasting incident is recorded again, with its counts.
 	renewEvery = 6 * time.Hour
+	// countEvery is how often counts that have grown by a twentieth are stored, so that a restart keeps them.
+	countEvery = 15 * time.Second
 	// maxText bounds a text from outside in a record.
 	maxText = 1000
 )
@@ -61,7 +63,7 @@ func newHistory(o *Options, habits *habits) *history {
 	}
 }
 
-// An entry is a record to store, with the kind of its event.
+// An entry is a record to store, with the kind of its event. New counts have none.
 type entry struct {
 	kind string
 	record
@@ -97,6 +99,9 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		case now.Sub(old.Written) >= renewEvery:
 			old.takeCounts(&r)
 			entries = append(entries, entry{events.IncidentUpdated, old.record})
+		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20:
+			old.takeCounts(&r)
+			entries = append(entries, entry{record: old.record})
 		}
 		present[r.Key] = true
 	}
@@ -109,19 +114,22 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 	return entries
 }
 
-// write stores the entries that the budgets allow. Ends need none. It returns how many it left out.
+// write stores the entries that the budgets allow. Ends and counts need none. It returns how many it left out.
 func (h *history) write(ctx context.Context, now time.Time, entries []entry) (skipped int, err error) {
 	for _, e := range entries {
 		budget := h.lineBudget
 		if e.ofTraffic() {
 			budget = h.trafficBudget
 		}
-		if e.kind != events.IncidentEnded && !budget.AllowN(now, 1) {
+		if e.kind != events.IncidentEnded && e.kind != "" && !budget.AllowN(now, 1) {
 			skipped++
 			continue
 		}
 		if err := h.record(ctx, &e.record, now); err != nil {
 			return skipped, err
+		}
+		if e.kind == "" {
+			continue
 		}
 		data, err := json.Marshal(e.record)
 		if err != nil {

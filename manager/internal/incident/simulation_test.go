@@ -476,6 +476,19 @@ func TestOutageIsRecordedOnce(t *testing.T) {
 	})
 }
 
+func TestCountOutlastsARestartWithoutTraffic(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	r := f.route("/a", 5)
+	r.fail = f.share(1, noConnection)
+	f.run(5 * time.Minute)
+	before := f.history()[0].Requests
+	r.rate = 0
+	f.restart()
+	if f.run(tick); f.history()[0].Requests < before*9/10 {
+		t.Errorf("got %d requests; want about %d", f.history()[0].Requests, before)
+	}
+}
+
 func TestIncidentEndsBesideAScanner(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		f.route("/ok", 10).fail = f.share(0.05, tokenMissing)
