@@ -385,7 +385,10 @@ func TestNginx(t *testing.T) {
 		conf["listen_ip"], conf["port"] = fmt.Sprintf("127.0.1.%d", i+1), port
 		b.addNode(name, conf)
 	}
-	b.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive, "gw-3": api.Alive})
+	// A node is alive before it is listed, and nginx keeps its first answer for up to two seconds.
+	for _, n := range b.nodes {
+		testkit.WaitFor(t, n.name+" is discovered", func() error { return b.discovered(n, true) })
+	}
 	dir := t.TempDir()
 	file := filepath.Join(dir, "nginx.conf")
 	conf := documented(t, "nginx", "10.0.0.5:53535", b.dns, "listen 8000", "listen "+b.front, ":8080", fmt.Sprintf(":%d", port), "http {", "http {\n    access_log off;")
