@@ -274,7 +274,7 @@ load-replication: ## Three managers: one killed for a minute, one paused; PromQL
 	@scripts/load ./e2e TestTelemetryOfAGroup
 
 .PHONY: bench-scaling
-bench-scaling: binaries ## A node's bytes for a remote engine and its control writes, for docs/sizing.md; needs Chromium.
+bench-scaling: binaries ## A node's bytes for a remote engine and its control writes, for docs/reference/sizing.md; needs Chromium.
 	$(GO) run ./bench enrolled -nodes 50 -for 10m -only '^binnacle remote$$' $(BENCH_ARGS)
 	@scripts/load ./e2e TestControlWrites
 

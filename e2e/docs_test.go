@@ -19,7 +19,7 @@ import (
 
 // runDocs are the documents whose commands are run, in this order, against a
 // cluster. In all others commands and flags are only checked.
-var runDocs = []string{"README.md", "docs/try-it.md", "docs/join.md", "docs/operations.md", "docs/access.md", "docs/monitoring.md", "docs/incidents.md", "docs/playbooks.md", "docs/grafana.md"}
+var runDocs = []string{"README.md", "docs/guide/try-it.md", "docs/guide/join.md", "docs/reference/operations.md", "docs/reference/access.md", "docs/reference/monitoring.md", "docs/reference/incidents.md", "docs/reference/playbooks.md", "docs/reference/grafana.md"}
 
 // command is one line of a fenced block of type sh.
 type command struct {

@@ -26,7 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// TestManagerGroup runs the drills of docs/manager-group.md one after another, under
+// TestManagerGroup runs the drills of docs/reference/manager-group.md one after another, under
 // traffic.
 func TestManagerGroup(t *testing.T) {
 	testkit.Parallel(t)

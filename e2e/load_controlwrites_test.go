@@ -12,7 +12,7 @@ import (
 )
 
 // TestControlWrites prints the writes to the control state that a fleet causes,
-// for docs/sizing.md.
+// for docs/reference/sizing.md.
 func TestControlWrites(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("a measurement: make bench-scaling")

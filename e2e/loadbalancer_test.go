@@ -24,21 +24,21 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
-// The load balancers of docs/load-balancing.md, real ones, with the very
+// The load balancers of docs/reference/load-balancing.md, real ones, with the very
 // configurations that stand there, in front of three real gateways under load.
 
 // documented returns the fenced block of that language in the page, with the
 // replacements made; each must be needed.
 func documented(t *testing.T, language string, replace ...string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/load-balancing.md")
+	page, err := os.ReadFile("../docs/reference/load-balancing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, block, ok := strings.Cut(string(page), "```"+language+"\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !ok || !closed {
-		t.Fatalf("docs/load-balancing.md has no block of %s", language)
+		t.Fatalf("docs/reference/load-balancing.md has no block of %s", language)
 	}
 	for i := 0; i < len(replace); i += 2 {
 		if !strings.Contains(block, replace[i]) {

@@ -58,7 +58,7 @@ func stockRuntime(g *grid) {
 		for _, l := range lines {
 			targets = append(targets, byGateway(l.stock, `job="krakend-runtime",instance=~"$instance"`, l.legend))
 		}
-		g.add(series(title, description, unit, false, targets...).optional("Needs the scrape job krakend-runtime; see docs/grafana.md."), 8, 9)
+		g.add(series(title, description, unit, false, targets...).optional("Needs the scrape job krakend-runtime; see docs/reference/grafana.md."), 8, 9)
 	}
 	g.fold("Go runtime")
 	add("CPU", "Cores that the gateway uses.", "suffix:cores", runtimeLine{stock: rateOf("process_cpu_seconds_total")})

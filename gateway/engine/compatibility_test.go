@@ -24,12 +24,12 @@ var update = flag.Bool("update", false, "rewrite the files that are generated fr
 
 // The generated files are those of the table.
 func TestReference(t *testing.T) {
-	page, err := os.ReadFile("../../docs/compatibility.md")
+	page, err := os.ReadFile("../../docs/reference/compatibility.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for file, want := range map[string][]byte{
-		"docs/compatibility.md":                describe.Compatibility(page),
+		"docs/reference/compatibility.md":                describe.Compatibility(page),
 		"api/configschema/krakend.schema.json": describe.Schema(),
 		"internal/blocks/blocks.json":          describe.Blocks(),
 		"docs/reference/own-keys.md":           describe.OwnKeys(),
@@ -119,7 +119,7 @@ func TestNamespaceRows(t *testing.T) {
 			t.Errorf("%s: no level", n.Name)
 		}
 		if n.Support == module.Supported && n.Preview == 0 {
-			t.Errorf("%s: decide what a preview does with it, and add it to docs/preview.md", n.Name)
+			t.Errorf("%s: decide what a preview does with it, and add it to docs/reference/preview.md", n.Name)
 		}
 		if shape := reflect.TypeOf(n.Shape); shape != nil && shape.Kind() == reflect.Struct {
 			for _, f := range krakendfile.Fields(shape, false) {

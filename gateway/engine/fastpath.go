@@ -26,7 +26,7 @@ import (
 
 // The fast path is Lura's own stack with its costly parts replaced: the call of a
 // backend (fastCall), the transport (package direct), the decoder and the render
-// (package rawjson). This file decides which endpoints get them. See docs/fast-path.md.
+// (package rawjson). This file decides which endpoints get them. See docs/reference/fast-path.md.
 
 // What an endpoint and its backends may have on the fast path, beside blocks that are module.Fast.
 // Nothing listed here reads the values of an answer. Whatever Lura or the engine learn later takes the

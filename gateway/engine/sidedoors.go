@@ -28,7 +28,7 @@ import (
 //   - The path is another spelling of a narrower endpoint, as /Admin/users/ or /admin;a/users.
 //   - A parameter, a wildcard or the catch-all would make the backend call of an endpoint with checks.
 //
-// This file refuses both. See docs/routes.md.
+// This file refuses both. See docs/reference/routes.md.
 
 // door is one way to a backend: the route of an endpoint, or a call that it makes.
 type door struct {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestManualListsAll(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reasons.md")
+	page, err := os.ReadFile("../../docs/reference/reasons.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,6 +19,6 @@ func TestManualListsAll(t *testing.T) {
 		want = append(want, fmt.Sprintf("| `%s` | %s | %s |", d.Reason, d.Kind, d.Text))
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("the table in docs/reasons.md:\ngot  %q\nwant %q", got, want)
+		t.Errorf("the table in docs/reference/reasons.md:\ngot  %q\nwant %q", got, want)
 	}
 }

@@ -163,12 +163,12 @@ Made from the code and each package's ` + "`metrics.txt`" + ` by ` + "`make refe
 Those of the manager are served at ` + "`/metrics`" + ` and copied into its own store every 15 s as ` + "`job=\"binnacle-manager\"`" + `. Those of the agent
 (` + "`binnacle_agent_…`" + `, ` + "`binnacle_gossip_…`" + `) and of the gateway come with the node's telemetry as ` + "`job=\"binnacle-agent\"`" + ` and ` + "`job=\"binnacle-gateway\"`" + `, with the
 node's id as ` + "`instance`" + `. Beside them stand the usual ` + "`go_…`" + ` and ` + "`process_…`" + ` metrics of each process.
-The [built-in rules](../alerts.md) cover those that say "Alert". [Histograms](../monitoring.md#histograms) come in two forms.
-The values of labels are explained with the [reasons](../reasons.md) and the [kinds of events](events.md).
+The [built-in rules](alerts.md) cover those that say "Alert". [Histograms](monitoring.md#histograms) come in two forms.
+The values of labels are explained with the [reasons](reasons.md) and the [kinds of events](events.md).
 
 ## Traffic
 
-Roll-ups that the manager writes from all that nodes send; cumulative native histograms of seconds, and counters. Each can have the label [late](../telemetry.md#late-telemetry). Count with ` + "`histogram_count(rate(…))`" + `, take
+Roll-ups that the manager writes from all that nodes send; cumulative native histograms of seconds, and counters. Each can have the label [late](telemetry.md#late-telemetry). Count with ` + "`histogram_count(rate(…))`" + `, take
 quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outcome`" + ` is ok, client_error, error or limited.
 
 | series | labels |
@@ -209,32 +209,32 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 	testkit.Golden(t, "manager/internal/exposition/own.txt", help.String(), *update)
 }
 
-// TestLossesAreListed holds the table of docs/monitoring.md of what can happen to
+// TestLossesAreListed holds the table of docs/reference/monitoring.md of what can happen to
 // telemetry against the metrics that there are: it names none that is gone, and
 // none that tells of a loss, a refusal, a wait or a queue is missing.
 func TestLossesAreListed(t *testing.T) {
-	text, err := os.ReadFile("docs/monitoring.md")
+	text, err := os.ReadFile("docs/reference/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "## Where telemetry can be lost")
 	section, _, _ = strings.Cut(section, "\n## ")
 	if !found {
-		t.Fatal("docs/monitoring.md has no section on where telemetry can be lost")
+		t.Fatal("docs/reference/monitoring.md has no section on where telemetry can be lost")
 	}
 	metrics, _ := metricsInCode(t)
 	listed := map[string]bool{}
 	for _, name := range regexp.MustCompile("binnacle_[a-z_]+").FindAllString(section, -1) {
 		listed[name] = true
 		if _, ok := metrics[name]; !ok {
-			t.Errorf("docs/monitoring.md names %s, which is no metric", name)
+			t.Errorf("docs/reference/monitoring.md names %s, which is no metric", name)
 		}
 	}
 	about := regexp.MustCompile(`^binnacle_(otlp|metrics|traces|activity|forward|events|own|agent_relay|agent_spool)_`)
 	tells := regexp.MustCompile(`refused|reject|dropped|lost|fail|error|damaged|quarantined|corrupt|truncated|invalid|late|gap|ignored|busy|wait|queue|retries|read_only|undecided|early`)
 	for name := range metrics {
 		if about.MatchString(name) && tells.MatchString(name) && !listed[name] {
-			t.Errorf("docs/monitoring.md does not say where %s belongs", name)
+			t.Errorf("docs/reference/monitoring.md does not say where %s belongs", name)
 		}
 	}
 }

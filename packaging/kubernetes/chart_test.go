@@ -253,7 +253,7 @@ func TestManifests(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := "# Rendered from the chart by `make manifests`. docs/kubernetes.md explains its use.\n" + strings.Join(documents, "---\n")
+		want := "# Rendered from the chart by `make manifests`. docs/reference/kubernetes.md explains its use.\n" + strings.Join(documents, "---\n")
 		if *update {
 			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 				t.Fatal(err)

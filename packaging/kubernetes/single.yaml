@@ -1,4 +1,4 @@
-# Rendered from the chart by `make manifests`. docs/kubernetes.md explains its use.
+# Rendered from the chart by `make manifests`. docs/reference/kubernetes.md explains its use.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -87,7 +87,7 @@ func (r *release) writeNotes() error {
 		}
 		docs := homepage + "/blob/" + r.commit + "/docs/"
 		return r.create(notesFile, func(w io.Writer) error {
-			_, err := fmt.Fprintf(w, "# Binnacle %s\n\nBuilt from commit %s. See [how to install and upgrade](%sinstall.md).\n\n%s\n",
+			_, err := fmt.Fprintf(w, "# Binnacle %s\n\nBuilt from commit %s. See [how to install and upgrade](%stasks/install.md).\n\n%s\n",
 				r.version, r.commit, docs, strings.ReplaceAll(body, "](docs/", "]("+docs))
 			return err
 		})

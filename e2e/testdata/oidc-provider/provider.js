@@ -1,4 +1,4 @@
-// An OpenID Connect provider for sso_test.go, with the client that docs/access.md describes.
+// An OpenID Connect provider for sso_test.go, with the client that docs/reference/access.md describes.
 // The gateway's test of introspection uses the client "shop".
 //
 // Usage: node provider.js PORT MANAGER_URL SETTINGS_FILE

@@ -70,7 +70,7 @@ func TestRead(t *testing.T) {
 
 // checkRecipes counts over a new revision and a new worker. The fleet has no redirects, so failures stand in.
 func checkRecipes(t *testing.T, store *metrics.Store, begin time.Time) {
-	manual, err := os.ReadFile("../../../docs/traffic.md")
+	manual, err := os.ReadFile("../../../docs/reference/traffic.md")
 	recipes := regexp.MustCompile("(?s)```promql(.*?)```").FindAllStringSubmatch(string(manual), -1)
 	if len(recipes) != 2 {
 		t.Fatalf("got %d recipes, %v; want 2", len(recipes), err)

@@ -29,7 +29,7 @@ podSecurityContext:
     type: RuntimeDefault
 
 # The admin, reader and join secrets. Helm generates the Secret NAME-credentials unless it
-# exists. "helm template" and Argo CD generate none, so create it as docs/kubernetes.md shows.
+# exists. "helm template" and Argo CD generate none, so create it as docs/reference/kubernetes.md shows.
 credentials:
   # Your own Secret, if it has another name.
   existingSecret: ""

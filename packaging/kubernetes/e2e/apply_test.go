@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// prepareCredentials creates the Secret that docs/kubernetes.md describes.
+// prepareCredentials creates the Secret that docs/reference/kubernetes.md describes.
 func (r *release) prepareCredentials(t *testing.T) {
 	args := []string{"create", "secret", "generic", "binnacle-credentials"}
 	for _, key := range []string{"admin", "admin.rollout", "reader", "join-short-lived.default"} {
@@ -19,7 +19,7 @@ func (r *release) prepareCredentials(t *testing.T) {
 	r.kubectl(t, args...)
 }
 
-// apply applies manifests as docs/kubernetes.md describes, and waits for their Job.
+// apply applies manifests as docs/reference/kubernetes.md describes, and waits for their Job.
 func (r *release) apply(t *testing.T, manifests string) {
 	t.Helper()
 	const jobs = "--selector=app.kubernetes.io/component=rollout"

@@ -40,7 +40,7 @@ func indented(v any) []byte {
 
 var pageTable = regexp.MustCompile(`(?s)(## (Community|Enterprise) Edition\n.*?\n)\| namespace.*?\n\n`)
 
-// Compatibility returns docs/compatibility.md with current tables.
+// Compatibility returns docs/reference/compatibility.md with current tables.
 func Compatibility(page []byte) []byte {
 	return pageTable.ReplaceAllFunc(page, func(section []byte) []byte {
 		m := pageTable.FindSubmatch(section)
@@ -80,7 +80,7 @@ A check, a push and the editor warn of a key in a wrong place, and of a near mis
 |---|---|---|
 `)
 	for _, k := range slices.SortedFunc(slices.Values(modules.Table.OwnKeys), func(a, b module.OwnKey) int { return strings.Compare(a.Name, b.Name) }) {
-		page = fmt.Appendf(page, "| `%s` | %s | %s |\n", k.Name, strings.ReplaceAll(k.Where(), `"`, "`"), markdownLink.ReplaceAllString(k.Help, "[$1](../$2)"))
+		page = fmt.Appendf(page, "| `%s` | %s | %s |\n", k.Name, strings.ReplaceAll(k.Where(), `"`, "`"), k.Help)
 	}
 	return page
 }

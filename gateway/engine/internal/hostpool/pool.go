@@ -3,7 +3,7 @@
 // call to another host if no connection was made. Retries and health checks are options.
 //
 // The package balances nothing and exports no telemetry. Package engine connects it to both,
-// and keeps its state over swaps. See docs/backend-hosts.md.
+// and keeps its state over swaps. See docs/reference/backend-hosts.md.
 package hostpool
 
 import (

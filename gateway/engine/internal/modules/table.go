@@ -148,7 +148,7 @@ const (
 )
 
 const builtIn = "replace the plugin by auth/forward, auth/introspection, server/static-filesystem, backend/static-filesystem, " +
-	"modifier/response-headers, no_redirect or a Lua script (see https://github.com/binnacle-project/binnacle/blob/main/docs/plugins.md)"
+	"modifier/response-headers, no_redirect or a Lua script (see https://github.com/binnacle-project/binnacle/blob/main/docs/tasks/plugins.md)"
 
 // lacking returns the blocks of one edition of KrakenD that no module implements.
 func lacking(support module.Support, isEnterprise bool, blocks []module.Namespace) module.Module {

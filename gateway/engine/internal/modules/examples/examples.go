@@ -22,7 +22,7 @@ var Module = module.Module{Namespaces: []module.Namespace{{
 	Note: "Lists requests with what is expected of them. [Examples](examples.md) run in `check --examples`, in previews and on the canary.",
 }}}
 
-// Example is one item of the list. docs/examples.md explains its keys.
+// Example is one item of the list. docs/reference/examples.md explains its keys.
 type Example struct {
 	Name    string  `json:"name,omitempty"`
 	Request Request `json:"request,omitzero"`

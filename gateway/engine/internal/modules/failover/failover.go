@@ -41,7 +41,7 @@ var Module = module.Module{
 }
 
 // hostBlocks are the keys about failing hosts. They stand in the extra_config of a backend, or
-// in that of the service for all backends. See docs/backend-hosts.md.
+// in that of the service for all backends. See docs/reference/backend-hosts.md.
 var hostBlocks = map[string]func() hostpool.Block{
 	"@failover":     func() hostpool.Block { return new(hostpool.FailoverBlock) },
 	"@retry":        func() hostpool.Block { return new(hostpool.RetryBlock) },

@@ -18,7 +18,7 @@ const (
 )
 
 // Limits is @memory_limits of the router block. Zero selects the default.
-// See docs/limits.md.
+// See docs/reference/limits.md.
 type Limits struct {
 	MaxRequestBody   uint64 `json:"max_request_body"`
 	MaxResponseBody  uint64 `json:"max_response_body"`
