@@ -36,7 +36,7 @@ type cause struct {
 	id      int
 	symptom *symptom
 	status  int
-	flaky   bool    // its backend often fails in this way, so it must outlast a long clump to be critical
+	clumpy  bool    // its backend fails in such clumps, so it must outlast a long one to be critical
 	unknown bool    // its backend has too little history to tell that
 	before  float64 // the rate of admitted requests before, or 0
 
@@ -97,7 +97,7 @@ func (c *cause) count(p *report, r *row) {
 			}
 			if r.backend != nil && c.harmed == r.n {
 				t := r.backend.failedCalls(c.symptom)
-				c.flaky = t != nil && t.isFlaky()
+				c.clumpy = t != nil && t.mayClump()
 				c.unknown = r.backend.Seen.blocks() < 10
 			}
 		}
@@ -197,7 +197,7 @@ func (c *cause) assess() {
 	if missing := c.before*c.seconds - (c.all.Requests - c.all.Harmed); c.mayBeStrangers() && c.before > 0 && c.all.Harmed > 2*missing {
 		harmed, lost = missing, lost && missing >= 0.8*c.before*c.seconds
 	}
-	clump := (c.flaky || c.unknown && c.Share < 0.4) && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
+	clump := (c.clumpy || c.unknown && c.Share < 0.4) && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
 	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
 }
 
@@ -319,9 +319,7 @@ func (c *cause) finding(g *group) finding {
 	if f.backends = c.blamed(f.backends); len(f.nodes) >= len(g.senders) {
 		f.nodes = nil // none stands out
 	}
-	for p, part := range c.lockout.parts {
-		f.consumers[p.Subject.Consumer] = max(1, part*f.harmed)
-	}
+	c.lockout.name(&f)
 	if len(f.endpoints) > 0 && c.Symptom.Class == slow {
 		if p := g.profiles[f.endpoints[0].subject]; p != nil && c.octaves[p].Requests > 0 {
 			f.took, f.usually = math.Exp2(c.octaves[p].Harmed/c.octaves[p].Requests), p.Latency.Median

@@ -137,7 +137,7 @@ func (j *judge) explainAll(g *group, alarms []alarm, now time.Time) {
 		}
 	}
 	for _, c := range slices.Clone(g.causes) {
-		if budget > 0 && !c.over && c.Rate == 0 && c.recovery == 0 && now.Sub(c.reviewed) >= min(max(now.Sub(c.Onset)/4, exportInterval), 2*time.Minute) {
+		if budget > 0 && !c.over && c.recovery == 0 && now.Sub(c.reviewed) >= min(max(now.Sub(c.Onset)/4, exportInterval), 2*time.Minute) {
 			budget--
 			j.review(g, c, now)
 		}
@@ -296,21 +296,20 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 			continue
 		}
 		var calls ratio
-		var first, last time.Time // a job's calls share few clumps
-		w.each(place, func(p *report, r *row) {
-			first, last = cmp.Or(first, p.at), p.at
+		w.each(place, func(_ *report, r *row) {
 			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
 				calls.Harmed += r.n
 			}
 		})
-		if t.isFlaky() && w.length() < blockLength+exportInterval && calls.share()*w.seconds < longClump.Seconds() {
+		busy := w.busyFor(place) // a job's calls share few clumps
+		if t.isFlaky() && busy < blockLength+exportInterval && calls.share()*busy.Seconds() < longClump.Seconds() {
 			return true
 		}
 		needed := float64(alarmEvidence)
 		if t.isFlaky() && p.place != backend.Subject { // each clump hits some endpoint and some consumer hardest
 			needed *= 1.5
 		}
-		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, last.Sub(first)) < needed
+		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, busy) < needed
 	}
 	return false
 }

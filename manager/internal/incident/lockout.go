@@ -2,13 +2,20 @@ package incident
 
 import "time"
 
-// A lockout finds the consumers behind rejected credentials. Such requests have no consumer, so it looks
-// for those whose requests to the same endpoints are missing.
+// A lockout finds the consumers behind rejected credentials or a silence. Such requests have no consumer, so
+// it looks for those whose requests to the same endpoints are missing.
 type lockout struct {
 	// rates has the requests per second before the onset.
 	rates map[caller]float64
 	// parts has each consumer's part of the rejected requests.
 	parts map[*profile]float64
+}
+
+// name divides the harm of a finding among the consumers.
+func (l *lockout) name(f *finding) {
+	for p, part := range l.parts {
+		f.consumers[p.Subject.Consumer] = max(1, part*f.harmed)
+	}
 }
 
 type caller struct{ consumer, endpoint *profile }
@@ -30,8 +37,11 @@ func (j *judge) ratesBefore(g *group, c *cause) map[caller]float64 {
 // findLockedOut estimates whose requests a cause rejects. The estimate stands once the rates are too old to tell.
 func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 	l := &c.lockout
-	if !c.Symptom.ofCredentials() || len(c.consumers) > 0 || now.Sub(c.Onset) > keepRows {
+	if c.Rate == 0 && !c.Symptom.ofCredentials() || c.Place.Consumer != "" || len(c.consumers) > 0 || now.Sub(c.Onset) > keepRows {
 		l.rates = nil
+		return
+	}
+	if c.Rate > 0 && c.until.Before(now) { // the requests are coming back
 		return
 	}
 	if l.rates == nil {
@@ -40,7 +50,9 @@ func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 	// The first reports began before the harm, and gradual harm shows best at its end.
 	w := j.window(g, c.symptom, c.Onset.Add(now.Sub(c.Onset)/2))
 	seen, expected := map[*profile]float64{}, map[*profile]float64{}
-	isHit := func(endpoint *profile) bool { return c.subjects[endpoint] != nil && c.subjects[endpoint].Harmed > 0 }
+	isHit := func(endpoint *profile) bool {
+		return c.Rate > 0 || c.subjects[endpoint] != nil && c.subjects[endpoint].Harmed > 0
+	}
 	var all ratio
 	w.each(c.Place, func(_ *report, r *row) {
 		if isHit(r.endpoint) {
@@ -49,6 +61,9 @@ func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 			}
 		}
 	})
+	if c.Rate > 0 {
+		all = ratio{1, c.Share}.times(c.Rate * w.seconds)
+	}
 	for k, rate := range l.rates {
 		if isHit(k.endpoint) {
 			expected[k.consumer] += rate * w.seconds

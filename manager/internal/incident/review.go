@@ -5,7 +5,9 @@ import "time"
 // review moves a cause to a place that explains its recent harm better.
 func (j *judge) review(g *group, c *cause, now time.Time) {
 	c.reviewed = now
-	j.findLockedOut(g, c, now)
+	if j.findLockedOut(g, c, now); c.Rate > 0 {
+		return // a silence has no requests to explain
+	}
 	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, 200/max(c.all.Harmed, 1)))
 	w := j.window(g, c.symptom, latest(c.Onset, now.Add(-max(blockLength, enough))))
 	all, _ := w.requests(c.Place)

@@ -40,6 +40,11 @@ func (g *group) lacks(endpoint subject, now time.Time) bool {
 	return now.Sub(g.revised) >= exportInterval
 }
 
+// hasRemoved reports whether an endpoint's requests stopped with a revision that is known to lack it.
+func (g *group) hasRemoved(p *profile) bool {
+	return p.Subject.isEndpoint() && g.declaredBy == g.revision && len(g.declared) > 0 && !g.declared[p.Subject] && p.Volume.fall.beganAbout(g.revised)
+}
+
 // compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers
 // and clumps of failures do not choose a revision, and rollouts are few. So this takes less evidence than an alarm.
 func (j *judge) compareRevisions(g *group, now time.Time) {

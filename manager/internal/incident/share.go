@@ -159,6 +159,12 @@ func (t *tracker) expected() float64 {
 
 func (t *tracker) isFlaky() bool { return t.Usual.Single.share() >= 0.002 }
 
+// mayClump reports whether a flaky subject's failures come together, or its traffic is too thin to tell.
+func (t *tracker) mayClump() bool {
+	u := t.Usual
+	return t.isFlaky() && u.variance()/u.Single.share()+u.blocks()/u.Single.Requests >= 0.02
+}
+
 // dispersion returns how many times the variance of n requests over a time exceeds that of
 // independent ones. Until there is enough history, a share is assumed to vary by its own size.
 func (t *tracker) dispersion(n float64, d time.Duration) float64 {

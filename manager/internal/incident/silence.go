@@ -34,8 +34,11 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
-		if f.sum < partEvidence/2 || f.loss() < 0.8 || f.lost() < 12 || now.Sub(f.onset) < exportInterval-tick || p.Volume.fallen() < 12 ||
-			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || !p.Volume.isSteady() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
+		if f.sum < partEvidence/2 || f.loss() < 0.8 || f.lost() < 12 || now.Sub(f.onset) < exportInterval-tick ||
+			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
+			continue
+		}
+		if !g.hasRemoved(p) && (p.Volume.fallen() < 12 || !p.Volume.isSteady()) { // it may be a pause
 			continue
 		}
 		if p.Subject.isEndpoint() {
@@ -150,7 +153,7 @@ func (j *judge) rejections(g *group, s *symptom, onset time.Time) (before, since
 // traffic must have stopped with a new revision.
 func (j *judge) behindScanner(g *group, p *profile, lost float64) (*symptom, float64) {
 	f := &p.Volume.fall
-	if !p.Subject.isEndpoint() || !f.beganAbout(g.revised) || p.Volume.fallen() < alarmEvidence || f.loss() < 0.95 {
+	if !p.Subject.isEndpoint() || !f.beganAbout(g.revised) || !g.hasRemoved(p) && p.Volume.fallen() < alarmEvidence || f.loss() < 0.95 {
 		return nil, 0
 	}
 	s := j.intern(symptom{Class: rejected, Reason: reason.NoRoute, Status: http.StatusNotFound})
@@ -235,6 +238,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 	c.begin(j.intern(s), now)
 	c.recent, c.recentSeconds = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}, f.whole.seconds
 	c.assessSilence(g)
+	j.findLockedOut(g, c, now)
 	g.causes = append(g.causes, c)
 	if s.Class != missing { // the group has lost these requests too
 		g.Volume.fall = fall{}
@@ -283,6 +287,7 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	}
 	if c.over = share < 0.35; p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
 		c.over = true
+		g.Volume.lower(c.Rate * c.Share)
 		for _, other := range g.all {
 			if other == p || c.Place.isGroup() {
 				other.Volume = volume{}
@@ -310,6 +315,7 @@ func (c *cause) describeSilence(f *finding) {
 	if c.Place.Consumer != "" {
 		f.consumers[c.Place.Consumer] = f.harmed
 	}
+	c.lockout.name(f)
 }
 
 // calledAt reports whether a subject still had requests about a time, as far as its rate can tell.

@@ -751,6 +751,68 @@ func TestRotatedKeyNamesItsConsumers(t *testing.T) {
 	})
 }
 
+func TestSilenceNamesItsConsumers(t *testing.T) {
+	for name, begin := range map[string]func(*fleet, *route){
+		"stopped": func(_ *fleet, r *route) { r.rate = 0 },
+		"removed": func(f *fleet, r *route) {
+			f.route("", r.rate).fail = f.share(1, noRoute)
+			r.rate = 0
+		},
+	} {
+		simulate(t, name, func(f *fleet) {
+			acme, globex := f.route("/a", 4), f.route("/a", 1)
+			acme.consumer, globex.consumer, f.route("/b", 10).consumer = "acme", "globex", "bystander"
+			f.hold(0, 5*time.Minute)
+			begin(f, acme)
+			begin(f, globex)
+			f.await(1, time.Minute)
+			f.hold(1, time.Minute)
+			if in := f.watcher.Current()[0]; in.ConsumerCount != 2 || in.Consumers[0].Name != "acme" || in.Consumers[1].Name != "globex" {
+				f.t.Errorf("got %d consumers, %v; want acme and globex", in.ConsumerCount, in.Consumers)
+			}
+		})
+	}
+}
+
+func TestAcceptedSilenceIsNotMissedAgainByItsGroup(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		f.route("/b", 4)
+		r := f.route("/a", 10)
+		f.hold(0, 16*time.Minute)
+		r.rate = 0
+		f.await(1, time.Minute)
+		f.await(0, 20*time.Minute)
+		f.hold(0, 5*time.Minute)
+	})
+}
+
+func TestRemovedEndpointNeedsNoSteadyTraffic(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		f.revision = 1
+		f.route("/b", 10)
+		r := f.route("/a", 0.2)
+		f.hold(0, 20*time.Minute)
+		r.rate = 8
+		f.hold(0, 15*time.Minute)
+		f.revision, f.declared, r.rate = 2, []api.Endpoint{{Method: "GET", Path: "/b"}}, 0
+		f.route("", 8).fail = f.share(1, noRoute)
+		f.want(f.await(1, time.Minute)[0], "GET /a .*no route")
+	})
+}
+
+func TestOutageOfAnEvenlyFlakyBackendBeginsAsCritical(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		r := f.route("/a", 8)
+		r.fail = f.share(0.01, noConnection)
+		f.hold(0, 10*time.Minute)
+		r.fail = f.share(1, noConnection)
+		f.await(1, 30*time.Second)
+		if got := f.watcher.Current()[0].Severity; got != api.Critical {
+			f.t.Errorf("got %s; want critical", got)
+		}
+	})
+}
+
 func TestNightlyWarningBecomesUsual(t *testing.T) {
 	f := newFleet(t, 1, 1)
 	r := f.route("/a", 3)

@@ -37,6 +37,11 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	case known && needed < 0 && g.Volume.Recent.perSecond() > 1.15*g.Volume.before(): // in a burst, everything comes on top
 		evidence = max(evidence, 0)
 	}
+	// Among the many endpoints that a stranger tries, one has a lull by chance. Bonferroni's correction counts
+	// twice, because that stranger also explains the rejections.
+	if evidence >= needed && p.Subject.isEndpoint() && !known {
+		needed += 2 * math.Log(max(1, g.raisedAt(t.symptom)))
+	}
 	// Thin traffic cannot prove that it is still there.
 	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
 	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {
@@ -50,6 +55,16 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 		return min(evidence, displacedEvidence), ok
 	}
 	return evidence, ok
+}
+
+// raisedAt counts the endpoints at which a symptom is more frequent than usual.
+func (g *group) raisedAt(s *symptom) (n float64) {
+	for _, p := range g.all {
+		if t := p.tracker(s); t != nil && p.Subject.isEndpoint() && (t.episode != nil || t.excused > 0) {
+			n++
+		}
+	}
+	return n
 }
 
 // isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.

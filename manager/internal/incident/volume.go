@@ -205,6 +205,14 @@ func (v *volume) learn() {
 	v.block = pace{}
 }
 
+// lower stops expecting a rate of requests.
+func (v *volume) lower(rate float64) {
+	for _, r := range [...]*pace{&v.Recent, &v.Level, &v.Long} {
+		r.Count = max(0, r.Count-rate*r.Seconds)
+	}
+	v.fall = fall{}
+}
+
 // displaced returns the evidence that a chart's rejections took the place of admitted requests, and
 // did not come on top of them.
 func (v *volume) displaced(c *chart) float64 {

@@ -89,6 +89,19 @@ func (w *window) requests(place subject, except ...part) (all float64, by map[*p
 
 func (w *window) length() time.Duration { return time.Duration(w.seconds * 1e9) }
 
+// busyFor returns the time that a place's requests fill in effect: even traffic of that length has as many
+// pairs of requests within one export interval.
+func (w *window) busyFor(place subject) time.Duration {
+	intervals := map[time.Duration]float64{}
+	w.each(place, func(p *report, r *row) { intervals[w.reports[len(w.reports)-1].at.Sub(p.at)/exportInterval] += r.n })
+	var m moments
+	for _, n := range intervals {
+		m = m.plus(momentsOf(ratio{Requests: n}))
+	}
+	n := m.Single.Requests
+	return min(w.length(), time.Duration(float64(exportInterval)*n*n/max(m.Pairs.Requests, 1)))
+}
+
 func (w *window) all() (n float64) {
 	w.each(w.group.Subject, func(_ *report, r *row) { n += r.n })
 	return n
