@@ -44,7 +44,14 @@ func TestDrillIncidents(t *testing.T) {
 	d := startDrill(t, names)
 	t.Logf("%d scenes; this takes about three minutes", len(d.stages))
 	d.watch(drillHistory, func() {})
-	d.play()
+	// Nodes report every ten seconds, and an incident can begin at any point between two reports.
+	pace := time.NewTicker(10 * time.Second / time.Duration(len(d.stages)))
+	defer pace.Stop()
+	for _, s := range slices.Backward(d.stages) {
+		s.began = time.Now()
+		s.begin()
+		testkit.Receive(t, pace.C)
+	}
 	d.watch(drillLength, func() {})
 
 	t.Logf("%-16s %6s %6s  %s", "SCENE", "NAMED", "ALERT", "SENTENCE")
