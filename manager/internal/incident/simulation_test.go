@@ -393,6 +393,18 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			f.route("/a", 1.0/60).fail = f.share(0.02, noConnection)
 			return nil
 		}},
+		{"a lull at one of the endpoints that a stranger tries", 15 * time.Minute, func(f *fleet) func(time.Duration) {
+			clients, stranger := f.manyRoutes(10, 1), f.manyRoutes(10, 0)
+			failAll(stranger, f.share(1, tokenMissing))()
+			return func(age time.Duration) {
+				if age == 10*time.Minute {
+					clients[0].rate = 0.35
+					for _, r := range stranger {
+						r.rate = 0.6
+					}
+				}
+			}
+		}},
 		{"a job every five minutes", 20 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.route("/a", 6)
 			job := f.route("/job", 0)

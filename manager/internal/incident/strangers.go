@@ -37,11 +37,6 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	case known && needed < 0 && g.Volume.Recent.perSecond() > 1.15*g.Volume.before(): // in a burst, everything comes on top
 		evidence = max(evidence, 0)
 	}
-	// Among the many endpoints that a stranger tries, one has a lull by chance. Bonferroni's correction counts
-	// twice, because that stranger also explains the rejections.
-	if evidence >= needed && p.Subject.isEndpoint() && !known {
-		needed += 2 * math.Log(max(1, g.raisedAt(t.symptom)))
-	}
 	// Thin traffic cannot prove that it is still there.
 	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
 	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {
@@ -55,16 +50,6 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 		return min(evidence, displacedEvidence), ok
 	}
 	return evidence, ok
-}
-
-// raisedAt counts the endpoints at which a symptom is more frequent than usual.
-func (g *group) raisedAt(s *symptom) (n float64) {
-	for _, p := range g.all {
-		if t := p.tracker(s); t != nil && p.Subject.isEndpoint() && (t.episode != nil || t.excused > 0) {
-			n++
-		}
-	}
-	return n
 }
 
 // isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.
@@ -101,11 +86,37 @@ func (w *window) rulesOutStrangers(a alarm, place subject) bool {
 	if a.ofClients == certain {
 		return true
 	}
+	if a.profile.Subject.isEndpoint() && w.isOneOfMany(a.profile) {
+		if e := a.tracker.episode; e != nil {
+			a.tracker.excuse(e.highest())
+		}
+		return false
+	}
 	evidence := a.ofClients + max(w.followsTraffic(place), -2*alarmEvidence)
 	if e := a.tracker.episode; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
 		a.tracker.excuse(e.highest())
 	}
 	return evidence >= 2
+}
+
+// isOneOfMany reports whether several other endpoints have about as many rejections, and most of those have
+// lost nothing. Among all that a stranger tries, one has a lull by chance.
+func (w *window) isOneOfMany(endpoint *profile) bool {
+	harmed := map[*profile]float64{}
+	w.each(w.group.Subject, func(_ *report, r *row) {
+		if r.symptom == w.symptom && r.endpoint != nil && r.consumer == nil {
+			harmed[r.endpoint] += r.n
+		}
+	})
+	var alike, spared int
+	for p, n := range harmed {
+		if t := p.tracker(w.symptom); t != nil && p != endpoint && n >= 0.6*harmed[endpoint] {
+			if alike++; t.excused > 0 || t.episode != nil && p.Volume.displaced(t.episode.highest()) < 0 {
+				spared++
+			}
+		}
+	}
+	return spared >= 3 && 2*spared > alike
 }
 
 // followsTraffic returns the evidence that a place's rejections are spread over its endpoints as its clients
