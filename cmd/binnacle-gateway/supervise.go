@@ -36,8 +36,8 @@ The program gets OTEL_EXPORTER_OTLP_ENDPOINT (OTLP over HTTP, relayed to the man
 attributes in its environment. The node's group must be of format opaque: push its first revision
 with ` + "`binnacle config push --group G --format opaque FILE`" + `.
 
-    binnacle-gateway supervise --manager 10.0.0.5 --token-file join.token --group edge \\
-      --config-file /etc/nginx/nginx.conf --check 'nginx -t -c {}' --reload HUP --stop-signal QUIT \\
+    binnacle-gateway supervise --manager 10.0.0.5 --token-file join.token --group edge \
+      --config-file /etc/nginx/nginx.conf --check 'nginx -t -c {}' --reload HUP --stop-signal QUIT \
       --health http://127.0.0.1:8080/healthz --advertise 10.0.0.9:8080 -- nginx -g 'daemon off;'`,
 	}
 	f := cmd.Flags()
