@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,7 +20,11 @@ import (
 
 // runDocs are the documents whose commands are run, in this order, against a
 // cluster. In all others commands and flags are only checked.
-var runDocs = []string{"README.md", "docs/guide/try-it.md", "docs/guide/join.md", "docs/reference/operations.md", "docs/reference/access.md", "docs/reference/monitoring.md", "docs/reference/incidents.md", "docs/reference/playbooks.md", "docs/reference/grafana.md"}
+var runDocs = []string{
+	"README.md", "docs/guide/try-it.md", "docs/guide/join.md", "docs/tasks/backup.md", "docs/tasks/unattended.md", "docs/tasks/grafana.md",
+	"docs/tasks/flood.md", "docs/tasks/revoke-token.md", "docs/tasks/api-keys.md",
+	"docs/reference/monitoring.md", "docs/reference/incidents.md", "docs/reference/playbooks.md",
+}
 
 // command is one line of a fenced block of type sh.
 type command struct {
@@ -75,17 +80,9 @@ func TestDocs(t *testing.T) {
 	if d.ran < 35 {
 		t.Errorf("%d commands were run; the documents have more, or their blocks are not found", d.ran)
 	}
-	others, err := filepath.Glob("../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	references, err := filepath.Glob("../docs/reference/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range append(others, references...) {
+	for _, path := range pages(t) {
 		file := strings.TrimPrefix(path, "../")
-		if strings.Contains(strings.Join(runDocs, " "), file) {
+		if slices.Contains(runDocs, file) {
 			continue
 		}
 		for _, cmd := range commandsOf(t, file) {
@@ -94,6 +91,18 @@ func TestDocs(t *testing.T) {
 	}
 	t.Logf("%d commands of the documents were run, %d checked", d.ran, d.checked)
 	checkLinks(t)
+}
+
+// pages returns the paths of all documents.
+func pages(t *testing.T) (all []string) {
+	for _, pattern := range []string{"../*.md", "../bench/*.md", "../docs/*.md", "../docs/*/*.md"} {
+		paths, err := filepath.Glob(pattern)
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("no document matches %s: %v", pattern, err)
+		}
+		all = append(all, paths...)
+	}
+	return all
 }
 
 var docsGateway = map[string]any{
@@ -218,15 +227,7 @@ var (
 
 // checkLinks follows each relative link between the documents, to its heading.
 func checkLinks(t *testing.T) {
-	files, err := filepath.Glob("../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	more, err := filepath.Glob("../docs/*/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range append(append(files, more...), "../README.md") {
+	for _, file := range pages(t) {
 		b, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

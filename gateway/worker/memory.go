@@ -14,7 +14,7 @@ import (
 
 // gcPercent is the pace of the garbage collector. A gateway has some megabytes
 // alive and makes garbage with each request: at the runtime's 100 it collects
-// many times a second. docs/benchmarks.md has what each pace costs in CPU and
+// many times a second. bench/README.md has what each pace costs in CPU and
 // memory.
 const gcPercent = 400
 

@@ -1,6 +1,6 @@
 // Package redact masks secrets in text that leaves a node or goes into a support bundle. The
 // values of ${env:…} and ${file:…} become their references. API keys, and whatever looks like a
-// credential, become REDACTED. docs/tasks/secrets.md has the rules for operators.
+// credential, become REDACTED. docs/reference/masking.md has the rules for operators.
 //
 // Each method of Masker is for one kind of text. The more a kind of text can quote, the more is
 // masked in it: Name masks the least, and Text the most.

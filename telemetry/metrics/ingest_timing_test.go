@@ -19,7 +19,7 @@ import (
 
 // fleet makes the payloads of a fleet: each node sends 110 data points, of
 // which 60 are request histograms and 20 backend histograms of 14 buckets, and
-// 30 numbers. It is the load of docs/benchmarks.md.
+// 30 numbers. It is the load of bench/README.md.
 type fleet struct {
 	nodes  []pmetric.Metrics
 	bodies [][]byte // of nodes, since the last next
