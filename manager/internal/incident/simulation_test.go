@@ -394,11 +394,11 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			return nil
 		}},
 		{"a lull at one of the endpoints that a stranger tries", 15 * time.Minute, func(f *fleet) func(time.Duration) {
-			clients, stranger := f.manyRoutes(10, 1), f.manyRoutes(10, 0)
+			clients, stranger := f.manyRoutes(10, 0.4), f.manyRoutes(10, 0)
 			failAll(stranger, f.share(1, tokenMissing))()
 			return func(age time.Duration) {
 				if age == 10*time.Minute {
-					clients[0].rate = 0.35
+					clients[0].rate = 0.05
 					for _, r := range stranger {
 						r.rate = 0.6
 					}
@@ -803,7 +803,7 @@ func TestRemovedEndpointNeedsNoSteadyTraffic(t *testing.T) {
 		f.revision = 1
 		f.route("/b", 10)
 		r := f.route("/a", 0.2)
-		f.hold(0, 20*time.Minute)
+		f.hold(0, 90*time.Minute)
 		r.rate = 8
 		f.hold(0, 15*time.Minute)
 		f.revision, f.declared, r.rate = 2, []api.Endpoint{{Method: "GET", Path: "/b"}}, 0

@@ -83,14 +83,14 @@ func (s *symptom) proof(known, spread bool) float64 {
 // rulesOutStrangers adds to an alarm's evidence that of how the rejections are spread within a place. It
 // excuses those that are clearly a stranger's.
 func (w *window) rulesOutStrangers(a alarm, place subject) bool {
-	if a.ofClients == certain {
-		return true
-	}
-	if a.profile.Subject.isEndpoint() && w.isOneOfMany(a.profile) {
+	if a.profile.Subject.isEndpoint() && w.symptom.Class.mayBeStrangers() && w.isOneOfMany(a.profile) {
 		if e := a.tracker.episode; e != nil {
 			a.tracker.excuse(e.highest())
 		}
 		return false
+	}
+	if a.ofClients == certain {
+		return true
 	}
 	evidence := a.ofClients + max(w.followsTraffic(place), -2*alarmEvidence)
 	if e := a.tracker.episode; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
@@ -108,6 +108,9 @@ func (w *window) isOneOfMany(endpoint *profile) bool {
 			harmed[r.endpoint] += r.n
 		}
 	})
+	if w.sum(endpoint.Subject, func(r placedRow) bool { return r.consumer != nil }) >= harmed[endpoint] {
+		return false // strangers have no consumer
+	}
 	var alike, spared int
 	for p, n := range harmed {
 		if t := p.tracker(w.symptom); t != nil && p != endpoint && n >= 0.6*harmed[endpoint] {
