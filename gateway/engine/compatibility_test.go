@@ -29,7 +29,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string][]byte{
-		"docs/reference/compatibility.md":                describe.Compatibility(page),
+		"docs/reference/compatibility.md":      describe.Compatibility(page),
 		"api/configschema/krakend.schema.json": describe.Schema(),
 		"internal/blocks/blocks.json":          describe.Blocks(),
 		"docs/reference/own-keys.md":           describe.OwnKeys(),
