@@ -252,6 +252,7 @@ func TestPreview(t *testing.T) {
 		{name: "audience", request: "GET /cart", old: `["shop"]`, new: `["shops"]`, verdict: breaking, want: "200 becomes 401 (invalid token: audience)"},
 		{name: "roles", request: "GET /cart", old: `["user"]`, new: `["users"]`, verdict: breaking, want: "200 becomes 403"},
 		{name: "opened", request: "GET /admin", old: `["admin"]`, new: `["user"]`, verdict: breaking, want: "403 becomes 200", sends: true},
+		{name: "opened without live calls", request: "GET /admin", old: `["admin"]`, new: `["user"]`, verdict: breaking, want: "these requests get 403 today", offline: true},
 		{name: "renamed endpoint", request: order, old: `"/orders/{id}"`, new: `"/order/{id}"`, verdict: breaking, want: "200 becomes 404"},
 		{name: "cors", request: order, old: `https://shop.example`, new: `https://shops.example`, verdict: breaking, want: "lose the header `Access-Control-Allow-Origin`"},
 		{name: "preflight", request: "OPTIONS /cart", old: `https://shop.example`, new: `https://shops.example`, verdict: breaking, want: "OPTIONS /cart: 3 of 3 responses lose the header"},

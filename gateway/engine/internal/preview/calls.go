@@ -184,7 +184,9 @@ func gap(recorded []*call, c *call) int {
 func (r *replay) added(o otherCall) difference {
 	was := r.sample.Outcome
 	d := differs(api.DiffCallAdded, "", !o.isRead() && was.Status < http.StatusBadRequest || isRefusal(was))
-	d.Backend, d.Unsent = o.Backend.Name, !o.sent
+	if d.Backend, d.Unsent = o.Backend.Name, !o.sent; d.Unsent && was.Status >= http.StatusBadRequest {
+		d.From = was.Status
+	}
 	return d
 }
 
