@@ -151,6 +151,9 @@ func (g *State) Judge(l Look) api.Verdict {
 		if c.Result != api.VerdictPass && r.What == whatAnyClient && g.rejectionsAreOnTop(r.Endpoint, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because the rejections came on top of the usual requests"
 		}
+		if c.Result != api.VerdictPass && g.followsFromRepair(r, l) {
+			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because these requests used to fail"
+		}
 		all = append(all, c)
 	}
 	watched, untested := g.watchChanges(l)
@@ -162,6 +165,14 @@ func (g *State) Judge(l Look) api.Verdict {
 	v.History = l.History.Evidence(l.All.Baseline.of(whatErrors))
 	v.Comparisons, v.LeftOut = selectEvidence(all)
 	return v
+}
+
+// control returns the cohort that the canary is compared with.
+func (g *State) control(s Sides) Tally {
+	if g.Before {
+		return s.Baseline
+	}
+	return s.Control
 }
 
 // observe adds a look to one comparison, starting the comparison if necessary.
@@ -234,10 +245,7 @@ func (g *State) runExactTest(l Look) {
 		}
 		g.Exact = append(g.Exact, exactTest(d.Canary, withFloor(s.Control.of(whatErrors), s.Spell), milestones[d.Milestone-1].alpha(e.share), e))
 	}
-	control := s.Control
-	if g.Before {
-		control = s.Baseline
-	}
+	control := g.control(s)
 	at := milestoneAt(min(s.Canary.Requests, control.Requests))
 	if at <= g.Milestones {
 		return
@@ -290,11 +298,7 @@ func (g *State) admit(l Look) []string {
 	all := l.Endpoints
 	var fresh []string
 	for name, s := range all {
-		control := s.Control.Requests
-		if g.Before {
-			control = s.Baseline.Requests
-		}
-		if s.Canary.Requests >= minRequests && control >= minRequests && !slices.Contains(g.Endpoints, name) {
+		if s.Canary.Requests >= minRequests && g.control(s).Requests >= minRequests && !slices.Contains(g.Endpoints, name) {
 			fresh = append(fresh, name)
 		}
 	}
