@@ -144,6 +144,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	patience := min(max(10*c.seconds/max(c.all.Requests, 1), 30), 15*60)
 	c.over = c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
+	c.over = c.over || c.Place.Revision != 0 && c.Place.Revision != g.revision && c.idle > reportDelay.Seconds() && !g.isMixed(now)
 }
 
 // mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only
@@ -153,17 +154,17 @@ func (c *cause) mayBeStrangers() bool {
 }
 
 // endTogether ends the causes that have harmed nothing since a larger one with the same source ended: their
-// backend, or the same rejection by the gateway. Their own traffic may be too thin to show that.
+// backend or revision, or the same rejection by the gateway. Their own traffic may be too thin to show that.
 func (g *group) endTogether() {
 	for _, ended := range g.causes {
-		if !ended.over || ended.recovery == 0 {
+		if !ended.over || ended.recovery == 0 && ended.Place.Revision == 0 { // a revision ends without a request
 			continue
 		}
 		for _, c := range g.causes {
 			r := c.subjects[g.profiles[ended.Place]]
-			sameBackend := ended.Place.Backend != "" && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed
+			sameSource := (ended.Place.Backend != "" || ended.Place.Revision != 0) && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed
 			sameRejection := c.symptom == ended.symptom && c.Symptom.ofCredentials() && c.harmed < ended.harmed
-			if c.Place.isEndpoint() && (sameBackend || sameRejection) && !c.until.After(ended.until) {
+			if c.Place.isEndpoint() && (sameSource || sameRejection) && !c.until.After(ended.until) {
 				c.over = true
 			}
 		}
@@ -331,7 +332,7 @@ func (c *cause) finding(g *group) finding {
 // blamed returns those of the harmed backends that are to blame. A cause at a node, a revision or a
 // consumer shows at all their backends, and blames one only if it shows nowhere else.
 func (c *cause) blamed(backends []hit) []hit {
-	if c.Place.Backend != "" {
+	if c.Place.Backend != "" && !c.Symptom.ofCredentials() {
 		return []hit{{subject: subject{Group: c.Place.Group, Backend: c.Place.Backend}}}
 	}
 	all, blamed := c.all.excess(c.Usual)/max(c.seconds, 1), 0.0

@@ -215,7 +215,10 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 		}
 		return chosen, false
 	}
-	if chosen = w.withoutBystanders(chosen); chosen.Requests == w.all() { // the only consumer
+	if chosen = w.withoutBystanders(chosen); chosen.evidence < partEvidence/2 {
+		return chosen, false
+	}
+	if chosen.Requests == w.all() { // the only consumer
 		chosen.place.Consumer = ""
 	}
 	// What a larger subject has lost proves nothing about the endpoint to which strangers have come.
@@ -302,7 +305,7 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 			}
 		})
 		busy := w.busyFor(place) // a job's calls share few clumps
-		if t.isFlaky() && busy < blockLength+exportInterval && calls.share()*busy.Seconds() < longClump.Seconds() {
+		if t.isFlaky() && busy < blockLength+exportInterval && (calls.share()*busy.Seconds() < longClump.Seconds() || t.mayClump() && calls.Harmed < leastHarmed) {
 			return true
 		}
 		needed := float64(alarmEvidence)

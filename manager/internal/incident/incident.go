@@ -88,9 +88,8 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		func(in *incident) bool { return len(in.findings) > 0 && sharesKey(in) },
 		func(in *incident) bool { return in.findings.includes(f) },
 		func(in *incident) bool { return w.explainsBurn(f, in) },
-		func(in *incident) bool { // another consumer's invalid key is another cause, and so are rejections after failures
-			alike := func(c cause) bool { return c.Symptom.Class.mayBeStrangers() == f.Symptom.Class.mayBeStrangers() }
-			return sharesKey(in) && slices.ContainsFunc(in.worst.Causes, alike) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
+		func(in *incident) bool { // another consumer's invalid key is another cause
+			return sharesKey(in) && slices.ContainsFunc(in.worst.Causes, f.mayRepeat) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
 		},
 	} {
 		if i := slices.IndexFunc(w.incidents, fits); i >= 0 {
@@ -98,6 +97,13 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		}
 	}
 	return nil
+}
+
+// mayRepeat reports whether a finding can be the return of a cause with its key. Rejections do not repeat
+// failures, nor the gateway's rejections at another endpoint.
+func (f *finding) mayRepeat(c cause) bool {
+	elsewhere := f.Symptom.ofCredentials() && f.Place.isEndpoint() && c.Place.isEndpoint() && f.Place.Route != c.Place.Route && f.Place.Consumer == ""
+	return c.Symptom.Class.mayBeStrangers() == f.Symptom.Class.mayBeStrangers() && !elsewhere
 }
 
 // start adds an incident, unless there are too many. Its key follows from its cause, so the managers

@@ -229,8 +229,8 @@ func (g *group) count(p *report, r *row) {
 		s.step = s.step.plus(f)
 		if r.owner != nil {
 			s.harmed = p.at
-		} else if harmed && r.symptom != nil && s.Subject.Revision == 0 {
-			s.count(r, g.profile)
+		} else if (harmed || r.unrecognized()) && r.symptom != nil && s.Subject.Revision == 0 {
+			s.count(r, g.profile) // the endpoints of a backend often share their keys
 		}
 	}
 	if r.excused = r.owner == nil && r.endpoint.excuses(r.symptom); r.excused {
@@ -328,8 +328,9 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 }
 
 func (p *profile) learn(length time.Duration, now time.Time) {
+	weight := p.Seen.weightOf(p.block)
 	p.Trackers = slices.DeleteFunc(p.Trackers, func(t *tracker) bool {
-		t.learn(p.block, !p.harmed.Before(p.blockStart), length, now)
+		t.learn(p.block, weight, !p.harmed.Before(p.blockStart), length, now)
 		return t.episode == nil && t.excused == 0 && t.Usual.Single.Harmed < 0.05
 	})
 	if p.Latency != nil {
@@ -338,7 +339,7 @@ func (p *profile) learn(length time.Duration, now time.Time) {
 			p.Latency.learn()
 		}
 	}
-	p.Seen = p.Seen.aged(length).plus(momentsOf(ratio{Requests: p.block}))
+	p.Seen = p.Seen.aged(length).plus(momentsOf(ratio{Requests: p.block}).weighted(weight))
 	p.block, p.blockStart = 0, now
 }
 

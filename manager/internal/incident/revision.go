@@ -42,7 +42,8 @@ func (g *group) lacks(endpoint subject, now time.Time) bool {
 
 // hasRemoved reports whether an endpoint's requests stopped with a revision that is known to lack it.
 func (g *group) hasRemoved(p *profile) bool {
-	return p.Subject.isEndpoint() && g.declaredBy == g.revision && len(g.declared) > 0 && !g.declared[p.Subject] && p.Volume.fall.beganAbout(g.revised)
+	return p.Subject.isEndpoint() && g.declaredBy == g.revision && len(g.declared) > 0 && !g.declared[p.Subject] &&
+		p.calledAt(g.revised) && p.Last.Sub(g.revised) <= reportDelay
 }
 
 // compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers

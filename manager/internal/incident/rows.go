@@ -46,6 +46,11 @@ type row struct {
 // part of any subject.
 func (r *row) unmatched() bool { return r.symptom != nil && r.symptom.Reason == reason.NoRoute }
 
+// unrecognized reports whether the gateway rejected the requests' credentials, and knows no consumer.
+func (r *row) unrecognized() bool {
+	return r.symptom != nil && r.consumer == nil && r.symptom.ofCredentials()
+}
+
 // ofStrangers reports whether a row's symptom is taken for the work of strangers at present. A consumer
 // can lose service at an endpoint to which strangers have come.
 func (r *row) ofStrangers() bool {
@@ -79,7 +84,8 @@ func (s *subject) selects(p *report, r *row) (selected, harmed bool) {
 	case s.Backend == "", r.backend != nil && r.backend.Subject.Backend == s.Backend:
 		return true, true
 	}
-	return r.endpoint != nil && r.endpoint.route.callee(s.Backend) != nil, false
+	selected = r.endpoint != nil && r.endpoint.route.callee(s.Backend) != nil
+	return selected, selected && r.unrecognized()
 }
 
 // routeCalls holds the calls of the endpoints with one route. Calls do not tell their methods apart.

@@ -79,6 +79,18 @@ func (m moments) plus(o moments) moments {
 	return moments{m.Single.plus(o.Single), m.Pairs.plus(o.Pairs)}
 }
 
+// weighted returns m as if its blocks had f times their requests.
+func (m moments) weighted(f float64) moments { return moments{m.Single.times(f), m.Pairs.times(f * f)} }
+
+// weightOf returns the weight with which a block of n requests joins m. A job would otherwise outweigh
+// hours of ordinary traffic, and make its own shares usual.
+func (m moments) weightOf(n float64) float64 {
+	if m.blocks() < 10 {
+		return 1
+	}
+	return min(1, max(2*m.Pairs.Requests/m.Single.Requests, 100)/n)
+}
+
 // variance returns that of the share between blocks, beyond chance.
 func (m moments) variance() float64 { return max(0, m.Pairs.share()-m.Single.share()*m.Single.share()) }
 
@@ -249,7 +261,7 @@ func (e *episode) clump(now time.Time, harmed float64) (sum float64) {
 }
 
 // learn ends a block of the subject's requests. owned says that a cause has taken some of them.
-func (t *tracker) learn(requests float64, owned bool, length time.Duration, now time.Time) {
+func (t *tracker) learn(requests, weight float64, owned bool, length time.Duration, now time.Time) {
 	b := ratio{max(requests, t.block), t.block}
 	t.block = 0
 	switch e := t.episode; {
@@ -262,11 +274,11 @@ func (t *tracker) learn(requests float64, owned bool, length time.Duration, now 
 			}
 		}
 	case e != nil:
-		if e.held = e.held.plus(momentsOf(b)); now.Sub(e.began) > undecidedFor && e.held.Single.Requests > 100 {
+		if e.held = e.held.plus(momentsOf(b).weighted(weight)); now.Sub(e.began) > undecidedFor && e.held.Single.Requests > 100 {
 			t.Usual, t.episode = t.Usual.plus(e.held), nil
 		}
 	default:
-		t.Usual = t.Usual.aged(length).plus(momentsOf(b))
+		t.Usual = t.Usual.aged(length).plus(momentsOf(b).weighted(weight))
 	}
 }
 

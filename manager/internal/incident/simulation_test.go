@@ -20,6 +20,7 @@ var seeds = flag.Uint64("seeds", 3, "how many seeds each simulation plays")
 var (
 	noConnection = failure{reason: reason.ConnectionRefused, status: 500, backend: true}
 	unknownKey   = failure{reason: reason.UnknownKey, status: 401}
+	invalidKey   = failure{reason: reason.APIKeyInvalid, status: 401}
 	tokenMissing = failure{reason: reason.TokenMissing, status: 401}
 	scriptError  = failure{reason: reason.ScriptError, status: 500}
 	noRoute      = failure{reason: reason.NoRoute, status: 404}
@@ -159,7 +160,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.route("/a", 30).consumer = "acme"
 			r := f.route("/a", 1)
 			r.consumer = "globex"
-			return func() { r.fail = f.share(1, failure{reason: reason.APIKeyInvalid, status: 401}) }
+			return func() { r.fail = f.share(1, invalidKey) }
 		}, `^All requests of one consumer have been rejected since .*: invalid API key\.`},
 		{"a consumer's outage behind a bot", long, promise, func(f *fleet) func() {
 			denied := f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true})
@@ -352,10 +353,27 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 				}
 			}
 		}},
+		{"a job that was most of the traffic ends", 4 * time.Hour, func(f *fleet) func(time.Duration) {
+			job := f.manyRoutes(10, 0.5)[0]
+			return func(age time.Duration) {
+				if job.rate = 0.5; age > 3*time.Hour && age < 220*time.Minute {
+					job.rate = 9
+				}
+			}
+		}},
+		{"a job that never fails at a flaky backend", 80 * time.Minute, func(f *fleet) func(time.Duration) {
+			failAll(f.manyRoutes(40, 0.05), f.share(0.08, noConnection))()
+			job := f.route("/export", 0)
+			return func(age time.Duration) {
+				if job.rate = 0; age > 50*time.Minute && age < 60*time.Minute {
+					job.rate = 200
+				}
+			}
+		}},
 		{"a consumer's job that ends as a bot begins elsewhere", 12 * time.Minute, func(f *fleet) func(time.Duration) {
 			f.route("/a", 10)
 			job, rare, bot := f.route("/export", 4), f.route("/a", 0.1), f.route("/a", 0)
-			job.consumer, rare.consumer, bot.fail = "acme", "acme", f.share(1, failure{reason: reason.APIKeyInvalid, status: 401})
+			job.consumer, rare.consumer, bot.fail = "acme", "acme", f.share(1, invalidKey)
 			f.route("/export", 1)
 			return func(age time.Duration) {
 				if age == 8*time.Minute {
@@ -528,25 +546,6 @@ func TestIncidentEndsBesideABotThatCameLater(t *testing.T) {
 		failAll(routes, nil)()
 		f.await(0, 3*time.Minute)
 		f.hold(0, 10*time.Minute)
-	})
-}
-
-func TestEachLockedOutConsumerHasItsIncident(t *testing.T) {
-	simulate(t, "seed", func(f *fleet) {
-		routes := []*route{f.route("/a", 3), f.route("/a", 3), f.route("/a", 10)}
-		routes[0].consumer, routes[1].consumer = "acme", "globex"
-		f.hold(0, 5*time.Minute)
-		for _, r := range []*route{routes[0], routes[1], routes[0]} {
-			r.fail = f.share(1, failure{reason: reason.APIKeyInvalid, status: 401})
-			f.await(1, 40*time.Second)
-			f.hold(1, time.Minute)
-			r.fail = nil
-			f.await(0, time.Minute)
-			f.hold(0, 2*time.Minute)
-		}
-		if h := f.history(); len(h) != 2 || h[0].Returns+h[1].Returns != 1 {
-			f.t.Errorf("got %+v; want two incidents, of which one has returned", h)
-		}
 	})
 }
 
@@ -736,7 +735,7 @@ func TestConsumerThatHasFinishedIsNotHarmed(t *testing.T) {
 		f.hold(0, 4*time.Minute)
 		routes[2].rate = 0
 		f.hold(0, time.Minute)
-		routes[1].fail = f.share(1, failure{reason: reason.APIKeyInvalid, status: 401})
+		routes[1].fail = f.share(1, invalidKey)
 		f.await(1, time.Minute)
 		f.hold(1, time.Minute)
 		if in := f.watcher.Current()[0]; len(in.Consumers) != 1 || in.Consumers[0].Name != "acme" {

@@ -62,8 +62,8 @@ func isSpread(beside, usual, harmed float64) bool {
 func (p *profile) isCrowdedOut() bool {
 	f := &p.Volume.fall
 	t := f.telling()
-	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= alarmEvidence && f.isRecent() && f.loss() >= 0.9 && t.requests-t.admitted >= f.rate*t.seconds &&
-		p.Volume.isSteady() && p.Volume.fallen() >= 11
+	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= alarmEvidence && f.isRecent() && (f.loss() >= 0.9 || f.rate*f.dry >= alarmEvidence) &&
+		t.requests-t.admitted >= f.rate*t.seconds && p.Volume.isSteady() && p.Volume.fallen() >= 11
 }
 
 // proof returns the evidence that rejections need before they count as displacing other requests.
@@ -93,10 +93,45 @@ func (w *window) rulesOutStrangers(a alarm, place subject) bool {
 		return true
 	}
 	evidence := a.ofClients + max(w.followsTraffic(place), -2*alarmEvidence)
+	if s := a.profile.Subject; s.Backend != "" && w.symptom.ofCredentials() {
+		if confined := w.confinedTo(s); confined >= 1.5 {
+			evidence += min(confined, displacedEvidence)
+		} else {
+			evidence = min(evidence, 0)
+		}
+	}
 	if e := a.tracker.episode; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
 		a.tracker.excuse(e.highest())
 	}
 	return evidence >= 2
+}
+
+// confinedTo returns the evidence that rejections are at several endpoints of a place, and spare the others.
+// A stranger tries one endpoint, or any. Each endpoint counts once, because it may have a bot of its own.
+func (w *window) confinedTo(place subject) float64 {
+	hit := map[*profile]bool{}
+	w.each(w.group.Subject, func(_ *report, r *row) {
+		if r.symptom == w.symptom {
+			hit[r.endpoint] = true
+		}
+	})
+	var inside, outside ratio
+	for _, p := range w.group.all {
+		if !p.Subject.isEndpoint() {
+			continue
+		}
+		side := &outside
+		if p.route.callee(place.Backend) != nil {
+			side = &inside
+		}
+		if side.Requests++; hit[p] {
+			side.Harmed++
+		}
+	}
+	if usual := w.group.usual(w.symptom).Usual.Single.share() * w.all(); inside.Harmed < 2*max(1, outside.Harmed, usual) {
+		return 0
+	}
+	return inside.minus(ratio{1, 1}).differs(outside)
 }
 
 // isOneOfMany reports whether several other endpoints have about as many rejections, and most of those have

@@ -99,6 +99,10 @@ func (s *stretch) added(t span) float64 { return max(0, t.requests-t.admitted) -
 type fall struct {
 	stretch
 	sum float64
+	// recent is the rate of the last minute before it, and tested its sum when it was last compared with rejections.
+	recent, tested float64
+	// dry is the time in seconds since a request was admitted.
+	dry float64
 }
 
 // beganAbout reports whether a fall began at a time, as far as its rate can tell.
@@ -137,17 +141,26 @@ func (v *volume) variation() float64 {
 }
 
 // isSteady reports whether the traffic seldom pauses, and is not mostly that of a passing job.
-func (v *volume) isSteady() bool { return v.variation() < 0.25 && v.fall.rate <= 2*v.Day.perSecond() }
+func (v *volume) isSteady() bool {
+	return v.variation() < 0.25 && v.fall.rate <= 2*v.Day.perSecond() && v.fall.recent <= 5*v.fall.rate
+}
+
+// isSilent reports whether most of the traffic is missing, and that is no pause.
+func (v *volume) isSilent() bool {
+	return v.fall.loss() >= 0.8 && v.fallen() >= pauseEvidence && v.isSteady()
+}
 
 // evidence is the log-likelihood ratio of n requests under a mean of a against one of b. Counts are
 // negative binomial, and the blocks of a long time count as three at most.
 func (v *volume) evidence(n, a, b, seconds float64) float64 {
 	k := 1 / (v.variation()/min(max(seconds/blockLength.Seconds(), 1), 3) + 1/max(v.Level.Count, v.Recent.Count, 1))
-	likelihood := func(mean float64) float64 {
-		mean = max(mean, 1e-9)
-		return n*math.Log(mean/(mean+k)) + k*math.Log(k/(mean+k))
-	}
-	return likelihood(a) - likelihood(b)
+	return negativeBinomial(n, a, k) - negativeBinomial(n, b, k)
+}
+
+// negativeBinomial returns the log-likelihood of a count, without the terms that are equal for all means.
+func negativeBinomial(n, mean, shape float64) float64 {
+	mean = max(mean, 1e-9)
+	return n*math.Log(mean/(mean+shape)) + shape*math.Log(shape/(mean+shape))
 }
 
 // fallen returns the evidence of the present fall.
@@ -163,10 +176,13 @@ func (v *volume) fallen() float64 {
 func (v *volume) observe(step flow, seconds float64, now time.Time) {
 	f := &v.fall
 	if f.sum == 0 {
-		*f = fall{stretch: v.stretch(v.expected(), now)}
+		*f = fall{stretch: v.stretch(v.expected(), now), recent: v.Recent.perSecond()}
 	}
 	if f.sum = max(0, f.sum+step.admitted*math.Log(0.3)+0.7*f.rate*seconds); f.sum > 0 {
 		f.add(step, seconds, now)
+	}
+	if f.dry += seconds; step.admitted > 0 {
+		f.dry = 0
 	}
 	v.Recent.add(step.admitted, seconds, time.Minute, 60)
 	v.Rejected.add(max(0, step.requests-step.admitted), seconds, time.Minute, 10)
@@ -189,6 +205,10 @@ func (v *volume) observe(step flow, seconds float64, now time.Time) {
 }
 
 func (v *volume) learn() {
+	// Traffic that returns after a pause or an outage is no burst.
+	if back := min(v.Recent.perSecond(), v.Long.perSecond(), v.Day.perSecond()); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
+		v.Level.Count = back * v.Level.Seconds
+	}
 	n, expected := v.block.Count, v.Level.perSecond()*v.block.Seconds
 	if v.Level.Seconds >= blockLength.Seconds()/2 {
 		left := 1 - v.block.Seconds/(3*3600)

@@ -1,0 +1,96 @@
+package incident
+
+import (
+	"testing"
+	"time"
+)
+
+func TestEachLockedOutConsumerHasItsIncident(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		routes := []*route{f.route("/a", 3), f.route("/a", 3), f.route("/a", 10)}
+		routes[0].consumer, routes[1].consumer = "acme", "globex"
+		f.hold(0, 5*time.Minute)
+		for _, r := range []*route{routes[0], routes[1], routes[0]} {
+			r.fail = f.share(1, invalidKey)
+			f.await(1, 40*time.Second)
+			f.hold(1, time.Minute)
+			r.fail = nil
+			f.await(0, time.Minute)
+			f.hold(0, 2*time.Minute)
+		}
+		if h := f.history(); len(h) != 2 || h[0].Returns+h[1].Returns != 1 {
+			f.t.Errorf("got %+v; want two incidents, of which one has returned", h)
+		}
+	})
+}
+
+func TestLockedOutConsumerIsNamed(t *testing.T) {
+	for name, before := range map[string]func(f *fleet, own []*route){
+		"after a pause": func(f *fleet, own []*route) {
+			for _, rate := range []float64{0, own[0].rate} {
+				for _, r := range own {
+					r.rate = rate
+				}
+				f.hold(0, 11*time.Minute)
+			}
+		},
+		"beside a bot": func(f *fleet, own []*route) {
+			f.route(own[0].path, 20).fail = f.share(1, invalidKey)
+			f.hold(0, 3*time.Minute)
+		},
+		"one instance after the other": func(f *fleet, own []*route) {
+			for share := 0.0; share < 1; share += 1. / 300 {
+				failAll(own, f.share(share, invalidKey))()
+				f.second()
+			}
+		},
+	} {
+		simulate(t, name, func(f *fleet) {
+			f.manyRoutes(4, 10)
+			own := f.manyRoutes(4, 0.3)
+			for _, r := range own {
+				r.consumer = "acme"
+			}
+			f.hold(0, 20*time.Minute)
+			before(f, own)
+			failAll(own, f.share(1, invalidKey))()
+			f.await(1, time.Minute)
+			for range 30 {
+				f.second()
+			}
+			if got := f.watcher.Current(); len(got) != 1 || len(got[0].Consumers) != 1 || got[0].Consumers[0].Name != "acme" {
+				f.t.Errorf("got %+v; want one incident of acme", got)
+			}
+		})
+	}
+}
+
+func TestKeysOfOneServiceDoNotBlameItsBackend(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		service := f.manyRoutes(60, 3)[:4]
+		for _, r := range service {
+			r.backend = "billing:80"
+		}
+		f.hold(0, 5*time.Minute)
+		failAll(service, f.share(0.1, unknownKey))()
+		f.await(1, time.Minute)
+		if in := f.watcher.Current()[0]; in.Reason != string(unknownKey.reason) || in.Backends != nil {
+			f.t.Errorf("got %+v; want the unknown key, and no backend", in)
+		}
+	})
+}
+
+func TestRejectionsAtAnotherEndpointAreAnotherIncident(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		for _, r := range f.manyRoutes(4, 5)[:2] {
+			f.hold(0, 3*time.Minute)
+			r.fail = f.share(1, invalidKey)
+			f.await(1, time.Minute)
+			r.fail = nil
+			f.await(0, time.Minute)
+		}
+		if h := f.history(); len(h) != 2 {
+			f.t.Errorf("got %+v; want two incidents", h)
+		}
+	})
+}
