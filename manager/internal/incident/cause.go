@@ -36,9 +36,9 @@ type cause struct {
 	id      int
 	symptom *symptom
 	status  int
-	clumpy  bool    // its backend fails in such clumps, so it must outlast a long one to be critical
-	unknown bool    // its backend has too little history to tell that
-	before  float64 // the rate of admitted requests before, or 0
+	// clumps is the share up to which it may be one of its backend's clumps. It must then outlast a long one to be critical.
+	clumps float64
+	before float64 // the rate of admitted requests before, or 0
 
 	// harmed counts all requests that it has owned, and consumers those of each.
 	harmed    float64
@@ -96,9 +96,7 @@ func (c *cause) count(p *report, r *row) {
 				c.consumers[r.consumer] += r.n
 			}
 			if r.backend != nil && c.harmed == r.n {
-				t := r.backend.failedCalls(c.symptom)
-				c.clumpy = t != nil && t.mayClump()
-				c.unknown = r.backend.Seen.blocks() < 10
+				c.clumps = p.group.clumpShare(r.backend, c.symptom)
 			}
 		}
 		if c.Symptom.Class == slow {
@@ -198,7 +196,7 @@ func (c *cause) assess() {
 	if missing := c.before*c.seconds - (c.all.Requests - c.all.Harmed); c.mayBeStrangers() && c.before > 0 && c.all.Harmed > 2*missing {
 		harmed, lost = missing, lost && missing >= 0.8*c.before*c.seconds
 	}
-	clump := (c.clumpy || c.unknown && c.Share < 0.4) && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
+	clump := c.Share <= c.clumps && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
 	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
 }
 

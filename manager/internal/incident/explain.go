@@ -218,6 +218,10 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 	if chosen = w.withoutBystanders(chosen); chosen.evidence < partEvidence/2 {
 		return chosen, false
 	}
+	// Among many nodes, a stranger looks like the clients on one by chance. The group has its own alarm.
+	if alarmed.Node != "" && chosen.place.isGroup() && a.ofClients != certain {
+		return chosen, false
+	}
 	if chosen.Requests == w.all() { // the only consumer
 		chosen.place.Consumer = ""
 	}
@@ -288,42 +292,4 @@ func (w *window) others(place subject, here ratio) ratio {
 	wider := subject{Group: place.Group, Method: place.Method, Route: place.Route, Backend: place.Backend}
 	all, _ := w.requests(wider)
 	return ratio{all, w.sum(wider, anyRow)}.minus(here)
-}
-
-// isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
-// makes plausible. A consumer or an endpoint may have had few requests to it before.
-func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
-	for backend := range w.blamed(p.place) {
-		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
-		if t == nil || w.sum(place, anyRow) < 0.6*p.Harmed {
-			continue
-		}
-		var calls ratio
-		w.each(place, func(_ *report, r *row) {
-			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
-				calls.Harmed += r.n
-			}
-		})
-		busy := w.busyFor(place) // a job's calls share few clumps
-		if t.isFlaky() && busy < blockLength+exportInterval && (calls.share()*busy.Seconds() < longClump.Seconds() || t.mayClump() && calls.Harmed < leastHarmed) {
-			return true
-		}
-		needed := float64(alarmEvidence)
-		if t.isFlaky() && p.place != backend.Subject { // each clump hits some endpoint and some consumer hardest
-			needed *= 1.5
-		}
-		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, busy) < needed
-	}
-	return false
-}
-
-// blamed returns the backends of a place's harmed rows.
-func (w *window) blamed(place subject) map[*profile]bool {
-	backends := map[*profile]bool{}
-	for _, r := range w.harmed {
-		if _, harmed := place.selects(r.report, r.row); harmed && r.backend != nil {
-			backends[r.backend] = true
-		}
-	}
-	return backends
 }

@@ -15,8 +15,8 @@ const (
 	leastHarmed = 12.0
 	// clumpTicks covers the reports that one short clump of failures can be part of.
 	clumpTicks = 6
-	// longClump is how long the clumps of a flaky backend may last within a block.
-	longClump = 8 * time.Second
+	// shortClump is how long the clumps of any subject may last within a block, and longClump those of a flaky backend.
+	shortClump, longClump = 5500 * time.Millisecond, 8 * time.Second
 	// undecidedFor is how long a rise that raises no alarm is kept from being learned.
 	undecidedFor = 20 * time.Minute
 )
@@ -88,7 +88,7 @@ func (m moments) weightOf(n float64) float64 {
 	if m.blocks() < 10 {
 		return 1
 	}
-	return min(1, max(2*m.Pairs.Requests/m.Single.Requests, 100)/n)
+	return min(1, max(2*m.Pairs.Requests/m.Single.Requests, 30)/n)
 }
 
 // variance returns that of the share between blocks, beyond chance.
@@ -326,7 +326,7 @@ func (c *chart) lasts(span time.Duration, usual, dispersion float64) bool {
 	if span < exportInterval-tick {
 		return false
 	}
-	if (c.share()-usual)/(1-usual)*(span+exportInterval).Seconds() >= 5.5 {
+	if (c.share()-usual)/(1-usual)*(span+exportInterval).Seconds() >= shortClump.Seconds() {
 		return true
 	}
 	rest := ratio{c.Requests * max(0.25, 1-float64(clumpTicks*tick)/float64(span+tick)), c.Harmed - c.peak}

@@ -1,0 +1,77 @@
+package incident
+
+import (
+	"math"
+	"time"
+)
+
+// isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
+// makes plausible. A consumer or an endpoint may have had few requests to it before.
+func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
+	for backend := range w.blamed(p.place) {
+		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
+		if t == nil || w.sum(place, anyRow) < 0.6*p.Harmed {
+			continue
+		}
+		var calls ratio
+		w.each(place, func(_ *report, r *row) {
+			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
+				calls.Harmed += r.n
+			}
+		})
+		busy := w.busyFor(place) // a job's calls share few clumps
+		if t.isFlaky() && busy < blockLength+exportInterval && (calls.share()*busy.Seconds() < longClump.Seconds() || t.mayClump() && calls.Harmed < leastHarmed) {
+			return true
+		}
+		if busy < 2*blockLength && calls.share()*busy.Seconds() < w.group.firstClumps(backend).Seconds() {
+			return true
+		}
+		needed := float64(alarmEvidence)
+		if t.isFlaky() && p.place != backend.Subject { // each clump hits some endpoint and some consumer hardest
+			needed *= 1.5
+		}
+		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, busy) < needed
+	}
+	return false
+}
+
+// firstClumps returns how long the clumps of a backend may last while its history is too short to show them.
+// Among many new backends, the longest are longer. It returns 0 if that makes no difference.
+func (g *group) firstClumps(backend *profile) time.Duration {
+	const blocks, few = 30, 12
+	isNew := func(p *profile) bool { return p.Subject.Backend != "" && p.Seen.blocks() < blocks }
+	var n float64
+	for _, p := range g.all {
+		if isNew(p) {
+			n++
+		}
+	}
+	if n <= few || !isNew(backend) {
+		return 0
+	}
+	return time.Duration(float64(shortClump) * (1 + math.Log(n/few)/2))
+}
+
+// blamed returns the backends of a place's harmed rows.
+func (w *window) blamed(place subject) map[*profile]bool {
+	backends := map[*profile]bool{}
+	for _, r := range w.harmed {
+		if _, harmed := place.selects(r.report, r.row); harmed && r.backend != nil {
+			backends[r.backend] = true
+		}
+	}
+	return backends
+}
+
+// clumpShare returns the highest share of a symptom that a clump at a backend may have.
+func (g *group) clumpShare(backend *profile, s *symptom) float64 {
+	switch t := backend.failedCalls(s); {
+	case t != nil && t.mayClump():
+		return 1
+	case g.firstClumps(backend) > 0:
+		return 0.8
+	case backend.Seen.blocks() < 10:
+		return 0.4
+	}
+	return 0
+}
