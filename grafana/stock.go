@@ -87,7 +87,7 @@ func stockEndpoints(g *grid) {
 
 func stockStages(g *grid) {
 	proxy, step := ofEndpoints("krakend_proxy_duration"), ofCalls("krakend_backend_duration")
-	g.fold("Proxy stage: all backends of an endpoint, and the merge")
+	g.fold("Proxy: calling all backends and merging their responses")
 	latencyDetails(g, "Proxy runs", proxy, endpointColumns, endpointLegend, toStockEndpoint)
 	g.add(series("Proxy runs", "Requests per second that passed the router's checks and limits.", "reqps", false,
 		query(proxy.count(labelsOf(endpointColumns), window), endpointLegend)), 8, 9)
@@ -95,7 +95,7 @@ func stockStages(g *grid) {
 		query(proxy.share(`error="true"`, "http_route"), "{{route}} failed"),
 		query(proxy.share(`complete="false"`, "http_route"), "{{route}} incomplete")).warn(errorLevels()...), 8, 9)
 	g.add(proxy.heatmap("Proxy duration distribution", "Distribution of proxy run durations.", "s"), 8, 9)
-	g.fold("Backend stage: one call, and its decoding")
+	g.fold("Backend calls, including response decoding")
 	latencyDetails(g, "Backend steps", step, []column{{"krakend_endpoint_route", "Endpoint", ""}, {"http_route", "Path", ""}},
 		"{{krakend_endpoint_route}} → {{http_route}}", toStockEndpoint)
 	g.add(series("Failed backend steps", "Share of an endpoint's backend steps that KrakenD counts as failed, including decoding errors.", "percentunit", false,

@@ -124,7 +124,7 @@ func (l *lane) count(r record, a answer) {
 	}
 	if rejected > 0 {
 		l.log.Warn("the remote engine refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
-		l.status.lost("the engine refused them: " + why)
+		l.status.lost("the remote engine rejected the data: " + why)
 	}
 	l.meters.refused.Add(rejected)
 	l.meters.sent.Add(int(r.items) - rejected)

@@ -58,7 +58,7 @@ func (s *endpointCounters) register(m metric.Meter) error {
 	incomplete, errIncomplete := m.Int64ObservableCounter(metricIncomplete, metric.WithUnit("{response}"),
 		metric.WithDescription("Successful responses that lack data from a backend, by endpoint."))
 	waited, errWaited := m.Float64ObservableCounter(metricBackendWait, metric.WithUnit("s"),
-		metric.WithDescription("Time in which requests waited for at least one backend, by merging endpoint."))
+		metric.WithDescription("Time that requests spent waiting for backends, for each endpoint that has several."))
 	empty, errEmpty := m.Int64ObservableCounter(metricEmpty, metric.WithUnit("{response}"),
 		metric.WithDescription("Successful responses to GET with a body of at most two bytes, by endpoint."))
 	active, errActive := m.Int64ObservableUpDownCounter(metricActive, metric.WithUnit("{request}"), metric.WithDescription("Requests in flight."))

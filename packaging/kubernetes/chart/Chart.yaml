@@ -6,5 +6,4 @@ version: 0.3.0
 appVersion: 0.3.0
 # The gateways' drain hook is a sleep action, which is on by default since 1.30.
 kubeVersion: ">=1.30.0-0"
-home: https://github.com/binnacle-project/binnacle
 keywords: [api-gateway, krakend, opentelemetry]
