@@ -192,9 +192,13 @@ func (c *cause) assess() {
 	if share >= 0.8 {
 		harmed += blockLength.Seconds() * c.recent.Harmed / max(c.recentSeconds, 1)
 	}
-	// Beside strangers, only the missing requests are those of clients.
-	if missing := c.before*c.seconds - (c.all.Requests - c.all.Harmed); c.mayBeStrangers() && c.before > 0 && c.all.Harmed > 2*missing {
-		harmed, lost = missing, lost && missing >= 0.8*c.before*c.seconds
+	if expected, served := c.before*c.seconds, c.all.Requests-c.all.Harmed; c.mayBeStrangers() && expected > 0 {
+		switch missing := expected - served; {
+		case c.all.Harmed > 2*missing: // beside strangers, only the missing requests are those of clients
+			harmed, lost = missing, lost && missing >= 0.8*expected
+		case share < 0.8 && len(c.consumers) == 0: // a stranger may have come in a lull
+			lost = lost && missing+served*math.Log(max(served, 1)/expected) >= alarmEvidence
+		}
 	}
 	clump := c.Share <= c.clumps && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
 	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
