@@ -129,7 +129,9 @@ func (g *State) watchChanges(l Look) (found []api.Comparison, untested []string)
 		watched[name] = w
 		e := exactEvidence(canary, usual)
 		dead := usual.Requests > 0 && canary.Share() >= deadShare && canary.Bad >= deadRequests+deadPerDoubling*math.Log2(peers(name))
-		if w.Looks == 0 || e < suspectEvidence && !dead {
+		// One rejection says nothing about an endpoint that has some anyway.
+		single := canary.Bad < 2 && usual.Bad > 0 && l.Endpoints[name].Canary.failed().Bad == 0
+		if w.Looks == 0 || single || e < suspectEvidence && !dead {
 			continue
 		}
 		c := api.Comparison{

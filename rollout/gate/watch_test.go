@@ -127,6 +127,18 @@ func TestRareChangedEndpoint(t *testing.T) {
 	wantVerdict(t, s.bake(t, &State{}, 20), api.VerdictInconclusive, "GET /b")
 }
 
+func TestSingleRequestToChangedEndpoint(t *testing.T) {
+	try := func(usualRejections float64, harm func(*Tally, float64)) api.Verdict {
+		b := good(0.4)
+		b.Client = usualRejections / 100
+		usual := traffic{"GET /a": good(100), "GET /b": b}
+		return bakeOf{traffic{"GET /a": good(100), "GET /b": with(0.1, harm)}, usual, usual, changesB}.bake(t, &State{}, 15)
+	}
+	wantVerdict(t, try(2, rejected), api.VerdictPass)
+	wantVerdict(t, try(0, rejected), api.VerdictInconclusive, "GET /b")
+	wantVerdict(t, try(2, failing), api.VerdictInconclusive, "GET /b")
+}
+
 func TestChanceAmongManyEndpoints(t *testing.T) {
 	// On some of 500 thin endpoints, the canary's two requests are both rejected.
 	try := func(suspects int, changes Changes) api.Verdict {
