@@ -69,6 +69,7 @@ test("findings have their line", () => {
   expect(find("[".repeat(100_000))).toEqual(["1 invalid JSON"]);
   expect(find('{"version": 3, "@note": 1, "endpoints": [\n{"endpoint": "/a", "backend": []},\n{"endpoint": "a", "backend": [],\n"timeout": "3",\n"constructor": 1}]}'))
     .toEqual(["3 GET /a is defined twice", "4 want a duration such as 500ms or 3s", '5 the key "constructor" is not known here']);
+  expect(find('{"version": 3, "extra_config": {"telemetry/opentelemetry": {"service_name": "shop"}}}')).toEqual([]);
 });
 
 test("completion offers the keys that are missing at the cursor", () => {

@@ -49,6 +49,9 @@ function mismatch(s: Schema, v: unknown): string | undefined {
 
 const MOST_WARNINGS = 50;
 
+/** Whether KrakenD reads a key. A schema without any such key does not list those of its block. */
+const isSetting = (key: string): boolean => !/^[@$_#]/.test(key);
+
 /** Where a value departs from the schema. These are warnings: the gateway takes more than the schema does, and the manager decides. */
 export function departures(root: Schema, value: unknown): Fault[] {
   const found: Fault[] = [];
@@ -62,7 +65,7 @@ export function departures(root: Schema, value: unknown): Fault[] {
       path.push(key);
       const next = child(root, s, key);
       if (next) walk(next, member);
-      else if (s.properties && typeof key === "string" && !/^[@$_#]/.test(key)) warn(`the key "${key.slice(0, 80)}" is not known here`);
+      else if (typeof key === "string" && isSetting(key) && Object.keys(s.properties ?? {}).some(isSetting)) warn(`the key "${key.slice(0, 80)}" is not known here`);
       path.pop();
     }
   };
