@@ -715,7 +715,7 @@ func TestCauseThatReturnsReopensItsIncident(t *testing.T) {
 			h[0].ConsumerCount != 1 || len(h[0].Consumers) != 1 || h[0].Consumers[0].Name != "acme" {
 			f.t.Fatalf("got %+v; want one incident that returned twice, with about %d requests of acme", h, failed)
 		}
-		f.want(h[0].Sentence(clock), `^(All|Nearly all) requests to GET /a failed from 10:0[12] to 10:(09|10)`)
+		f.want(h[0].Sentence(clock), `^(All|Nearly all) requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
 		for _, e := range f.events {
 			if strings.Contains(string(e.Data)+e.Message, "acme") {
 				f.t.Errorf("an event names the consumer: %s", e.Data)

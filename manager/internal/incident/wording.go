@@ -39,6 +39,9 @@ type wording struct {
 // phrases returns the Summary of an incident.
 func (w wording) phrases(in *api.Incident) []api.Phrase {
 	list := []api.Phrase{{Text: w.Subject, Severity: in.Severity, Link: in.Link}}
+	if in.Returns > 0 {
+		w.Past += " intermittently"
+	}
 	switch {
 	case in.Until.IsZero():
 		list = append(list, api.Phrase{Text: " " + w.Present + " since "}, api.Phrase{Time: in.Since})
