@@ -116,7 +116,9 @@ func notes(e api.PreviewEndpoint) (out []string) {
 	for _, cause := range slices.Sorted(maps.Keys(e.Skipped)) {
 		out = append(out, words.Count(e.Skipped[cause], "request")+words.Agree(e.Skipped[cause], " was", " were")+" not previewed: "+cause)
 	}
-	if len(e.Untested) > 0 {
+	if len(e.Untested) > 0 && e.Outcome == api.OutcomeBreaking {
+		out = append(out, "there may be other effects of the change to "+strings.Join(e.Untested, ", "))
+	} else if len(e.Untested) > 0 {
 		out = append(out, "a preview cannot test the change to "+strings.Join(e.Untested, ", "))
 	}
 	for _, x := range e.Examples {
