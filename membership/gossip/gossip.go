@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -163,7 +164,7 @@ func (g *Gossip) listen(ctx context.Context, logger *log.Logger) (memberlist.Nod
 	if err != nil {
 		return nil, netip.AddrPort{}, errors.Join(err, t.Shutdown())
 	}
-	if self.Addr().IsLoopback() && !bind.Addr().IsLoopback() {
+	if self.Addr().IsLoopback() && !bind.Addr().IsLoopback() && !strings.HasPrefix(g.opts.Advertise, self.Addr().String()) {
 		g.log.Warn("gossip advertises a loopback address: other machines cannot reach it; set an address to advertise", "address", self)
 	}
 	return &netTransport{NetTransport: t, ctx: g.ctx}, self, nil
