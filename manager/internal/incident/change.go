@@ -77,7 +77,9 @@ func lastMove(r *api.Rollout, upTo time.Time) (at time.Time, ok bool) {
 			moves = append(moves, step.Started)
 		}
 	}
-	if len(r.Returned) > 0 && upTo.Sub(r.Ended) > reportDelay { // otherwise the incident is what it took back
+	// A rollout to all nodes does not list those that return. It stays if it fails only by refusals.
+	back := len(r.Returned) > 0 || r.Strategy == "all" && r.State == api.RolloutFailed && len(r.Refused) == 0
+	if back && upTo.Sub(r.Ended) > reportDelay { // otherwise the incident is what it took back
 		moves = append(moves, r.Ended)
 	}
 	for _, t := range moves {

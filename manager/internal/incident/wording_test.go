@@ -76,6 +76,7 @@ func TestChangeBefore(t *testing.T) {
 		{"reached no node", api.Rollout{Group: "eu", Started: ago(1)}, nil, none},
 		{"a late step", api.Rollout{Group: "eu", To: 7, Started: ago(90), Confirmed: one, Steps: []api.RolloutStep{{Started: ago(1), Added: one}}}, nil, " Revision 7 was rolled out at 10:19."},
 		{"taken back", api.Rollout{Group: "eu", To: 7, Started: ago(9), Ended: ago(5), Returned: one}, nil, " Revision 7 was rolled back at 10:15."},
+		{"taken back from all", api.Rollout{Group: "eu", To: 7, Strategy: "all", State: api.RolloutFailed, Started: ago(9), Ended: ago(5), Confirmed: one}, nil, " Revision 7 was rolled back at 10:15."},
 		{"a restart", api.Rollout{Group: "eu", Strategy: "restart", Started: ago(3), Confirmed: one}, nil, " Group eu was restarted at 10:17."},
 		{"the failing node is new", api.Rollout{Group: "eu", Started: ago(9), Confirmed: one}, one, " Node gw-1 joined at 10:18."},
 	} {
