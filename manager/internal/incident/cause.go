@@ -197,7 +197,7 @@ func (c *cause) assess() {
 		case c.all.Harmed > 2*missing: // beside strangers, only the missing requests are those of clients
 			harmed, lost = missing, lost && missing >= 0.8*expected
 		case share < 0.8 && len(c.consumers) == 0: // a stranger may have come in a lull
-			lost = lost && missing+served*math.Log(max(served, 1)/expected) >= alarmEvidence
+			lost = lost && shortfall(served, expected) >= alarmEvidence
 		}
 	}
 	clump := c.Share <= c.clumps && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())

@@ -316,7 +316,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
 			p.Volume.fall = fall{}
 		} else if !g.isSilent(p) {
-			p.Volume.observe(p.step, seconds, now)
+			p.Volume.observe(p.step, seconds, p.Subject.leftByFall(), now)
 		}
 		p.block, p.step = p.block+p.step.requests, flow{}
 		// The first blocks are short, so that one report is enough to begin with.

@@ -15,6 +15,8 @@ import (
 const (
 	// maxLockedOut is how many consumers can be the cause of rejected credentials. More are its victims.
 	maxLockedOut = 3
+	// maxTries is how often a client may send a request that is rejected.
+	maxTries = 4
 	// pauseEvidence tells a silence from a pause.
 	pauseEvidence = 12
 	// strangerEvidence is the log of the odds against a stranger who arrives at one endpoint at one time.
@@ -77,8 +79,14 @@ func (j *judge) findUnrecognized(g *group, falling []*profile, now time.Time) {
 	// Many consumers may pause at once. Each is tested again when its fall has grown.
 	budget := maxExplained
 	for _, p := range falling {
-		if f := &p.Volume.fall; budget > 0 && f.sum > max(1.15*f.tested, partEvidence) && (f.loss() >= 0.8 || f.sum >= alarmEvidence) {
-			budget, f.tested = budget-1, f.sum
+		if f := &p.Volume.fall; !p.Volume.isSteady() && f.rate*f.dry >= pauseEvidence && f.loss() < 0.8 {
+			f.skipPauses(p.Last)
+		}
+		if v := &p.Volume; v.pauses() && v.fall.dry < 2*v.Pauses[1] {
+			continue
+		}
+		if f := &p.Volume.fall; budget > 0 && f.lost() > 1.15*f.tested && shortfall(f.telling().admitted, f.rate*f.telling().seconds) >= pauseEvidence {
+			budget, f.tested = budget-1, f.lost()
 			j.testCredentials(g, []*profile{p}, now)
 		}
 	}
@@ -93,6 +101,7 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 	if !around.hasPast() {
 		return
 	}
+	var others counts // the requests that other clients got through
 	own, rejections := byEndpoint{}, map[*symptom]byEndpoint{}
 	around.each(func(r *row, in period) {
 		if slices.Contains(consumers, r.consumer) {
@@ -102,6 +111,8 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 				rejections[r.symptom] = byEndpoint{}
 			}
 			rejections[r.symptom].add(r, in)
+		} else if !r.unmatched() {
+			others[in] += r.n
 		}
 	})
 	sent, rate := own.sum(), 0.0
@@ -113,18 +124,25 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 	for _, in := range halves {
 		lost[in] = max(0, rate*around.seconds[in]-sent[in])
 	}
-	most := float64(strangerEvidence + pauseEvidence)
+	most, fewest := float64(strangerEvidence+pauseEvidence), 0.6 // of the lost requests that it has sent
 	if v.isSteady() {
-		most -= min(v.fallen(), pauseEvidence)
+		most, fewest = most-min(v.fallen(), pauseEvidence), 1
 	}
 	var best *symptom
 	for s, rejected := range rejections {
+		all, cells := rejected.sum(), around.cells(g, s, rejected, own)
+		usual, evidence := around.rateBefore(all)*around.seconds.after(), 0.0
+		tries := (all.after() - usual) / max(lost.after(), 1)
 		// Far more rejections are those of many consumers, or of a stranger who tries all endpoints.
-		all := rejected.sum()
-		if all.after() > 1.6*(around.rateBefore(all)*around.seconds.after()+lost.after())+3*math.Sqrt(lost.after()) {
-			continue
+		if all.after() <= 1.6*(usual+lost.after())+3*math.Sqrt(lost.after()) {
+			evidence = around.replaces(cells, lost, min(max(tries, fewest), 1))
 		}
-		if evidence := around.replaces(around.cells(g, s, rejected, own), lost); evidence > most {
+		// They may also be retries, if the other clients do not lack them.
+		if tries > 1 && tries <= maxTries &&
+			others.before()/around.seconds.before()*around.seconds.after()-others.after() < (tries-1)*lost.after()/2 {
+			evidence = max(evidence, around.replaces(cells, lost, tries)-strangerEvidence)
+		}
+		if evidence > most {
 			best, most = s, evidence
 		}
 	}
@@ -184,17 +202,17 @@ func (a *surroundings) cells(g *group, s *symptom, rejected, own byEndpoint) []c
 }
 
 // replaces returns the log-likelihood ratio that the rejections in each cell have risen by its part of
-// some lost requests, against that they are as before. A stranger can add any number in both cases,
-// which bounds what one cell proves.
-func (a *surroundings) replaces(cells []cell, lost counts) (evidence float64) {
+// some lost requests and their retries, against that they are as before. A stranger can add any number in
+// both cases, which bounds what one cell proves.
+func (a *surroundings) replaces(cells []cell, lost counts, tries float64) (evidence float64) {
 	// A stranger who tries all endpoints shows where the consumers do not call. walk is its rate at each.
 	rest := cells[missed]
-	ordinary := rest.rejected.before()/a.seconds.before()*a.seconds.after() + rest.part*lost.after()
+	ordinary := rest.rejected.before()/a.seconds.before()*a.seconds.after() + rest.part*tries*lost.after()
 	walk := max(0, rest.rejected.after()-ordinary-math.Sqrt(ordinary)) / max(a.seconds.after(), 1) / max(rest.endpoints, 1)
 	for _, c := range cells {
 		usual := max(a.rateBefore(c.rejected), c.usual) + 0.5/a.seconds.before() + walk*max(c.endpoints, 0)
 		for _, in := range halves {
-			n, same, more := c.rejected[in], usual*a.seconds[in], c.part*lost[in]
+			n, same, more := c.rejected[in], usual*a.seconds[in], c.part*tries*lost[in]
 			// The usual rate is known to a tenth, and the consumers' to a fifth.
 			shape := 100 - 75*math.Pow(more/max(same+more, 1e-9), 2)
 			likelihood := func(mean float64) float64 {

@@ -1,8 +1,11 @@
 package incident
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 func TestEachLockedOutConsumerHasItsIncident(t *testing.T) {
@@ -63,6 +66,81 @@ func TestLockedOutConsumerIsNamed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestIrregularConsumerIsLockedOut(t *testing.T) {
+	// Each function returns the rate at one endpoint for the next second, and the share that is rejected.
+	for name, client := range map[string]func(f *fleet) func(lockedOut bool) (rate, share float64){
+		"it sends in bursts": func(f *fleet) func(bool) (float64, float64) {
+			next := f.now
+			return func(bool) (float64, float64) {
+				if f.now.Sub(next) >= 4*time.Second {
+					next = next.Add(time.Duration(15+f.rand.IntN(20)) * time.Second)
+				}
+				if f.now.Before(next) {
+					return 0, 1
+				}
+				return 1.5, 1
+			}
+		},
+		"half of its instances fail, and retry": func(*fleet) func(bool) (float64, float64) {
+			return func(lockedOut bool) (float64, float64) {
+				if lockedOut {
+					return 1.2, 2. / 3
+				}
+				return 0.8, 0
+			}
+		},
+	} {
+		simulate(t, name, func(f *fleet) {
+			f.manyRoutes(20, 3)
+			failAll(f.manyRoutes(8, 0.1), f.share(1, invalidKey))()
+			own, next := f.manyRoutes(4, 0), client(f)
+			for second := range 720 {
+				rate, share := next(second >= 600)
+				for _, r := range own {
+					if r.consumer, r.rate = "acme", rate; second >= 600 {
+						r.fail = f.share(share, invalidKey)
+					}
+				}
+				f.second()
+			}
+			if got := f.history(); len(got) != 1 || len(got[0].Consumers) != 1 || got[0].Consumers[0].Name != "acme" || !got[0].Until.IsZero() || got[0].Returns > 0 {
+				f.t.Errorf("got %+v; want one lasting incident of acme", got)
+			}
+		})
+	}
+}
+
+func TestPausesBesideStrangersAreNoLockout(t *testing.T) {
+	simulate(t, "seed", func(f *fleet) {
+		f.manyRoutes(12, 1)
+		// Three consumers work and pause at random. Later, strangers come and go at one endpoint, and at all.
+		clients := [][]*route{f.manyRoutes(1, 0), f.manyRoutes(4, 0), f.manyRoutes(8, 0), f.manyRoutes(1, 0), f.manyRoutes(12, 0)}
+		for second := range 2 * 3600 {
+			for i, routes := range clients {
+				rate, lasts := 0.0, 40
+				if routes[0].rate == 0 && (i < 3 || second > 600) {
+					rate = (1 + 3*f.rand.Float64()) / float64(len(routes))
+				}
+				if i >= 3 {
+					lasts = 300
+					failAll(routes, f.share(1, invalidKey))()
+				}
+				if f.rand.IntN(lasts) == 0 {
+					for _, r := range routes {
+						r.rate, r.consumer = rate, fmt.Sprint("c", i)
+					}
+				}
+			}
+			f.second()
+		}
+		for _, in := range f.history() {
+			if in.Severity == api.Critical && in.ConsumerCount > 0 {
+				f.t.Errorf("got %s; want no consumer locked out", in.Sentence(clock))
+			}
+		}
+	})
 }
 
 func TestKeysOfOneServiceDoNotBlameItsBackend(t *testing.T) {

@@ -28,7 +28,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
-		if f.sum < partEvidence/2 || f.loss() < 0.6 || f.lost() < leastHarmed || now.Sub(f.onset) < exportInterval-tick ||
+		if f.sum < partEvidence/2 || f.lost() < leastHarmed || now.Sub(f.onset) < exportInterval-tick ||
 			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
 			continue
 		}
@@ -156,7 +156,7 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 		}
 		usual := max(c.Usual, c.Rate/20)
 		c.recovery = max(0, c.recovery+c.Rate/2*g.seconds-step.Harmed*math.Log(1+c.Rate/2/usual))
-		c.over = share < 0.5 || c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
+		c.over = share < c.Share*c.Share/2 || c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
 		return
 	}
 	p, limit := g.profiles[c.Place], time.Hour

@@ -46,6 +46,8 @@ type volume struct {
 	// Deviation sums the squares by which blocks have differed from Level beyond chance, and Weight
 	// those of their expected counts.
 	Deviation, Weight, Blocks float64
+	// Pauses has the two longest recent times without a request, in seconds, that chance does not explain.
+	Pauses [2]float64
 
 	block pace
 	fall  fall
@@ -95,19 +97,39 @@ func (s *stretch) loss() float64 {
 // added returns the rejections within a span beyond their earlier rate.
 func (s *stretch) added(t span) float64 { return max(0, t.requests-t.admitted) - s.rejected*t.seconds }
 
-// A fall is Page's cumulative sum for a loss of 70 % of the requests.
+// maxHeld bounds the blocks of a fall.
+const maxHeld = 10
+
+// A fall is Page's cumulative sum for a loss of requests.
 type fall struct {
 	stretch
 	sum float64
-	// recent is the rate of the last minute before it, and tested its sum when it was last compared with rejections.
+	// recent is the rate of the last minute before it, and tested what it had lost when it was last compared with rejections.
 	recent, tested float64
 	// dry is the time in seconds since a request was admitted.
 	dry float64
+	// held has its first blocks. They are learned if it ends without a cause.
+	held []pace
+}
+
+// leftByFall returns the part of a subject's requests that its fall is tuned for. A consumer may be
+// locked out on one instance of two.
+func (s subject) leftByFall() float64 {
+	if s.Consumer != "" {
+		return 0.45
+	}
+	return 0.3
 }
 
 // beganAbout reports whether a fall began at a time, as far as its rate can tell.
 func (f *fall) beganAbout(t time.Time) bool {
 	return f.onset.Sub(t).Abs().Seconds() <= 2*exportInterval.Seconds()+4/f.rate
+}
+
+// skipPauses lets a fall begin after the last request.
+func (f *fall) skipPauses(last time.Time) {
+	f.onset, f.whole, f.later, f.tested = last.Add(tick), span{seconds: f.dry}, span{}, 0
+	f.sum = min(f.sum, f.lost()/2)
 }
 
 // isRecent reports whether the rate before a fall still says what to expect.
@@ -142,8 +164,11 @@ func (v *volume) variation() float64 {
 
 // isSteady reports whether the traffic seldom pauses, and is not mostly that of a passing job.
 func (v *volume) isSteady() bool {
-	return v.variation() < 0.25 && v.fall.rate <= 2*v.Day.perSecond() && v.fall.recent <= 5*v.fall.rate
+	return v.variation() < 0.25 && v.fall.rate <= 2*v.Day.perSecond() && v.fall.recent <= 5*v.fall.rate && !v.pauses()
 }
+
+// pauses reports whether the requests have stopped and come back more than once.
+func (v *volume) pauses() bool { return v.fall.rate*v.Pauses[1] >= pauseEvidence }
 
 // isSilent reports whether most of the traffic is missing, and that is no pause.
 func (v *volume) isSilent() bool {
@@ -155,6 +180,14 @@ func (v *volume) isSilent() bool {
 func (v *volume) evidence(n, a, b, seconds float64) float64 {
 	k := 1 / (v.variation()/min(max(seconds/blockLength.Seconds(), 1), 3) + 1/max(v.Level.Count, v.Recent.Count, 1))
 	return negativeBinomial(n, a, k) - negativeBinomial(n, b, k)
+}
+
+// shortfall returns the evidence that n requests at random times are fewer than expected.
+func shortfall(n, expected float64) float64 {
+	if n >= expected {
+		return 0
+	}
+	return expected - n + n*math.Log(max(n, 1e-9)/expected)
 }
 
 // negativeBinomial returns the log-likelihood of a count, without the terms that are equal for all means.
@@ -172,17 +205,24 @@ func (v *volume) fallen() float64 {
 	return 0
 }
 
-// observe takes the requests of reports that cover some seconds.
-func (v *volume) observe(step flow, seconds float64, now time.Time) {
+// observe takes the requests of reports that cover some seconds. left is the part of them that a fall leaves.
+func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 	f := &v.fall
 	if f.sum == 0 {
+		for _, b := range f.held {
+			v.learn(b)
+		}
 		*f = fall{stretch: v.stretch(v.expected(), now), recent: v.Recent.perSecond()}
 	}
-	if f.sum = max(0, f.sum+step.admitted*math.Log(0.3)+0.7*f.rate*seconds); f.sum > 0 {
+	if f.sum = max(0, f.sum+step.admitted*math.Log(left)+(1-left)*f.rate*seconds); f.sum > 0 {
 		f.add(step, seconds, now)
 	}
-	if f.dry += seconds; step.admitted > 0 {
-		f.dry = 0
+	if step.admitted == 0 {
+		f.dry += seconds
+	} else if dry := f.dry; dry > 0 {
+		if f.dry = 0; f.rate*dry >= pauseEvidence {
+			v.Pauses = [2]float64{max(v.Pauses[0], dry), max(v.Pauses[1], min(v.Pauses[0], dry))}
+		}
 	}
 	v.Recent.add(step.admitted, seconds, time.Minute, 60)
 	v.Rejected.add(max(0, step.requests-step.admitted), seconds, time.Minute, 10)
@@ -193,10 +233,14 @@ func (v *volume) observe(step flow, seconds float64, now time.Time) {
 	}
 	// A fall is not learned before it has had the time to raise an alarm.
 	if f.sum > 4 && (f.whole.seconds < 300 || f.rate*f.whole.seconds < 40) {
+		if len(f.held) < maxHeld {
+			f.held = append(f.held, v.block)
+		}
 		v.block = pace{}
 		return
 	}
-	v.learn()
+	v.learn(v.block)
+	v.block = pace{}
 	if f.sum > 4 {
 		v.Level = pace{v.Recent.perSecond() * v.Level.Seconds, v.Level.Seconds}
 		perBlock := f.lost() * blockLength.Seconds() / f.whole.seconds
@@ -204,25 +248,25 @@ func (v *volume) observe(step flow, seconds float64, now time.Time) {
 	}
 }
 
-func (v *volume) learn() {
+func (v *volume) learn(b pace) {
 	// Traffic that returns after a pause or an outage is no burst.
 	if back := min(v.Recent.perSecond(), v.Long.perSecond(), v.Day.perSecond()); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
 		v.Level.Count = back * v.Level.Seconds
 	}
-	n, expected := v.block.Count, v.Level.perSecond()*v.block.Seconds
+	n, expected := b.Count, v.Level.perSecond()*b.Seconds
 	if v.Level.Seconds >= blockLength.Seconds()/2 {
-		left := 1 - v.block.Seconds/(3*3600)
+		left := 1 - b.Seconds/(3*3600)
 		// A burst says little about how far the rate can fall, so only low blocks count, twice.
 		d := max(0, expected-n)
 		v.Deviation, v.Weight, v.Blocks = v.Deviation*left+2*d*d-expected, v.Weight*left+expected*expected, v.Blocks*left+1
+		v.Pauses = [2]float64{v.Pauses[0] * left, v.Pauses[1] * left}
 	}
 	if v.Level.Seconds > 5*60 {
 		n = min(n, 1.25*expected+3*math.Sqrt(expected)+1)
 	}
-	v.Level.add(n, v.block.Seconds, 10*time.Minute, 200)
-	v.Long.add(n, v.block.Seconds, 40*time.Minute, 800)
-	v.Day.add(n, v.block.Seconds, 6*time.Hour, 0)
-	v.block = pace{}
+	v.Level.add(n, b.Seconds, 10*time.Minute, 200)
+	v.Long.add(n, b.Seconds, 40*time.Minute, 800)
+	v.Day.add(n, b.Seconds, 6*time.Hour, 0)
 }
 
 // lower stops expecting a rate of requests.
