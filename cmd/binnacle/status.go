@@ -46,14 +46,18 @@ func newStatus(conn *connection) *cobra.Command {
 	})
 }
 
-// printAttention lists what needs attention, if that is more than the summary names.
+// printAttention lists what needs attention, if that is more than the summary names. It always lists
+// what is only worth knowing, such as an ejected host, because the summary does not.
 func printAttention(w io.Writer, h *api.Health) {
 	const named, most = 2, 20
 	if h == nil {
 		return
 	}
-	troubles := slices.DeleteFunc(slices.Clone(h.Attention), func(t api.Trouble) bool { return t.Severity == api.Info })
-	if len(troubles) <= named {
+	troubles := slices.DeleteFunc(slices.Clone(h.Attention), func(t api.Trouble) bool { return t.Severity != api.Info })
+	if len(h.Attention)-len(troubles) > named {
+		troubles = h.Attention
+	}
+	if len(troubles) == 0 {
 		return
 	}
 	for _, t := range troubles[:min(len(troubles), most)] {
