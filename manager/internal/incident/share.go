@@ -214,7 +214,8 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 	for i, raised := range [...]float64{small, max(usual+0.2*(1-usual), (small+large)/2*min(1, 4*usual)), large} {
 		c := &e.charts[i]
 		if c.sum == 0 {
-			*c = chart{stretch: p.Volume.stretch(p.Volume.before(), now)}
+			// A subject that was silent already has no requests to lose.
+			*c = chart{stretch: p.Volume.stretch(min(p.Volume.before(), partEvidence/p.Volume.fall.dry), now)}
 		}
 		c.sum = max(0, c.sum+r.evidence(raised, usual))
 		if c.calm = max(0, c.calm+r.evidence(usual, min(max(c.share(), usual), (1+usual)/2))); c.calm >= recoveryEvidence {
