@@ -148,7 +148,7 @@ func (g *State) Judge(l Look) api.Verdict {
 		if c.Result != api.VerdictPass && g.slowdownIsShared(r, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because unchanged endpoints are slower too"
 		}
-		if c.Result != api.VerdictPass && r.What == whatAnyClient && g.rejectionsAreOnTop(r.Endpoint, l) {
+		if c.Result != api.VerdictPass && strings.HasPrefix(r.What, whatAnyClient) && g.rejectionsAreOnTop(r.Endpoint, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because the rejections came on top of the usual requests"
 		}
 		if c.Result != api.VerdictPass && g.followsFromRepair(r, l) {

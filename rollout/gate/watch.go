@@ -183,21 +183,6 @@ func (g *State) Carry(passed bool) *State {
 	return next
 }
 
-// rejectionsAreOnTop reports whether an endpoint's additional client errors in a last step are those of
-// strangers, such as a bot. The endpoint then keeps its part of the successful requests.
-func (g *State) rejectionsAreOnTop(endpoint string, l Look) bool {
-	s := l.Endpoints[endpoint]
-	// odds are those that a request without a client error is to this endpoint.
-	odds := func(here, all Tally) float64 {
-		admitted := here.Requests - here.Client
-		return admitted / (all.Requests - all.Client - admitted)
-	}
-	now, before := odds(s.Canary, l.All.Canary), odds(s.Baseline, l.All.Baseline)
-	// left is the part of its successful requests that would remain if the revision rejected clients.
-	left := (1 - s.Canary.of(whatAnyClient).Share()) / (1 - s.Baseline.of(whatAnyClient).Share())
-	return g.onlyGross() && before > 0 && !math.IsInf(now+before, 0) && now/before > max(math.Sqrt(left), 0.5)
-}
-
 // slowdownIsShared reports whether a latency comparison against the past also shows on
 // endpoints that the revision does not change. Then the machine or the network may be the cause.
 func (g *State) slowdownIsShared(r *run, l Look) bool {
