@@ -144,7 +144,7 @@ func (j *judge) intern(s symptom) *symptom {
 		s = symptom{Class: s.Class}
 	}
 	if j.symptoms[s] == nil {
-		j.symptoms[s] = &s
+		j.symptoms[s] = new(s) // With &s, every call would allocate.
 	}
 	return j.symptoms[s]
 }
@@ -315,7 +315,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
 		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
 			p.Volume.fall = fall{}
-		} else if !g.isSilent(p) {
+		} else if !g.hasSilence(p) {
 			p.Volume.observe(p.step, seconds, p.Subject.leftByFall(), now)
 		}
 		p.block, p.step = p.block+p.step.requests, flow{}
@@ -380,7 +380,7 @@ func (j *judge) sweep(now time.Time) {
 			if p.Subject.Node != "" || p.Subject.Revision != 0 || j.profiles >= maxProfiles/2 {
 				keep = time.Hour
 			}
-			if p == g.profile || p.step.requests > 0 || now.Sub(p.Last) <= keep || g.isSilent(p) {
+			if p == g.profile || p.step.requests > 0 || now.Sub(p.Last) <= keep || g.hasSilence(p) {
 				return false
 			}
 			j.forget(g, p)

@@ -16,8 +16,8 @@ const (
 	established = 10 * time.Minute
 )
 
-// isSilent reports whether a silence lasts at a subject. Its rate is not learned meanwhile.
-func (g *group) isSilent(p *profile) bool {
+// hasSilence reports whether a silence lasts at a subject. Its rate is not learned meanwhile.
+func (g *group) hasSilence(p *profile) bool {
 	return slices.ContainsFunc(g.causes, func(c *cause) bool {
 		return c.Rate > 0 && (c.Place == p.Subject || c.Place.isGroup())
 	})

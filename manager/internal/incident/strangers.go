@@ -29,7 +29,7 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 		needed += 2
 	}
 	evidence := p.Volume.displaced(c)
-	switch silent := g.isSilent(p); { // the admitted requests are then missing anyway
+	switch silent := g.hasSilence(p); { // the admitted requests are then missing anyway
 	case silent && needed > 0:
 		evidence = -displacedEvidence
 	case silent:
