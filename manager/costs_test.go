@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"slices"
 	"testing"
@@ -65,8 +64,7 @@ func TestCostOfAnExport(t *testing.T) {
 	}
 	const (
 		maxAllocations = 125 // with those of the client
-		batches, runs  = 8, 20
-		exports        = batches * (runs + 1) // AllocsPerRun warms up
+		exports        = 168
 	)
 	m := startTest(t, func(o *Options) { o.OTLPAnonymous = true })
 	begin := time.Now().Add(-exports * 10 * time.Millisecond)
@@ -74,9 +72,9 @@ func TestCostOfAnExport(t *testing.T) {
 	for n := range uint64(exports) {
 		bodies = append(bodies, costExport(t, begin, n))
 	}
-	allocations := math.Inf(1)
-	for range batches { // the least of them is free of background work
-		allocations = min(allocations, testing.AllocsPerRun(runs, func() {
+	var counts []float64
+	for range exports / 2 { // AllocsPerRun warms up
+		counts = append(counts, testing.AllocsPerRun(1, func() {
 			resp, err := http.Post("http://"+m.OTLPHTTPAddr()+"/v1/metrics", "application/x-protobuf", bytes.NewReader(bodies[0]))
 			if err != nil || resp.StatusCode != http.StatusOK {
 				t.Fatalf("got %v, %v; want status 200", resp, err)
@@ -86,7 +84,9 @@ func TestCostOfAnExport(t *testing.T) {
 			bodies = bodies[1:]
 		}))
 	}
-	if allocations > maxAllocations {
+	// A mean would include the manager's periodic work, and so grow on a slow machine.
+	slices.Sort(counts)
+	if allocations := counts[len(counts)/2]; allocations > maxAllocations {
 		t.Errorf("an export of %d points takes %v allocations; want at most %d", costPoints, allocations, maxAllocations)
 	}
 

@@ -103,15 +103,16 @@ func TestBombsNeverReachPdata(t *testing.T) {
 	small.elements, small.cost = 5000, 8<<20
 	for _, b := range bombs {
 		t.Run(b.name, func(t *testing.T) {
+			body := slices.Concat(unknownField, nest(repeat(b.num, 300_000), b.path...))
+			// This comes first, because a server's allocations would count too.
+			if n := testing.AllocsPerRun(1, func() { decodeWithin(body, b.root, small) }); n > 100 {
+				t.Errorf("decoding made %v allocations; want few", n)
+			}
 			r := newRig(t, Options{MaxElements: small.elements, DecodeBytes: small.cost}, anyone)
 			path := "/v1/" + string(b.root)
-			body := slices.Concat(unknownField, nest(repeat(b.num, 300_000), b.path...))
 			got := r.post(t, path, mediaProto, "", body)
 			if got.http != http.StatusRequestEntityTooLarge && !strings.Contains(got.message, "left out") {
 				t.Errorf("got %+v; want it refused as too large, or trimmed", got)
-			}
-			if n := testing.AllocsPerRun(1, func() { decodeWithin(body, b.root, small) }); n > 100 {
-				t.Errorf("decoding made %v allocations; want few", n)
 			}
 		})
 	}
