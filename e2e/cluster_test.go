@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -266,7 +267,8 @@ func (c *cluster) runNode(n *node) {
 	n.process = c.start(n.host, n.name, "binnacle-gateway", "run", "-c", n.conf, "--die-with-parent", "--drain-delay", cmp.Or(c.drainDelay, "0s"))
 }
 
-// waitStates waits until the node names have the states wanted.
+// waitStates waits until the node names have the states wanted. A node is alive from its
+// enrollment, so waitStates also waits until the local ones among those listen.
 func (c *cluster) waitStates(within time.Duration, want map[string]api.NodeState) []api.Node {
 	c.t.Helper()
 	var nodes []api.Node
@@ -279,9 +281,20 @@ func (c *cluster) waitStates(within time.Duration, want map[string]api.NodeState
 		for _, n := range nodes {
 			got[n.Name] = n.State
 		}
+		started := map[string]*node{}
+		for _, n := range c.nodes {
+			started[n.name] = n
+		}
 		for name, state := range want {
 			if got[name] != state {
 				return fmt.Errorf("got %v", got)
+			}
+			if n := started[name]; state == api.Alive && n != nil && n.host == nil {
+				conn, err := net.DialTimeout("tcp", n.addr, testkit.Timeout)
+				if err != nil {
+					return err
+				}
+				conn.Close()
 			}
 		}
 		return nil
