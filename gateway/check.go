@@ -2,8 +2,10 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"os"
+	"reflect"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -36,12 +38,28 @@ func checkFile(file string, inspect func(*krakendfile.Source) (faults, warnings 
 	// What does not parse has its fault already.
 	if len(faults) == 0 || faults[0].Stage != krakendfile.StageParse {
 		if _, err := ParseBlock(s.JSON); err != nil {
-			r := krakendfile.NewReport(s)
-			r.Fault(krakendfile.StageInit, "/extra_config/"+binnacle.ConfigBlock, "invalid cluster block: %v", err)
-			faults = append(faults, r.Faults...)
+			faults = append(faults, blockFaults(s, err)...)
 		}
 	}
 	return faults, warnings, nil
+}
+
+// blockFaults returns the faults of a cluster block that ParseBlock has refused with err.
+// Unknown keys and wrong types get their own lines.
+func blockFaults(s *krakendfile.Source, err error) []api.Fault {
+	const path = "/extra_config/" + binnacle.ConfigBlock
+	var file struct {
+		ExtraConfig map[string]any `json:"extra_config"`
+	}
+	r := krakendfile.NewReport(s)
+	if json.Unmarshal(s.JSON, &file) == nil {
+		fit := krakendfile.Fit{Report: r, Stage: krakendfile.StageInit, Closed: true}
+		fit.Value(path, file.ExtraConfig[binnacle.ConfigBlock], reflect.TypeFor[Block]())
+	}
+	if len(r.Faults) == 0 {
+		r.Fault(krakendfile.StageInit, path, "invalid cluster block: %v", err)
+	}
+	return r.Faults
 }
 
 // CheckRevision does it for a text that shall run on other machines: what it

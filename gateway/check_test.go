@@ -77,3 +77,21 @@ func TestRunSaysWhatCheckSays(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckLocatesFaultsInTheClusterBlock(t *testing.T) {
+	f := func(setting string, line int, want string) {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "krakend.yaml")
+		if err := os.WriteFile(file, []byte("version: 3\nextra_config:\n  '@cluster':\n    manager: m\n    "+setting), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		faults, _, err := Check(t.Context(), file)
+		if err != nil || len(faults) != 1 || faults[0].Line != line || !strings.Contains(faults[0].Path+faults[0].Message+faults[0].Detail, want) {
+			t.Errorf("%s: got %+v, %v; want one fault with %q on line %d", setting, faults, err, want, line)
+		}
+	}
+	f("token-file: t", 5, "token_file")
+	f("allow:\n      luaLibs: true", 6, "lua_libs")
+	f("drain_delay: 5", 5, "drain_delay")
+	f("name: gw", 4, "token_file")
+}

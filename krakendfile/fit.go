@@ -31,6 +31,8 @@ type Fit struct {
 	AllowOff bool
 	// Unread is asked about each key that the type does not have. It may be nil.
 	Unread KeyJudge
+	// Closed makes an unknown key a fault, even if it is a comment.
+	Closed bool
 }
 
 // KeyJudge knows keys that nothing reads.
@@ -126,6 +128,8 @@ func (f Fit) fields(path string, m map[string]any, t reflect.Type) {
 		case i >= 0:
 			f.Value(at, m[k], fields[i].Type)
 		case f.Unread != nil && f.Unread.JudgeKey(at, k, m[k]):
+		case f.Closed:
+			f.Report.Fault(f.Stage, at, "the key %q is not known here%s", k, suggestion(k, fields))
 		case !IsComment(k):
 			f.Report.Mistake(at, "the key %q is not known here and is ignored%s", k, suggestion(k, fields))
 		}

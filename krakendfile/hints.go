@@ -1,6 +1,12 @@
 package krakendfile
 
-import "bytes"
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+)
 
 // hint names a common cause of a syntax error in the given line, as a suffix for the
 // parser's message. It returns "" if it sees none. Line 0, for unknown, is the first.
@@ -31,8 +37,16 @@ func jsonHint(text []byte, at int) string {
 			return `: JSON has no comments; use a key such as "@comment"`
 		case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:at]), []byte(",")):
 			return ": remove the comma before it"
+		case (c == '"' || c == '{' || c == '[') && takesComma(text[:at]):
+			return ": a comma is missing before it"
 		}
 	}
 	line, _ := LineColumn(text, at)
 	return hint(formJSON, text, line)
+}
+
+// takesComma reports whether a comma can follow the beginning of a JSON text.
+func takesComma(beginning []byte) bool {
+	dec := json.NewDecoder(bytes.NewReader(slices.Concat(beginning, []byte(","))))
+	return errors.Is(dec.Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
 }
