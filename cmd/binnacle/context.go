@@ -118,7 +118,7 @@ another manager than the context's, the context's token is not sent there.`,
 					return err
 				}
 				if _, err := os.Stat(abs); err != nil {
-					return usageError{err}
+					return usageError{fmt.Errorf("%w: correct the path, or copy the file from the manager's host", err)}
 				}
 				*p.to = abs
 			}

@@ -65,3 +65,13 @@ func TestFailover(t *testing.T) {
 		t.Error("an empty address was accepted")
 	}
 }
+
+func TestPlainRequestToHTTPSManagerNamesTheScheme(t *testing.T) {
+	s := httptest.NewTLSServer(http.NotFoundHandler())
+	defer s.Close()
+	var stderr strings.Builder
+	code := run(t.Context(), []string{"nodes", "--manager", s.Listener.Addr().String()}, io.Discard, &stderr)
+	if code != exitRefused || !strings.Contains(stderr.String(), "https://") {
+		t.Errorf("got exit code %d and %q; want %d and the scheme", code, &stderr, exitRefused)
+	}
+}

@@ -89,8 +89,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func printProblem(w io.Writer, p *api.Problem) {
 	printf(w, "binnacle: %v\n", p)
 	switch p.Status {
+	case http.StatusBadRequest:
+		if strings.Contains(p.Detail, "HTTP request to an HTTPS server") { // net/http gives no code for it.
+			fmt.Fprintln(w, "  begin the manager's address with https:// in --manager, BINNACLE_MANAGER or `binnacle context add`")
+		}
 	case http.StatusUnauthorized:
 		fmt.Fprintln(w, "  specify a token file with --token-file, BINNACLE_TOKEN_FILE or `binnacle context add`; the manager created admin.token and reader.token at its first start")
+		fmt.Fprintln(w, "  `binnacle context list` shows the current context and its token file")
 	case http.StatusForbidden:
 		fmt.Fprintln(w, "  `binnacle whoami` shows your identity and role")
 	}

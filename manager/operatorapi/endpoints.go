@@ -123,7 +123,7 @@ func checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document)
 	}
 	exists := err == nil
 	if exists && matches(r, "If-None-Match", endpointETag(text)) {
-		return pathTaken(http.StatusPreconditionFailed, fmt.Sprintf("revision %d of group %s already has %.200s", d.Number, d.Group, name))
+		return pathTaken(http.StatusPreconditionFailed, fmt.Sprintf("revision %d of group %s already has %.200s: edit that endpoint, for example with `binnacle endpoint set`", d.Number, d.Group, name))
 	}
 	holds := matches(r, "If-Match", endpointETag(text), api.RevisionETag(d.Number)) && (exists || r.Header.Get("If-Match") != "*")
 	if r.Header.Values("If-Match") != nil && !holds {
