@@ -20,14 +20,14 @@ func TestRolloutsInSteps(t *testing.T) {
 		name   string
 		change func(one, two map[string]any)
 		within time.Duration // from the canary's first second to the verdict
-		reason string
+		reason string        // a code, because the words depend on which comparison fails first
 	}{
-		{"500 on one endpoint", func(_, two map[string]any) { at(f.backends.failing)(two) }, 30 * time.Second, "errors"},
-		{"800 ms more", func(one, two map[string]any) { at(f.backends.slow)(one); at(f.backends.slow)(two) }, 30 * time.Second, "slow"},
+		{"500 on one endpoint", func(_, two map[string]any) { at(f.backends.failing)(two) }, 30 * time.Second, "--expect backend_status"},
+		{"800 ms more", func(one, two map[string]any) { at(f.backends.slow)(one); at(f.backends.slow)(two) }, 30 * time.Second, "--expect slow"},
 		{"JWT validation broken: 401 for all", func(one, two map[string]any) {
 			with(one, "auth/validator", "jwk_url", f.backends.otherKeys)
 			with(two, "auth/validator", "jwk_url", f.backends.otherKeys)
-		}, 30 * time.Second, "401"},
+		}, 30 * time.Second, "--expect token_invalid"},
 		{"refused by the node", func(one, _ map[string]any) {
 			one["backend"].([]any)[0].(map[string]any)["host"] = []string{"http://${env:NOT_ALLOWED_HERE}"}
 		}, 10 * time.Second, "NOT_ALLOWED_HERE"},
