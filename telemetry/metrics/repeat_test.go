@@ -178,6 +178,13 @@ func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
 
 // Windows of hours have whole chunks between their edges, which the fast path does not decode.
 func TestLongWindowsOverRepeatedSamples(t *testing.T) {
+	// Chunks end every two hours. Five minutes in, the worker still sends only full exports.
+	for _, firstChunk := range []time.Duration{5 * time.Minute, time.Hour} {
+		t.Run(firstChunk.String(), func(t *testing.T) { compareLongWindows(t, now.Truncate(2*time.Hour).Add(-firstChunk)) })
+	}
+}
+
+func compareLongWindows(t *testing.T, now time.Time) {
 	r, s := rand.New(rand.NewPCG(1, 2)), openStore(t)
 	const length = 12 * time.Hour
 	begin := now.Add(-length)

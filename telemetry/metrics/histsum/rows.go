@@ -94,7 +94,7 @@ func (r *rows) read(pieces []piece, p part, g grid, mint, maxt int64, cells int)
 		case c.it != nil:
 			more, err = r.iterate(c.it, mint, maxt, need, cells)
 		// The next chunk has a value, because one that begins with a stale marker is not continued.
-		case len(r.t) > 0 && continues(i) && continues(i+1) && continues(i+2) && !r.grid.cuts(pieces[i-1].max, pieces[i+1].min):
+		case len(r.t) > 0 && continues(i) && continues(i+1) && continues(i+2) && !r.grid.cuts(pieces[i-1].max, pieces[i+1].min) && !r.marksBeginIn(c):
 			r.passChunk(c)
 		default:
 			more, err = r.decoder.read(c.chunk, r, mint, maxt, need, cells)

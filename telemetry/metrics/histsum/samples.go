@@ -93,6 +93,11 @@ func (r *rows) pass(t int64) {
 	r.tail.index++
 }
 
+// marksBeginIn reports whether c has exports from before the first mark, which passChunk would miss.
+func (r *rows) marksBeginIn(c piece) bool {
+	return len(r.marks) > 0 && c.min < r.marks[0].Full && r.marks[0].T <= c.max
+}
+
 // passChunk counts the samples of a chunk without decoding it. If some are repeated, it takes the number of exports
 // for theirs. That misses full exports in a row, which changes a rate by less than half an interval's worth.
 func (r *rows) passChunk(c piece) {
