@@ -74,8 +74,6 @@ func TestDrillCount(t *testing.T) {
 			t.Error("the traffic is not marked as incomplete right after the outage")
 		}
 	})
-	// The clients stop here. That is a true incident, which may be dated from an export shortly before.
-	stopped := time.Now().Add(-10 * time.Second)
 
 	total := 0
 	for _, n := range sent {
@@ -99,7 +97,7 @@ func TestDrillCount(t *testing.T) {
 	// Dashboards extrapolate.
 	c.expectNumber(fmt.Sprintf("sum(increase(%s_count[15m]))", binnacle.RollupGroup), 0.98*float64(total), 1.02*float64(total))
 	for _, in := range must(c.client.Incidents(t.Context(), begin, time.Time{})) {
-		if in.Kind == api.IncidentNoTraffic && in.Since.Before(stopped) {
+		if in.Kind == api.IncidentNoTraffic {
 			t.Errorf("the outage of the manager is reported as one of the traffic: %+v", in)
 		}
 	}
