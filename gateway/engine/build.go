@@ -80,6 +80,8 @@ type buildOptions struct {
 	// have no side effects. isolate has removed its blocks that are not contained, and their
 	// modules are left out.
 	candidate bool
+	// lifetime ends when a candidate is to be released.
+	lifetime context.Context
 	// tried, unless nil, gets the Env of a candidate, which is then built with the steps of package try.
 	tried *try.Gateway
 	// file is the configuration to build.

@@ -158,10 +158,11 @@ type Preview struct {
 	examples try.Suite
 	// unproven is the result of unprovenCalls.
 	unproven map[string][]string
+	release  func()
 }
 
 // NewPreview checks the candidate as an apply would, and builds both configurations without
-// their side effects. They live as long as the process. keys are the group's API keys. If the
+// their side effects. They live until Close. keys are the group's API keys. If the
 // candidate is at fault, the error is a *BuildError.
 func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []api.Credential) (*Preview, error) {
 	if _, ok := http.DefaultClient.Transport.(*preview.Transport); !ok {
@@ -179,21 +180,32 @@ func NewPreview(ctx context.Context, running, candidate PreviewConfig, keys []ap
 	before, examples := try.Examples(was.file), try.Suite{Gateway: new(try.Gateway), Examples: try.Examples(is.file), Rate: exampleCallsPerSecond}
 	keepPlaces(func() { c.Endpoints, c.Untested = isolateBoth(was, is) }, was, is)
 	pairExamples(before, examples.Examples, unchangedIn(c.Endpoints))
-	credentials := NewCredentials()
-	credentials.Update(keys)
-	e := New(Options{Credentials: credentials})
-	o := buildOptions{candidate: true, shared: &e.shared, memory: e.memory}
+	o, release := candidateOptions(keys)
 	baseline := new(try.Gateway)
 	examples.Baseline, o.tried = func() *try.Gateway { return baseline }, baseline
 	var err error
 	if c.Running, err = buildForPreview(ctx, running, was, o); err != nil {
+		release()
 		return nil, errors.New("the running configuration cannot be rebuilt: " + err.Error())
 	}
 	o.tried = examples.Gateway
 	if c.Candidate, err = buildForPreview(ctx, candidate, is, o); err != nil {
+		release()
 		return nil, err
 	}
-	return &Preview{c, examples, unprovenCalls(&was.file.Config, &is.file.Config)}, nil
+	return &Preview{c, examples, unprovenCalls(&was.file.Config, &is.file.Config), release}, nil
+}
+
+// Close ends the background work of p, such as fetching key sets. It does not wait for it.
+func (p *Preview) Close() { p.release() }
+
+// candidateOptions returns the options for candidates, and a function that releases all that were built with them.
+func candidateOptions(credentials []api.Credential) (o buildOptions, release func()) {
+	list := NewCredentials()
+	list.Update(credentials)
+	e := New(Options{Credentials: list})
+	lifetime, release := context.WithCancel(context.Background())
+	return buildOptions{candidate: true, lifetime: lifetime, shared: &e.shared, memory: e.memory}, release
 }
 
 // buildForPreview builds parsed, or else c itself. A dry build is released at once.
@@ -216,6 +228,7 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 	}
 	g.observed.Store(true)
 	g.begin()
+	context.AfterFunc(o.lifetime, g.retire)
 	if t := o.tried; t != nil {
 		t.Handler, t.File, t.Lookup, t.Substitutions = g.handler(nil), parsed.file, c.Allow.Lookup, c.Substitutions
 	}

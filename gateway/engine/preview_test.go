@@ -122,6 +122,7 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(p.Close)
 	ours, theirs := net.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
 	var last atomic.Pointer[api.PreviewFindings]

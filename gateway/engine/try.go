@@ -23,13 +23,14 @@ import (
 const exampleCallsPerSecond = 10
 
 // Trial is a configuration that is built without its side effects, as for a preview. It serves
-// tried requests and examples, and lives as long as the process. That must have called InterceptScriptCalls.
+// tried requests and examples, and lives until Close. The process must have called InterceptScriptCalls.
 type Trial struct {
 	gateway *try.Gateway
 	service isolated
 	// endpoints are by their routes.
 	endpoints map[string]isolated
 	options   buildOptions
+	release   func()
 }
 
 // NewTrial builds c. credentials are those of the group's list. If c is at fault, the error is a *BuildError.
@@ -37,16 +38,17 @@ func NewTrial(ctx context.Context, c PreviewConfig, credentials []api.Credential
 	if _, ok := http.DefaultClient.Transport.(*preview.Transport); !ok {
 		return nil, errors.New("the calls of scripts are not intercepted")
 	}
-	list := NewCredentials()
-	list.Update(credentials)
-	e := New(Options{Credentials: list})
-	t := &Trial{options: buildOptions{candidate: true, shared: &e.shared, memory: e.memory}}
+	t := new(Trial)
+	t.options, t.release = candidateOptions(credentials)
 	parsed, err := t.read(c)
 	if err == nil {
 		err = t.build(ctx, c, parsed)
 	}
 	return t, err
 }
+
+// Close ends the background work of t, such as fetching key sets. It does not wait for it.
+func (t *Trial) Close() { t.release() }
 
 func (t *Trial) read(c PreviewConfig) (*Config, error) {
 	parsed, err := Parse(c.Raw)

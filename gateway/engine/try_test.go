@@ -25,6 +25,7 @@ func newTestTrial(t *testing.T, host, endpoint string) *Trial {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(trial.Close)
 	return trial
 }
 
@@ -157,6 +158,7 @@ func TestTryMasksCredentials(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(trial.Close)
 	r := mustTry(t, trial, api.TryRequest{Method: "GET", Path: "/a", Headers: map[string][]string{"X-Mine": {"${env:TRY_VALUE}"}, "Cookie": {"hush-cookie"}}})
 	text, _ := json.Marshal(r)
 	if strings.Contains(string(text), "hush") || !strings.Contains(r.Response.Body, "${env:TRY_VALUE}") || !strings.Contains(r.Response.Body, "Bearer REDACTED") {
@@ -216,6 +218,7 @@ func FuzzExample(f *testing.F) {
 		}
 		c := trialConfig("http://backend.invalid", `{"endpoint": "/a", "backend": [{"url_pattern": "/a"}], "extra_config": {"@examples": [`+example+`]}}`)
 		if trial, err := NewTrial(t.Context(), c, nil); err == nil {
+			defer trial.Close()
 			if results := trial.Examples(t.Context(), ExampleOptions{}); len(results) > 0 && results[0].Live {
 				t.Error("a backend was called")
 			}
@@ -238,6 +241,7 @@ func TestSavedExample(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(trial.Close)
 		return trial
 	}
 	r := mustTry(t, run(endpoint(`"Authorization"`, "")), api.TryRequest{
@@ -261,8 +265,9 @@ func TestAnExampleIsNoChange(t *testing.T) {
 	host := newPreviewShop(t).URL
 	p, err := NewPreview(t.Context(), trialConfig(host, endpoint+`}`), trialConfig(host, endpoint+`, "extra_config": {"@examples": [{}]}}`), nil)
 	if err != nil || p.comparer.Endpoints[0].Change != "" {
-		t.Errorf("got %+v, %v; want an unchanged endpoint", p, err)
+		t.Fatalf("got %+v, %v; want an unchanged endpoint", p, err)
 	}
+	t.Cleanup(p.Close)
 }
 
 // Previews and the canary do not blame a candidate for an endpoint that was broken before, unless it touches it.
@@ -298,6 +303,7 @@ func TestGivenResponseProvesNoHostAndNoTimeout(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(p.Close)
 		p.RunExamples(t.Context(), api.PreviewOrder{Seconds: 60, LiveCalls: true})
 		if got := p.comparer.Endpoints[1].Untested; len(got) != c.untested {
 			t.Errorf("%+v: got %q as untested", c, got)
@@ -312,10 +318,12 @@ func wantOutcome(t *testing.T, running, candidate PreviewConfig, want string, re
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(trial.Close)
 	p, err := NewPreview(t.Context(), running, candidate, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(p.Close)
 	reset()
 	p.RunExamples(t.Context(), api.PreviewOrder{Seconds: 60, LiveCalls: true})
 	reset()
