@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -47,10 +48,13 @@ func TestDrillCount(t *testing.T) {
 		reason   reason.Reason
 	}
 	begin, sent := time.Now(), map[key]int{}
+	// drive sends traffic until length has passed and meanwhile has returned.
 	drive := func(length time.Duration, meanwhile func()) {
-		counts := make(chan fleet.Counts)
-		go func() { counts <- f.Drive(t.Context(), length, urls) }()
+		ctx, stop := context.WithCancel(t.Context())
+		counts, end := make(chan fleet.Counts), time.Now().Add(length)
+		go func() { counts <- f.Drive(ctx, time.Hour, urls) }()
 		meanwhile()
+		time.AfterFunc(time.Until(end), stop)
 		for k, n := range <-counts {
 			sent[key{k.Method + " " + k.Route, k.Reason}] += n
 		}
@@ -73,7 +77,22 @@ func TestDrillCount(t *testing.T) {
 		if list := must(c.client.Traffic(t.Context(), all)); list.IncompleteSince.IsZero() {
 			t.Error("the traffic is not marked as incomplete right after the outage")
 		}
+		testkit.WaitFor(testkit.Within(t, 2*time.Minute), "the nodes have delivered their backlog", func() error {
+			list, err := c.client.Traffic(t.Context(), all)
+			if err == nil && !list.IncompleteSince.IsZero() {
+				err = fmt.Errorf("incomplete since %v", list.IncompleteSince)
+			}
+			return err
+		})
 	})
+	// The manager gets time to judge the backlog. The incidents are read before the end of the
+	// traffic becomes one.
+	drive(30*time.Second, func() {})
+	for _, in := range must(c.client.Incidents(t.Context(), begin, time.Time{})) {
+		if in.Kind == api.IncidentNoTraffic {
+			t.Errorf("the outage of the manager is reported as one of the traffic: %+v", in)
+		}
+	}
 
 	total := 0
 	for _, n := range sent {
@@ -96,9 +115,4 @@ func TestDrillCount(t *testing.T) {
 	t.Logf("%d requests with %d pairs of endpoint and reason are counted exactly", total, len(sent))
 	// Dashboards extrapolate.
 	c.expectNumber(fmt.Sprintf("sum(increase(%s_count[15m]))", binnacle.RollupGroup), 0.98*float64(total), 1.02*float64(total))
-	for _, in := range must(c.client.Incidents(t.Context(), begin, time.Time{})) {
-		if in.Kind == api.IncidentNoTraffic {
-			t.Errorf("the outage of the manager is reported as one of the traffic: %+v", in)
-		}
-	}
 }
