@@ -60,8 +60,8 @@ type report struct {
 // run pipes text to the job. If the job crashes or exceeds its memory, that counts as a fault of
 // the text. If it is slow or something else kills it, the text has not been judged.
 func (j job) run(ctx context.Context, binary string, text []byte) (said report, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, j.within, errTooSlow)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	cmd := exec.CommandContext(ctx, binary, j.args...)
 	cmd.Dir = "/"
 	cmd.Stdin = bytes.NewReader(text)
@@ -74,6 +74,7 @@ func (j job) run(ctx context.Context, binary string, text []byte) (said report, 
 	if err := cmd.Start(); err != nil {
 		return said, fmt.Errorf("start the %s (check --gateway-binary): %w", j.name, err)
 	}
+	defer time.AfterFunc(j.within, func() { cancel(errTooSlow) }).Stop()
 	exceeded := limit(cmd.Process, maxBuildMemory)
 	waitErr := cmd.Wait()
 
