@@ -447,6 +447,27 @@ func TestManagerRestart(t *testing.T) {
 	})
 }
 
+// Each departure stores the changes of all nodes, so none may overtake another.
+func TestConcurrentDeparturesAreStored(t *testing.T) {
+	c := newCluster(t, statetest.Memory(t), nil)
+	var nodes sync.WaitGroup
+	defer nodes.Wait()
+	for i := range 16 {
+		rec, _ := c.enroll(fmt.Sprint("gw-", i))
+		nodes.Go(func() {
+			for range 500 {
+				errBack := c.reg.Reported(t.Context(), rec.ID, api.Status{Address: rec.Address, Serving: true})
+				errLeave := c.reg.Reported(t.Context(), rec.ID, api.Status{Address: rec.Address, Leaving: true})
+				l, _, err := state.GetJSON[life](t.Context(), c.store, prefixLives+string(rec.ID))
+				if err = errors.Join(errBack, errLeave, err); err != nil || l.State != api.Left {
+					t.Errorf("%s is stored as %q, %v; want left", rec.Name, l.State, err)
+					return
+				}
+			}
+		})
+	}
+}
+
 func TestEnrollRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()

@@ -37,7 +37,7 @@ func (r *Registry) Accept(ctx context.Context, id binnacle.NodeID, rep Report) (
 		return false, errNoNode(id)
 	}
 	if st.Leaving {
-		err = r.reconciler.reconcileTouched(ctx, now)
+		err = r.reconciler.reconcileTouched(ctx)
 	}
 	return newest, err
 }

@@ -39,7 +39,9 @@ type reconciler struct {
 	events  eventRecorder
 	log     *slog.Logger
 
-	writeMu sync.Mutex // held while lives are written or a node is erased
+	// writeMu is held while a node is erased, and from finding changes until they are stored.
+	// Otherwise an older life could overwrite a newer one.
+	writeMu sync.Mutex
 }
 
 // run reconciles until ctx ends.
@@ -53,10 +55,10 @@ func (r *reconciler) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-r.table.kick:
-			err = r.reconcileTouched(ctx, time.Now())
+			err = r.reconcileTouched(ctx)
 		case <-tick.C:
 			r.prober.reachNodes(ctx, time.Now())
-			err = r.reconcileAll(ctx, time.Now())
+			err = r.reconcileAll(ctx)
 		}
 		if err != nil && ctx.Err() == nil && !failing {
 			r.log.Warn("could not save node states; will retry", "err", err)
@@ -78,8 +80,8 @@ type transition struct {
 
 // reconcileTouched detects, stores and reports state changes of the nodes with new
 // signs of life.
-func (r *reconciler) reconcileTouched(ctx context.Context, now time.Time) error {
-	return r.reconcileNodes(ctx, now, func(yield func(*node) bool) {
+func (r *reconciler) reconcileTouched(ctx context.Context) error {
+	return r.reconcileNodes(ctx, func(yield func(*node) bool) {
 		for _, n := range r.table.touched {
 			// Forgotten meanwhile?
 			if r.table.nodes[n.rec.ID] == n && !yield(n) {
@@ -90,14 +92,16 @@ func (r *reconciler) reconcileTouched(ctx context.Context, now time.Time) error 
 }
 
 // reconcileAll reconciles all nodes, which also finds the changes caused by time alone.
-func (r *reconciler) reconcileAll(ctx context.Context, now time.Time) error {
-	return r.reconcileNodes(ctx, now, maps.Values(r.table.nodes))
+func (r *reconciler) reconcileAll(ctx context.Context) error {
+	return r.reconcileNodes(ctx, maps.Values(r.table.nodes))
 }
 
 // reconcileNodes reconciles the given nodes, which are read while r.table.mu is held.
-func (r *reconciler) reconcileNodes(ctx context.Context, now time.Time, nodes iter.Seq[*node]) error {
-	f := r.findChanges(now, nodes)
+func (r *reconciler) reconcileNodes(ctx context.Context, nodes iter.Seq[*node]) error {
+	r.writeMu.Lock()
+	f := r.findChanges(time.Now(), nodes)
 	err := r.storeLives(ctx, f.lives)
+	r.writeMu.Unlock()
 	if f.changed {
 		r.table.announceChange()
 	}
@@ -199,10 +203,8 @@ func (n *node) life(v Verdict) life {
 const livesPerTxn = 100
 
 // storeLives stores liveness records, skipping nodes that were forgotten meanwhile.
-// Those that cannot be written are dirty again.
+// Those that cannot be written are dirty again. The caller holds r.writeMu.
 func (r *reconciler) storeLives(ctx context.Context, lives map[binnacle.NodeID]life) error {
-	r.writeMu.Lock()
-	defer r.writeMu.Unlock()
 	var ids []binnacle.NodeID
 	for id := range lives {
 		if r.table.has(id) {
