@@ -39,7 +39,12 @@ func (h *serviceHost) start(t *testing.T) {
 		_, _ = io.Copy(io.Discard, r.Body) // or the end of the connection is not noticed
 		select {
 		case <-time.After(40 * time.Millisecond): // so that some requests are in flight
-			fmt.Fprint(w, `{"served":true}`)
+			const body = `{"served":true}`
+			w.Header().Set("Content-Length", fmt.Sprint(len(body))) // so that Flush writes all
+			fmt.Fprint(w, body)
+			if http.NewResponseController(w).Flush() != nil {
+				h.cut.Add(1)
+			}
 		case <-r.Context().Done():
 			h.cut.Add(1)
 		}
