@@ -69,6 +69,9 @@ func (l *link) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
+	if resp.StatusCode/100 == 2 {
+		signal(l.managers.succeeded)
+	}
 	if l.countServerErrors(req.URL.Path, resp) >= maxServerErrors {
 		l.managers.failed(l, fmt.Errorf("%s %s returned %d, %d times in a row", req.Method, req.URL.Path, resp.StatusCode, maxServerErrors))
 	}

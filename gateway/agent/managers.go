@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/sleep"
 )
 
 // A machine that vanishes sends no reset. Keepalives end a poll held there after
@@ -53,6 +54,7 @@ func distinct(lists ...[]string) []string {
 // concurrent use.
 type managers struct {
 	configured []string
+	succeeded  chan struct{} // signalled when a request on a link succeeds
 
 	mu        sync.Mutex // guards what follows
 	ranked    []string   // replaced as a whole, never edited
@@ -61,7 +63,7 @@ type managers struct {
 }
 
 func newManagers(configured []string) *managers {
-	return &managers{configured: configured, ranked: distinct(configured)}
+	return &managers{configured: configured, succeeded: make(chan struct{}, 1), ranked: distinct(configured)}
 }
 
 // setPlanned ranks the managers of a new plan. The manager in use stays in use.
@@ -148,6 +150,24 @@ func (m *managers) failed(l *link, cause error) {
 		m.link = newLink(m, next, m.transport)
 		l.abandon(cause)
 	}
+}
+
+// awaitSuccess waits for least, and then until a report or an export has succeeded since
+// the call, or until longest has passed in all. Only the poll loop may call it.
+func (m *managers) awaitSuccess(ctx context.Context, least, longest time.Duration) error {
+	select {
+	case <-m.succeeded:
+	default:
+	}
+	if err := sleep.For(ctx, least); err != nil {
+		return err
+	}
+	select {
+	case <-m.succeeded:
+	case <-time.After(longest - least):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
 }
 
 // close ends idle connections.

@@ -59,6 +59,7 @@ const (
 	noQuorum   fault = "without quorum"
 	diskFull   fault = "disk full"
 	lagging    fault = "lagging"
+	shedding   fault = "shedding polls" // with Retry-After: 20
 )
 
 // simGroup is a manager group on in-memory connections, for virtual time, with the
@@ -196,6 +197,9 @@ func (g *simGroup) answer(w http.ResponseWriter, r *http.Request, f fault, plan 
 			g.t.Errorf("report %q follows report %d", number, g.reports)
 		}
 		g.reported, g.reports = r.Host, n
+	case f == shedding:
+		w.Header().Set("Retry-After", "20")
+		w.WriteHeader(http.StatusServiceUnavailable)
 	case r.Header.Get(api.HeaderEpoch) != "7":
 		g.t.Errorf("a poll carries epoch %q; want 7", r.Header.Get(api.HeaderEpoch))
 	case r.Header.Get("If-None-Match") == plan.ETag():
@@ -260,6 +264,37 @@ func TestNodeThatReachesOnlyTheBalancer(t *testing.T) {
 		testkit.Step(time.Second)
 		g.set(balancer, healthy)
 		g.wantAt(balancer, 20*time.Second)
+	})
+}
+
+// Reports, exports and polls back off each on their own, so any may find the manager first.
+func TestPollFollowsTheFirstSuccessAfterAnOutage(t *testing.T) {
+	for outage := time.Second; outage < 2*time.Minute; outage += 7 * time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			g := startSimGroup(t, nil, map[string]fault{})
+			g.wantAt(balancer, 11*time.Second)
+			g.set(balancer, killed)
+			g.agent.reporter.resend()
+			testkit.Step(outage)
+			g.change(func() { g.faults[balancer], g.reported, g.exported, g.plan.Serial = healthy, "", "", 11 })
+			for heard := false; !heard; testkit.Step(100 * time.Millisecond) {
+				g.locked(func() { heard = g.reported != "" || g.exported != "" })
+			}
+			testkit.Step(pollSpacing)
+			if got := g.agent.plan.Load().Serial; got != 11 {
+				t.Errorf("outage of %v: plan %d a second after the manager heard from the node; want 11", outage, got)
+			}
+		})
+	}
+}
+
+func TestExportsDoNotShortenRetryAfter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := startSimGroup(t, nil, map[string]fault{balancer: shedding})
+		testkit.Step(190 * time.Second)
+		if n := g.agent.metric(`binnacle_agent_polls_total{result="failed"}`).Get(); n != 10 {
+			t.Errorf("%d polls in 190 s; want 10, one in 20 s", n)
+		}
 	})
 }
 

@@ -228,18 +228,21 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 	if a.managers.several() && timedOut(cause) {
 		phase = 0 // unlike a reset, a time-out reaches each node at another moment
 	}
-	delay := retryDelay(p.failures, phase, rand.Float64())
+	longest := retryDelay(p.failures, phase, rand.Float64())
+	least := min(longest, pollSpacing)
 	if r, ok := errors.AsType[*api.Refusal](cause); ok {
 		if r.Status == http.StatusForbidden {
-			delay = revokedPause
+			least = revokedPause
 		}
 		// The first Retry-After of a group speaks for one manager only.
 		if p.failures > 0 || !a.managers.several() {
-			delay = max(delay, min(r.RetryAfter, time.Minute))
+			least = max(least, min(r.RetryAfter, time.Minute))
 		}
 	}
 	p.failures++
-	return sleep.For(ctx, delay)
+	// A node whose reports arrive looks connected, so it must not sit out its backoff
+	// while revocations and plans wait for it.
+	return a.managers.awaitSuccess(ctx, least, longest)
 }
 
 // exportPause is the relay's pause before retry n. In a group the first retry goes
