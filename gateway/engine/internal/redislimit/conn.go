@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"sync"
 	"time"
@@ -29,10 +30,17 @@ const (
 // Conn is a pool of connections. It connects when it is first used, and again after a failure.
 // It is safe for concurrent use.
 type Conn struct {
-	client  redis.UniversalClient
+	client  scripter
 	timeout time.Duration
 	log     *slog.Logger
 	warning rate.Sometimes
+}
+
+// scripter is what a Conn uses of a client. If the library's client types were part of Conn or of
+// its methods, each importer would compile 3,000 of their method wrappers again.
+type scripter interface {
+	redis.Scripter
+	io.Closer
 }
 
 // silence discards the library's own log, which would print a line for each failed request.
@@ -65,7 +73,7 @@ func Open(s Server, conf *tls.Config, log *slog.Logger) *Conn {
 	}
 	c := &Conn{timeout: cmp.Or(max(time.Duration(s.Timeout), 0), defaultTimeout), log: log.With("connection", s.Name), warning: rate.Sometimes{Interval: 10 * time.Second}}
 	if s.ClientName != "" {
-		o.OnConnect = c.naming(s.ClientName)
+		o.OnConnect = naming(s.ClientName, c.log)
 	}
 	if s.IsCluster {
 		cluster := o.Cluster()
@@ -80,7 +88,7 @@ func Open(s Server, conf *tls.Config, log *slog.Logger) *Conn {
 
 // naming returns a function that names a connection. Unlike the library, it uses a connection whose
 // name Redis refuses, because the name only helps operators.
-func (c *Conn) naming(name string) func(context.Context, *redis.Conn) error {
+func naming(name string, log *slog.Logger) func(context.Context, *redis.Conn) error {
 	var once sync.Once
 	return func(ctx context.Context, conn *redis.Conn) error {
 		err := conn.ClientSetName(ctx, name).Err()
@@ -88,7 +96,7 @@ func (c *Conn) naming(name string) func(context.Context, *redis.Conn) error {
 			return err
 		}
 		once.Do(func() {
-			c.log.Warn("Redis refuses client_name, so connections have no name; its user needs +client|setname", "err", err)
+			log.Warn("Redis refuses client_name, so connections have no name; its user needs +client|setname", "err", err)
 		})
 		return nil
 	}

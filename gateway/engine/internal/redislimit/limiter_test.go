@@ -29,6 +29,8 @@ func open(t *testing.T, s Server) *Conn {
 	return c
 }
 
+func clientOf(c *Conn) redis.UniversalClient { return c.client.(redis.UniversalClient) }
+
 func expect(t *testing.T, l *Limiter, namespace, client string, want ...Verdict) {
 	t.Helper()
 	for i, w := range want {
@@ -72,20 +74,20 @@ func TestBuckets(t *testing.T) {
 	expect(t, l, "other", "secret-1", Allowed, Allowed, OverClientRate)
 	expect(t, c.Limiter("POST /a", daily(3), daily(2)), "shop", "secret-1", Allowed, Allowed, OverClientRate)
 
-	keys := c.client.Keys(t.Context(), "*").Val()
+	keys := clientOf(c).Keys(t.Context(), "*").Val()
 	if len(keys) != 7 {
 		t.Errorf("got the keys %q; want 7", keys)
 	}
 	for _, key := range keys {
-		if ttl := c.client.PTTL(t.Context(), key).Val(); ttl <= 0 || ttl > 25*time.Hour || strings.Contains(key, "secret") {
+		if ttl := clientOf(c).PTTL(t.Context(), key).Val(); ttl <= 0 || ttl > 25*time.Hour || strings.Contains(key, "secret") {
 			t.Errorf("key %s expires in %v; want a hash that expires within a day", key, ttl)
 		}
 	}
 
 	quick := c.Limiter("GET /quick", Bucket{Rate: 20, Capacity: 1000}, Bucket{})
 	key := "binnacle:ratelimit:{" + digest("shop", quick.name) + "}"
-	anHourAgo := c.client.Time(t.Context()).Val().Add(-time.Hour).UnixMicro()
-	c.client.Set(t.Context(), key, fmt.Sprint("0.5 ", anHourAgo), 0)
+	anHourAgo := clientOf(c).Time(t.Context()).Val().Add(-time.Hour).UnixMicro()
+	clientOf(c).Set(t.Context(), key, fmt.Sprint("0.5 ", anHourAgo), 0)
 	expect(t, c.Limiter(quick.name, daily(60), Bucket{}), "shop", "", Allowed, Allowed, Allowed, OverTotalRate) // 2.5 tokens an hour
 	testkit.WaitFor(t, "a raised rate refills the bucket", func() bool {
 		v, err := quick.Take("shop", "")
@@ -145,7 +147,7 @@ func TestClientName(t *testing.T) {
 	t.Parallel()
 	server := serverAt(testkit.StartRedis(t).Addr)
 	server.ClientName = "edge"
-	if name, err := open(t, server).client.ClientGetName(t.Context()).Result(); name != "edge" {
+	if name, err := clientOf(open(t, server)).ClientGetName(t.Context()).Result(); name != "edge" {
 		t.Errorf("got the name %q, %v; want edge", name, err)
 	}
 }
@@ -160,13 +162,13 @@ func TestSlotMovesFromASilentMaster(t *testing.T) {
 		return err
 	}
 	testkit.WaitFor(t, "Redis works", works)
-	if open(t, serverAt(shards[0].Addr)).client.DBSize(t.Context()).Val() == 0 {
+	if clientOf(open(t, serverAt(shards[0].Addr))).DBSize(t.Context()).Val() == 0 {
 		slices.Reverse(shards)
 	}
-	key := open(t, serverAt(shards[0].Addr)).client.RandomKey(t.Context()).Val()
+	key := clientOf(open(t, serverAt(shards[0].Addr))).RandomKey(t.Context()).Val()
 	shards[0].Hang()
 	defer shards[0].Resume()
-	survivor := open(t, serverAt(shards[1].Addr)).client
+	survivor := clientOf(open(t, serverAt(shards[1].Addr)))
 	slot, id := survivor.ClusterKeySlot(t.Context(), key).Val(), survivor.ClusterMyID(t.Context()).Val()
 	if err := survivor.Do(t.Context(), "CLUSTER", "SETSLOT", slot, "NODE", id).Err(); err != nil {
 		t.Fatal(err)
@@ -183,7 +185,7 @@ func TestCluster(t *testing.T) {
 	for i := range 20 {
 		expect(t, c.Limiter(fmt.Sprint("GET /", i), daily(3), daily(1)), "shop", "client", Allowed, OverClientRate)
 	}
-	if n := open(t, serverAt(shards[1].Addr)).client.DBSize(t.Context()).Val(); n == 0 {
+	if n := clientOf(open(t, serverAt(shards[1].Addr))).DBSize(t.Context()).Val(); n == 0 {
 		t.Error("the second shard has no keys")
 	}
 }
