@@ -14,6 +14,17 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=nomsgpack
 ifeq ($(origin GO_LDFLAGS),undefined)
 GOFLAGS += -gcflags=all=-dwarf=false
 endif
+RELEASE_GOFLAGS := $(GOFLAGS)
+# These libraries are seldom called, or wait for the network at each call. They compile in half
+# the time without inlining, which only `make dist` and PGO=1 keep.
+NOT_INLINED := github.com/pb33f github.com/prometheus/prometheus/web github.com/binnacle-project/binnacle/telemetry/metrics/promapi \
+	github.com/redis github.com/IBM/sarama github.com/jcmturner github.com/hashicorp/vault \
+	github.com/aws github.com/Azure github.com/AzureAD cloud.google.com google.golang.org/api github.com/google/s2a-go k8s.io \
+	github.com/alecthomas/chroma github.com/quic-go go.mongodb.org github.com/goccy/go-yaml github.com/go-openapi github.com/getsentry \
+	github.com/google/go-tpm github.com/chromedp github.com/zitadel
+ifeq ($(origin GO_LDFLAGS)$(PGO),undefined)
+GOFLAGS += $(NOT_INLINED:%='-gcflags=%/...=-dwarf=false -l')
+endif
 # Seconds a package's tests may take, the whole-binary runs included.
 export TEST_TIMEOUT ?= 40m
 DEMO_ARGS    ?=
@@ -55,6 +66,7 @@ test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-cli
 	@scripts/test e2e
 
 .PHONY: dist
+dist: GOFLAGS := $(RELEASE_GOFLAGS)
 dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" and FORMATS="tar deb rpm image chart" choose parts.
 	$(GO) -C packaging run ./release -out "$(CURDIR)/dist" -archs "$(ARCHS)" -formats "$(FORMATS)" -version "$(VERSION)"
 
