@@ -80,5 +80,5 @@ export default defineConfig({
       },
     },
   },
-  test: { environment: "node", include: ["src/**/*.test.{ts,tsx}"], testTimeout: 120_000 },
+  test: { environment: "node", pool: "threads", include: ["src/**/*.test.{ts,tsx}"], testTimeout: 120_000 },
 });

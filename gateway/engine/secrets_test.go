@@ -62,6 +62,7 @@ func withSecrets(doc map[string]any, try func(where string, raw []byte)) {
 // configuration of the corpus, and looks for it in all that those see who may not
 // read configurations: what is public of faults and warnings, errors and the log.
 func TestSecretsStayInTheFile(t *testing.T) {
+	testkit.Large(t)
 	tried := 0
 	for _, raw := range corpusConfigs(t) {
 		var doc map[string]any
@@ -69,9 +70,7 @@ func TestSecretsStayInTheFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		withSecrets(doc, func(where string, raw []byte) {
-			if tried++; tried%testkit.Size(1, 10) != 0 {
-				return
-			}
+			tried++
 			source, err := krakendfile.NewSource("", raw)
 			if err != nil {
 				t.Fatal(err)

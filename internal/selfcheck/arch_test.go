@@ -112,7 +112,7 @@ var publicPackages = []string{
 }
 
 func TestNewPackagesAreInternal(t *testing.T) {
-	out, err := exec.Command("go", "list", "-buildvcs=false", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...").Output()
+	out, err := exec.Command("go", "list", "-find", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/fleet"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 var (
@@ -52,6 +53,7 @@ func (o run) play(t *testing.T) *result {
 }
 
 func TestScore(t *testing.T) {
+	testkit.Large(t)
 	if *seedsFlag == "" {
 		checkFloor(t)
 		return
