@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 func newStatus() *cobra.Command {
@@ -78,7 +79,7 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	if s.Stopping {
 		serving += ", stopping"
 	}
-	row("worker", "pid %d, %s, %d crashes", s.Worker.PID, serving, s.Worker.Crashes)
+	row("worker", "pid %d, %s, %d %s", s.Worker.PID, serving, s.Worker.Crashes, words.Agree(s.Worker.Crashes, "crash", "crashes"))
 	row("attempted", "%s", entry(s.Status.Attempted))
 	row("applied", "%s", entry(s.Status.Applied))
 	row("last good", "%s", entry(s.Status.LastGood))

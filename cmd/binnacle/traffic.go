@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/words"
 )
 
 // trafficDefault describes the range of GET /v1/traffic without since.
@@ -215,7 +216,7 @@ func printReasons(w io.Writer, list *api.TrafficList, names nodeNames) {
 	if len(list.Rows) > 0 {
 		row = list.Rows[0]
 	}
-	printf(w, "\n%d requests and %d failures %s\n", row.Requests, row.Failures, rangeText(*list))
+	printf(w, "\n%s and %s %s\n", words.Count(row.Requests, "request"), words.Count(row.Failures, "failure"), rangeText(*list))
 	printReasonTable(w, row, names)
 }
 
