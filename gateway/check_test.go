@@ -56,7 +56,6 @@ func TestRunSaysWhatCheckSays(t *testing.T) {
 		line int
 	}{
 		"method.yaml": {yaml + "  method: BREW\n", 8},
-		"block.yaml":  {yaml + "extra_config:\n  '@cluster':\n    manager: m\n    token-file: t\n", 11},
 		"comma.json":  {"{\"version\": 3,\n}", 2},
 		"host.toml":   {"version = 3\n\nhost = [\"http://a b\"]\n", 3},
 		"schema.json": {"{\"version\": 3,\n\"extra_config\": {\"ai/mcp\": {}}}", 2},

@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	block, err := ParseBlock(raw)
 	if err != nil {
-		return asChecked(ctx, file, &krakendfile.Error{Faults: []api.Fault{{Stage: krakendfile.StageInit, Message: err.Error()}}})
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	if block == nil {
 		err = runStandalone(ctx, o, raw)
