@@ -238,7 +238,10 @@ func (p past) rollout(what string, is func(api.Rollout) bool) (ro api.Rollout) {
 func (p past) gateFails() {
 	p.push(p.config("slow", p.backends.slow), "--rollout=steps", "--wait=false", "--steps", "1/30s,100%/30s")
 	ro := p.rollout("the rollout ends", func(ro api.Rollout) bool { return ro.State.Ended() })
-	if ro.State != api.RolloutFailed || !strings.Contains(ro.Reason, "slow") {
+	slower := func(c api.Comparison) bool {
+		return strings.HasPrefix(c.What, "slower_than_") && c.Result == api.VerdictFail
+	}
+	if v := ro.Steps[0].Verdict; ro.State != api.RolloutFailed || v == nil || !slices.ContainsFunc(v.Comparisons, slower) {
 		p.t.Errorf("got %s: %s; want it failed as slow", ro.State, ro.Reason)
 	}
 }
