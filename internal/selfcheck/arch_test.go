@@ -1,6 +1,8 @@
 package selfcheck
 
 import (
+	"bytes"
+	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -10,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -62,19 +65,42 @@ func layerOf(folder string) int {
 	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, folder) })
 }
 
-func TestImportsRunOneWay(t *testing.T) {
-	out, err := exec.Command("go", "list", "-f", "{{.ImportPath}}{{range .Imports}} {{.}}{{end}}", "./...").Output()
+// listedPackage is a package of the module as `go list` describes it.
+type listedPackage struct {
+	ImportPath, Name       string
+	GoFiles, Imports, Deps []string
+}
+
+var listPackages = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-json=ImportPath,Name,GoFiles,Imports,Deps", "./...").Output()
+})
+
+// modulePackages returns the packages of the module by import path.
+func modulePackages(t *testing.T) map[string]listedPackage {
+	t.Helper()
+	out, err := listPackages()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	for line := range strings.Lines(string(out)) {
-		fields := strings.Fields(line)
-		from := folderOf(fields[0])
+	packages := map[string]listedPackage{}
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		var p listedPackage
+		if err := d.Decode(&p); err != nil {
+			t.Fatalf("go list: %v", err)
+		}
+		packages[p.ImportPath] = p
+	}
+	return packages
+}
+
+func TestImportsRunOneWay(t *testing.T) {
+	for pkg, p := range modulePackages(t) {
+		from := folderOf(pkg)
 		if layerOf(from) < 0 {
-			t.Errorf("%s is in no layer: name its folder in internal/selfcheck/arch_test.go and docs/architecture.md", fields[0])
+			t.Errorf("%s is in no layer: name its folder in internal/selfcheck/arch_test.go and docs/architecture.md", pkg)
 			continue
 		}
-		for _, imp := range fields[1:] {
+		for _, imp := range p.Imports {
 			if imp != module && !strings.HasPrefix(imp, module+"/") {
 				continue
 			}
@@ -82,7 +108,7 @@ func TestImportsRunOneWay(t *testing.T) {
 			if to == from || layerOf(to) > layerOf(from) || allowed[[2]string{from, to}] != "" {
 				continue
 			}
-			t.Errorf("%s imports %s: imports run from cmd to manager and gateway to the features to events to krakendfile to api and state to the root; let the consumer declare an interface instead", fields[0], imp)
+			t.Errorf("%s imports %s: imports run from cmd to manager and gateway to the features to events to krakendfile to api and state to the root; let the consumer declare an interface instead", pkg, imp)
 		}
 	}
 }
@@ -112,11 +138,10 @@ var publicPackages = []string{
 }
 
 func TestNewPackagesAreInternal(t *testing.T) {
-	out, err := exec.Command("go", "list", "-find", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...").Output()
-	if err != nil {
-		t.Fatalf("go list: %v", err)
-	}
-	for pkg := range strings.FieldsSeq(string(out)) {
+	for pkg, p := range modulePackages(t) {
+		if len(p.GoFiles) == 0 || p.Name == "main" {
+			continue
+		}
 		dir := path.Clean("." + strings.TrimPrefix(pkg, module))
 		folders := strings.Split(dir, "/")
 		if !slices.Contains(publicPackages, dir) && !slices.Contains(folders, "internal") && folders[0] != "e2e" && !slices.Contains(folders, "node_modules") {
@@ -129,13 +154,13 @@ func TestNewPackagesAreInternal(t *testing.T) {
 // machines small: state/etcd is the manager's alone.
 func TestToolsLinkNoEtcd(t *testing.T) {
 	for _, program := range []string{"binnacle", "binnacle-gateway"} {
-		out, err := exec.Command("go", "list", "-deps", "./cmd/"+program).Output()
-		if err != nil {
-			t.Fatalf("go list: %v", err)
+		p, ok := modulePackages(t)[module+"/cmd/"+program]
+		if !ok {
+			t.Fatalf("cmd/%s is not a package of the module", program)
 		}
-		for pkg := range strings.Lines(string(out)) {
+		for _, pkg := range p.Deps {
 			if strings.HasPrefix(pkg, "go.etcd.io/") {
-				t.Errorf("%s links %s, some 15 MB with the rest of it: what it needs of state is in package state, which has none of it", program, strings.TrimSpace(pkg))
+				t.Errorf("%s links %s, some 15 MB with the rest of it: what it needs of state is in package state, which has none of it", program, pkg)
 				break
 			}
 		}
