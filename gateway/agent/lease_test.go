@@ -116,6 +116,7 @@ func (n *leaseNode) write(b []byte) {
 // to and fro at each. The manager is away twice; both times the node falls five
 // days after its last lease, to the minute, and at no other time.
 func TestThirtyDaysWithRestarts(t *testing.T) {
+	testkit.Large(t)
 	synctest.Test(t, func(t *testing.T) {
 		const day, life = 24 * time.Hour, 5 * 24 * time.Hour
 		rnd := rand.New(rand.NewPCG(6, 20))

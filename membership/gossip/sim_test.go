@@ -357,6 +357,7 @@ func TestSimStall(t *testing.T) {
 
 // Blocked UDP is told as such, also where the manager seldom probes.
 func TestSimUDPBlocked(t *testing.T) {
+	testkit.Large(t)
 	f := func(n int) func(t *testing.T) {
 		return func(t *testing.T) {
 			if n > 100 {

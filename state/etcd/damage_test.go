@@ -35,6 +35,7 @@ func openAndSay(dir string) {
 // TestDamage damages each file of a state with snapshots, at seeded places. Each
 // start has to end by itself: with the state, or with ErrDamaged and what to do.
 func TestDamage(t *testing.T) {
+	testkit.Large(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

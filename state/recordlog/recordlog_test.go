@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // plain is a format for tests: length, position, checksum, data.
@@ -45,6 +47,7 @@ func logOf(records [][]byte) (b []byte) {
 
 // TestDamage overwrites places of a log and wants all other records.
 func TestDamage(t *testing.T) {
+	testkit.Large(t)
 	for seed := range uint64(200) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		var records [][]byte

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/binnacle-project/binnacle/internal/filelock"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // damages are what disks, power failures and people do to files.
@@ -39,9 +40,7 @@ var damages = []struct {
 // TestDamagedFiles damages each file of a store, one at a time, and wants the
 // store to open, to take samples and to answer, whatever is lost.
 func TestDamagedFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens the store a hundred times")
-	}
+	testkit.Large(t)
 	whole := t.TempDir()
 	s, err := Open(Options{Dir: whole})
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	sdkresource "go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // thinWorker is a process whose routes seldom get a request.
@@ -122,6 +123,7 @@ var seeds = flag.Int("seeds", 1, "seeds of TestRepeatedSamplesAnswerAsStoredOnes
 // Three stores get the same traffic. The first stores every point, the second drops unchanged
 // ones, and the third gets sparse exports. The last two retire ended processes.
 func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
+	testkit.Large(t)
 	for seed := range uint64(*seeds) {
 		t.Log("seed", seed)
 		r := rand.New(rand.NewPCG(seed, 1))

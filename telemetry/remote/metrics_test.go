@@ -194,7 +194,8 @@ func numbers(s promql.Series) []promql.FPoint {
 }
 
 func TestEngineAnswersAsTheEmbeddedStore(t *testing.T) {
-	for _, classic := range testkit.Size([]bool{false, true}, []bool{false}) {
+	testkit.Large(t)
+	for _, classic := range []bool{false, true} {
 		t.Run(fmt.Sprint("classic=", classic), func(t *testing.T) {
 			r := newRig(t, classic, 0)
 			if !r.store.Oldest().IsZero() {

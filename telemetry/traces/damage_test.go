@@ -115,6 +115,7 @@ func TestDamagedFiles(t *testing.T) {
 // TestDamageCostsItsFile damages one file of each kind at seeded places, and wants all
 // traces of the others.
 func TestDamageCostsItsFile(t *testing.T) {
+	testkit.Large(t)
 	now := base
 	whole := filepath.Join(t.TempDir(), "traces")
 	at := func(dir string) func(*Options) { return func(o *Options) { o.Dir, o.Log = dir, nil } }

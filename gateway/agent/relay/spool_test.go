@@ -307,6 +307,7 @@ func (f *fakeReceiver) RoundTrip(r *http.Request) (*http.Response, error) {
 // middle of it. All arrives once, its bytes and revisions as they were; what
 // comes in after the hour does not wait for what is from before.
 func TestAnHourAway(t *testing.T) {
+	testkit.Large(t)
 	dir := t.TempDir()
 	size := 1
 	if testkit.FullLoad() {

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	reference "github.com/binnacle-project/binnacle/internal/fleet"
 	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -22,6 +23,7 @@ import (
 // TestLateTelemetryIsNoStop watches the real live activity. Exports are delayed from the second
 // minute on, and the traffic really stops in the sixth.
 func TestLateTelemetryIsNoStop(t *testing.T) {
+	testkit.Large(t)
 	const trouble, stop = 2 * time.Minute, 6 * time.Minute
 	during := func(at time.Duration) bool { return at > trouble && at < trouble+2*time.Minute }
 	for name, delay := range map[string]func(at time.Duration) time.Duration{

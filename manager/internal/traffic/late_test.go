@@ -142,11 +142,12 @@ func (s *site) reader() Reader {
 // TestLateTelemetry plays the reference fleet through an outage of five minutes, in which all nodes
 // restart and take a revision. Each seed ends the manager and delivers the spools in another way.
 func TestLateTelemetry(t *testing.T) {
+	testkit.Large(t)
 	// The first store starts a goroutine that never ends, which must not happen in a bubble.
 	if err := openStore(t, t.TempDir()).Close(); err != nil {
 		t.Fatal(err)
 	}
-	for seed := range testkit.Size[uint64](4, 2) {
+	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			var s *site
 			var sent fleet.Counts

@@ -358,6 +358,7 @@ func exponential(logs []float64, schema int32, threshold float64) *histogram.His
 }
 
 func TestLongRanges(t *testing.T) {
+	testkit.Large(t)
 	plain, ours := newEngines(t)
 	o := tsdb.DefaultOptions()
 	o.MinBlockDuration, o.MaxBlockDuration = 24*time.Hour.Milliseconds(), 24*time.Hour.Milliseconds()

@@ -38,6 +38,7 @@ func lookUpAll(t testing.TB, x Index, n int, m *Matcher) RowSet {
 // them, every attribute of every span in turn, and compares what is found through
 // the index with what is found without it.
 func TestIndexLosesNothing(t *testing.T) {
+	testkit.Large(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	for _, batches := range []int{1, 5, 60} {
 		b := New()
