@@ -16,12 +16,10 @@ GOFLAGS += -gcflags=all=-dwarf=false
 endif
 RELEASE_GOFLAGS := $(GOFLAGS)
 # These libraries are seldom called, or wait for the network at each call. They compile in half
-# the time without inlining, which only `make dist` and PGO=1 keep.
+# the time without inlining, which only `make dist` and PGO=1 keep. List only those that take ten
+# seconds or more, because `go test ./...` spends most of a second on matching each pattern.
 NOT_INLINED := github.com/pb33f github.com/prometheus/prometheus/web github.com/binnacle-project/binnacle/telemetry/metrics/promapi \
-	github.com/redis github.com/IBM/sarama github.com/jcmturner github.com/hashicorp/vault \
-	github.com/aws github.com/Azure github.com/AzureAD cloud.google.com google.golang.org/api github.com/google/s2a-go k8s.io \
-	github.com/alecthomas/chroma github.com/quic-go go.mongodb.org github.com/goccy/go-yaml github.com/go-openapi github.com/getsentry \
-	github.com/google/go-tpm github.com/chromedp github.com/zitadel
+	github.com/redis github.com/aws cloud.google.com k8s.io github.com/alecthomas/chroma
 ifeq ($(origin GO_LDFLAGS)$(PGO),undefined)
 GOFLAGS += $(NOT_INLINED:%='-gcflags=%/...=-dwarf=false -l')
 endif
