@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -121,6 +122,7 @@ func TestBombsNeverReachPdata(t *testing.T) {
 // TestCostEstimate holds the estimate against what decoding really allocates: it
 // may not promise much less.
 func TestCostEstimate(t *testing.T) {
+	testkit.Large(t)
 	unlimited := limits{elements: 1 << 30, attributes: 1 << 30, events: 1 << 30, depth: 12, cost: 1 << 40}
 	check := func(t *testing.T, body []byte, root signal) {
 		t.Helper()

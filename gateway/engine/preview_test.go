@@ -162,8 +162,15 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 	return result, sent
 }
 
-// TestPreview changes one thing at a time in a configuration, on both request paths.
-func TestPreview(t *testing.T) {
+func TestPreview(t *testing.T) { previewChanges(t, "true") }
+
+func TestPreviewWithoutFastPath(t *testing.T) {
+	testkit.Large(t)
+	previewChanges(t, "false")
+}
+
+// previewChanges changes one thing at a time in a configuration whose @fast_path is fast.
+func previewChanges(t *testing.T, fast string) {
 	t.Parallel()
 	const base = `{"version": 3, "timeout": "60s", "host": ["SHOP"], "extra_config": {"router": {"@fast_path": FAST}, "security/cors": {"allow_origins": ["https://shop.example"]},
 		"auth/api-keys": {"identifier": "X-Key", "keys": [{"key": "secret-key-of-the-shop", "roles": ["buyer"]}]}},
@@ -325,45 +332,37 @@ func TestPreview(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			var both sync.WaitGroup // they mostly wait for a report
-			defer both.Wait()
-			for _, fast := range []string{"true", "false"} {
-				both.Go(func() {
-					t.Run("fast="+fast, func(t *testing.T) {
-						shop, twin := newPreviewShop(t), newPreviewShop(t)
-						dead := fmt.Sprintf("http://127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
-						fill := strings.NewReplacer("TLSSHOP", strings.Replace(shop.URL, "http", "https", 1), "SHOP", shop.URL, "TWIN", twin.URL, "DEAD", dead, "FAST", fast).Replace
-						if !strings.Contains(base, c.old) {
-							t.Fatalf("the configuration has no %s", c.old)
-						}
-						p, sent := runPreview(t, newEngine(t, []byte(fill(base))), fill(base), fill(strings.ReplaceAll(base, c.old, c.new)), c.request, !c.offline)
-						text := p.Summary + "\n"
-						for _, e := range p.Endpoints {
-							for _, d := range e.Differences {
-								text += e.Endpoint + ": " + d.Text + "\n"
-							}
-							text += strings.Join(e.Notes, "\n")
-						}
-						if p.Verdict != c.verdict || !strings.Contains(text, c.want) {
-							t.Errorf("got %s:\n%s\nwant %s with %q", p.Verdict, text, c.verdict, c.want)
-						}
-						if all, _ := json.Marshal(p); strings.Contains(string(all), "secret") || strings.Contains(string(all), "127.0.0.1") {
-							t.Errorf("a value leaves the node: %s", all)
-						}
-						reads, writes := shop.reads.Load()+twin.reads.Load(), shop.writes.Load()+twin.writes.Load()
-						calls := map[string][2]int64{"POST /orders": {0, 1}, "POST /pay": {1, 2}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "POST /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
-						each, listed := calls[c.request]
-						if !listed {
-							each = [2]int64{1, 0}
-						}
-						if writes != each[1]*sent || reads > each[0]*sent != c.sends {
-							t.Errorf("%d requests caused %d reads and %d writes; want %v each, and more reads: %v", sent, reads, writes, each, c.sends)
-						}
-						if _, err := os.Stat(written); err == nil {
-							t.Error("the candidate wrote a file")
-						}
-					})
-				})
+			shop, twin := newPreviewShop(t), newPreviewShop(t)
+			dead := fmt.Sprintf("http://127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
+			fill := strings.NewReplacer("TLSSHOP", strings.Replace(shop.URL, "http", "https", 1), "SHOP", shop.URL, "TWIN", twin.URL, "DEAD", dead, "FAST", fast).Replace
+			if !strings.Contains(base, c.old) {
+				t.Fatalf("the configuration has no %s", c.old)
+			}
+			p, sent := runPreview(t, newEngine(t, []byte(fill(base))), fill(base), fill(strings.ReplaceAll(base, c.old, c.new)), c.request, !c.offline)
+			text := p.Summary + "\n"
+			for _, e := range p.Endpoints {
+				for _, d := range e.Differences {
+					text += e.Endpoint + ": " + d.Text + "\n"
+				}
+				text += strings.Join(e.Notes, "\n")
+			}
+			if p.Verdict != c.verdict || !strings.Contains(text, c.want) {
+				t.Errorf("got %s:\n%s\nwant %s with %q", p.Verdict, text, c.verdict, c.want)
+			}
+			if all, _ := json.Marshal(p); strings.Contains(string(all), "secret") || strings.Contains(string(all), "127.0.0.1") {
+				t.Errorf("a value leaves the node: %s", all)
+			}
+			reads, writes := shop.reads.Load()+twin.reads.Load(), shop.writes.Load()+twin.writes.Load()
+			calls := map[string][2]int64{"POST /orders": {0, 1}, "POST /pay": {1, 2}, "GET /script": {1, 1}, "GET /merged": {2, 0}, "GET /hedged": {3, 0}, "GET /new": {}, "POST /new": {}, "GET /admin": {}, "OPTIONS /cart": {}}
+			each, listed := calls[c.request]
+			if !listed {
+				each = [2]int64{1, 0}
+			}
+			if writes != each[1]*sent || reads > each[0]*sent != c.sends {
+				t.Errorf("%d requests caused %d reads and %d writes; want %v each, and more reads: %v", sent, reads, writes, each, c.sends)
+			}
+			if _, err := os.Stat(written); err == nil {
+				t.Error("the candidate wrote a file")
 			}
 		})
 	}

@@ -454,6 +454,7 @@ func TestSimPartition(t *testing.T) {
 
 // Cuts of one direction neither kill the healthy nor last beyond their end.
 func TestSimOneWayCuts(t *testing.T) {
+	testkit.Large(t)
 	simulate(t, variantSize(), func(s *sim) {
 		a, b := s.members[1], s.members[2]
 		// One link, one way: others vouch.

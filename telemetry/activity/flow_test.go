@@ -437,6 +437,7 @@ func (f *steadyFleet) draw(api http.Handler, q drawn) []model.SamplePair {
 // TestNewestPointsAfterARestart looks at the charts while the manager comes back, not
 // afterwards.
 func TestNewestPointsAfterARestart(t *testing.T) {
+	testkit.Large(t)
 	queries := append(drawnByPage(t), drawnByDashboards(t)...)
 	for _, c := range []struct {
 		killed   bool

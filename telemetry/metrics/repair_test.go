@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 )
@@ -58,6 +59,7 @@ func reports(into *[]damage.Report) func(*Options) {
 // TestDamagedBlock overwrites 64 bytes of a block at many places. The first query
 // has to be answered with all that is whole, and the block to be named and kept.
 func TestDamagedBlock(t *testing.T) {
+	testkit.Large(t)
 	dir := t.TempDir()
 	s, err := Open(Options{Dir: dir, Retention: 24 * time.Hour})
 	if err != nil {

@@ -180,6 +180,7 @@ func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
 
 // Windows of hours have whole chunks between their edges, which the fast path does not decode.
 func TestLongWindowsOverRepeatedSamples(t *testing.T) {
+	testkit.Large(t)
 	// Chunks end every two hours. Five minutes in, the worker still sends only full exports.
 	for _, firstChunk := range []time.Duration{5 * time.Minute, time.Hour} {
 		t.Run(firstChunk.String(), func(t *testing.T) { compareLongWindows(t, now.Truncate(2*time.Hour).Add(-firstChunk)) })

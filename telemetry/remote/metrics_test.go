@@ -243,6 +243,7 @@ func (r *rig) expect(t *testing.T, call string, status int, text string) {
 }
 
 func TestWindow(t *testing.T) {
+	testkit.Large(t)
 	r := newRig(t, false, time.Hour)
 	for _, q := range []string{
 		`rate(c_total[5m])`, `increase(c_total[20m] offset 7m)`, `rate(e_seconds[5m])`, `rate(c_total[5m]) / rate(c_total[5m] @ end())`,

@@ -145,9 +145,7 @@ func TestValidDocumentsNeedNoSecondDecoder(t *testing.T) {
 }
 
 func TestDeepAndHugeDocuments(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes ten minutes under the race detector, and starts no goroutine")
-	}
+	testkit.Large(t)
 	huge := strings.Repeat("k", maxPooledBytes/2)
 	docs := []string{`{"a":{"` + huge + `":1,"b":2,"` + huge + `":3}}`}
 	for _, depth := range []int{maxDepth - 1, maxDepth, maxDepth + 1, 9999, 10_000, 10_001} { // encoding/json stops at 10,000

@@ -31,6 +31,7 @@ import (
 // TestRead asks the same of the embedded store, of Prometheus with native histograms, and of one
 // with classic ones.
 func TestRead(t *testing.T) {
+	testkit.Large(t)
 	// The first store starts a goroutine that never ends, which must not happen in a bubble.
 	if err := openStore(t, t.TempDir()).Close(); err != nil {
 		t.Fatal(err)
