@@ -57,7 +57,7 @@ run: build ## Build everything and start a demo cluster.
 
 .PHONY: test
 test: build ## Run the unit and in-process tests, and one short run of the programs.
-	@scripts/test
+	@TEST_BUILT=1 scripts/test
 
 .PHONY: test-e2e
 test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run the tests with real processes, brokers and browsers, the large ones, and those of packaging.

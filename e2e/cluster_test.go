@@ -10,10 +10,12 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,6 +26,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/openapi/openapitest"
 	"github.com/binnacle-project/binnacle/internal/testkit"
 )
+
+var defaultClient = &http.Client{Timeout: testkit.Timeout}
 
 // process is a started binary with its own process group.
 type process struct {
@@ -300,6 +304,56 @@ func (c *cluster) waitStates(within time.Duration, want map[string]api.NodeState
 		return nil
 	})
 	return nodes
+}
+
+// waitDiscovery waits until the load balancers' document names n nodes.
+func waitDiscovery(t *testing.T, c *cluster, n int) {
+	t.Helper()
+	testkit.WaitFor(t, fmt.Sprintf("discovery names %d nodes", n), func() error {
+		groups, err := c.client.Discovery(t.Context())
+		if err != nil {
+			return err
+		}
+		got := 0
+		for _, g := range groups {
+			got += len(g.Targets)
+		}
+		if got != n {
+			return fmt.Errorf("it names %d", got)
+		}
+		return nil
+	})
+}
+
+// expectNumber waits until a query gives one number from least to most.
+func (c *cluster) expectNumber(query string, least, most float64) {
+	c.t.Helper()
+	testkit.WaitFor(c.t, query, func() error {
+		var out struct {
+			Data struct{ Result []struct{ Value [2]any } }
+		}
+		if err := c.get("/prometheus/api/v1/query?query="+url.QueryEscape(query), c.token("reader.token"), &out); err != nil {
+			return err
+		}
+		if r := out.Data.Result; len(r) == 1 {
+			if v, err := strconv.ParseFloat(fmt.Sprint(r[0].Value[1]), 64); err == nil && v >= least && v <= most {
+				return nil
+			}
+		}
+		return fmt.Errorf("got %v; want %v to %v", out.Data.Result, least, most)
+	})
+}
+
+// expectText waits until the answer of the API has a text.
+func (c *cluster) expectText(path, want string) {
+	c.t.Helper()
+	testkit.WaitFor(c.t, path+" has "+want, func() error {
+		var out json.RawMessage
+		if err := c.get(path, c.token("admin.token"), &out); err != nil || !strings.Contains(string(out), want) {
+			return fmt.Errorf("got %.2000s, %v", out, err)
+		}
+		return nil
+	})
 }
 
 // get fetches an address of the manager as the holder of a token.

@@ -56,25 +56,6 @@ func TestEndToEnd(t *testing.T) {
 	t.Run("membership", func(t *testing.T) { checkMembership(t, c, nodes) })
 }
 
-// waitDiscovery waits until the load balancers' document names n nodes.
-func waitDiscovery(t *testing.T, c *cluster, n int) {
-	t.Helper()
-	testkit.WaitFor(t, fmt.Sprintf("discovery names %d nodes", n), func() error {
-		groups, err := c.client.Discovery(t.Context())
-		if err != nil {
-			return err
-		}
-		got := 0
-		for _, g := range groups {
-			got += len(g.Targets)
-		}
-		if got != n {
-			return fmt.Errorf("it names %d", got)
-		}
-		return nil
-	})
-}
-
 func checkNodeActivity(t *testing.T, c *cluster, s *sent) {
 	// Nodes export every ten seconds.
 	testkit.WaitFor(t, "requests_total of the nodes add up", func() error {

@@ -38,9 +38,10 @@ func buildAndRun(m *testing.M) (err error) {
 	}
 	defer func() { err = errors.Join(err, running.Close(), janitor.Wait()) }()
 
-	// This builds where `make build` does, so that nothing is linked twice. The tests run
-	// copies, because agents replace their workers when another build touches the program.
-	build := exec.Command("sh", "-c", `CGO_ENABLED=0 scripts/build bin &&
+	// This builds where `make build` does, so that nothing is linked twice. `make test` has
+	// just done so, and sets TEST_BUILT. The tests run copies, because agents replace their
+	// workers when another build touches the program.
+	build := exec.Command("sh", "-c", `[ "$TEST_BUILT" ] || CGO_ENABLED=0 scripts/build bin &&
 		cp bin/binnacle bin/binnacle-manager bin/binnacle-gateway "$0"`, bin)
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {

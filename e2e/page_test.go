@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,8 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
 )
-
-var defaultClient = &http.Client{Timeout: testkit.Timeout}
 
 // browser starts headless Chromium, or skips where there is none.
 func browser(t *testing.T, width, height int) context.Context {

@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -111,37 +109,6 @@ func (p past) push(conf map[string]any, args ...string) {
 	if _, stderr, code := p.cli(append([]string{"config", "push", p.file(conf)}, args...)...); code != 0 {
 		p.t.Fatalf("push: exit code %d: %s", code, stderr)
 	}
-}
-
-// expectNumber waits until a query gives one number from least to most.
-func (c *cluster) expectNumber(query string, least, most float64) {
-	c.t.Helper()
-	testkit.WaitFor(c.t, query, func() error {
-		var out struct {
-			Data struct{ Result []struct{ Value [2]any } }
-		}
-		if err := c.get("/prometheus/api/v1/query?query="+url.QueryEscape(query), c.token("reader.token"), &out); err != nil {
-			return err
-		}
-		if r := out.Data.Result; len(r) == 1 {
-			if v, err := strconv.ParseFloat(fmt.Sprint(r[0].Value[1]), 64); err == nil && v >= least && v <= most {
-				return nil
-			}
-		}
-		return fmt.Errorf("got %v; want %v to %v", out.Data.Result, least, most)
-	})
-}
-
-// expectText waits until the answer of the API has a text.
-func (c *cluster) expectText(path, want string) {
-	c.t.Helper()
-	testkit.WaitFor(c.t, path+" has "+want, func() error {
-		var out json.RawMessage
-		if err := c.get(path, c.token("admin.token"), &out); err != nil || !strings.Contains(string(out), want) {
-			return fmt.Errorf("got %.2000s, %v", out, err)
-		}
-		return nil
-	})
 }
 
 // mixedTraffic sends 166 requests.
