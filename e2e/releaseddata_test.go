@@ -79,7 +79,7 @@ func TestReleasedNodes(t *testing.T) {
 
 func testReleasedNodes(t *testing.T, commit string) {
 	// One server is both the backend of /orders and the remote engine.
-	var forwarded syncBuffer
+	var forwarded testkit.Buffer
 	server := &httptest.Server{Listener: must(net.Listen("tcp", "127.0.0.1:34061")), Config: &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if body, err := gzip.NewReader(r.Body); err == nil {

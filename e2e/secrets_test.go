@@ -35,7 +35,7 @@ func TestSecretsStayOnTheNode(t *testing.T) {
 		fileKey = "gannet"
 		visible = "/puffin" // no secret: it shows that a search can find something
 	)
-	var exported syncBuffer
+	var exported testkit.Buffer
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			_, _ = exported.Write(inflated(must(io.ReadAll(r.Body))))

@@ -3,7 +3,6 @@ package engine
 import "github.com/binnacle-project/binnacle/gateway/engine/internal/modules/logs"
 
 import (
-	"bytes"
 	"encoding/json"
 	"log/slog"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/nodelog"
 	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 func TestAccessLog(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAccessLog(t *testing.T) {
 			log = slog.NewJSONHandler(t.Output(), nil)
 		}
 		for router, lines := range map[string]int{`{}`: 2, `{"disable_access_log": true}`: 0, `{"logger_skip_paths": ["/a"]}`: 1} {
-			var out bytes.Buffer
+			var out testkit.Buffer
 			e := New(Options{Log: nodelog.NewCapture(nodelog.Worker).Tee(slog.New(log)), AccessLog: &out}) // as on a node
 			raw := `{"version": 3, "timeout": "1m", "extra_config": {"router": ` + router + `}, "endpoints": [{"endpoint": "/a", "backend": [{"host": ["` + backend.URL + `"], "url_pattern": "/a"}]}]}`
 			if err := e.Apply(t.Context(), []byte(raw), ref(1)); err != nil {
@@ -52,7 +52,7 @@ func TestJSONAccessLog(t *testing.T) {
 	raw := `{"version": 3, "timeout": "1m", "host": ["` + backend.URL + `"], "extra_config": {"telemetry/logging": {"level": "ERROR", "access_log_format": "json"}},
 		"endpoints": [{"endpoint": "/{name}", "backend": [{"url_pattern": "/{name}"}]}]}`
 	for _, tel := range []*telemetry.Telemetry{nil, newTelemetry(t, newSink(t), 0)} {
-		var out bytes.Buffer
+		var out testkit.Buffer
 		e := New(Options{AccessLog: &out, Telemetry: tel})
 		swapTo(t, e, []byte(raw))
 		e.SetDraining(true)
@@ -65,7 +65,7 @@ func TestJSONAccessLog(t *testing.T) {
 			out.Reset()
 			header := callEngine(e, "GET", path+"?token=s3cret", "", "X-Request-Id", `r"1`).Header().Get("Traceresponse")
 			var got logs.AccessLine
-			if err := json.Unmarshal(out.Bytes(), &got); err != nil {
+			if err := json.Unmarshal([]byte(out.String()), &got); err != nil {
 				t.Fatalf("%s: %v in %s", path, err, &out)
 			}
 			want.Time, want.Seconds, want.Level, want.Message = got.Time, got.Seconds, "INFO", "request"

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -51,7 +50,7 @@ func bearer(t *testing.T, more ...any) string {
 func basic(text string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(text)) }
 
 func TestConsumer(t *testing.T) {
-	var out bytes.Buffer
+	var out testkit.Buffer
 	e := New(Options{AccessLog: &out})
 	t.Cleanup(func() { e.Close(t.Context()) })
 	e.shared.credentials.Update([]api.Credential{
@@ -64,7 +63,7 @@ func TestConsumer(t *testing.T) {
 			out.Reset()
 			callEngine(e, "GET", path, "", headers...)
 			var line logs.AccessLine
-			if err := json.Unmarshal(out.Bytes(), &line); err != nil || fmt.Sprint(line.Status, " ", line.Consumer) != want {
+			if err := json.Unmarshal([]byte(out.String()), &line); err != nil || fmt.Sprint(line.Status, " ", line.Consumer) != want {
 				t.Errorf("%s with %q: got %s; want %q", path, headers, &out, want)
 			}
 		}

@@ -162,7 +162,7 @@ func (b *watchedBackend) during(h http.Handler, w http.ResponseWriter, r *http.R
 
 // observe returns the answer, log lines and backend calls of each request, then all telemetry.
 func (b *watchedBackend) observe(t *testing.T, raw []byte, requests []string, measured bool) (seen []string) {
-	var log strings.Builder
+	var log testkit.Buffer
 	s := newSink(t)
 	o := Options{Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}
 	if measured {

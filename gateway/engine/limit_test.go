@@ -25,7 +25,7 @@ func testLimiter(rate float64) *limiter {
 }
 
 func TestLimitWarnsAtTheFirstRejection(t *testing.T) {
-	var log strings.Builder
+	var log testkit.Buffer
 	e := New(Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
 	defer e.Close(t.Context())
 	rate := 1e-6 // one request passes

@@ -161,13 +161,13 @@ func TestRejectedRequestsAreFree(t *testing.T) {
 func TestReasonsOfQuotas(t *testing.T) {
 	for address, want := range map[string]string{testkit.StartRedis(t).Addr: "429 quota_exceeded ", testkit.FreeAddr(t): "500 redis_unavailable "} {
 		for _, at := range [][2]string{{charged("q", "none", ""), ""}, {"", charged("q", "none", "")}} {
-			var out bytes.Buffer
+			var out testkit.Buffer
 			e := New(Options{AccessLog: &out})
 			t.Cleanup(func() { e.Close(t.Context()) })
 			swapTo(t, e, limitsConf(t, processors(address, "")+`, "telemetry/logging": {"level": "ERROR", "access_log_format": "json"}`, at[0], at[1]))
 			requestAs(e, "/a", "ann")
 			var line logs.AccessLine
-			if err := json.Unmarshal(out.Bytes(), &line); err != nil || fmt.Sprintf("%d %s %s", line.Status, line.Reason, line.Backend) != want {
+			if err := json.Unmarshal([]byte(out.String()), &line); err != nil || fmt.Sprintf("%d %s %s", line.Status, line.Reason, line.Backend) != want {
 				t.Errorf("got %s; want %q, and no backend to blame", &out, want)
 			}
 		}

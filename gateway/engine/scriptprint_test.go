@@ -3,11 +3,13 @@ package engine
 import (
 	"strings"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testkit"
 )
 
 // The access log is queued, whereas a write to standard output can block the request.
 func TestScriptsPrintToTheAccessLog(t *testing.T) {
-	var log strings.Builder
+	var log testkit.Buffer
 	e := New(Options{AccessLog: &log})
 	defer e.Close(t.Context())
 	swapTo(t, e, conf(`{"endpoint": "/a", "extra_config": {"modifier/lua-proxy": {"pre": "print('ships', 3, nil)"}},

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -75,7 +74,7 @@ func TestSecretsStayInTheFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var log bytes.Buffer
+			var log testkit.Buffer
 			f := read(source, krakendfile.ToCheck)
 			g, err := build(t.Context(), buildOptions{log: slog.New(slog.NewTextHandler(&log, nil)), dry: true, file: f})
 			if err == nil {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/internal/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -182,7 +182,7 @@ func TestTightenedRules(t *testing.T) {
 			t.Errorf("%s: got the faults %v; want one at %s", c.endpoint, faults, c.at)
 		}
 		for _, ref := range []api.RevisionRef{{}, ref(1)} {
-			var log bytes.Buffer
+			var log testkit.Buffer
 			e := New(Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
 			if err := errors.Join(e.Apply(t.Context(), raw, ref), e.Close(t.Context())); err != nil || !strings.Contains(log.String(), " fault=") {
 				t.Errorf("%s as revision %d: got %v and the log %q; want a start with a warning", c.endpoint, ref.Number, err, &log)

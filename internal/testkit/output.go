@@ -1,7 +1,6 @@
 package testkit
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -12,28 +11,16 @@ import (
 	"testing"
 )
 
-// outputs holds the *output of each running test that has one.
+// outputs holds the *Buffer of each running test that has one.
 var outputs sync.Map
-
-// output collects logs. It is safe for concurrent use.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
 
 // Output returns the writer for the logs of what a test runs. If the test fails, they go
 // into a file that its first line names, so that the failed assertion is its last line.
 // The file is in TEST_LOGS, or else in the temporary directory.
 func Output(t testing.TB) io.Writer {
 	t.Helper()
-	v, known := outputs.LoadOrStore(t, new(output))
-	o := v.(*output)
+	v, known := outputs.LoadOrStore(t, new(Buffer))
+	o := v.(*Buffer)
 	if known {
 		return o
 	}
@@ -46,9 +33,7 @@ func Output(t testing.TB) io.Writer {
 		if !t.Failed() {
 			return
 		}
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		if err := os.WriteFile(file, o.text.Bytes(), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(o.String()), 0o600); err != nil {
 			t.Errorf("save the logs: %v", err)
 		}
 	})

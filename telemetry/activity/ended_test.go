@@ -62,7 +62,7 @@ func TestEndedProcessesLeaveRoomForNewOnes(t *testing.T) {
 
 func TestNodeAtItsLimitIsCountedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log strings.Builder
+		var log testkit.Buffer
 		store := &memRollups{}
 		a := open(t, Options{MaxStreamsPerSender: 5, Rollups: store, Log: slog.New(slog.NewTextHandler(&log, nil))})
 		stop := run(t, a)

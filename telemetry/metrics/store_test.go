@@ -124,7 +124,7 @@ func TestCorruptBlockIsPutAside(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(bad, "index"), []byte("rubbish"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var log bytes.Buffer
+	var log testkit.Buffer
 	s = openStore(t, func(o *Options) { o.Dir = dir; o.Log = textLog(&log) })
 	if n := s.self.quarantined.Get(); n != 1 {
 		t.Errorf("%d blocks counted as put aside; want 1", n)
