@@ -157,7 +157,7 @@ drill-conversation: ## Kill three leaders during one incident, and count the mes
 
 .PHONY: score
 score: ## Score the incidents of the reference fleet in virtual time. SEEDS=1-4 chooses the seeds, and SCORE_ARGS takes the flags in score_test.go.
-	@$(GO) test -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
+	@$(GO) test -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/oncall/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
 
 .PHONY: drill-count
 drill-count: ## Compare the manager's counts with the clients' through a rollout, a restart of all nodes and an outage of five minutes.
@@ -212,7 +212,7 @@ test-power: ## Cut the power of a manager's disk while telemetry comes in; needs
 
 .PHONY: reference
 reference: ## Rewrite what is generated from the code: docs/reference, the schema and tables of the gateway's modules, the OpenAPI description, the page's types, the dashboards and the alert rules.
-	$(GO) test ./internal/selfcheck ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden' -update
+	$(GO) test ./internal/testing/selfcheck ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden' -update
 
 .PHONY: man
 man: ## Write man pages of the three commands into bin/man/.

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql/promqltest"
 	"github.com/prometheus/prometheus/rules"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated rule files")

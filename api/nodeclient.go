@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 // MaxNodeBody bounds what a node reads of any answer, after decompression: the

@@ -23,7 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
-	"github.com/binnacle-project/binnacle/internal/fleet"
+	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 )
 
 // playOptions are the flags of the verb fleet.

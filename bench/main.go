@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/fleet"
+	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 )
 
 // options are the flags of all verbs.

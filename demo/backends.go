@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // The behavior of the four backends.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/filelock"
+	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 )
 
 // Ports of the demo before the offset. The manager's are its defaults.

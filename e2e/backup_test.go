@@ -9,7 +9,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestBackupWithKey restores a cluster from one streamed backup, and checks what restore refuses.

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/openapi/openapitest"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/openapitest"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var defaultClient = &http.Client{Timeout: testkit.Timeout}

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // consumersConfig has an API key for each name: key-0, key-1 and so on, in the parameter k.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestDemo starts the demo as `make run` does and ends it in three ways: Ctrl-C,

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // checkDiagnostics wants the requests of TestEndToEnd to show in a node's log and among the

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit/pagerduty"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
 )
 
 // TestDrillConversation counts the messages of one incident, while three leaders in a row are killed.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestDrillObjectives is `make drill-objectives`. It compares a budget with the counts that clients

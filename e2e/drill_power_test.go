@@ -18,7 +18,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // shutdownNow is EXT4_IOC_SHUTDOWN, with the flag that drops what is not on disk:

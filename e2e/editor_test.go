@@ -10,8 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // inEditor is an expression for an element of CodeMirror, which has a shadow root.

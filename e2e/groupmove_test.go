@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestManagerGroupMoves restarts all managers at other addresses. Two of them swap theirs.

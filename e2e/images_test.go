@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestDistImages unpacks each image and runs its command and its health check as

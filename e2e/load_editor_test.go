@@ -19,8 +19,8 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // TestEditorWalk adds an endpoint to a running cluster, rolls it out in steps, sees

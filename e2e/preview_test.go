@@ -19,8 +19,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // previewLab is a cluster with one node, whose backend counts writes.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/released"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/released"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestReleasedBehavior holds the series, exit codes and statuses that dashboards and

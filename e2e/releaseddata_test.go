@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/released"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/released"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // inOwnNetwork runs body in a second test process with its own network namespace. The

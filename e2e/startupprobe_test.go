@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestStartupProbe runs the command by which the chart keeps traffic from a new pod.

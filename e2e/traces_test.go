@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // tracesExport is one trace of a single span, as an SDK sends it in JSON. The

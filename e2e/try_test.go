@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/chromium"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // TestTry follows a request from a try to the example that stops a mistake. TestManagerGroup tries one in a group of managers.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var servingWorker = regexp.MustCompile(`pid (\d+), serving`)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestProcessOne runs both kinds of gateway as process 1 of a namespace of its

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // certificate writes a new one of its own, with its key, beside the file.

@@ -2,7 +2,7 @@ package grafana
 
 import (
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // ofBackend adds the chosen backends to other matchers.

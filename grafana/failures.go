@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // A failureCounter is one of the two counters of reasons.

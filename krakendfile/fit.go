@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 
 // Fit compares values with the Go types that they will be decoded into. Decoders

@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/health"
-	"github.com/binnacle-project/binnacle/manager/internal/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/tally"
-	"github.com/binnacle-project/binnacle/internal/usage"
-	"github.com/binnacle-project/binnacle/manager/internal/consumers"
-	"github.com/binnacle-project/binnacle/manager/internal/objectives"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 )
 
 // openConsumers opens the count by consumer, and the budgets in it. Erasures hold before anything can be read.

@@ -16,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/manager/internal/exposition"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 

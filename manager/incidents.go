@@ -8,11 +8,11 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/tally"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
-	"github.com/binnacle-project/binnacle/manager/internal/incident"
-	"github.com/binnacle-project/binnacle/manager/internal/requests"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 )
 
 // openIncidents connects the watcher to the traffic, the event log and the alert rules.

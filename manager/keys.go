@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/binnacle-project/binnacle/manager/internal/keyset"
-	"github.com/binnacle-project/binnacle/manager/internal/restore"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/keyset"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/etcd"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/keyset"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/keyset"
 	"github.com/binnacle-project/binnacle/manager/internal/peers"
 	"github.com/binnacle-project/binnacle/manager/pagetls"
 )

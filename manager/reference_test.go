@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/openapi/describe"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/describe"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/web"
 )
@@ -54,9 +54,9 @@ func TestAPIReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{
-		"../internal/openapi/openapi.json": string(description),
-		"../web/src/api.ts":                d.TypeScript(),
-		"../docs/reference/api.md":         strings.ReplaceAll(apiIntroduction, "~", "`") + d.Markdown(),
+		"../internal/schema/openapi/openapi.json": string(description),
+		"../web/src/api.ts":                       d.TypeScript(),
+		"../docs/reference/api.md":                strings.ReplaceAll(apiIntroduction, "~", "`") + d.Markdown(),
 	} {
 		testkit.Golden(t, file, want, *update)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/manager/internal/restore"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/etcd"
 )

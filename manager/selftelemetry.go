@@ -25,7 +25,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/manager/internal/exposition"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 	"github.com/binnacle-project/binnacle/otlp"
 )
 

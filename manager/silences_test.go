@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/pagerduty"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
 )
 
 // TestAcknowledgeAndSilence follows an alert of one group to PagerDuty, its operators, the timeline and the audit log.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/auth/declared"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/internal/ratelimit"
+	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -116,7 +116,7 @@ func (e *enroller) enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 // recordRefusal records a refusal event, at most hourly for the same refusal and peer.
 // A node refused by a full cluster keeps retrying.
 func (e *enroller) recordRefusal(ctx context.Context, q api.EnrollRequest, peer netip.Addr, p *api.Problem) {
-	if p.Status == http.StatusTooManyRequests || !e.refusals.first(refusal{ratelimit.Network(peer), p.Title}, time.Now()) {
+	if p.Status == http.StatusTooManyRequests || !e.refusals.first(refusal{loginlimit.Network(peer), p.Title}, time.Now()) {
 		return
 	}
 	if binnacle.CheckName("group", string(q.Group)) != nil {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/ratelimit"
+	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
 )
 
 const (
@@ -20,10 +20,10 @@ const (
 )
 
 // peerLimiter limits failed enrollments by remote network.
-type peerLimiter struct{ *ratelimit.Failures }
+type peerLimiter struct{ *loginlimit.Failures }
 
 func newPeerLimiter() peerLimiter {
-	return peerLimiter{ratelimit.NewFailures(failuresPerPeer, failureEvery, maxLimitedPeers)}
+	return peerLimiter{loginlimit.NewFailures(failuresPerPeer, failureEvery, maxLimitedPeers)}
 }
 
 // allow answers an *api.Problem with status 429 for a peer that failed too

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
 
 // Media types of OTLP/HTTP.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/route"
-	"github.com/binnacle-project/binnacle/internal/tally"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )

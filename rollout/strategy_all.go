@@ -10,7 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // allStrategy gives the revision to all nodes at once.

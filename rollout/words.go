@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // andMore returns a suffix such as " (and 2 more nodes)", or "" for 0.

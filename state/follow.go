@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // followRetry is the pause after a Follower failed to apply changes.

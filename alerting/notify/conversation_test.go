@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/testkit/pagerduty"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
 	"github.com/binnacle-project/binnacle/state"
 )
 

@@ -18,9 +18,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/mirror"
-	"github.com/binnacle-project/binnacle/internal/retry"
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 const (

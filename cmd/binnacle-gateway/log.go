@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle/gateway/worker"
-	"github.com/binnacle-project/binnacle/internal/logqueue"
+	"github.com/binnacle-project/binnacle/internal/logs/logqueue"
 )
 
 // openLog returns a logger that never waits for the reader of out. Package log, which

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/released"
+	"github.com/binnacle-project/binnacle/internal/testing/released"
 )
 
 func TestReleasedClusterKeys(t *testing.T) {

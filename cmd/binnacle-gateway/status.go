@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newStatus() *cobra.Command {

@@ -26,7 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
-	"github.com/binnacle-project/binnacle/internal/jsonlog"
+	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
 	"github.com/binnacle-project/binnacle/manager"
 )
 

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/state"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/auth/declared"
 )
 
 // defaultManager is asked when neither flag nor environment nor context name

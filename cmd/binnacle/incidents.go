@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/postmortem"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/postmortem"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newIncidents(conn *connection) *cobra.Command {

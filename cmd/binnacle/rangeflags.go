@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/binnacle-project/binnacle/internal/timerange"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // rangeFlags are --since and --until.

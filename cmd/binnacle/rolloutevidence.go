@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // printEvidence shows what the gates of a rollout measured, and its report.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/timerange"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 func newSilence(conn *connection) *cobra.Command {

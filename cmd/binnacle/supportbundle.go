@@ -24,8 +24,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
-	"github.com/binnacle-project/binnacle/internal/redact"
 )
 
 // bundlePaths are the files of a support bundle with their sources. None of these responses has

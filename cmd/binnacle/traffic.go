@@ -14,7 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // trafficDefault describes the range of GET /v1/traffic without since.

@@ -22,7 +22,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // A Case is what a client does, and what its backends hold ready for it.

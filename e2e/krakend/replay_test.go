@@ -24,7 +24,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	_ "github.com/binnacle-project/binnacle/gateway"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // program is the gateway.

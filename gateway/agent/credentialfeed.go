@@ -5,7 +5,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 )
 
 // feed passes the credential list to one worker. Each worker has its own, so that one that

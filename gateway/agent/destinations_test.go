@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestDestinationsOfCredentials builds Lambda backends, and never calls them.

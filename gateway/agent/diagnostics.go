@@ -12,9 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/nodelog"
-	"github.com/binnacle-project/binnacle/internal/sleep"
-	"github.com/binnacle-project/binnacle/internal/topclients"
+	"github.com/binnacle-project/binnacle/internal/counts/topclients"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 const (

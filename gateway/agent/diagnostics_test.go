@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestDiagnosticsAreSentOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/auth/declared"
 )
 
 func TestOnlyAFreshVoucherCounts(t *testing.T) {

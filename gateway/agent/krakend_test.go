@@ -13,7 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
 	"github.com/binnacle-project/binnacle/gateway/krakendtest"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // newKrakenD prepares a node whose program stands for KrakenD.

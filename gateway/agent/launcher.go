@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/logqueue"
+	"github.com/binnacle-project/binnacle/internal/logs/logqueue"
 )
 
 // launcher starts workers.

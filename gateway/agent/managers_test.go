@@ -21,8 +21,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/sleep"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 var threeManagers = []string{"10.0.0.1:9899", "10.0.0.2:9899", "10.0.0.3:9899"}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

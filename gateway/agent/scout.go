@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // scout looks for a better manager while a poll is held at the one in use, so that

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/filelock"
+	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestUpgradeDue(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // Codes of errors that a caller branches on.

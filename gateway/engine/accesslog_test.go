@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/nodelog"
-	"github.com/binnacle-project/binnacle/internal/reason"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestAccessLog(t *testing.T) {

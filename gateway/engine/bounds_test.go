@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // boundedGateway serves one endpoint in front of backend. BACKEND in it stands for the address.

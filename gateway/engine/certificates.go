@@ -11,7 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/certfiles"
+	"github.com/binnacle-project/binnacle/internal/auth/certfiles"
 )
 
 // maxCertificateNames bounds the names that a node reports for one certificate.

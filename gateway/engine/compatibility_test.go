@@ -31,7 +31,7 @@ func TestReference(t *testing.T) {
 	for file, want := range map[string][]byte{
 		"docs/reference/compatibility.md":      describe.Compatibility(page),
 		"api/configschema/krakend.schema.json": describe.Schema(),
-		"internal/blocks/blocks.json":          describe.Blocks(),
+		"internal/schema/blocks/blocks.json":   describe.Blocks(),
 		"docs/reference/own-keys.md":           describe.OwnKeys(),
 		"web/src/blocks.json":                  describe.Blocks(),
 	} {
@@ -75,13 +75,13 @@ func TestStepsFollowTheChain(t *testing.T) {
 
 // namesBlocks are the folders that may name the blocks of modules, with the reason.
 var namesBlocks = map[string]string{
-	"bench":                 "it writes configurations",
-	"demo":                  "it writes configurations",
-	"internal/fleet":        "it writes configurations",
-	"gateway/krakendtest":   "it stands in for KrakenD",
-	"gateway/advice":        "each of KrakenD's numbered rules is about one block",
-	"krakendfile/endpoints": "the flags of an endpoint edit its limits and its validator",
-	"internal/credentials":  "the manager lists the API keys of a revision",
+	"bench":                     "it writes configurations",
+	"demo":                      "it writes configurations",
+	"internal/testing/fleet":    "it writes configurations",
+	"gateway/krakendtest":       "it stands in for KrakenD",
+	"gateway/advice":            "each of KrakenD's numbered rules is about one block",
+	"krakendfile/endpoints":     "the flags of an endpoint edit its limits and its validator",
+	"internal/auth/credentials": "the manager lists the API keys of a revision",
 }
 
 // Whoever needs to know something about a block asks its descriptor, not its name.

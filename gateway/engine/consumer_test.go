@@ -13,8 +13,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/logs"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
-	"github.com/binnacle-project/binnacle/internal/credentials"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // withCallers is a configuration with an endpoint for each authenticator. service is added to the

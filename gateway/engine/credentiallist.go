@@ -7,7 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 )
 
 // Credentials is the list of revoked tokens and API keys that engines check requests against,

@@ -19,8 +19,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/discovery"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/reason"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // countingHost responds with status, and counts the requests and health checks that it gets.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestIntrospectionAtProvider uses the npm package oidc-provider.

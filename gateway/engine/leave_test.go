@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestFilesOfRequests covers the files that are opened after the build.

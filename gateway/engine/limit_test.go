@@ -17,7 +17,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"pgregory.net/rapid"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func testLimiter(rate float64) *limiter {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestMain fails if the work of a generation outlives the tests. It would go on fetching keys

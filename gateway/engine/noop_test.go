@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestStreams has backends send a part only when the client has got the one

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
 func TestObjectivesAreCounted(t *testing.T) {

@@ -27,8 +27,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/findings"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func init() { InterceptScriptCalls(false) }

@@ -17,7 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/discovery"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // A preview tries the hosts and key sets that only the candidate has, without a request.

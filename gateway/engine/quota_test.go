@@ -16,8 +16,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/logs"
-	"github.com/binnacle-project/binnacle/internal/credentials"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // processors declares the quotas q and other. Their periods are years, so that no test sees a refill.

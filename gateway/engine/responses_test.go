@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var longPage = strings.Repeat("<p>page</p>", 200)

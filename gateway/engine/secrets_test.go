@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
-	"github.com/binnacle-project/binnacle/internal/blocks"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 
 // The router gives a request to one endpoint, but a backend may read it as a request for

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // callLog is a backend that notes its calls as "path body". It responds with the status that

@@ -19,8 +19,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // sink is an OTLP/HTTP receiver that keeps what it gets.

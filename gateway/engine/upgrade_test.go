@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/released"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/released"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestCorpusAgainstTheLastRelease plays the corpus on this version and on the last release. A

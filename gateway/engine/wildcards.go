@@ -17,7 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wildcard"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (

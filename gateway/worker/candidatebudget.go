@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 const (

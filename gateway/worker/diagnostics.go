@@ -10,8 +10,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/nodelog"
-	"github.com/binnacle-project/binnacle/internal/topclients"
+	"github.com/binnacle-project/binnacle/internal/counts/topclients"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
 // rankedClients is the length of the rankings that the agent gets.

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // receiver collects what an exporter sends, over HTTP or gRPC: for each metric

@@ -4,7 +4,7 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/binnacle-project/binnacle/internal/jsonlog"
+	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
 )
 
 // NewLogger returns the logger of a gateway process. format is text or json;

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/internal/nodelog"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/logqueue"
+	"github.com/binnacle-project/binnacle/internal/logs/logqueue"
 )
 
 // TrafficOptions say what a Traffic is made of.

@@ -19,8 +19,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/nodelog"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // newTraffic returns a Traffic on a free port and its base URL.

@@ -25,8 +25,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/gateway/internal/profiles"
-	"github.com/binnacle-project/binnacle/internal/logqueue"
-	"github.com/binnacle-project/binnacle/internal/nodelog"
+	"github.com/binnacle-project/binnacle/internal/logs/logqueue"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
 // firstFile is the descriptor of Launch.Files[0], as os/exec numbers them.

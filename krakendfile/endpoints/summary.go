@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 
 // Namespace lists the names of one block of extra_config: today's, and the one of

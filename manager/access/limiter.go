@@ -5,12 +5,12 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/ratelimit"
+	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
 )
 
 // loginLimiter slows down guessing: each address has a few failed logins a
 // minute. A success costs nothing.
-type loginLimiter struct{ *ratelimit.Failures }
+type loginLimiter struct{ *loginlimit.Failures }
 
 // Failed logins an address may make at once, and per minute.
 const (
@@ -22,7 +22,7 @@ const (
 const maxLoginNetworks = 10_000
 
 func newLoginLimiter() loginLimiter {
-	return loginLimiter{ratelimit.NewFailures(loginBurst, time.Minute/loginPerMinute, maxLoginNetworks)}
+	return loginLimiter{loginlimit.NewFailures(loginBurst, time.Minute/loginPerMinute, maxLoginNetworks)}
 }
 
 func (l loginLimiter) allow(r *http.Request) bool { return l.Allow(remoteAddr(r), time.Now()) }

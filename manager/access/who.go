@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/auth/declared"
 )
 
 // byToken returns who holds the token "id.secret", or a declared one.

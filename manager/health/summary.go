@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // named is how many troubles the summary names; the list has the rest.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/credentials"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 )
 
 const (

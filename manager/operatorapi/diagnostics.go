@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 )
 
 func (a *API) handleNodeLogs(w http.ResponseWriter, r *http.Request) error {

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/manager/internal/grouptraces"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 

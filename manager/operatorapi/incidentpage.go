@@ -11,10 +11,10 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/postmortem"
+	"github.com/binnacle-project/binnacle/internal/report/postmortem"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 )
 
 // maxNoteBytes bounds a note in a timeline.

@@ -9,7 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 )
 
 func (a *API) handleObjectives(w http.ResponseWriter, r *http.Request) error {

@@ -10,9 +10,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/consumers"
-	"github.com/binnacle-project/binnacle/manager/internal/grouptraces"
-	"github.com/binnacle-project/binnacle/manager/internal/requests"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 )
 
 // handleRequests searches the traces that the caller may read.

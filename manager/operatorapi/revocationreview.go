@@ -8,9 +8,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/credentiallists"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 )
 
 // reconnectWithin is how long nodes need to notice that a manager is back.

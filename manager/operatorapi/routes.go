@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/grafana"
-	"github.com/binnacle-project/binnacle/internal/openapi"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/exposition"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
@@ -28,7 +28,7 @@ type Route struct {
 }
 
 // Routes is the deny-by-default table of the operator API and the page. A test
-// walks it with every role. internal/openapi/describe/operations.go describes each route.
+// walks it with every role. internal/schema/openapi/describe/operations.go describes each route.
 func (a *API) Routes() []Route {
 	page := plain(web.Handler())
 	promAPI, traceAPI := withWarnings(a.Metrics.Handler(promPrefix)), hidingConsumers(a.TraceAPI)

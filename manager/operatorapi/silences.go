@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 )
 
 func (a *API) silenceRoutes() []Route {

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/ratelimit"
+	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -169,7 +169,7 @@ func (a *API) handleDeviceLogin(w http.ResponseWriter, r *http.Request) error {
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // callers without an address share one network
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), loginLife)
-	l, err := a.logins.begin(in.Challenge, loginOwner{name: ratelimit.Network(from.Addr()).String()}, cancel)
+	l, err := a.logins.begin(in.Challenge, loginOwner{name: loginlimit.Network(from.Addr()).String()}, cancel)
 	if err != nil {
 		cancel()
 		return err

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/timerange"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/binnacle-project/binnacle/internal/certfiles"
+	"github.com/binnacle-project/binnacle/internal/auth/certfiles"
 )
 
 // reloadInterval is how often a handshake checks the files for changes.

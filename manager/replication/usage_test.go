@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/tally"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
 // TestUsageOutlivesItsManager counts one request in each report.

@@ -22,8 +22,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/credentials"
-	"github.com/binnacle-project/binnacle/internal/declared"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/auth/declared"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 

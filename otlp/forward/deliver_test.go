@@ -15,7 +15,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestOneBadSenderCostsTheOthersNothing(t *testing.T) {

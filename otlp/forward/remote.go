@@ -18,7 +18,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
-	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 const (

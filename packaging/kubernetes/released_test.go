@@ -40,7 +40,7 @@ func TestReuseValues(t *testing.T) {
 func TestOldImages(t *testing.T) {
 	var known string
 	for _, release := range []string{"b3688dc", "a075f30"} {
-		list, err := os.ReadFile("../../internal/released/testdata/" + release + "/flags.txt")
+		list, err := os.ReadFile("../../internal/testing/released/testdata/" + release + "/flags.txt")
 		if err != nil {
 			t.Fatal(err)
 		}

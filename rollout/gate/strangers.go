@@ -3,7 +3,7 @@ package gate
 import (
 	"math"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // A last step has no control nodes, so a bot that has just come shows only on the canary. Earlier

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/words"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // keptComparisons limits the endpoint comparisons that a verdict shows.

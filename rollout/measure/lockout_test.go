@@ -3,8 +3,8 @@ package measure
 import (
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
-	byconsumer "github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	byconsumer "github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 

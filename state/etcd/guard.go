@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/filelock"
+	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/diskspace"
 )

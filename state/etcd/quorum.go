@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // plain is a format for tests: length, position, checksum, data.

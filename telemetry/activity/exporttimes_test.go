@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestLiveRatesAfterARestart reads every aggregate as `binnacle status` does, from the

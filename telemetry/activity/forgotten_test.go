@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // observed collects what one export adds, for Options.Observe.

@@ -2,7 +2,7 @@ package activity
 
 import (
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 

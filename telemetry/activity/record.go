@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // markFed records that a stream's targets received a point, even one without an increase.

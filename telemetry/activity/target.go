@@ -2,7 +2,7 @@ package activity
 
 import (
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // target lists the aggregates and roll-ups that an increase adds to.

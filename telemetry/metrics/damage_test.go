@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/prometheus/tsdb"
 
-	"github.com/binnacle-project/binnacle/internal/filelock"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/storage/filelock"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // damages are what disks, power failures and people do to files.

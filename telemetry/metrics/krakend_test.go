@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // krakendPanels are the queries of KrakenD's public dashboard for Prometheus

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	binnacle "github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 

@@ -21,8 +21,8 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 	sdkresource "go.opentelemetry.io/otel/sdk/resource"
 
-	"github.com/binnacle-project/binnacle/internal/sparse"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // thinWorker is a process whose routes seldom get a request.

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	binnacle "github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
 )
 

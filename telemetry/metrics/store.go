@@ -30,7 +30,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/compression"
 
-	"github.com/binnacle-project/binnacle/internal/filelock"
+	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"

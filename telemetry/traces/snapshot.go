@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // Sync waits until Run or Close has brought all spans to disk that were written before

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle/internal/released"
+	"github.com/binnacle-project/binnacle/internal/testing/released"
 )
 
 // helpLine matches a flag in a command's help: shorthand, name, argument and default.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestOptions(t *testing.T) {

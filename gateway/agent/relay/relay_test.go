@@ -15,9 +15,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/sparse"
-	"github.com/binnacle-project/binnacle/internal/testkit"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func testRelay(t *testing.T, max int64, manager func() (http.RoundTripper, string)) *Relay {

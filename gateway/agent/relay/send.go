@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/retry"
-	"github.com/binnacle-project/binnacle/internal/sparse"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 var errNotMember = errors.New("the node is not a member of a cluster yet")

@@ -7,7 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/inflight"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 var errAway = failure.Mark(reason.ConnectionRefused, errors.New("the message broker is away"))

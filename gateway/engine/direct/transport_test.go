@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 const (

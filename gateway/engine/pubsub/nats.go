@@ -15,7 +15,7 @@ import (
 	"gocloud.dev/pubsub/natspubsub"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"github.com/luraproject/lura/v2/proxy"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestErrorsHoldNoPassword(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 	_ "gocloud.dev/pubsub/mempubsub"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func request(body string) *proxy.Request {

@@ -17,7 +17,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
 
 // exportTimeout bounds one export; the receiver is usually on loopback.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 )
 
 // HeaderOptions select the headers that spans report. The zero value reports none.

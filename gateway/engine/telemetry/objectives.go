@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
 // Objectives are those to which the requests of an endpoint count.

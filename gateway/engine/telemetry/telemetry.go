@@ -32,9 +32,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // DefaultSampleRatio is the share of traces kept when nothing says otherwise:

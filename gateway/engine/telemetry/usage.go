@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
 // SetConsumer records the verified consumer of the request that w answers. name is kept until

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestServeAndFetch(t *testing.T) {

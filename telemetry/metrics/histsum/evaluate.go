@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/binnacle-project/binnacle/internal/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
 
 // evaluator evaluates parts at the steps of one query. Times are Unix

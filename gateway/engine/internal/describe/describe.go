@@ -11,7 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules"
-	"github.com/binnacle-project/binnacle/internal/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

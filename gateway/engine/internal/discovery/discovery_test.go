@@ -13,7 +13,7 @@ import (
 
 	"github.com/luraproject/lura/v2/sd"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestSRVHosts(t *testing.T) {

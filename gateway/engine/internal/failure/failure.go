@@ -15,7 +15,7 @@ import (
 	"syscall"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // Failure says why a request was not served in full. The zero value means that it was.

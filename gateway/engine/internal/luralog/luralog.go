@@ -12,7 +12,7 @@ import (
 
 	"github.com/luraproject/lura/v2/logging"
 
-	"github.com/binnacle-project/binnacle/internal/nodelog"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
 // Log is Lura's logger over slog. Lura calls "error" what one request went

@@ -7,7 +7,7 @@ import (
 
 	"github.com/luraproject/lura/v2/config"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // Table is a list of modules. The checks, the build and the generated files all come from it.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // difference is a difference of one request. Its Count is 0.

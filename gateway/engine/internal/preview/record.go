@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // recording builds a sample while its request is served. Backend calls can outlive the request,

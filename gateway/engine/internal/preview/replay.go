@@ -19,8 +19,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
-	"github.com/binnacle-project/binnacle/internal/reason"
-	"github.com/binnacle-project/binnacle/internal/sleep"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // maxResponseBytes leaves room for a response that is much larger than its recorded parts.

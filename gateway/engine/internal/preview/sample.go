@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // The two processes exchange gob values on a socket. The Comparer sends a plan, and then an ack

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/findings"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 )
 
 // A sample holds a slot from its request to its ack, so the Comparer sets the pace. Unchanged

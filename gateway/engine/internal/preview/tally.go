@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/findings"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 )
 
 // tally counts the results of samples. It is safe for concurrent use.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // This file decides the reason of a request. Handlers that reject a request name their

@@ -22,7 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
-	"github.com/binnacle-project/binnacle/internal/reason"
-	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/redact"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 )
 
 // This file has the steps by which an exchange follows its request. Only isolated builds have them.

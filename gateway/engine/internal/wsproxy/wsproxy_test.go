@@ -16,7 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var defaults = Options{MaxMessageSize: 1 << 20, PingPeriod: 54 * time.Second, PongWait: time.Minute, WriteWait: 10 * time.Second, IdleTimeout: 5 * time.Minute}

@@ -1,5 +1,5 @@
-// Package apikeys is the module of auth/api-keys. It reads the blocks and sends the responses, and
-// the engine's package apikeys checks the keys.
+// Package apikeys is the module of auth/api-keys. A key is valid if it is in the configuration or
+// was issued, and has not been revoked.
 package apikeys
 
 import (
@@ -14,13 +14,12 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/apikeys"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/credentials"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -46,7 +45,7 @@ var Module = module.Module{
 
 // apiKeysBlock is auth/api-keys at both levels.
 type apiKeysBlock struct {
-	apikeys.Place
+	Place
 	// Of the service. credentials.ReadKeys checks Keys, and never quotes them in a fault.
 	Keys          any    `json:"keys"`
 	Hash          string `json:"hash"`
@@ -104,12 +103,12 @@ func readAPIKeys(env *module.Env) (k apiKeys) {
 		}
 	}
 	for _, e := range env.Config.Endpoints {
-		var own apikeys.Place
+		var own Place
 		if block, ok := e.ExtraConfig[credentials.Namespace]; !ok || module.Decode(block, &own) != nil {
 			continue
 		}
 		place, names := own.Or(k.service.Place), &k.headers
-		if place.Strategy == apikeys.QueryString {
+		if place.Strategy == QueryString {
 			names = &k.params
 		}
 		if !slices.Contains(*names, place.Identifier) {
@@ -131,7 +130,7 @@ func readAPIKeysBlock(env *module.Env, path string, block any, misplaced ...stri
 			env.Fault(path+"/"+key, "%s has no effect here: keys, hash, salt and propagate_role belong to the service, roles and client_max_rate to an endpoint", krakendfile.Known(key))
 		}
 	}
-	if c.Strategy != "" && c.Strategy != apikeys.Header && c.Strategy != apikeys.QueryString {
+	if c.Strategy != "" && c.Strategy != Header && c.Strategy != QueryString {
 		env.Fault(path+"/strategy", "want header or query_string, found %q", c.Strategy)
 	}
 	if c.ClientMaxRate < 0 {
@@ -144,7 +143,7 @@ func readAPIKeysBlock(env *module.Env, path string, block any, misplaced ...stri
 func requireAPIKey(env *module.Env, e *config.EndpointConfig, handler gin.HandlerFunc) gin.HandlerFunc {
 	k := module.Once(env, readAPIKeys)
 	roleHeader := k.service.PropagateRole
-	guard := &apikeys.Guard{File: k.file, List: env.Credentials.List}
+	guard := &Guard{File: k.file, List: env.Credentials.List}
 	if params, inner := k.params, handler; len(params) > 0 {
 		handler = func(c *gin.Context) {
 			c.Request = guard.Hide(c.Request, params)
@@ -169,22 +168,22 @@ func requireAPIKey(env *module.Env, e *config.EndpointConfig, handler gin.Handle
 		}
 	}
 	place := own.Or(k.service.Place)
-	if place.Strategy == apikeys.Header && !httpguts.ValidHeaderFieldName(place.Identifier) {
+	if place.Strategy == Header && !httpguts.ValidHeaderFieldName(place.Identifier) {
 		env.Fault(path, "identifier: want the name of a header, found %q", place.Identifier)
 	}
-	if place.Strategy == apikeys.QueryString && slices.Contains(e.QueryString, place.Identifier) {
+	if place.Strategy == QueryString && slices.Contains(e.QueryString, place.Identifier) {
 		env.Warn(env.Path(e)+"/input_query_strings", "the parameter with the API key is never passed to backends: found %q", place.Identifier)
 	}
 	guard.Roles = own.Roles
 	if own.ClientMaxRate > 0 {
-		guard.Rates = module.Keep(env, func() (*apikeys.Rates, func()) { return apikeys.NewRates(own.ClientMaxRate), nil }, module.EndpointPlace(e), own.ClientMaxRate)
+		guard.Rates = module.Keep(env, func() (*Rates, func()) { return NewRates(own.ClientMaxRate), nil }, module.EndpointPlace(e), own.ClientMaxRate)
 	}
 	return guarded(place, guard, consumer.Of(env), roleHeader, handler)
 }
 
 // guarded calls next for the requests that guard accepts.
-func guarded(place apikeys.Place, guard *apikeys.Guard, namer *consumer.Namer, roleHeader string, next gin.HandlerFunc) gin.HandlerFunc {
-	unlimited := &apikeys.Guard{File: guard.File, List: guard.List, Roles: guard.Roles}
+func guarded(place Place, guard *Guard, namer *consumer.Namer, roleHeader string, next gin.HandlerFunc) gin.HandlerFunc {
+	unlimited := &Guard{File: guard.File, List: guard.List, Roles: guard.Roles}
 	return func(c *gin.Context) {
 		guard, h := guard, request.Of(c).Handshake
 		if h.IsRecheck() {
@@ -209,7 +208,7 @@ func guarded(place apikeys.Place, guard *apikeys.Guard, namer *consumer.Namer, r
 			return
 		}
 		checked := request.Credential{ID: client.Digest}
-		if place.Strategy == apikeys.Header {
+		if place.Strategy == Header {
 			checked.Header = c.GetHeader(place.Identifier)
 		}
 		request.Authenticated(c, checked, credential(key))
@@ -235,7 +234,7 @@ func takeKeyLimit(block map[string]any) (name, settings string) {
 type credential string
 
 func revoked(env *module.Env) func(any, time.Time) bool {
-	guard := &apikeys.Guard{File: module.Once(env, readAPIKeys).file, List: env.Credentials.List}
+	guard := &Guard{File: module.Once(env, readAPIKeys).file, List: env.Credentials.List}
 	return func(c any, opened time.Time) bool {
 		key, ok := c.(credential)
 		if !ok {

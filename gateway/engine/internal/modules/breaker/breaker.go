@@ -15,12 +15,12 @@ import (
 	"github.com/sony/gobreaker/v2"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/luralog"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // Module is the row of the table.

@@ -16,12 +16,12 @@ import (
 	"github.com/luraproject/lura/v2/sd"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/discovery"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

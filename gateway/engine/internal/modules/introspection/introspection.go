@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/authorizer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	josesecrets "github.com/krakend/krakend-jose/v2/secrets"
 	"github.com/luraproject/lura/v2/config"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/go-jose/go-jose/v3/jwt"
 	"github.com/krakend/go-auth0/v2"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
 )
 

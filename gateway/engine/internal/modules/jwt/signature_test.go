@@ -10,9 +10,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/krakend/krakend-jose/v2"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

@@ -18,11 +18,11 @@ import (
 	luragin "github.com/luraproject/lura/v2/router/gin"
 	"golang.org/x/time/rate"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // signed returns the handler of an endpoint whose responses are signed, or else nil.

@@ -21,7 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tier"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // A request is charged before it goes on, so that no number of nodes and clients can exceed a

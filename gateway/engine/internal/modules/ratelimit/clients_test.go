@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestClientBucketsAreBounded(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/grouplimit"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
-	"github.com/binnacle-project/binnacle/internal/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // keyScope stands beside max_rate. With scopeGroup the rate is that of the whole group. A

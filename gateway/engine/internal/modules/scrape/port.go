@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/retry"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 const (

@@ -1,0 +1,167 @@
+package tally
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+)
+
+// Labels that only the gateways' own series have.
+const (
+	labelErrorType = "error_type"
+	// labelOldMethod and labelOldStatus are those of older conventions.
+	labelOldMethod = "http_method"
+	labelOldStatus = "http_status_code"
+	// labelStockRoute is the endpoint of a stock KrakenD's call, whose http_route is the
+	// backend's path.
+	labelStockRoute = "krakend_endpoint_route"
+)
+
+// The stored names of the duration histograms, in the conventions.
+const (
+	ServerDuration = "http_server_request_duration_seconds"
+	ClientDuration = "http_client_request_duration_seconds"
+)
+
+// durations returns the duration histograms of requests or calls, in the conventions' names
+// and in krakend-otel's.
+func durations(calls bool) (ours, stock string) {
+	if calls {
+		return ClientDuration, "http_client_duration"
+	}
+	return ServerDuration, "http_server_duration"
+}
+
+// OfGateways are matchers that leave out instrumented backends and our other programs. Series of
+// nodes and of KrakenD have no scope, and those of our gateway outside a cluster have its own.
+const OfGateways = `otel_scope_name=~"|` + binnacle.ScopeGateway + `",job!="` + binnacle.ServiceManager + `",job!="` + binnacle.ServiceAgent + `"`
+
+// keyOfLabels reads labels as package activity reads attributes, so that a gateway's series and
+// its roll-ups have the same keys.
+func keyOfLabels(l labels.Labels) Key {
+	k := Key{
+		Group: binnacle.Group(l.Get(binnacle.LabelGroup)), Revision: binnacle.Revision(numberOf(l.Get(binnacle.LabelRevision))),
+		Node: binnacle.NodeID(l.Get(binnacle.LabelInstance)), Process: l.Get(binnacle.LabelProcess),
+		Method:    Method(cmp.Or(l.Get(LabelMethod), l.Get(labelOldMethod))),
+		Route:     route.Template(cmp.Or(l.Get(labelStockRoute), l.Get(LabelRoute))),
+		Status:    numberOf(cmp.Or(l.Get(LabelStatus), l.Get(labelOldStatus))),
+		ErrorType: l.Get(labelErrorType), Reason: reason.Reason(l.Get(reason.Label)),
+		Derived: l.Has(LabelDerived), Empty: l.Has(LabelEmpty),
+	}
+	k.Outcome = binnacle.OutcomeOf(k.Status, k.ErrorType)
+	outcome := l.Get(binnacle.LabelOutcome)
+	for o := range binnacle.NumOutcomes {
+		if o.String() == outcome {
+			k.Outcome = o
+		}
+	}
+	port := numberOf(l.Get(LabelPort))
+	if port < 0 || port == 80 && l.Has(labelStockRoute) {
+		port = 0 // krakend-otel reports 80 for every port
+	}
+	if address := l.Get(LabelAddress); address != "" {
+		k.Backend = binnacle.MakeBackendID(address, port)
+	}
+	return k
+}
+
+// numberOf returns the number in a label, or 0 if there is none.
+func numberOf(label string) int {
+	if label == "" {
+		return 0 // Atoi would allocate an error
+	}
+	n, _ := strconv.Atoi(label)
+	return n
+}
+
+// Method maps unknown HTTP methods to _OTHER, because not all senders do.
+func Method(s string) string {
+	switch s {
+	case "GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH", "QUERY", "":
+		return s
+	}
+	return "_OTHER"
+}
+
+// selector selects the series of a metric that can meet the query's conditions. Gateways spell
+// methods and ports differently, so selects has the last word.
+func (r *reading) selector(calls bool, metric string, matchers ...string) string {
+	if r.Group != "" {
+		matchers = append(matchers, equal(binnacle.LabelGroup, string(r.Group)))
+	}
+	if r.Revision != nil && !slices.Contains(withoutRevision, metric) {
+		matchers = append(matchers, equal(binnacle.LabelRevision, r.Revision.String()))
+	}
+	if r.Nodes != nil {
+		matchers = append(matchers, oneOf(binnacle.LabelInstance, r.Nodes))
+	}
+	if r.Route != "" && !calls {
+		matchers = append(matchers, oneOf(LabelRoute, route.Forms(r.Route)))
+	}
+	if r.Backend != "" {
+		address, _ := r.Backend.Split()
+		matchers = append(matchers, equal(LabelAddress, address))
+	}
+	return metric + "{" + strings.Join(matchers, ",") + "}"
+}
+
+// withoutRevision are the roll-ups that continue across revisions, because they are wide.
+var withoutRevision = []string{binnacle.RollupFailedRequests, binnacle.RollupFailedCalls, binnacle.RollupErrorStatuses}
+
+// selects reports whether k meets the conditions that selector leaves open. Calls without a
+// route pass, because the counter of failed calls has none.
+func (r *reading) selects(calls bool, k Key) bool {
+	if !calls {
+		return r.Method == "" || k.Method == r.Method
+	}
+	return k.Backend != "" && (r.Backend == "" || k.Backend == r.Backend) && (r.Route == "" || k.Route == "" || k.Route == r.Route)
+}
+
+// counts returns the increase of each series of a counter that the query selects, also where
+// it is zero.
+func (r *reading) counts(ctx context.Context, calls bool, metric string, matchers ...string) ([]Count, error) {
+	if !r.Since.Before(r.Until) {
+		return nil, nil
+	}
+	all, err := r.increases(ctx, r.selector(calls, metric, matchers...))
+	counts := make([]Count, 0, len(all))
+	for _, c := range all {
+		if k := keyOfLabels(c.Labels); r.selects(calls, k) {
+			counts = append(counts, Count{k, c.By})
+		}
+	}
+	return counts, err
+}
+
+// responses counts requests or calls in the gateways' own series.
+func (r *reading) responses(ctx context.Context, calls bool, matchers ...string) ([]Count, error) {
+	matchers = slices.Clip(append(matchers, OfGateways))
+	ours, stock := durations(calls)
+	all, err := r.counts(ctx, calls, ours+"_count", matchers...)
+	if err != nil {
+		return nil, err
+	}
+	more, err := r.counts(ctx, calls, stock+"_count", matchers...)
+	return append(all, more...), err
+}
+
+func equal(label, value string) string { return fmt.Sprintf("%s=%+q", label, value) }
+
+func oneOf[S ~string](label string, values []S) string {
+	quoted := make([]string, len(values))
+	for i, v := range values {
+		quoted[i] = regexp.QuoteMeta(string(v))
+	}
+	slices.Sort(quoted)
+	return fmt.Sprintf("%s=~%+q", label, strings.Join(slices.Compact(quoted), "|"))
+}

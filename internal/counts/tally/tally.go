@@ -1,0 +1,93 @@
+// Package tally is the one count of requests. It says what is counted (Key), gives failures
+// their reasons and the backends to blame (Report), and reads the count for any scope and range
+// (Reader).
+//
+// Package activity explains each export as it arrives, and stores the result as roll-ups. The
+// Reader reads those. It reads the gateways' own series only for labels that no roll-up has,
+// and for the time before reasons were counted. The traffic API and gates use it, and
+// incidents get the same counts as they arrive (Export).
+package tally
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+)
+
+// Labels of roll-ups and of the gateways' series, beside those of package binnacle.
+const (
+	LabelMethod  = "http_request_method"
+	LabelRoute   = "http_route"
+	LabelStatus  = "http_response_status_code"
+	LabelAddress = "server_address"
+	LabelPort    = "server_port"
+	// LabelDerived and LabelEmpty are "true" or absent. See Key.
+	LabelDerived = "derived"
+	LabelEmpty   = "empty"
+)
+
+// Key says which requests or calls are counted. Fields that do not apply are zero.
+type Key struct {
+	Group    binnacle.Group
+	Revision binnacle.Revision
+	Node     binnacle.NodeID
+	Process  string
+	// Method and Route name an endpoint. Route is empty for requests that matched none.
+	Method, Route string
+	// Backend is the host of a call, or the one to blame for a failed request.
+	Backend binnacle.BackendID
+
+	Outcome binnacle.Outcome
+	// Status is 0 for a call without a response.
+	Status    int
+	ErrorType string
+	Reason    reason.Reason
+	// Derived says that the gateway reports no reasons, so Reason is inferred.
+	Derived bool
+	// Empty marks successful responses with a body of at most two bytes.
+	Empty bool
+}
+
+// Count is the number of requests or calls with one key.
+type Count struct {
+	Key
+	N float64
+}
+
+// IsRedirect reports whether a status sends the client elsewhere.
+func IsRedirect(status int) bool { return status/100 == 3 && status != http.StatusNotModified }
+
+// Tally is the traffic of a scope in a range.
+type Tally struct {
+	// Rows has only the fields of Query.By in its keys. Keys without traffic have no row.
+	Rows map[Key]*Row
+	// IncompleteSince is set while nodes have yet to deliver telemetry of the range. Counts
+	// before it are whole.
+	IncompleteSince time.Time
+}
+
+// Row is the traffic of one key.
+type Row struct {
+	Outcomes [binnacle.NumOutcomes]float64
+	// Failures, Statuses, Empty and Redirects need Query.Reasons or Query.Blame. Statuses has
+	// those from 400 on, and 0 for calls without a response.
+	Failures []Count
+	Statuses map[int]float64
+	// Empty and Redirects are not read with Query.Blame.
+	Empty, Redirects float64
+	// Latency needs Query.Latency, and may be nil. It leaves out limited requests. Its
+	// proportions are right, but its counts are extrapolated.
+	Latency *histogram.FloatHistogram
+}
+
+// Requests returns the sum of all outcomes.
+func (r *Row) Requests() (n float64) {
+	for _, v := range r.Outcomes {
+		n += v
+	}
+	return n
+}

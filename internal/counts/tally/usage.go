@@ -1,0 +1,74 @@
+package tally
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+)
+
+// Consumers reads the count by consumer. It has only the requests with a verified consumer. They
+// count as soon as their node has exported them. See consumers.Store.
+type Consumers interface {
+	Usage(context.Context, UsageQuery) (Usage, error)
+}
+
+// DetailAge is how long the count by consumer has nodes, revisions and steps of ten seconds.
+const DetailAge = 3 * time.Hour
+
+// ErrUsageQuery is wrapped by the errors of queries that make no sense, ask for detail that has
+// expired, or have too many rows.
+var ErrUsageQuery = errors.New("invalid query")
+
+// UsageQuery says what to read. The range is [Since, Until), and a zero Until means now. It is
+// widened to the finest steps that are still kept.
+type UsageQuery struct {
+	// Scope selects by Group, Revision, Nodes, Method and Route. The revision is the one that
+	// served a request.
+	Scope
+	// Groups, unless it is nil, limits the groups further.
+	Groups   []binnacle.Group
+	Consumer string
+	// By may have ByConsumer, ByGroup, ByEndpoint, ByNode and ByRevision. Nodes and revisions,
+	// here or in Scope, need a range within DetailAge, and their cost grows with its requests.
+	By By
+	// Every, unless it is zero, tells rows apart by time. It is rounded up to whole steps.
+	Every        time.Duration
+	Since, Until time.Time
+}
+
+// Usage is the traffic of consumers in a range.
+type Usage struct {
+	// Since, Until and Every are what was read.
+	Since, Until time.Time
+	Every        time.Duration
+	// IncompleteSince is set if reports of the range are late or lost. Counts before it are whole.
+	IncompleteSince time.Time
+	// Rows is not ordered. Keys without requests have no row.
+	Rows []UsageRow
+}
+
+// UsageKey has only the fields that a query tells apart.
+type UsageKey struct {
+	// Consumer is empty for the others: those beyond the bound, and those that were erased.
+	Consumer      string
+	Group         binnacle.Group
+	Method, Route string
+	Node          binnacle.NodeID
+	Revision      binnacle.Revision
+	// Time is the start of the row's step.
+	Time time.Time
+}
+
+// UsageRow is the traffic of one key.
+type UsageRow struct {
+	UsageKey
+	usage.Counts
+	// Last is the time of the row's last request.
+	Last time.Time
+	// FirstSeen and LastSeen are the consumer's first and last request to the query's groups, at
+	// any endpoint and time. They need ByConsumer. All three times are up to Step late.
+	FirstSeen, LastSeen time.Time
+}

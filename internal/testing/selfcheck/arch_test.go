@@ -1,0 +1,207 @@
+package selfcheck
+
+import (
+	"bytes"
+	"encoding/json"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const module = "github.com/binnacle-project/binnacle"
+
+// layers lists the folders from the top down. A package may import only what
+// stands in a lower layer, or what allowed grants it. The reason is in
+// docs/architecture.md: features meet in manager and gateway through
+// interfaces that the consumer declares, so that each can be read, tested and
+// replaced alone.
+var layers = [][]string{
+	{"cmd", "e2e", "bench"},
+	{"internal/testing/fleet"},
+	{"manager", "gateway", "demo"},
+	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
+	{"events"},
+	{"krakendfile", "internal/logs/nodelog", "internal/counts/topclients", "internal/report/findings", "internal/auth/credentials", "internal/schema/openapi", "internal/counts/sparse", "internal/report/postmortem", "internal/storage/mirror"},
+	{"api", "state", "otlp/wire"},
+	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
+	{""},         // the root package
+}
+
+// allowed are the imports within a layer that are wanted.
+var allowed = map[[2]string]string{
+	{"telemetry/activity", "telemetry/metrics"}:  "activity writes its roll-ups into the metrics store",
+	{"telemetry/remote", "telemetry/metrics"}:    "a remote engine extends the metrics store",
+	{"telemetry/remote", "telemetry/traces"}:     "a remote engine extends the trace store",
+	{"telemetry/remote", "telemetry/activity"}:   "roll-ups go to the remote engine too",
+	{"internal/auth/credentials", "krakendfile"}: "an API key of a revision can be a reference",
+	{"alerting", "grafana"}:                      "the rules for Grafana ask its provisioned data source",
+}
+
+func folderOf(pkg string) string {
+	rel := strings.TrimPrefix(strings.TrimPrefix(pkg, module), "/")
+	best := ""
+	for _, layer := range layers {
+		for _, f := range layer {
+			if f != "" && (rel == f || strings.HasPrefix(rel, f+"/")) && len(f) > len(best) {
+				best = f
+			}
+		}
+	}
+	if best == "" && rel != "" {
+		return "?" + rel
+	}
+	return best
+}
+
+func layerOf(folder string) int {
+	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, folder) })
+}
+
+// listedPackage is a package of the module as `go list` describes it.
+type listedPackage struct {
+	ImportPath, Name       string
+	GoFiles, Imports, Deps []string
+}
+
+var listPackages = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-json=ImportPath,Name,GoFiles,Imports,Deps", "./...").Output()
+})
+
+// modulePackages returns the packages of the module by import path.
+func modulePackages(t *testing.T) map[string]listedPackage {
+	t.Helper()
+	out, err := listPackages()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	packages := map[string]listedPackage{}
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		var p listedPackage
+		if err := d.Decode(&p); err != nil {
+			t.Fatalf("go list: %v", err)
+		}
+		packages[p.ImportPath] = p
+	}
+	return packages
+}
+
+func TestImportsRunOneWay(t *testing.T) {
+	for pkg, p := range modulePackages(t) {
+		from := folderOf(pkg)
+		if layerOf(from) < 0 {
+			t.Errorf("%s is in no layer: name its folder in internal/testing/selfcheck/arch_test.go and docs/architecture.md", pkg)
+			continue
+		}
+		for _, imp := range p.Imports {
+			if imp != module && !strings.HasPrefix(imp, module+"/") {
+				continue
+			}
+			to := folderOf(imp)
+			if to == from || layerOf(to) > layerOf(from) || allowed[[2]string{from, to}] != "" {
+				continue
+			}
+			t.Errorf("%s imports %s: imports run from cmd to manager and gateway to the features to events to krakendfile to api and state to the root; let the consumer declare an interface instead", pkg, imp)
+		}
+	}
+}
+
+// publicPackages can be imported by other modules, so each of their exported names is a
+// promise. Add a package only if it is meant for users. Of those here, api, gateway and
+// manager are; most others stay because they were released.
+var publicPackages = []string{
+	".", "audit", "demo", "events", "grafana", "licensing", "web",
+	"alerting", "alerting/evaluator", "alerting/notify",
+	"api", "api/configschema",
+	"gateway", "gateway/adopt", "gateway/advice", "gateway/agent", "gateway/agent/process", "gateway/agent/program",
+	"gateway/agent/relay", "gateway/control", "gateway/engine", "gateway/engine/broker", "gateway/engine/condition",
+	"gateway/engine/configfile", "gateway/engine/direct", "gateway/engine/lambda", "gateway/engine/modifier",
+	"gateway/engine/pubsub", "gateway/engine/rawjson", "gateway/engine/script", "gateway/engine/telemetry", "gateway/krakendtest",
+	"gateway/systemd", "gateway/worker",
+	"krakendfile", "krakendfile/endpoints", "krakendfile/jsonedit",
+	"manager", "manager/access", "manager/backup", "manager/health", "manager/httpkit", "manager/nodeapi", "manager/operatorapi",
+	"manager/pagetls", "manager/peering", "manager/replication", "manager/revocations", "manager/sso", "manager/sso/ssotest",
+	"membership", "membership/bootstrap", "membership/gossip", "membership/pki",
+	"otlp", "otlp/forward", "otlp/wire",
+	"rollout", "rollout/blob", "rollout/configdiff", "rollout/gate", "rollout/measure", "rollout/validate",
+	"state", "state/atomicfile", "state/damage", "state/diskqueue", "state/diskspace", "state/etcd", "state/format",
+	"state/recordlog", "state/statetest",
+	"telemetry/activity", "telemetry/metrics", "telemetry/metrics/histsum", "telemetry/metrics/promapi", "telemetry/remote",
+	"telemetry/remote/dialect", "telemetry/remote/remotetest", "telemetry/traces", "telemetry/traces/jaegerapi",
+}
+
+func TestNewPackagesAreInternal(t *testing.T) {
+	for pkg, p := range modulePackages(t) {
+		if len(p.GoFiles) == 0 || p.Name == "main" {
+			continue
+		}
+		dir := path.Clean("." + strings.TrimPrefix(pkg, module))
+		folders := strings.Split(dir, "/")
+		if !slices.Contains(publicPackages, dir) && !slices.Contains(folders, "internal") && folders[0] != "e2e" && !slices.Contains(folders, "node_modules") {
+			t.Errorf("%s is a new public package: move it under an internal/ folder, or add it to publicPackages if it is meant for users", dir)
+		}
+	}
+}
+
+// TestToolsLinkNoEtcd keeps the programs that run on nodes and on operators'
+// machines small: state/etcd is the manager's alone.
+func TestToolsLinkNoEtcd(t *testing.T) {
+	for _, program := range []string{"binnacle", "binnacle-gateway"} {
+		p, ok := modulePackages(t)[module+"/cmd/"+program]
+		if !ok {
+			t.Fatalf("cmd/%s is not a package of the module", program)
+		}
+		for _, pkg := range p.Deps {
+			if strings.HasPrefix(pkg, "go.etcd.io/") {
+				t.Errorf("%s links %s, some 15 MB with the rest of it: what it needs of state is in package state, which has none of it", program, pkg)
+				break
+			}
+		}
+	}
+}
+
+// TestPackageComments insists that each package opens with a paragraph that
+// says what it is.
+func TestPackageComments(t *testing.T) {
+	docs := map[string]string{}
+	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && (d.Name() == "node_modules" || d.Name() == "testdata" || p != "." && strings.HasPrefix(d.Name(), ".")) {
+			return fs.SkipDir
+		}
+		if path.Ext(p) != ".go" || strings.HasSuffix(p, "_test.go") {
+			return nil
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), p, nil, parser.ParseComments|parser.PackageClauseOnly)
+		if err != nil {
+			return err
+		}
+		dir := filepath.Dir(p)
+		docs[dir] += docText(f)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for dir, doc := range docs {
+		if len(doc) < 80 {
+			t.Errorf("package in %s: its comment has %d characters; want a paragraph that says what it is and what it leaves to others", dir, len(doc))
+		}
+	}
+}
+
+func docText(f *ast.File) string {
+	if f.Doc == nil {
+		return ""
+	}
+	return f.Doc.Text()
+}

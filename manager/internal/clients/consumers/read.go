@@ -1,0 +1,320 @@
+package consumers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+)
+
+const (
+	// maxRows bounds the result of Usage, at about 40 MiB.
+	maxRows = 100_000
+	// partRows bounds the rows that a scan holds. It reads a step with more in several parts.
+	partRows = 50_000
+	// maxSteps bounds the steps of a query.
+	maxSteps = 11_000
+)
+
+var errPartFull = errors.New("the part has too many rows")
+
+// Usage implements tally.Consumers. It fails beyond 100,000 rows, and Scan does not.
+func (s *Store) Usage(ctx context.Context, q tally.UsageQuery) (tally.Usage, error) {
+	var rows []tally.UsageRow
+	u, err := s.Scan(ctx, q, func(row tally.UsageRow) error {
+		if rows = append(rows, row); len(rows) > maxRows {
+			return fmt.Errorf("%w: it has more than %d rows; select fewer consumers or endpoints", tally.ErrUsageQuery, maxRows)
+		}
+		return nil
+	})
+	u.Rows = rows
+	return u, err
+}
+
+// Scan is Usage in bounded memory. It passes the rows to yield, the oldest step first.
+func (s *Store) Scan(ctx context.Context, q tally.UsageQuery, yield func(tally.UsageRow) error) (tally.Usage, error) {
+	p, err := s.plan(q, time.Now())
+	if err != nil {
+		return tally.Usage{}, err
+	}
+	sc := &scan{UsageQuery: q, yield: yield, keyIndex: map[tally.UsageKey]int{}, stored: map[string]int{}}
+	err = s.use(false, func(db *pebble.DB) (err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(s.closing, cancel)()
+		p.IncompleteSince = s.incompleteSince(kindProcess, q, p.Since, p.Until)
+		if sc.it, err = db.NewIter(nil); err != nil {
+			return err
+		}
+		defer sc.it.Close()
+		if found, err := s.prepare(db, sc); !found {
+			return err
+		}
+		for from := p.Since; from.Before(p.end) && err == nil; {
+			to := p.end
+			if p.Every > 0 {
+				sc.time, to = from, earlier(from.Add(p.Every), to)
+			}
+			err, from = sc.readPart(ctx, p.pieces(from, to), 0, 1), to
+		}
+		return err
+	})
+	return p.Usage, err
+}
+
+// prepare gives a scan the consumers that it needs. It returns false if it can have no rows.
+func (s *Store) prepare(db *pebble.DB, sc *scan) (bool, error) {
+	sc.consumers = map[consumerID]*consumer{}
+	s.mu.Lock()
+	if e, known := s.names.byName[sc.Consumer]; known {
+		sc.only, sc.consumers[e.id] = e.id, &consumer{name: sc.Consumer}
+	} else if sc.Consumer == "" && sc.By&tally.ByConsumer != 0 {
+		for name, e := range s.names.byName {
+			sc.consumers[e.id] = &consumer{name: name}
+		}
+	}
+	s.mu.Unlock()
+	if sc.Consumer != "" && sc.only == 0 {
+		return false, nil
+	} else if sc.By&tally.ByConsumer == 0 {
+		clear(sc.consumers)
+		return true, nil
+	}
+	err := eachSeen(db, func(_ []byte, id consumerID, group string, seen sum) {
+		if c := sc.consumers[id]; c != nil && selectsGroup(&sc.UsageQuery, binnacle.Group(group)) {
+			c.seen.cover(seen.first, seen.last)
+		}
+	})
+	return err == nil, err
+}
+
+// plan is the range of a query in whole steps.
+type plan struct {
+	tally.Usage
+	now time.Time
+	// end is Until. If that is now, end is later, for the nodes whose clocks are ahead.
+	end   time.Time
+	tiers []tier // that may be used
+}
+
+func (s *Store) plan(q tally.UsageQuery, now time.Time) (plan, error) {
+	p := plan{now: now, tiers: tiers}
+	if q.Until.IsZero() || q.Until.After(now) {
+		q.Until = now
+	}
+	if q.Since.After(q.Until) || q.Every < 0 {
+		return p, fmt.Errorf("%w: since is not before until", tally.ErrUsageQuery)
+	}
+	q.Since = later(q.Since, earlier(now.Add(-s.o.Retention-day), q.Until))
+	finest := slices.IndexFunc(tiers, func(t tier) bool {
+		p.Every = (q.Every + t.step - 1).Truncate(t.step)
+		p.Since = q.Since.Truncate(max(p.Every, t.step)).UTC()
+		return t.has(p.Since, now)
+	})
+	if q.By&(tally.ByNode|tally.ByRevision) != 0 || len(q.Nodes) > 0 || q.Revision != nil {
+		if p.tiers = tiers[:1]; finest != 0 {
+			return p, fmt.Errorf("%w: nodes and revisions are kept for %v hours; use a later start", tally.ErrUsageQuery, tally.DetailAge.Hours())
+		}
+	}
+	if p.Every > 0 && q.Until.Sub(p.Since)/p.Every > maxSteps {
+		return p, fmt.Errorf("%w: the range has more than %d steps", tally.ErrUsageQuery, maxSteps)
+	}
+	if q.Until.Equal(now) {
+		p.Until, p.end = now.UTC(), now.Add(maxAhead+usage.Step).Truncate(usage.Step)
+		return p, nil
+	}
+	for i, t := range tiers { // The end needs a tier from the last whole step of the next one on.
+		if p.end = q.Until.Add(t.step - 1).Truncate(t.step); i+1 == len(tiers) || t.has(later(p.Since, q.Until.Truncate(tiers[i+1].step)), now) {
+			break
+		}
+	}
+	p.Until = p.end.UTC()
+	return p, nil
+}
+
+// piece is one step of a tier. In the first tier, it may be several.
+type piece struct {
+	tier
+	from, to time.Time
+}
+
+// pieces covers a range with the coarsest steps that fit.
+func (p *plan) pieces(from, to time.Time) (all []piece) {
+	open := to.After(p.now.Add(maxAhead)) // Nothing is stored after it.
+	for from.Before(to) {
+		next := piece{tiers[0], from, earlier(from.Truncate(tiers[1].step).Add(tiers[1].step), to)}
+		for _, t := range p.tiers[1:] {
+			if end := from.Add(t.step); from.Truncate(t.step).Equal(from) && (open || !end.After(to)) {
+				next = piece{t, from, end}
+			}
+		}
+		all, from = append(all, next), next.to
+	}
+	return all
+}
+
+type consumer struct {
+	name string
+	seen sum
+}
+
+// scan is one query while it is being answered.
+type scan struct {
+	tally.UsageQuery
+	yield     func(tally.UsageRow) error
+	it        *pebble.Iterator
+	only      consumerID               // of Consumer
+	consumers map[consumerID]*consumer // those that are told apart
+
+	keys     []tally.UsageKey // without consumer and time
+	keyIndex map[tally.UsageKey]int
+	stored   map[string]int // keyOf, by the end of a sum's key
+	report   usage.Report
+
+	time        time.Time
+	part, parts uint64
+	rows        map[rowID]*sum
+}
+
+type rowID struct {
+	consumer consumerID
+	key      uint32
+}
+
+func selectsGroup(q *tally.UsageQuery, g binnacle.Group) bool {
+	return (q.Group == "" || q.Group == g) && (q.Groups == nil || slices.Contains(q.Groups, g))
+}
+
+// keyOf returns the index in keys of what is left of k, or -1 if k is not selected.
+func (sc *scan) keyOf(k tally.UsageKey) int {
+	if !selectsGroup(&sc.UsageQuery, k.Group) || sc.Method != "" && sc.Method != k.Method || sc.Route != "" && sc.Route != k.Route ||
+		sc.Revision != nil && *sc.Revision != k.Revision {
+		return -1
+	}
+	var left tally.UsageKey
+	if sc.By&tally.ByGroup != 0 {
+		left.Group = k.Group
+	}
+	if sc.By&tally.ByEndpoint != 0 {
+		left.Method, left.Route = k.Method, k.Route
+	}
+	if sc.By&tally.ByNode != 0 {
+		left.Node = k.Node
+	}
+	if sc.By&tally.ByRevision != 0 {
+		left.Revision = k.Revision
+	}
+	i, ok := sc.keyIndex[left]
+	if !ok {
+		i = len(sc.keys)
+		sc.keyIndex[left], sc.keys = i, append(sc.keys, left)
+	}
+	return i
+}
+
+// row returns the sum to which some counts belong, or nil.
+func (sc *scan) row(id consumerID, key int) *sum {
+	if key < 0 || sc.only != 0 && id != sc.only {
+		return nil
+	}
+	if sc.consumers[id] == nil {
+		id = 0
+	}
+	if (uint64(id)+uint64(key))%sc.parts != sc.part {
+		return nil
+	}
+	k := rowID{id, uint32(key)}
+	row := sc.rows[k]
+	if row == nil {
+		row = new(sum)
+		sc.rows[k] = row
+	}
+	return row
+}
+
+// readPart yields one of several parts of a step's rows.
+func (sc *scan) readPart(ctx context.Context, pieces []piece, part, parts uint64) (err error) {
+	sc.part, sc.parts, sc.rows = part, parts, map[rowID]*sum{}
+	for i := 0; i < len(pieces) && err == nil; i++ {
+		err = sc.readPiece(ctx, pieces[i])
+	}
+	if errors.Is(err, errPartFull) {
+		if err := sc.readPart(ctx, pieces, part, 2*parts); err != nil {
+			return err
+		}
+		return sc.readPart(ctx, pieces, part+parts, 2*parts)
+	}
+	for id, sum := range sc.rows {
+		if err != nil {
+			break
+		}
+		row := tally.UsageRow{UsageKey: sc.keys[id.key], Counts: sum.Counts, Last: sum.last.UTC()}
+		if c := sc.consumers[id.consumer]; c != nil {
+			row.Consumer, row.FirstSeen, row.LastSeen = c.name, c.seen.first.UTC(), c.seen.last.UTC()
+		}
+		row.Time = sc.time
+		err = sc.yield(row)
+	}
+	return err
+}
+
+func (sc *scan) readPiece(ctx context.Context, p piece) error {
+	lower, upper, add := p.key(p.from), p.key(p.to), sc.addSum
+	if p.tier == tiers[0] {
+		add = sc.addReport
+	} else if sc.only != 0 {
+		lower, upper = sc.only.append(lower), (sc.only + 1).append(p.key(p.from))
+	}
+	return between(sc.it, lower, upper, func(key, value []byte) error {
+		if len(sc.rows) > partRows {
+			return errPartFull
+		} else if err := ctx.Err(); err != nil {
+			return err
+		}
+		return add(key, value)
+	})
+}
+
+func (sc *scan) addSum(key, value []byte) error {
+	const startBytes = 9
+	id, rest := idOf(key[startBytes:]), key[startBytes+idBytes:]
+	i, ok := sc.stored[string(rest)]
+	if !ok {
+		d := usage.Decoder{Rest: rest}
+		i = sc.keyOf(tally.UsageKey{Group: binnacle.Group(d.Bytes()), Method: string(d.Bytes()), Route: string(d.Bytes())})
+		sc.stored[string(rest)] = i
+	}
+	if row := sc.row(id, i); row != nil {
+		return row.MergeNewer(value)
+	}
+	return nil
+}
+
+func (sc *scan) addReport(_, value []byte) error {
+	d, r := usage.Decoder{Rest: value}, &sc.report
+	group, node := binnacle.Group(d.Bytes()), binnacle.NodeID(d.Bytes())
+	if !selectsGroup(&sc.UsageQuery, group) || len(sc.Nodes) > 0 && !slices.Contains(sc.Nodes, node) {
+		return nil
+	}
+	if err := r.Decode(d.Rest); err != nil {
+		return err
+	}
+	keys := make([]int, len(r.Endpoints))
+	for i, e := range r.Endpoints {
+		keys[i] = sc.keyOf(tally.UsageKey{Group: group, Node: node, Method: e.Method, Route: e.Route, Revision: e.Revision})
+	}
+	for _, counted := range r.Rows {
+		if row := sc.row(idOf(r.Consumers[counted.Consumer]), keys[counted.Endpoint]); row != nil {
+			row.cover(r.Time, r.Time)
+			row.Add(counted.Counts)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package requests
+
+import (
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+)
+
+// tags are the conditions of one search, all on the same span.
+type tags map[string]string
+
+// Tags that stores derive from a span's fields.
+const (
+	tagKind  = "span.kind"
+	tagError = "error"
+)
+
+// with returns a search for each of the values, which stands for "or". Without values it returns none.
+func with(searches []tags, key string, values ...string) (out []tags) {
+	for _, t := range searches {
+		for _, v := range values {
+			one := maps.Clone(t)
+			if v != "" {
+				one[key] = v
+			}
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
+// plan returns searches that together find the requests of q. The fallback is for when they find
+// nothing: it covers other spellings, and gateways that report no reasons.
+func plan(q api.RequestQuery) (searches, fallback []tags) {
+	ofNode := with(with([]tags{{}}, binnacle.AttrGroup, string(q.Group)), attrInstance, string(q.Node))
+	s := with(with(with(ofNode, tagKind, "server"), attrMethod, q.Method), attrRoute, route.Forms(q.Route)...)
+	if q.RequestID != "" { // few requests have it, so no other tag is needed
+		list := pcommon.NewValueSlice()
+		list.Slice().AppendEmpty().SetStr(q.RequestID)
+		return with(s, attrRequestID, list.AsString()), with(s, attrRequestID, q.RequestID)
+	}
+	s = with(with(s, attrClient, q.Client), usage.Attribute, q.Consumer)
+	if q.Path != "" {
+		s = append(with(s, attrPath, q.Path), with(s, attrURL, q.Path)...)
+	}
+	if q.Slow {
+		s = with(s, reason.AttributeSlow, "true")
+	}
+	if q.Backend != "" && q.Client == "" && q.Consumer == "" && q.Path == "" && !q.Slow {
+		return append(with(with(s, reason.AttributeBackend, string(q.Backend)), reason.Attribute, q.Reason), callsTo(ofNode, q)...), nil
+	}
+	class, isClass := strings.CutSuffix(q.Status, "xx")
+	if !isClass {
+		s = with(s, attrStatus, q.Status)
+	}
+	switch {
+	case q.Reason != "":
+		return with(s, reason.Attribute, q.Reason), derivedAs(s, reason.Reason(q.Reason))
+	case q.Failed && (q.Status == "" || q.Status < "4"):
+		var all []string
+		for _, d := range reason.All {
+			all = append(all, string(d.Reason))
+		}
+		if searches = with(s, reason.Attribute, all...); q.Status == "" {
+			searches = append(searches, derivedAs(s, "")...)
+		}
+		return searches, nil
+	case isClass && class != "2": // most requests are 2xx
+		return with(s, attrStatus, codesOf(class)...), with(s, tagError, "true")
+	}
+	return s, nil
+}
+
+// callsTo returns searches for the calls to q's backend. If q asks for failures, they select the
+// calls that failed or were given up.
+func callsTo(ofNode []tags, q api.RequestQuery) []tags {
+	address, port := q.Backend.Split()
+	s := with(with(ofNode, tagKind, "client"), attrAddress, address)
+	if port != 0 {
+		s = with(s, attrPort, strconv.Itoa(port))
+	}
+	if q.Failed || q.Reason != "" || q.Status >= "4" {
+		return append(with(s, tagError, "true"), with(s, attrErrorType, "canceled")...)
+	}
+	return s
+}
+
+// derivedAs returns searches for the requests for which a reason can be derived: r, or any if r
+// is empty.
+func derivedAs(s []tags, r reason.Reason) []tags {
+	var codes []string
+	for _, code := range codesOf("4") {
+		status, _ := strconv.Atoi(code)
+		if derived := reason.OfResponse(status, "", false); derived != reason.Unknown && (r == "" || r == derived) {
+			codes = append(codes, code)
+		}
+	}
+	searches := with(s, attrStatus, codes...)
+	if r == "" || r.Describe().Kind == reason.Failed {
+		searches = append(searches, with(s, tagError, "true")...)
+	}
+	return searches
+}
+
+// codesOf returns the registered status codes that begin with a digit, and 499 for a client that left.
+func codesOf(digit string) (codes []string) {
+	for status := 100; status < 600; status++ {
+		if code := strconv.Itoa(status); strings.HasPrefix(code, digit) && (http.StatusText(status) != "" || status == 499) {
+			codes = append(codes, code)
+		}
+	}
+	return codes
+}

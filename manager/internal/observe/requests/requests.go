@@ -1,0 +1,214 @@
+// Package requests finds the requests that gateways kept as server spans. It searches any
+// jaegerapi.Store, so it also works over remote engines and over the view of some groups.
+//
+// Stores match attributes only by equality. A query therefore becomes one or more searches
+// (plan.go), whose results are checked against all its conditions here.
+package requests
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+)
+
+const (
+	// DefaultLimit and MaxLimit are the default and the greatest RequestQuery.Limit.
+	DefaultLimit, MaxLimit = 50, 500
+	// maxPages bounds how often one search goes further back, and laterPage is the number of
+	// traces that it then reads at once.
+	maxPages, laterPage = 5, 500
+)
+
+// ErrQuery is wrapped by the errors of queries that make no sense.
+var ErrQuery = errors.New("invalid query")
+
+// Find returns the newest requests that match q. A zero Since or Until is no bound.
+func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery) (api.RequestList, error) {
+	if err := normalize(&q); err != nil {
+		return api.RequestList{}, fmt.Errorf("%w: %w", ErrQuery, err)
+	}
+	f := &finder{RequestQuery: q, store: store, found: api.RequestList{Items: []api.KeptRequest{}}}
+	if err := f.find(ctx); err != nil {
+		return api.RequestList{}, fmt.Errorf("find requests: %w", err)
+	}
+	if len(f.found.Items) == 0 && (q.TraceID != "" || q.RequestID != "") {
+		f.warn(jaegerapi.NotKept)
+	}
+	if len(f.found.Items) == 0 && q.Reason != "" && !slices.Contains(reason.All, reason.Reason(q.Reason).Describe()) {
+		f.warn(fmt.Sprintf("This manager knows no reason %q; `binnacle traffic reasons` lists them.", q.Reason))
+	}
+	return f.found, nil
+}
+
+var (
+	statusForm  = regexp.MustCompile(`^[1-5](xx|[0-9][0-9])$`)
+	reasonForm  = regexp.MustCompile(`^[a-z0-9_]+$`)
+	traceIDForm = regexp.MustCompile(`^(?:([0-9a-f]{1,32})|[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2})$`)
+)
+
+// normalize checks q, and spells its values as spans do.
+func normalize(q *api.RequestQuery) error {
+	q.Limit = min(cmp.Or(q.Limit, DefaultLimit), MaxLimit)
+	q.Method, q.Status = strings.ToUpper(q.Method), strings.ToLower(q.Status)
+	q.Path, _, _ = strings.Cut(q.Path, "?")
+	if q.Status != "" && !statusForm.MatchString(q.Status) {
+		return fmt.Errorf("status %q: want a code such as 401, or a class such as 5xx", q.Status)
+	}
+	if q.Reason != "" && !reasonForm.MatchString(q.Reason) { // newer nodes can have reasons that are not in the list
+		return fmt.Errorf("reason %q: want an identifier such as %s; `binnacle traffic reasons` lists them", q.Reason, reason.UnknownKey)
+	}
+	if q.Client != "" {
+		addr, err := netip.ParseAddr(q.Client)
+		if err != nil {
+			return fmt.Errorf("client %q: want an IP address", q.Client)
+		}
+		q.Client = addr.Unmap().String()
+	}
+	if q.TraceID != "" {
+		m := traceIDForm.FindStringSubmatch(strings.ToLower(q.TraceID))
+		if m == nil {
+			return fmt.Errorf("trace id %q: want 32 hexadecimal digits, or the value of a traceresponse header", q.TraceID)
+		}
+		q.TraceID = fmt.Sprintf("%032s", m[1]+m[2])
+	}
+	return nil
+}
+
+// finder is one query while it is being answered.
+type finder struct {
+	api.RequestQuery
+	store jaegerapi.Store
+	found api.RequestList
+}
+
+func (f *finder) find(ctx context.Context) error {
+	if f.TraceID != "" {
+		var id pcommon.TraceID
+		if _, err := hex.Decode(id[:], []byte(f.TraceID)); err != nil {
+			return err
+		}
+		a, err := f.store.ByID(ctx, []pcommon.TraceID{id}, time.Time{}, time.Time{})
+		f.take(a)
+		return err
+	}
+	searches, fallback := plan(f.RequestQuery)
+	if err := f.searchAll(ctx, searches); err != nil || len(f.found.Items) > 0 {
+		return err
+	}
+	return f.searchAll(ctx, fallback)
+}
+
+func (f *finder) searchAll(ctx context.Context, searches []tags) error {
+	for _, t := range searches {
+		if err := f.search(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// search reads the traces that have a span with the tags, newest first, until no older one can
+// enter the result.
+func (f *finder) search(ctx context.Context, t tags) error {
+	q := jaegerapi.Query{Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
+	for range maxPages {
+		if q.Start = f.oldestWanted(); !q.End.IsZero() && !q.End.After(q.Start) {
+			return nil
+		}
+		a, err := f.store.Find(ctx, q)
+		if errors.Is(err, jaegerapi.ErrTooMuch) {
+			f.warn("The search stopped early, so older requests may be missing. Use a shorter range.")
+			return nil
+		} else if err != nil {
+			return err
+		}
+		f.take(a)
+		if len(a.Traces) < q.Limit {
+			return nil
+		}
+		q.End, q.Limit = readDownTo(a.Traces, q.End).Add(-time.Nanosecond), laterPage
+	}
+	if q.End.After(f.oldestWanted()) {
+		f.warn("The search stopped early, so older requests may be missing. Add conditions, or use an earlier range.")
+	}
+	return nil
+}
+
+// oldestWanted returns the time before which no request can enter the result.
+func (f *finder) oldestWanted() time.Time {
+	if len(f.found.Items) == f.Limit {
+		return f.found.Items[f.Limit-1].Time
+	}
+	return f.Since
+}
+
+// readDownTo returns a time after which a search that ended at end has no more traces to give.
+// Stores order traces by a matching span, which starts no later than the trace's newest one.
+func readDownTo(traces []ptrace.Traces, end time.Time) time.Time {
+	oldest := pcommon.Timestamp(math.MaxInt64)
+	for _, td := range traces {
+		var newest pcommon.Timestamp
+		for _, s := range spansOf(td) {
+			if end.IsZero() || !s.StartTimestamp().AsTime().After(end) {
+				newest = max(newest, s.StartTimestamp())
+			}
+		}
+		oldest = min(oldest, newest)
+	}
+	return oldest.AsTime()
+}
+
+// take adds the matching requests of an answer to the result.
+func (f *finder) take(a jaegerapi.Answer) {
+	items := f.found.Items
+	for _, td := range a.Traces {
+		for _, r := range requestsOf(td) {
+			if f.matches(r) {
+				items = append(items, r.KeptRequest)
+			}
+		}
+	}
+	slices.SortFunc(items, func(a, b api.KeptRequest) int {
+		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.TraceID, b.TraceID), cmp.Compare(a.SpanID, b.SpanID))
+	})
+	items = slices.CompactFunc(items, func(a, b api.KeptRequest) bool { return a.TraceID == b.TraceID && a.SpanID == b.SpanID })
+	f.found.Items = items[:min(len(items), f.Limit)]
+	for _, w := range a.Warnings {
+		f.warn(w)
+	}
+}
+
+func (f *finder) warn(text string) {
+	if !slices.Contains(f.found.Warnings, text) {
+		f.found.Warnings = append(f.found.Warnings, text)
+	}
+}
+
+func (f *finder) matches(r request) bool {
+	return is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) && is(f.Method, r.Method) && is(f.Route, r.Route) &&
+		is(f.Consumer, r.Consumer) && is(f.Reason, r.Reason) && is(f.Group, r.Group) && is(f.Node, r.Node) &&
+		strings.HasPrefix(strconv.Itoa(r.Status), strings.TrimSuffix(f.Status, "xx")) &&
+		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) &&
+		(is(f.Backend, r.Backend) || slices.Contains(r.called, f.Backend)) &&
+		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until))
+}
+
+// is reports whether a value meets a condition, which may be empty.
+func is[T ~string](want, got T) bool { return want == "" || want == got }

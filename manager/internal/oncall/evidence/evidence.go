@@ -1,0 +1,122 @@
+// Package evidence reads what the stores know about an incident: the course of its traffic, example
+// requests, and the events around it. Package incident saves that before the stores forget it.
+package evidence
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+const (
+	// aftermath is how long after its end the evidence of an incident reaches.
+	aftermath = 2 * time.Minute
+	// CompleteAfter is how long after the end of an incident the stores have all its evidence.
+	CompleteAfter = aftermath + time.Minute
+
+	// These bound what is saved of one incident. maxText is in bytes.
+	maxExamples, maxChanges, maxEvents, maxText = 5, 8, 40, 400
+)
+
+// told has the kinds of the events that can begin, explain or end an incident.
+var told = []string{
+	events.RevisionCreated, events.RolloutStarted, events.RolloutPaused, events.RolloutResumed, events.RolloutPromoted, events.RolloutRollingBack,
+	events.RolloutCompleted, events.RolloutFailed, events.RolloutAborted,
+	events.NodeJoined, events.NodeDown, events.NodeLeft, events.NodeDrained, events.NodeUndrained, events.NodeRestarted, events.NodeOutOfMemory,
+	events.ManagerStarted, events.ManagerElected, events.StateRestored, events.LicenseExpired,
+}
+
+// Sources are the stores. Metrics and Requests may be nil.
+type Sources struct {
+	Metrics  tally.Metrics
+	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	Events   func(context.Context, events.Filter) ([]api.Event, error)
+}
+
+// Gather reads the evidence of an incident. A store that fails costs only its part, and adds a warning.
+func (s Sources) Gather(ctx context.Context, in *api.Incident, now time.Time) (e api.IncidentEvidence) {
+	warn := func(what string, err error) {
+		if err != nil {
+			e.Warnings = append(e.Warnings, clip("The "+what+" could not be read: "+err.Error()))
+		}
+	}
+	end := cmp.Or(in.Until, now).Add(aftermath)
+	list, err := s.Events(ctx, events.Filter{Since: in.Since.Add(-time.Hour), Until: end})
+	warn("events", err)
+	e.Changes, e.Timeline = around(in, list)
+	e.Chart, err = s.chart(ctx, in, slices.MinFunc([]time.Time{end, now}, time.Time.Compare))
+	warn("traffic", err)
+	e.ExampleRequests, err = s.Examples(ctx, in)
+	warn("requests", err)
+	return e
+}
+
+// around returns the events that concern an incident, before and after its start.
+func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEntry) {
+	for _, e := range list {
+		if !slices.Contains(told, e.Kind) || e.Group != "" && len(in.Groups) > 0 && !slices.Contains(in.Groups, e.Group) {
+			continue
+		}
+		entry := api.TimelineEntry{Time: e.Time, Kind: e.Kind, Text: clip(e.Message)}
+		if e.Actor != "manager" && e.Actor != string(e.Node) {
+			entry.Actor = e.Actor
+		}
+		// An incident can have the start of its rollout, whose event is a moment later.
+		if e.Time.Before(in.Since.Add(time.Second)) {
+			before = append(before, entry)
+		} else {
+			after = append(after, entry)
+		}
+	}
+	if len(after) > maxEvents {
+		after = slices.Delete(after, maxEvents/2, len(after)-maxEvents/2)
+	}
+	return before[max(0, len(before)-maxChanges):], after
+}
+
+// Examples returns the latest requests that an incident has affected, by the search that it links to.
+func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequest, error) {
+	link, err := url.Parse(in.Examples)
+	if err != nil || in.Examples == "" || s.Requests == nil {
+		return nil, err
+	}
+	q := link.Query()
+	list, err := s.Requests(ctx, api.RequestQuery{
+		Since: in.Since, Until: in.Until, Limit: maxExamples, Failed: q.Has("failed"), Slow: q.Has("slow"),
+		Group: binnacle.Group(q.Get("group")), Backend: binnacle.BackendID(q.Get("backend")),
+		Method: q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
+	})
+	return list.Items, err
+}
+
+// calledURL matches a URL in the text of an error. What follows its host can come from the caller.
+var calledURL = regexp.MustCompile(`(://[^/?\s"]+)[/?][^\s"]*`)
+
+// WithoutCallers returns what may be kept of requests after their traces have expired.
+func WithoutCallers(list []api.KeptRequest) (kept []api.KeptRequest) {
+	for _, r := range list {
+		r.Error = calledURL.ReplaceAllString(r.Error, "$1/…")
+		for _, personal := range []string{r.Path, r.Consumer, r.Client} {
+			if personal != "" && personal != r.Route {
+				r.Error = strings.ReplaceAll(r.Error, personal, "…")
+			}
+		}
+		kept = append(kept, api.KeptRequest{
+			Time: r.Time, Duration: r.Duration, Method: clip(r.Method), Path: clip(r.Route), Status: r.Status, Group: r.Group, Node: r.Node,
+			Slow: r.Slow, Reason: r.Reason, ReasonText: r.ReasonText, Derived: r.Derived, Error: clip(r.Error), Backend: r.Backend,
+		})
+	}
+	return kept
+}
+
+func clip(text string) string { return words.Clip(text, maxText) }

@@ -1,0 +1,74 @@
+package incident
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// tidyEvery is how often the leader expires incidents, and saves the evidence of up to savesAtOnce.
+	tidyEvery, savesAtOnce = time.Minute, 20
+	// patience is how long after an end a store that fails is asked again for evidence.
+	patience = day
+)
+
+// Detail returns an incident with its evidence and its timeline. An unknown id is a state.ErrNotFound.
+func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, err error) {
+	s := w.history.get(id)
+	if s == nil {
+		return d, fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
+	}
+	if d.Incident, _ = w.freshest(s); s.HasEvidence && !d.Until.IsZero() {
+		if d.IncidentEvidence, _, err = state.GetJSON[api.IncidentEvidence](ctx, w.o.Store, keyOf(evidencePrefix, id)); err != nil {
+			return d, err
+		}
+		// The saved examples stand in for traces that have expired or cannot be read.
+		if whole, _ := w.sources().Examples(ctx, &d.Incident); len(whole) > 0 {
+			d.ExampleRequests = whole
+		}
+	} else {
+		d.IncidentEvidence = w.sources().Gather(ctx, &d.Incident, time.Now())
+	}
+	timeline, err := w.history.timeline(ctx, id)
+	d.Timeline = append(timeline, d.Timeline...)
+	slices.SortStableFunc(d.Timeline, func(a, b api.TimelineEntry) int { return a.Time.Compare(b.Time) })
+	return d, err
+}
+
+func (w *Watcher) sources() evidence.Sources {
+	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Events: w.o.Events.List}
+}
+
+// tidy saves the evidence of the incidents that have ended and expires old ones, if this manager leads.
+func (w *Watcher) tidy(ctx context.Context, now time.Time) (err error) {
+	if !w.o.Leads() || !w.o.Ready() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, tidyEvery)
+	defer cancel()
+	due := slices.DeleteFunc(w.history.all(), func(s *stored) bool {
+		return s.HasEvidence || s.version == 0 || s.Until.IsZero() || now.Sub(s.Until) < evidence.CompleteAfter
+	})
+	for _, s := range due[:min(len(due), savesAtOnce)] {
+		err = errors.Join(err, w.saveEvidence(ctx, *s, now))
+	}
+	return errors.Join(err, w.history.expire(ctx, now))
+}
+
+func (w *Watcher) saveEvidence(ctx context.Context, s stored, now time.Time) error {
+	e := w.sources().Gather(ctx, &s.Incident, now)
+	if len(e.Warnings) > 0 && now.Sub(s.Until) < patience {
+		return fmt.Errorf("incident %s: %s", s.ID, e.Warnings[0])
+	}
+	s.HasEvidence, e.ExampleRequests = true, evidence.WithoutCallers(e.ExampleRequests)
+	w.history.writing.Lock()
+	defer w.history.writing.Unlock()
+	return w.history.put(ctx, s, evidencePrefix, e)
+}

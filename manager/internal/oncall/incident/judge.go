@@ -1,0 +1,417 @@
+package incident
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+)
+
+const (
+	// maxProfiles bounds the subjects, which take about 1 KB each. Further ones are judged only as a
+	// part of their group. maxSymptoms bounds the symptoms that are told apart.
+	maxProfiles, maxSymptoms = 50_000, 2000
+	// forgetAfter is how long a subject without requests is remembered.
+	forgetAfter = 26 * time.Hour
+	// Explanations read the reports of the last keepRows, and of those the newest maxRows rows.
+	keepRows, maxRows = 15 * time.Minute, 150_000
+	// displacedEvidence is the log-likelihood ratio that tells strangers from clients who lose service.
+	displacedEvidence = 7
+)
+
+// A judge finds the causes of harm in successive exports. It has no clock and does no I/O.
+type judge struct {
+	secret   []byte
+	groups   map[binnacle.Group]*group
+	profiles int
+	symptoms map[symptom]*symptom
+	splitter splitter
+
+	reports []*report // the oldest first
+	rows    int       // in reports
+	causes  int       // ever found
+	swept   time.Time
+}
+
+// A group holds all that is known of the traffic of one group.
+type group struct {
+	*profile
+	all       []*profile // with its own, in order of their appearance
+	profiles  map[subject]*profile
+	routes    map[string]*routeCalls
+	consumers map[string]*profile // by name
+	senders   map[binnacle.NodeID]*sender
+	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
+	weight, seconds float64
+	causes          []*cause
+	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
+	revision, newest  binnacle.Revision
+	revised, compared time.Time
+	// declared has the endpoints of the revision declaredBy.
+	declared   map[subject]bool
+	declaredBy binnacle.Revision
+}
+
+// A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.
+type sender struct {
+	until, heard time.Time
+	revision     binnacle.Revision
+	rate         pace
+	usage        []*usage.Report // waits for its export
+}
+
+func (s *sender) weight() float64 { return s.rate.perSecond() + 1e-3 }
+
+func newJudge(secret []byte) *judge {
+	j := &judge{secret: secret, groups: map[binnacle.Group]*group{}, symptoms: map[symptom]*symptom{}}
+	j.splitter.judge = j
+	return j
+}
+
+func (j *judge) group(name binnacle.Group) *group {
+	g := j.groups[name]
+	if g == nil {
+		g = &group{
+			profile: &profile{Subject: subject{Group: name}}, profiles: map[subject]*profile{}, routes: map[string]*routeCalls{},
+			consumers: map[string]*profile{}, senders: map[binnacle.NodeID]*sender{},
+		}
+		j.groups[name] = g
+		j.add(g, g.profile)
+	}
+	return g
+}
+
+func (j *judge) add(g *group, p *profile) {
+	g.profiles[p.Subject], g.all = p, append(g.all, p)
+	j.profiles++
+	if path := p.Subject.Route; path != "" {
+		p.route, p.Latency = cmp.Or(g.routes[path], new(routeCalls)), cmp.Or(p.Latency, new(latency))
+		g.routes[path], p.route.endpoints = p.route, append(p.route.endpoints, p)
+	}
+}
+
+// profile returns that of a subject in a group, or nil if there are too many.
+func (j *judge) profile(g *group, s subject) *profile {
+	s.Group = g.Subject.Group
+	p := g.profiles[s]
+	if p == nil && j.profiles < maxProfiles {
+		p = &profile{Subject: s}
+		j.add(g, p)
+	}
+	return p
+}
+
+// endpoint returns the profile of a known endpoint, or nil.
+func (g *group) endpoint(method, path string) *profile {
+	if r := g.routes[path]; r != nil {
+		for _, p := range r.endpoints {
+			if p.Subject.Method == method {
+				return p
+			}
+		}
+	}
+	return nil
+}
+
+func (j *judge) endpoint(g *group, method, path string) *profile {
+	if p := g.endpoint(method, path); p != nil || path == "" {
+		return p
+	}
+	return j.profile(g, subject{Method: method, Route: path})
+}
+
+// consumer returns the profile of a consumer, or nil. Half of the profiles are left to other subjects.
+func (j *judge) consumer(g *group, name string) *profile {
+	p := g.consumers[name]
+	if p != nil || name == "" || j.profiles >= maxProfiles {
+		return p
+	}
+	s := subject{Group: g.Subject.Group, Consumer: digestOf(j.secret, name)}
+	if g.profiles[s] == nil && j.profiles >= maxProfiles/2 {
+		return nil
+	}
+	p = j.profile(g, s)
+	p.name, g.consumers[name] = name, p
+	return p
+}
+
+func (j *judge) intern(s symptom) *symptom {
+	if j.symptoms[s] == nil && len(j.symptoms) >= maxSymptoms {
+		s = symptom{Class: s.Class}
+	}
+	if j.symptoms[s] == nil {
+		j.symptoms[s] = new(s) // With &s, every call would allocate.
+	}
+	return j.symptoms[s]
+}
+
+func (g *group) sender(id binnacle.NodeID, now time.Time) *sender {
+	s := g.senders[id]
+	if s == nil {
+		s = &sender{heard: now}
+		g.senders[id], g.weight = s, g.weight+s.weight()
+	}
+	return s
+}
+
+// observeUsage keeps a report of usage until its export arrives.
+func (j *judge) observeUsage(from binnacle.Origin, u *usage.Report, now time.Time) {
+	s := j.group(from.Group).sender(from.Node, now)
+	s.usage = append(slices.DeleteFunc(s.usage, func(old *usage.Report) bool { return u.Time.Sub(old.Time) > 2*time.Minute }), u)
+}
+
+// observe counts an export.
+func (j *judge) observe(x *tally.Export, now time.Time) {
+	g := j.group(x.Group)
+	s := g.sender(x.Node, now)
+	p := &report{at: now, group: g, node: j.profile(g, subject{Node: x.Node})}
+	if x.Revision != s.revision && !s.until.IsZero() {
+		g.revision, g.revised = x.Revision, now
+	}
+	if g.revision, s.revision = cmp.Or(g.revision, x.Revision), x.Revision; x.Revision != 0 {
+		p.revision, g.newest = j.profile(g, subject{Revision: x.Revision}), max(g.newest, x.Revision)
+	}
+	j.splitter.split(x, p, s.usage)
+	var requests float64
+	for i := range p.rows {
+		g.count(p, &p.rows[i])
+		requests += p.rows[i].n
+	}
+	j.splitter.holdLatency()
+	if len(p.rows) > 0 {
+		j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
+	}
+	for len(j.reports) > 0 && (j.rows > maxRows || now.Sub(j.reports[0].at) > keepRows) {
+		j.rows, j.reports[0], j.reports = j.rows-len(j.reports[0].rows), nil, j.reports[1:]
+	}
+
+	seconds := max(0, x.Until.Sub(latest(x.Since, s.until)).Seconds())
+	if s.until.Sub(x.Until) > time.Minute { // its clock was set back
+		s.until = x.Until
+	}
+	s.until, s.heard, s.usage = latest(s.until, x.Until), now, nil
+	if p.node != nil {
+		p.node.seconds += seconds
+	}
+	before := s.weight()
+	if s.rate.Seconds == 0 { // its first report says what its part is
+		s.rate.add(requests, seconds, time.Minute, 0)
+		g.weight, before = g.weight+s.weight()-before, s.weight()
+	}
+	p.seconds = seconds * before / max(g.weight, before)
+	g.seconds += p.seconds
+	s.rate.add(requests, seconds, time.Minute, 20)
+	g.weight += s.weight() - before
+}
+
+// count adds a row to the step of its causes and subjects.
+func (g *group) count(p *report, r *row) {
+	for _, c := range g.causes {
+		c.count(p, r)
+	}
+	if r.unmatched() {
+		return
+	}
+	f := flow{requests: r.n}
+	switch {
+	case r.symptom == nil:
+		f.admitted = r.n
+	case !r.symptom.Class.mayBeStrangers():
+		f.admitted, f.troubled = r.n, r.n
+	case r.owner != nil:
+		f.owned = r.n
+	}
+	add := func(s *profile, harmed bool) {
+		s.step = s.step.plus(f)
+		if r.owner != nil {
+			s.harmed = p.at
+		} else if (harmed || r.unrecognized()) && r.symptom != nil && s.Subject.Revision == 0 {
+			s.count(r, g.profile) // the endpoints of a backend often share their keys
+		}
+	}
+	if r.excused = r.owner == nil && r.endpoint.excuses(r.symptom); r.excused {
+		if add(r.endpoint, true); r.consumer != nil {
+			add(r.consumer, true)
+		}
+		return
+	}
+	add(g.profile, true)
+	p.each(r, add)
+}
+
+// An alarm says that a symptom is unusually frequent at a subject.
+type alarm struct {
+	profile  *profile
+	tracker  *tracker
+	onset    time.Time
+	evidence float64
+	// ofClients is the evidence that the requests are not those of strangers.
+	ofClients float64
+}
+
+// judge takes one tick, and returns all causes that last or have just ended. whole says whether
+// all telemetry of a group has arrived.
+func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []finding) {
+	for _, name := range slices.Sorted(maps.Keys(j.groups)) {
+		g := j.groups[name]
+		if g.seconds > 0 || g.step.requests > 0 {
+			for _, c := range g.causes {
+				c.follow(g, now)
+			}
+			g.endTogether()
+			alarms := g.test(now, whole[name])
+			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
+			j.explainAll(g, alarms, now)
+			j.compareRevisions(g, now)
+			j.findSilences(g, now)
+			g.seconds = 0
+		}
+		for _, c := range g.causes {
+			c.expire(g, now)
+			findings = append(findings, c.finding(g))
+		}
+		g.causes = slices.DeleteFunc(g.causes, func(c *cause) bool { return c.over })
+	}
+	if now.Sub(j.swept) >= time.Minute {
+		j.sweep(now)
+	}
+	return findings
+}
+
+// test takes the step of each subject of a group.
+func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
+	for _, p := range g.all {
+		if p.step.requests > 0 {
+			p.First, p.Last = cmp.Or(p.First, now), now
+		} else if p.First.IsZero() {
+			p.seconds = 0
+			continue
+		}
+		seconds := g.seconds
+		if p.Subject.Node != "" {
+			seconds, p.seconds = p.seconds, 0
+		}
+		for _, t := range p.Trackers {
+			if t.excused > 0 && p.isCrowdedOut() {
+				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, certain})
+			}
+			if t.step == 0 && t.episode == nil {
+				continue
+			}
+			if t.observe(p, seconds, now); t.episode == nil {
+				continue
+			}
+			if c, evidence := t.alarm(now); c != nil {
+				if ofClients, ok := g.harms(p, t, c, now); ok {
+					alarms = append(alarms, alarm{p, t, c.onset, evidence, ofClients})
+				}
+			}
+		}
+		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
+		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
+		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
+			p.Volume.fall = fall{}
+		} else if !g.hasSilence(p) {
+			p.Volume.observe(p.step, seconds, p.Subject.leftByFall(), now)
+		}
+		p.block, p.step = p.block+p.step.requests, flow{}
+		// The first blocks are short, so that one report is enough to begin with.
+		if length := now.Sub(p.blockStart); p.block > 0 && length >= min(p.blockStart.Sub(p.First), blockLength) {
+			p.learn(min(length, time.Hour), now)
+		}
+	}
+	return alarms
+}
+
+func (p *profile) learn(length time.Duration, now time.Time) {
+	weight := p.Seen.weightOf(p.block)
+	p.Trackers = slices.DeleteFunc(p.Trackers, func(t *tracker) bool {
+		t.learn(p.block, weight, !p.harmed.Before(p.blockStart), length, now)
+		return t.episode == nil && t.excused == 0 && t.Usual.Single.Harmed < 0.05
+	})
+	if p.Latency != nil {
+		i := slices.IndexFunc(p.Trackers, func(t *tracker) bool { return t.Symptom.Class == slow && t.episode != nil })
+		if i < 0 || now.Sub(p.Trackers[i].episode.began) > time.Minute && p.Latency.tentative() {
+			p.Latency.learn()
+		}
+	}
+	p.Seen = p.Seen.aged(length).plus(momentsOf(ratio{Requests: p.block}).weighted(weight))
+	p.block, p.blockStart = 0, now
+}
+
+// reporting counts the groups whose gateways report.
+func (j *judge) reporting() (n int) {
+	for _, g := range j.groups {
+		n += min(len(g.senders), 1)
+	}
+	return n
+}
+
+// nameOf returns the name of a consumer that has called one of some groups lately, or "".
+func (j *judge) nameOf(groups []binnacle.Group, digest string) string {
+	for _, name := range groups {
+		if g := j.groups[name]; g != nil {
+			if p := g.profiles[subject{Group: name, Consumer: digest}]; p != nil && p.name != "" {
+				return p.name
+			}
+		}
+	}
+	return ""
+}
+
+// sweep forgets what has had no requests for long.
+func (j *judge) sweep(now time.Time) {
+	j.swept = now
+	for name, g := range j.groups {
+		g.weight = 0
+		for id, s := range g.senders {
+			if now.Sub(s.heard) > 3*time.Minute {
+				delete(g.senders, id)
+			} else {
+				g.weight += s.weight()
+			}
+		}
+		g.all = slices.DeleteFunc(g.all, func(p *profile) bool {
+			keep := forgetAfter
+			if p.Subject.Node != "" || p.Subject.Revision != 0 || j.profiles >= maxProfiles/2 {
+				keep = time.Hour
+			}
+			if p == g.profile || p.step.requests > 0 || now.Sub(p.Last) <= keep || g.hasSilence(p) {
+				return false
+			}
+			j.forget(g, p)
+			return true
+		})
+		if len(g.all) == 1 && len(g.senders)+len(g.causes) == 0 {
+			delete(j.groups, name)
+			j.profiles--
+		}
+	}
+}
+
+func (j *judge) forget(g *group, p *profile) {
+	j.profiles--
+	delete(g.profiles, p.Subject)
+	delete(g.consumers, p.name)
+	if r := p.route; r != nil {
+		if r.endpoints = slices.DeleteFunc(r.endpoints, func(e *profile) bool { return e == p }); len(r.endpoints) == 0 {
+			delete(g.routes, p.Subject.Route)
+		}
+	}
+	if p.Subject.Backend != "" {
+		for _, r := range g.routes {
+			r.callees = slices.DeleteFunc(r.callees, func(c callee) bool { return c.backend == p })
+		}
+	}
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,105 @@
+package incident
+
+import (
+	"bytes"
+	"encoding/gob"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/state/format"
+)
+
+const (
+	formatVersion = 1
+	savedFile     = "usual.gob"
+	// saveEvery is how often what is usual is written to disk.
+	saveEvery = 5 * time.Minute
+)
+
+// saved is the content of savedFile.
+type saved struct {
+	Time     time.Time
+	Profiles []*profile
+	// Failures has the last failed call of each route. An open circuit breaker allows no new one.
+	Failures map[subject]tally.Key
+}
+
+func (j *judge) encode(now time.Time) ([]byte, error) {
+	all := saved{Time: now, Failures: map[subject]tally.Key{}}
+	for _, g := range j.groups {
+		all.Profiles = append(all.Profiles, g.all...)
+		for path, r := range g.routes {
+			if r.lastFailure.Backend != "" {
+				all.Failures[subject{Group: g.Subject.Group, Route: path}] = r.lastFailure
+			}
+		}
+	}
+	var b bytes.Buffer
+	err := gob.NewEncoder(&b).Encode(all)
+	return b.Bytes(), err
+}
+
+// decode adds the profiles of a file to a judge that has none.
+func (j *judge) decode(b []byte, now time.Time) error {
+	var all saved
+	if err := gob.NewDecoder(bytes.NewReader(b)).Decode(&all); err != nil {
+		return err
+	}
+	for _, p := range all.Profiles[:min(len(all.Profiles), maxProfiles)] {
+		for _, t := range p.Trackers {
+			t.symptom = j.intern(t.Symptom)
+		}
+		if p.blockStart = now; now.Sub(all.Time) > 2*established { // the rate may be that of another time of day
+			p.Volume = volume{}
+		}
+		switch g := j.group(p.Subject.Group); {
+		case p.Subject.isGroup():
+			*g.profile = *p
+		case g.profiles[p.Subject] == nil:
+			j.add(g, p)
+		}
+		if p.route != nil {
+			p.route.lastFailure = all.Failures[subject{Group: p.Subject.Group, Route: p.Subject.Route}]
+		}
+	}
+	return nil
+}
+
+// load reads what is usual. A damaged file costs only the time to learn that again.
+func (w *Watcher) load(now time.Time) error {
+	if w.o.Dir == "" {
+		return nil
+	}
+	if err := format.Check("usual traffic", w.o.Dir, formatVersion); err != nil {
+		return err
+	}
+	b, err := os.ReadFile(filepath.Join(w.o.Dir, savedFile))
+	if err == nil {
+		err = w.judge.decode(b, now)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		w.o.Log.Warn("could not read what is usual for the traffic; it is learned again", "file", filepath.Join(w.o.Dir, savedFile), "err", err)
+	}
+	return nil
+}
+
+func (w *Watcher) save(now time.Time) error {
+	if w.o.Dir == "" {
+		return nil
+	}
+	w.mu.Lock()
+	b, err := w.judge.encode(now)
+	w.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(w.o.Dir, 0o700); err != nil {
+		return err
+	}
+	return errors.Join(format.Write(w.o.Dir, formatVersion), atomicfile.Write(filepath.Join(w.o.Dir, savedFile), b, 0o600))
+}

@@ -1,0 +1,160 @@
+package score
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/otlp"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/telemetry/activity"
+)
+
+// The ways in which requests reach the Watcher.
+const (
+	viaReal   = "real"
+	viaDirect = "direct"
+	viaStock  = "stock"
+)
+
+// watch plays w to a Watcher, and returns what that has shown.
+func watch(t *testing.T, w *world, via string) (seen []*episode) {
+	synctest.Test(t, func(t *testing.T) {
+		w.begin = time.Now().Add(2 * interval) // The nodes start first.
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
+		var live *activity.Aggregator
+		o := watcherOptions(t, w)
+		o.Incomplete = func(g binnacle.Group) time.Time {
+			if live == nil {
+				return time.Time{}
+			}
+			return live.IncompleteSince(g)
+		}
+		watcher, err := incident.Open(ctx, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if via == viaReal {
+			live = openActivity(t, w, watcher)
+			running.Go(func() { _ = live.Run(ctx) })
+		}
+		running.Go(func() { _ = watcher.Run(ctx) })
+		running.Go(func() { seen = follow(w, watcher.Current) })
+		if via == viaReal {
+			playReal(t, w, live, watcher)
+		} else {
+			playDirect(t, w, watcher)
+		}
+	})
+	return seen
+}
+
+func watcherOptions(t *testing.T, w *world) incident.Options {
+	quiet := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log, err := events.Open(t.Context(), events.Options{Store: statetest.Memory(t), Log: quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	yes := func() bool { return true }
+	return incident.Options{
+		Store: statetest.Memory(t), Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
+		Node: func(id binnacle.NodeID) (incident.Node, bool) {
+			return incident.Node{Name: string(id), Group: fleet.Group}, true
+		},
+		Endpoints: func(_ context.Context, _ binnacle.Group, revision binnacle.Revision) (list []api.Endpoint, _ error) {
+			for _, e := range w.Endpoints {
+				if !slices.ContainsFunc(w.faults, func(f *fault) bool { return f.revision == revision && f.endpoint == e }) {
+					list = append(list, api.Endpoint{Method: e.Method, Path: e.Route})
+				}
+			}
+			return list, nil
+		},
+		Rollouts: func(context.Context) ([]api.Rollout, error) { return w.recentRollouts(), nil },
+		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
+		Secret: []byte("score"), Erased: func(string, time.Time) bool { return false },
+	}
+}
+
+func openActivity(t *testing.T, w *world, to observer) *activity.Aggregator {
+	live, err := activity.Open(activity.Options{
+		Observe:  to.Observe,
+		Expected: func(id binnacle.NodeID) bool { return slices.Contains(w.Nodes[:w.size.Nodes], id) }, // Spare nodes leave in order.
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return live
+}
+
+// playReal sends the requests through the workers' instruments, OTLP and the activity.
+func playReal(t *testing.T, w *world, live *activity.Aggregator, to observer) {
+	sim, err := w.Simulate(fleet.Options{Usage: to.ObserveUsage, Sink: otlp.SinkFuncs{
+		Metrics: func(ctx context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
+			live.WriteMetrics(ctx, from, m)
+			return otlp.Result{}, nil
+		},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(time.Until(w.begin))
+	var stepping sync.WaitGroup
+	var stepErr error
+	stepping.Go(func() {
+		for _, s := range w.steps {
+			if s.at >= w.length || stepErr != nil {
+				return
+			}
+			switch time.Sleep(time.Until(w.begin.Add(s.at))); {
+			case s.stop:
+				stepErr = sim.Stop(t.Context(), s.node)
+			case s.revision != 0:
+				stepErr = sim.Apply(t.Context(), s.node, s.revision)
+			default:
+				stepErr = sim.Restart(t.Context(), s.node)
+			}
+		}
+	})
+	_, err = sim.Run(t.Context(), w.length)
+	stepping.Wait()
+	if err := errors.Join(err, stepErr, sim.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// follow looks at the first screen once a second, and returns its episodes in the order of their start.
+func follow(w *world, current func() []api.Incident) (all []*episode) {
+	open := map[identity]*episode{}
+	for at := time.Second / 4; at < w.length; at += time.Second {
+		time.Sleep(time.Until(w.begin.Add(at)))
+		for _, in := range current() {
+			if !in.Until.IsZero() || in.Severity != api.Warning && in.Severity != api.Critical {
+				continue
+			}
+			id := identity{in.Key, in.Since.UnixNano()}
+			e := open[id]
+			if e == nil || e.to < at-time.Second {
+				e = &episode{identity: id, span: span{from: at}}
+				open[id], all = e, append(all, e)
+			}
+			e.to, e.shown, e.critical = at, append(e.shown, in), e.critical || in.Severity == api.Critical
+		}
+	}
+	return all
+}

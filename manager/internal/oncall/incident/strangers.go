@@ -1,0 +1,197 @@
+package incident
+
+import (
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+)
+
+// certain is evidence that nothing outweighs.
+const certain = math.MaxFloat64
+
+// harms reports whether the requests of an alarm are those of clients who were being served. It
+// excuses those that prove to be the work of strangers.
+func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClients float64, ok bool) {
+	if !t.Symptom.Class.mayBeStrangers() {
+		return certain, true
+	}
+	t.episode.held = moments{} // whoever causes them, they must not hide a later rise
+	needed, known := float64(displacedEvidence), c.known >= c.Harmed/2
+	if c.Harmed > 2*c.rate*c.whole.seconds { // strangers have come in any case
+		needed *= 1.25
+	} else if c.share() >= max(0.02, 5*t.expected()) {
+		needed = t.Symptom.proof(known, isSpread(c.spread-1, t.Usual.Single.share()*c.Requests, c.Harmed))
+	}
+	if needed >= displacedEvidence && c.share() < 0.3 { // the rate before is not known that well
+		needed += 2
+	}
+	evidence := p.Volume.displaced(c)
+	switch silent := g.hasSilence(p); { // the admitted requests are then missing anyway
+	case silent && needed > 0:
+		evidence = -displacedEvidence
+	case silent:
+		evidence = min(evidence, 0)
+	case known && needed < 0 && g.Volume.Recent.perSecond() > 1.15*g.Volume.before(): // in a burst, everything comes on top
+		evidence = max(evidence, 0)
+	}
+	// Thin traffic cannot prove that it is still there.
+	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
+	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {
+		t.excuse(c)
+	}
+	ok = evidence >= needed && t.episode != nil
+	switch {
+	case known:
+		return certain, ok
+	case p.Subject.Node != "": // its part of the traffic may have changed
+		return min(evidence, displacedEvidence), ok
+	}
+	return evidence, ok
+}
+
+// isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.
+func isSpread(beside, usual, harmed float64) bool {
+	return beside-usual >= min(harmed/6, max(2, harmed/100)+4*math.Sqrt(usual))
+}
+
+// isCrowdedOut reports whether an endpoint's steady traffic is no longer admitted, while rejections go
+// on. Beside many strangers, the share of rejections shows that much later.
+func (p *profile) isCrowdedOut() bool {
+	f := &p.Volume.fall
+	t := f.telling()
+	return p.Subject.isEndpoint() && f.sum >= partEvidence && f.lost() >= alarmEvidence && f.isRecent() && (f.loss() >= 0.9 || f.rate*f.dry >= alarmEvidence) &&
+		t.requests-t.admitted >= f.rate*t.seconds && p.Volume.isSteady() && p.Volume.fallen() >= 11
+}
+
+// proof returns the evidence that rejections need before they count as displacing other requests.
+// known says that they are of consumers, and spread that they are at several endpoints. Strangers
+// have no consumer, and those with a credential seldom follow the traffic.
+func (s *symptom) proof(known, spread bool) float64 {
+	missing := s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing
+	switch {
+	case s.Status != http.StatusTooManyRequests && (spread && !missing || known && s.Status != http.StatusNotFound):
+		return -1.5
+	case known:
+		return displacedEvidence / 2
+	}
+	return displacedEvidence
+}
+
+// rulesOutStrangers adds to an alarm's evidence that of how the rejections are spread within a place. It
+// excuses those that are clearly a stranger's.
+func (w *window) rulesOutStrangers(a alarm, place subject) bool {
+	if a.profile.Subject.isEndpoint() && w.symptom.Class.mayBeStrangers() && w.isOneOfMany(a.profile) {
+		if e := a.tracker.episode; e != nil {
+			a.tracker.excuse(e.highest())
+		}
+		return false
+	}
+	if a.ofClients == certain {
+		return true
+	}
+	evidence := a.ofClients + max(w.followsTraffic(place), -2*alarmEvidence)
+	if s := a.profile.Subject; s.Backend != "" && w.symptom.ofCredentials() {
+		if confined := w.confinedTo(s); confined >= 1.5 {
+			evidence += min(confined, displacedEvidence)
+		} else {
+			evidence = min(evidence, 0)
+		}
+	}
+	if e := a.tracker.episode; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
+		a.tracker.excuse(e.highest())
+	}
+	return evidence >= 2
+}
+
+// confinedTo returns the evidence that rejections are at several endpoints of a place, and spare the others.
+// A stranger tries one endpoint, or any. Each endpoint counts once, because it may have a bot of its own.
+func (w *window) confinedTo(place subject) float64 {
+	hit := map[*profile]bool{}
+	w.each(w.group.Subject, func(_ *report, r *row) {
+		if r.symptom == w.symptom {
+			hit[r.endpoint] = true
+		}
+	})
+	var inside, outside ratio
+	for _, p := range w.group.all {
+		if !p.Subject.isEndpoint() {
+			continue
+		}
+		side := &outside
+		if p.route.callee(place.Backend) != nil {
+			side = &inside
+		}
+		if side.Requests++; hit[p] {
+			side.Harmed++
+		}
+	}
+	if usual := w.group.usual(w.symptom).Usual.Single.share() * w.all(); inside.Harmed < 2*max(1, outside.Harmed, usual) {
+		return 0
+	}
+	return inside.minus(ratio{1, 1}).differs(outside)
+}
+
+// isOneOfMany reports whether several other endpoints have about as many rejections, and most of those have
+// lost nothing. Among all that a stranger tries, one has a lull by chance.
+func (w *window) isOneOfMany(endpoint *profile) bool {
+	harmed := map[*profile]float64{}
+	w.each(w.group.Subject, func(_ *report, r *row) {
+		if r.symptom == w.symptom && r.endpoint != nil && r.consumer == nil {
+			harmed[r.endpoint] += r.n
+		}
+	})
+	if w.sum(endpoint.Subject, func(r placedRow) bool { return r.consumer != nil }) >= harmed[endpoint] {
+		return false // strangers have no consumer
+	}
+	var alike, spared int
+	for p, n := range harmed {
+		if t := p.tracker(w.symptom); t != nil && p != endpoint && n >= 0.6*harmed[endpoint] {
+			if alike++; t.excused > 0 || t.episode != nil && p.Volume.displaced(t.episode.highest()) < 0 {
+				spared++
+			}
+		}
+	}
+	return spared >= 3 && 2*spared > alike
+}
+
+// followsTraffic returns the evidence that a place's rejections are spread over its endpoints as its clients
+// are, and not evenly, as those of a stranger who walks through an API.
+func (w *window) followsTraffic(place subject) float64 {
+	harmed := map[*profile]float64{}
+	var worst *profile
+	w.each(place, func(_ *report, r *row) {
+		if r.symptom == w.symptom && r.endpoint != nil {
+			if harmed[r.endpoint] += r.n; harmed[r.endpoint] > harmed[worst] {
+				worst = r.endpoint
+			}
+		}
+	})
+	// The worst endpoint counts for little, because it may have a bot of its own.
+	others := w.group.byRates(harmed, place.Backend, worst)
+	return min(max(w.group.byRates(harmed, place.Backend, nil), others), others+4)
+}
+
+// byRates returns the log-likelihood ratio of requests that choose endpoints by their usual rates against
+// requests that choose any. Few requests are compared with all endpoints, or with those of a backend. Many
+// show which endpoints are spared, such as those without authentication.
+func (g *group) byRates(requests map[*profile]float64, backend binnacle.BackendID, except *profile) (evidence float64) {
+	all := -requests[except]
+	for _, n := range requests {
+		all += n
+	}
+	if all < 1 {
+		return 0
+	}
+	few := all < 2*float64(len(requests))
+	var endpoints, rates float64
+	for _, p := range g.all {
+		if p != except && (requests[p] > 0 || few && p.Subject.isEndpoint() && (backend == "" || p.route.callee(backend) != nil)) {
+			rate := (p.Volume.Level.Count + 0.5) / max(p.Volume.Level.Seconds, g.Volume.Level.Seconds, 1)
+			endpoints, rates, evidence = endpoints+1, rates+rate, evidence+requests[p]*math.Log(rate)
+		}
+	}
+	return evidence - all*math.Log(rates/endpoints)
+}

@@ -1,0 +1,98 @@
+package incident
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// A class is a kind of harm. Records hold these values.
+type class string
+
+const (
+	failed     class = "failed"
+	incomplete class = "incomplete"
+	abandoned  class = "abandoned"
+	// Clients can cause rejections and redirects all by themselves, as scanners do. They are harm
+	// only if they take the place of other requests.
+	rejected   class = "rejected"
+	redirected class = "redirected"
+	// refused is a rejection that hits clients who were being served: their token has expired, or a
+	// limit that all clients share is used up.
+	refused class = "refused"
+	empty   class = "empty"
+	slow    class = "slow"
+	missing class = "missing"
+)
+
+// mayBeStrangers reports whether the class needs proof that clients have lost something.
+func (c class) mayBeStrangers() bool { return c == rejected || c == redirected }
+
+// A symptom is one way in which requests are not served well.
+type symptom struct {
+	Class  class         `json:"class"`
+	Reason reason.Reason `json:"reason,omitempty"`
+	// Call is why the call failed, if Reason only says what followed from that.
+	Call reason.Reason `json:"call,omitempty"`
+	// Status is that of the call, if it has one, and otherwise that of the response.
+	Status int `json:"status,omitempty"`
+	// Derived says that the gateway reports no reasons.
+	Derived bool `json:"derived,omitempty"`
+}
+
+// symptomOf describes an irregular response. call is the failed call behind it, or zero.
+func symptomOf(response, call tally.Key) symptom {
+	s := symptom{Reason: response.Reason, Status: response.Status, Derived: response.Derived}
+	if call.Status >= http.StatusBadRequest {
+		s.Status = call.Status
+	}
+	if call.Reason != s.Reason {
+		s.Call = call.Reason
+	}
+	switch kind := s.Reason.Describe().Kind; {
+	case response.Empty:
+		return symptom{Class: empty}
+	case s.Reason == "":
+		return symptom{Class: redirected}
+	case kind == reason.Abandoned:
+		s.Class = abandoned
+	case s.Reason == reason.TokenExpired, s.Reason == reason.BackendStatus && s.Status == http.StatusTooManyRequests,
+		s.Reason == reason.RateLimitShare, s.Reason == reason.RateLimit && s.Status >= http.StatusInternalServerError:
+		s.Class = refused
+	case kind == reason.Rejected, s.Status/100 == 4 && s.Reason != reason.BreakerOpen:
+		s.Class = rejected
+	case s.Reason == reason.Incomplete:
+		s.Class = incomplete
+	default:
+		s.Class = failed
+	}
+	return s
+}
+
+// ofCall reports whether a failed call can be behind the symptom.
+func (s *symptom) ofCall() bool { return s.Class == failed || s.Class == incomplete }
+
+// sameCall reports whether two symptoms follow from calls that fail in one way.
+func (s *symptom) sameCall(o *symptom) bool {
+	return s.ofCall() && o.ofCall() && cmp.Or(s.Call, s.Reason) == cmp.Or(o.Call, o.Reason) && (s.Status == o.Status || cmp.Or(s.Call, s.Reason) != reason.BackendStatus)
+}
+
+// ofCredentials reports whether the gateway did not recognize the client.
+func (s *symptom) ofCredentials() bool {
+	return s.Reason != reason.BackendStatus && (s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden)
+}
+
+// prior returns the share that is plausible without any history, and the least that is ever assumed.
+func (s *symptom) prior() (first, least float64) {
+	switch s.Class {
+	case failed, incomplete:
+		return 0.05, 0.001
+	case abandoned:
+		return 0.4, 0.002
+	case slow:
+		return 1, 1.2 * (1 - slowQuantile)
+	}
+	return 1, 0.002
+}

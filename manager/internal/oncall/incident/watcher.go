@@ -1,0 +1,260 @@
+package incident
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// tickDelay lets the reports of a tick's last moment arrive.
+	tickDelay = 100 * time.Millisecond
+)
+
+// Options configure a Watcher. Those from Store on are required.
+type Options struct {
+	// Dir keeps what is usual over a restart.
+	Dir string
+	// Secret keys the digests that stand for consumers. The managers of a group need the same.
+	Secret []byte
+	// Consumers returns the names of all consumers that have been counted.
+	Consumers func() []string
+	// Traffic has the roll-ups, for the charts of incidents.
+	Traffic tally.Metrics
+	// Erased reports whether a consumer's name has been erased for the requests of some time.
+	Erased func(name string, at time.Time) bool
+	// Requests searches the requests that gateways have kept.
+	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	// Endpoints lists those of a revision.
+	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
+	// Budgets tells which objectives burn fast.
+	Budgets Budgets
+
+	// Store keeps the history.
+	Store *state.Store
+	// Incomplete returns the time from which a group's telemetry is still to come, or zero.
+	Incomplete func(binnacle.Group) time.Time
+	Events     Events
+	// Node looks up an enrolled node.
+	Node     func(binnacle.NodeID) (Node, bool)
+	Rollouts func(context.Context) ([]api.Rollout, error)
+	// Lines returns what the summary lists, and Firing the alerts, for the history.
+	Lines  func(context.Context) []api.Trouble
+	Firing func() []api.Alert
+	// Ready reports whether this manager has all telemetry, and Leads whether it leads its group.
+	Ready, Leads func() bool
+	// CutOff reports whether nodes may send their telemetry to managers that this one cannot reach.
+	CutOff func() bool
+	// Alert is called when an incident has started or become critical. It must not block.
+	Alert   func()
+	Log     *slog.Logger
+	Metrics *metrics.Set
+}
+
+// Node is what a Watcher needs to know of a node.
+type Node struct {
+	Name  string
+	Group binnacle.Group
+}
+
+// A Watcher finds incidents and keeps their history. It is safe for concurrent use.
+type Watcher struct {
+	o       Options
+	current atomic.Pointer[[]record] // the oldest first
+	skipped *metrics.Counter
+
+	habits  habits
+	agents  agents
+	counted countedNames
+	history *history
+	news    chan struct{} // wakes keep
+
+	mu    sync.Mutex // guards judge; no option is called while it is held
+	judge *judge
+
+	// Only detect uses these.
+	incidents []*incident
+	burns     burns
+	groups    int // with gateways that report
+
+	// Only keep uses this.
+	linesSeen map[string]time.Time
+}
+
+// Open reads from the history which incidents lasted when the manager stopped. Run continues them.
+func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, time.Now(), o) }
+
+func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
+	o.Log = o.Log.With("component", "incidents")
+	w := &Watcher{
+		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
+		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
+	}
+	w.history = newHistory(&o, &w.habits)
+	if err := w.load(now); err != nil {
+		return nil, err
+	}
+	if err := w.history.migrate(ctx, false); err != nil {
+		return nil, fmt.Errorf("read the open incidents: %w", err)
+	}
+	for _, s := range w.history.open() {
+		if s.ofTraffic() {
+			w.resume(s, now)
+		}
+	}
+	w.publish()
+	o.Metrics.RegisterMetricsWriter(w.writeMetrics)
+	return w, nil
+}
+
+// Run watches until ctx ends. It may be called once. A slow control state does not delay detection.
+func (w *Watcher) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	started := time.Now()
+	wg.Go(func() { w.history.follower.Run(ctx, w.history.apply) })
+	wg.Go(func() {
+		w.every(ctx, tidyEvery, nil, "the evidence of incidents is not saved, or old ones are not removed", func(now time.Time) error { return w.tidy(ctx, now) })
+	})
+	wg.Go(func() {
+		w.every(ctx, recordEvery, w.news, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
+	})
+	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.save) })
+	if w.o.Endpoints != nil {
+		wg.Go(func() {
+			w.every(ctx, tick, nil, "the endpoints of a revision are not known", func(time.Time) error { return w.readEndpoints(ctx) })
+		})
+	}
+	if w.o.Requests != nil {
+		wg.Go(func() {
+			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
+		})
+	}
+	w.every(ctx, tick, nil, "", func(now time.Time) error {
+		w.detect(ctx, now)
+		return nil
+	})
+	wg.Wait()
+	if err := w.save(time.Now()); err != nil {
+		w.o.Log.Warn("what is usual for the traffic is not saved", "err", err)
+	}
+	return nil
+}
+
+// Observe takes what an export has added to the count. It keeps no reference to x.
+func (w *Watcher) Observe(x *tally.Export) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.judge.observe(x, time.Now())
+}
+
+// ObserveUsage takes a report that tells the consumers of a node's next export. It keeps no
+// reference to r.
+func (w *Watcher) ObserveUsage(from binnacle.Origin, r *usage.Report) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.judge.observeUsage(from, r.Clone(), time.Now())
+}
+
+// every calls do at each multiple of the interval, and when it is woken. It logs the first of a series of errors.
+func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan struct{}, warning string, do func(now time.Time) error) {
+	for failing := false; ; {
+		var now time.Time
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+			now = time.Now()
+		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval + tickDelay))):
+			now = time.Now().Truncate(interval)
+		}
+		err := do(now)
+		if err != nil && !failing && ctx.Err() == nil {
+			w.o.Log.Warn(warning, "err", err)
+		}
+		failing = err != nil
+	}
+}
+
+// detect takes one tick.
+func (w *Watcher) detect(ctx context.Context, now time.Time) {
+	w.mu.Lock()
+	groups := slices.Collect(maps.Keys(w.judge.groups))
+	w.mu.Unlock()
+	whole, seesAll := map[binnacle.Group]bool{}, w.o.Ready() && !w.o.CutOff()
+	for _, g := range groups {
+		whole[g] = seesAll && w.o.Incomplete(g).IsZero()
+	}
+
+	w.mu.Lock()
+	findings := w.judge.judge(now, whole)
+	w.groups = w.judge.reporting()
+	w.mu.Unlock()
+
+	news := w.follow(ctx, now, findings)
+	news = w.followBurns(ctx, now) || news
+	if len(findings) > 0 {
+		w.agree(w.history.open())
+	}
+	if w.publish(); news {
+		select {
+		case w.news <- struct{}{}:
+		default:
+		}
+		w.o.Alert()
+	}
+}
+
+func (w *Watcher) publish() {
+	records := make([]record, len(w.incidents))
+	for i, in := range w.incidents {
+		records[i] = in.record
+	}
+	w.current.Store(&records)
+}
+
+// keep brings the history up to date, if this manager leads.
+func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
+	if err := w.history.migrate(ctx, w.o.Leads()); err != nil || !w.history.migrated || !w.o.Leads() || !w.o.Ready() {
+		clear(w.linesSeen)
+		return err
+	}
+	lines, open := w.o.Lines(ctx), w.history.open()
+	for _, t := range lines {
+		if _, ok := open[t.Key]; ok { // an earlier leader has waited for it
+			w.linesSeen[t.Key] = now.Add(-lineAfter)
+		}
+	}
+	current := slices.Concat(*w.current.Load(), lineRecords(lines, w.o.Firing(), w.linesSeen, now))
+	skipped, err := w.history.write(ctx, now, plan(open, current, now, started))
+	w.skipped.Add(skipped)
+	return err
+}
+
+var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// writeMetrics writes the gauge that the alert rules read. An incident stays in it for as long as it
+// can be reopened, so a cause that returns fires no second alert.
+func (w *Watcher) writeMetrics(out io.Writer) {
+	label := func(s string) string { return labelValue.Replace(binnacle.Line(s)) }
+	for _, r := range *w.current.Load() {
+		if r.Severity != api.Info {
+			fmt.Fprintf(out, `binnacle_incident{incident="%s",group="%s",severity="%s",summary="%s"} 1`+"\n",
+				label(strings.TrimPrefix(r.Key, keyPrefix)), label(string(r.Group)), label(string(r.Severity)), label(r.Sentence(utcClock)))
+		}
+	}
+}

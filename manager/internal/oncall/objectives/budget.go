@@ -1,0 +1,94 @@
+package objectives
+
+import (
+	"math"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+)
+
+const (
+	// fastRate spends 2 % of a 30-day budget in an hour. A fast burn has that rate in the last
+	// hour, and still has it in ShortWindow.
+	fastRate = 14.4
+	// ShortWindow is the time of api.Objective.LastMinutes, which is widened to whole minutes.
+	ShortWindow = 5 * time.Minute
+	// A fast burn also needs so many bad requests, because one is a high rate at low traffic.
+	minBadInHour, minBadInMinutes = 10, 3
+)
+
+func add(to *api.ObjectiveCounts, c api.ObjectiveCounts) {
+	to.Requests, to.Failed, to.Slow = to.Requests+c.Requests, to.Failed+c.Failed, to.Slow+c.Slow
+}
+
+// allowed returns how many of some requests may be bad. It calculates in whole trillionths,
+// because 100 - 99.9 is less than 0.1 in floating point.
+func allowed(target float64, requests uint64) float64 {
+	return max(1, math.Round((100-target)*1e10)) * float64(requests) / 1e12
+}
+
+func budgetOf(target float64, c api.ObjectiveCounts) api.Budget {
+	b := api.Budget{ObjectiveCounts: c, Allowed: allowed(target, c.Requests)}
+	if c.Requests > 0 {
+		b.Left = new(1 - float64(c.Bad())/b.Allowed)
+	}
+	return b
+}
+
+func burnOf(target float64, c api.ObjectiveCounts) api.Burn {
+	b := api.Burn{ObjectiveCounts: c}
+	if c.Requests > 0 {
+		b.Rate = new(float64(c.Bad()) / allowed(target, c.Requests))
+	}
+	return b
+}
+
+// isFast reports whether a burn deserves a page. A low target cannot reach fastRate, so it is
+// also enough that only half of the target is served.
+func isFast(target float64, b api.Burn, minBad uint64) bool {
+	return b.Bad() >= minBad && (*b.Rate >= fastRate || float64(b.Bad())/float64(b.Requests) >= 1-target/200)
+}
+
+func stateOf(o *api.Objective, now time.Time) api.ObjectiveState {
+	switch {
+	case now.Sub(o.LastReport) > overdue:
+		return api.ObjectiveUnreported
+	case isFast(o.Target, o.LastHour, minBadInHour) && isFast(o.Target, o.LastMinutes, minBadInMinutes):
+		return api.ObjectiveBurning
+	case o.Left == nil:
+		return api.ObjectiveIdle
+	case *o.Left < 0:
+		return api.ObjectiveMissed
+	}
+	return api.ObjectiveMet
+}
+
+// unreported returns the time between since and now that no span covers.
+func unreported(reported []consumers.Span, since, now time.Time) (d time.Duration) {
+	for _, s := range reported {
+		if s.To.After(since) {
+			d, since = d+max(0, s.From.Sub(since)), s.To
+		}
+	}
+	if rest := now.Sub(since); rest > overdue {
+		d += rest
+	}
+	return d
+}
+
+// Concerns reports whether an incident's harm is of a kind and at a place that can spend the budget of o.
+func Concerns(in *api.Incident, o *api.Objective) bool {
+	spends := in.Kind == api.IncidentSlow && o.Latency > 0 || in.Kind == api.IncidentFailing && reason.Reason(in.Reason).Describe().Kind != reason.Rejected
+	anywhere := o.Name == api.ServiceObjective || len(in.Endpoints) == 0 || in.EndpointCount > len(in.Endpoints)
+	here := func(e api.IncidentEndpoint) bool { return e.Group == o.Group && e.Method+" "+e.Route == o.Name }
+	return slices.Contains(in.Objectives, o.ObjectiveID) || spends && slices.Contains(in.Groups, o.Group) && (anywhere || slices.ContainsFunc(in.Endpoints, here))
+}
+
+// Link returns the path of an objective's view on the page.
+func Link(id api.ObjectiveID) string {
+	return "/objective?" + url.Values{"group": {string(id.Group)}, "name": {id.Name}}.Encode()
+}

@@ -1,0 +1,185 @@
+// Package silences keeps silences and acknowledgements in the control state, and says which of them
+// apply to an alert or an incident. Package notify decides what that means for each receiver.
+package silences
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// maxSilences bounds those that are pending or active, and maxExpired the others.
+	maxSilences, maxExpired = 500, 100
+	// maxAhead bounds the end of a silence, so that a mistyped year does not last for ever.
+	maxAhead = 366 * 24 * time.Hour
+	// maxText bounds a reason, a note and a matcher, in bytes.
+	maxText = 1000
+)
+
+// Options configure a Store. All are required.
+type Options struct {
+	State   *state.Store
+	History History
+	Firing  func() []api.Alert
+	// Cluster is the label "cluster" that alerts get when they are sent.
+	Cluster  string
+	NodeName func(binnacle.NodeID) string
+	Log      *slog.Logger
+}
+
+// A Store holds the silences and acknowledgements. It is safe for concurrent use. Only the leader
+// can change them. Errors about a request are of type *api.Problem.
+type Store struct {
+	o        Options
+	mu       sync.Mutex // orders changes
+	silences *mirror.Map[silence]
+	acks     *mirror.Map[api.Acknowledgement] // by the id of the incident
+	pairs    atomic.Pointer[pairs]
+}
+
+// Open reads the control state. Run follows it.
+func Open(ctx context.Context, o Options) (s *Store, err error) {
+	s = &Store{o: o}
+	s.pairs.Store(&pairs{})
+	if s.silences, err = mirror.Open[silence](ctx, o.State, "silences/", o.Log); err != nil {
+		return nil, fmt.Errorf("read the silences: %w", err)
+	}
+	if s.acks, err = mirror.Open[api.Acknowledgement](ctx, o.State, "acknowledgements/", o.Log); err != nil {
+		return nil, fmt.Errorf("read the acknowledgements: %w", err)
+	}
+	return s, nil
+}
+
+// Run follows the control state and the incidents until ctx ends.
+func (s *Store) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.acks.Run(ctx) })
+	wg.Go(func() { s.silences.Run(ctx) })
+	for sleep.For(ctx, reviewEvery) == nil {
+		s.mu.Lock()
+		s.reviewLocked(ctx)
+		s.mu.Unlock()
+	}
+	wg.Wait()
+	return nil
+}
+
+// List returns all silences, the latest end first.
+func (s *Store) List() (list []api.Silence) {
+	now := time.Now()
+	for _, one := range s.silences.All() {
+		list = append(list, one.at(now))
+	}
+	slices.SortFunc(list, func(a, b api.Silence) int { return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID)) })
+	return list
+}
+
+// Get returns one silence.
+func (s *Store) Get(id string) (api.Silence, error) {
+	one, ok := s.silences.All()[id]
+	if !ok {
+		return api.Silence{}, httpkit.Fail(http.StatusNotFound, "there is no silence %.40q: run `binnacle silence` to list them", id)
+	}
+	return one.at(time.Now()), nil
+}
+
+// Create adds a silence, and forgets the oldest of those that have expired.
+func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string) (api.Silence, error) {
+	now := time.Now().UTC()
+	created, err := newSilence(r, now)
+	if err != nil {
+		return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "%v", err)
+	}
+	for _, m := range created.Matchers {
+		if _, ok := s.o.History.Get(m.Value); !ok && m.Name == LabelIncidentID && m.Op == "=" { // it would silence a later incident
+			return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "there is no incident %.40q; `binnacle incidents` lists their ids", m.Value)
+		}
+	}
+	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	changes, all, expired := map[string]*silence{created.ID: &created}, s.List(), 0
+	for _, old := range all {
+		if old.State == api.SilenceExpired {
+			if expired++; expired > maxExpired {
+				changes[old.ID] = nil
+			}
+		}
+	}
+	if len(all)-expired >= maxSilences {
+		return api.Silence{}, httpkit.Fail(http.StatusConflict, "%d silences are active or pending, which is the limit: end some first", maxSilences)
+	}
+	if err := s.silences.Write(ctx, changes); err != nil {
+		return api.Silence{}, err
+	}
+	s.reviewLocked(ctx)
+	return created.at(now), nil
+}
+
+func newSilence(r api.SilenceRequest, now time.Time) (s silence, err error) {
+	s.Silence = api.Silence{Matchers: slices.Clone(r.Matchers), StartsAt: now, EndsAt: r.EndsAt.UTC(), Reason: strings.TrimSpace(r.Reason)}
+	if r.StartsAt.After(now) {
+		s.StartsAt = r.StartsAt.UTC()
+	}
+	if r.Duration != "" {
+		d, ok := timerange.Duration(r.Duration)
+		if !ok {
+			return s, fmt.Errorf("duration %.40q: want one such as 30m, 2h or 1d", r.Duration)
+		}
+		s.EndsAt = s.StartsAt.Add(d)
+	}
+	switch end := s.EndsAt.Format(time.RFC3339); {
+	case r.EndsAt.IsZero() == (r.Duration == ""):
+		return s, errors.New("a silence needs one end: give either ends_at or duration")
+	case !s.EndsAt.After(s.StartsAt):
+		return s, fmt.Errorf("the end %s is not after the start %s", end, s.StartsAt.Format(time.RFC3339))
+	case s.EndsAt.Sub(now) > maxAhead:
+		return s, fmt.Errorf("the end %s is over a year away: choose an earlier one", end)
+	case s.Reason == "" || len(s.Reason) > maxText:
+		return s, fmt.Errorf("reason: want a text of 1 to %d bytes", maxText)
+	}
+	err = s.compile()
+	return s, err
+}
+
+// End makes a silence expire now, unless it already has.
+func (s *Store) End(ctx context.Context, id, actor string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, err := s.Get(id)
+	if err != nil || old.State == api.SilenceExpired {
+		return err
+	}
+	if old.EndsAt = time.Now().UTC(); old.State == api.SilencePending {
+		old.StartsAt = old.EndsAt
+	}
+	noted := s.silences.All()[id].Noted
+	if err := s.silences.Write(ctx, map[string]*silence{id: {Silence: old}}); err != nil {
+		return err
+	}
+	for _, incident := range noted {
+		if in, ok := s.o.History.Get(incident); ok && in.Until.IsZero() {
+			s.note(ctx, incident, "unsilenced", actor, "Ended silence "+id+".")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package limits
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/state/diskspace"
+	"github.com/binnacle-project/binnacle/telemetry/metrics"
+)
+
+const (
+	// reserve is the free space below which the first store refuses writes.
+	reserve = 128 << 20
+	// ample is the free space of a disk that needs no attention, however large others' files make it.
+	ample = 2 << 30
+)
+
+func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
+	folders := folderSizes(w.Dir)
+	store := func(name string, most int64, remedy string, user func() string) limit {
+		return limit{
+			key: name + "_bytes", subject: "The " + name + " store", used: folders[name], max: most, name: gigabytes(most) + " on disk", severity: api.Warning,
+			effect: "the oldest " + name + " are deleted early", remedy: fmt.Sprintf("raise --%s-max-bytes, or %s", name, remedy), user: user,
+		}
+	}
+	all := []limit{
+		store("metrics", w.MetricsBytes, "shorten --metrics-retention", w.mostSeries(senders)),
+		store("traces", w.TracesBytes, "shorten --traces-retention or set --traces-sample", func() string { return "" }),
+	}
+	if free, size, err := diskspace.Usage(w.Dir); err == nil { // The stores log an error.
+		all = append(all, diskLimit(folders, int64(free), int64(size)))
+	}
+	return all
+}
+
+// diskLimit returns the use of the disk. A disk that others fill counts only once it has less left
+// than the manager uses, or less than ample.
+func diskLimit(folders map[string]int64, free, size int64) limit {
+	var own int64
+	largest := ""
+	for _, name := range slices.Sorted(maps.Keys(folders)) {
+		if own += folders[name]; folders[name] > folders[largest] {
+			largest = name
+		}
+	}
+	if free >= max(own, ample) {
+		return limit{}
+	}
+	return limit{
+		key: "disk", subject: "The manager's disk", link: "/managers", used: size - free, max: max(size-reserve, 1), name: gigabytes(size - reserve), severity: api.Critical,
+		effect: "changes and telemetry are refused", remedy: "free some space, or lower --metrics-max-bytes and --traces-max-bytes",
+		user: func() string {
+			return fmt.Sprintf("the manager uses %s, and %s of that is in %s/", gigabytes(own), gigabytes(folders[largest]), largest)
+		},
+	}
+}
+
+func gigabytes(n int64) string { return words.Number(float64(n)/1e9, 2) + " GB" }
+
+// folderSizes returns the bytes in each folder of dir. It skips what it cannot read, such as files that have just gone.
+func folderSizes(dir string) map[string]int64 {
+	sizes := map[string]int64{}
+	folders, _ := os.ReadDir(dir)
+	for _, folder := range folders {
+		// With the separator, a folder that is a link is followed.
+		_ = filepath.WalkDir(filepath.Join(dir, folder.Name())+string(filepath.Separator), func(_ string, d fs.DirEntry, err error) error {
+			if err == nil && d.Type().IsRegular() {
+				if info, err := d.Info(); err == nil {
+					sizes[folder.Name()] += info.Size()
+				}
+			}
+			return nil
+		})
+	}
+	return sizes
+}
