@@ -25,7 +25,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/bench/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // server is one store in a process of its own.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/binnacle-project/binnacle/bench/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/bench/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // Connections of a turn. A paced one has more, so that a request that is due seldom

@@ -10,7 +10,7 @@ import (
 	"os/exec"
 	"runtime/pprof"
 
-	"github.com/binnacle-project/binnacle/bench/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
 // order is what the benchmark writes to a process. Each is answered by a report.
