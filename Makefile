@@ -15,14 +15,6 @@ ifeq ($(origin GO_LDFLAGS),undefined)
 GOFLAGS += -gcflags=all=-dwarf=false
 endif
 RELEASE_GOFLAGS := $(GOFLAGS)
-# These libraries are seldom called, or wait for the network at each call. They compile in half
-# the time without inlining, which only `make dist` and PGO=1 keep. List only those that take ten
-# seconds or more, because `go test ./...` spends most of a second on matching each pattern.
-NOT_INLINED := github.com/pb33f github.com/prometheus/prometheus/web github.com/binnacle-project/binnacle/telemetry/metrics/promapi \
-	github.com/redis github.com/aws cloud.google.com k8s.io github.com/alecthomas/chroma
-ifeq ($(origin GO_LDFLAGS)$(PGO),undefined)
-GOFLAGS += $(NOT_INLINED:%='-gcflags=%/...=-dwarf=false -l')
-endif
 # Seconds a package's tests may take, the whole-binary runs included.
 export TEST_TIMEOUT ?= 40m
 DEMO_ARGS    ?=
