@@ -32,7 +32,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
-	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -142,7 +141,7 @@ func newBuilder(o buildOptions) *builder {
 	env.Metrics, env.Memory, env.Group = cmp.Or(o.metrics, metrics.NewSet()), cmp.Or(o.memory, newMemory()), &shared.group
 	env.Credentials = cmp.Or(shared.credentials, NewCredentials()).forModules()
 	env.Sockets = module.Sockets{Set: o.sockets, Recheck: o.recheckSockets}
-	env.Scripts = script.Limits{Libs: o.leave == nil || o.leave.LuaLibs, Output: o.accessLog, Preview: o.candidate}
+	env.Scripts = module.Scripts{Libs: o.leave == nil || o.leave.LuaLibs, Output: o.accessLog, Preview: o.candidate}
 	env.ClientTLS, env.HTTP = b.clientTLS, b.overHTTP
 	return b
 }

@@ -28,7 +28,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
-	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -55,7 +54,7 @@ type Env struct {
 	Group       *Group
 	Credentials Credentials
 	Sockets     Sockets
-	Scripts     script.Limits
+	Scripts     Scripts
 
 	// Transport has the service's settings for backends.
 	Transport *http.Transport
@@ -327,4 +326,13 @@ func (env *Env) Limiting(remote *config.Backend, limited, next proxy.Proxy) prox
 		}
 		return limited(ctx, r)
 	}
+}
+
+// Scripts says what the scripts of a configuration may do. It converts to script.Limits, which
+// explains the fields. Importing that package here would link Lua into every module.
+type Scripts struct {
+	Libs      bool
+	Output    io.Writer
+	Responses *budget.Rule
+	Preview   bool
 }

@@ -169,7 +169,7 @@ func luaService(env *module.Env, r *gin.Engine) {
 	if conf == nil {
 		return
 	}
-	limits, timeout, log := env.Scripts, env.Config.Timeout, env.Lura
+	limits, timeout, log := script.Limits(env.Scripts), env.Config.Timeout, env.Lura
 	r.Use(func(c *gin.Context) {
 		if err := limits.Run(c, conf, timeout); err != nil {
 			log.Error("[SERVICE: Gin][Lua]", err.Error())
@@ -185,7 +185,7 @@ func luaHandler(env *module.Env, e *config.EndpointConfig, handle gin.HandlerFun
 	if conf == nil {
 		return handle
 	}
-	limits, log := env.Scripts, env.Lura
+	limits, log := script.Limits(env.Scripts), env.Lura
 	return func(c *gin.Context) {
 		err := limits.Run(c, conf, e.Timeout)
 		if err == nil {
@@ -243,7 +243,7 @@ func around(env *module.Env, conf *lua.Config, next proxy.Proxy) proxy.Proxy {
 	if conf == nil {
 		return next
 	}
-	return env.Scripts.Proxy(luaproxy.New(*conf, next))
+	return script.Limits(env.Scripts).Proxy(luaproxy.New(*conf, next))
 }
 
 func reasonOf(err error) reason.Reason {
