@@ -14,7 +14,6 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=nomsgpack
 ifeq ($(origin GO_LDFLAGS),undefined)
 GOFLAGS += -gcflags=all=-dwarf=false
 endif
-RELEASE_GOFLAGS := $(GOFLAGS)
 # Seconds a package's tests may take, the whole-binary runs included.
 export TEST_TIMEOUT ?= 40m
 DEMO_ARGS    ?=
@@ -52,11 +51,10 @@ test: build ## Run the unit and in-process tests, and one short run of the progr
 	@TEST_BUILT=1 scripts/test
 
 .PHONY: test-e2e
-test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run the tests with real processes, brokers and browsers, the large ones, and those of packaging.
+test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run all tests: also the slow ones, those with real processes, brokers and browsers, and those of packaging.
 	@scripts/test e2e
 
 .PHONY: dist
-dist: GOFLAGS := $(RELEASE_GOFLAGS)
 dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" and FORMATS="tar deb rpm image chart" choose parts.
 	$(GO) -C packaging run ./release -out "$(CURDIR)/dist" -archs "$(ARCHS)" -formats "$(FORMATS)" -version "$(VERSION)"
 
@@ -84,21 +82,17 @@ stress: ## Run the tests that a change touches 20 times beside busy loops. COUNT
 vulncheck: ## Look for known vulnerabilities with govulncheck; needs the network.
 	"$$($(GO) -C scripts/tools tool -n govulncheck)" ./...
 
-.PHONY: load-list
-load-list: ## The list of 5,000 nodes while they poll, report and send telemetry.
-	@scripts/load ./manager TestListUnderLoad
-
 .PHONY: sim
 sim: ## Membership simulated at 300 members too: some 20 minutes. SEED=n repeats one.
-	BINNACLE_HEAVY=1 $(GO) test -count=1 -timeout 90m -run TestSim -v ./membership/gossip -sim.seed $${SEED:-0}
+	BINNACLE_HEAVY=1 $(GO) test -tags nomsgpack,slow -count=1 -timeout 90m -run TestSim -v ./membership/gossip -sim.seed $${SEED:-0}
 
 .PHONY: test-net
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.
-	BINNACLE_NET=1 $(GO) test -tags nomsgpack,drill -count=1 -timeout 30m -run '^TestNet' -v ./e2e
+	BINNACLE_NET=1 $(GO) test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 30m -run '^TestNet' -v ./e2e
 
 .PHONY: test-group
 test-group: binaries ## Five faults of one manager in three, RUNS times each (default 10, half an hour); needs root, ip and iptables.
-	BINNACLE_NET=1 $(GO) test -tags nomsgpack,drill -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
+	BINNACLE_NET=1 $(GO) test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
 
 .PHONY: test-declared
 test-declared: ## Scale a declared manager group, lose its volumes, recover and restore it, by flags alone.
@@ -119,61 +113,9 @@ cross: ## Compile for the systems that no test runs on: all for macOS, the comma
 bench: ## Run the Go benchmarks.
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-.PHONY: load-swap
-load-swap: ## 100 revisions and 500 more swaps on a node under 200 strict clients.
-	@scripts/load ./gateway/agent TestLoadSwap
-
-.PHONY: load-restart
-load-restart: ## 10 restart orders to a node under 200 strict clients.
-	@scripts/load ./gateway/agent TestLoadRestart
-
-.PHONY: load-editor
-load-editor: build ## Change a running cluster on the page, and measure the editor with 5,000 endpoints.
-	@scripts/load ./e2e 'TestEditor.*'
-
-.PHONY: load-supervise
-load-supervise: ## Five supervised gateways behind HAProxy under 200 strict clients, through every change, restart, drain and death: 100,000 requests.
-	@scripts/load ./e2e TestLoadSupervised
-
-.PHONY: bench-preview
-bench-preview: ## CPU per request of a busy node with a preview running, beside the same without one.
-	@scripts/load ./e2e TestLoadPreview
-
-.PHONY: drill-incidents
-drill-incidents: ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
-	@scripts/load ./e2e TestDrillIncidents
-
-.PHONY: drill-conversation
-drill-conversation: ## Kill three leaders during one incident, and count the messages to a chat and PagerDuty. It takes 16 minutes.
-	@scripts/load ./e2e TestDrillConversation
-
 .PHONY: score
 score: ## Score the incidents of the reference fleet in virtual time. SEEDS=1-4 chooses the seeds, and SCORE_ARGS takes the flags in score_test.go.
-	@$(GO) test -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/oncall/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
-
-.PHONY: drill-count
-drill-count: ## Compare the manager's counts with the clients' through a rollout, a restart of all nodes and an outage of five minutes.
-	@scripts/load ./e2e TestDrillCount
-
-.PHONY: drill-consumers
-drill-consumers: ## Count 10,000 consumers through a rollout, a worker restart and an outage, and print what they cost the manager; five minutes.
-	@scripts/load ./e2e TestDrillConsumers
-
-.PHONY: drill-objectives
-drill-objectives: ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
-	@scripts/load ./e2e TestDrillObjectives
-
-.PHONY: drill-dashboards
-drill-dashboards: ## Ask every dashboard query of an hour of the wide reference fleet, within the limits of 1 GiB; about ten minutes.
-	@scripts/load ./grafana TestDrillWideFleet
-
-.PHONY: drill-service
-drill-service: ## Show that three nodes behind HAProxy behave as one service. SCENES=regexp chooses some, such as DeadHost.
-	@scripts/load ./e2e 'TestDrillService($(or $(SCENES),.*))'
-
-.PHONY: drill-rollouts
-drill-rollouts: ## Try seeded mistakes and harmless changes on real processes, by preview and by gates; 50 minutes. SEED=n, CHANGES=120 and FLEETS=small|wide choose them.
-	@scripts/load ./e2e TestDrillRollouts
+	@$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/oncall/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
 
 .PHONY: bench-node
 bench-node: ## CPU per request of a whole gateway process by telemetry, beside a plain reverse proxy and krakend-otel.
@@ -271,10 +213,6 @@ bench-regress: binaries ## CPU and memory of gateway and manager beside the last
 bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.
 	$(GO) run ./bench group -nodes 1000 -interval 10s $(BENCH_ARGS)
 
-.PHONY: load-replication
-load-replication: ## Three managers: one killed for a minute, one paused; PromQL and Jaeger answers compared.
-	@scripts/load ./e2e TestTelemetryOfAGroup
-
 .PHONY: bench-scaling
 bench-scaling: binaries ## A node's bytes for a remote engine and its control writes, for docs/reference/sizing.md; needs Chromium.
 	$(GO) run ./bench enrolled -nodes 50 -for 10m -only '^binnacle remote$$' $(BENCH_ARGS)
@@ -289,18 +227,10 @@ bench-query: binaries bench-peers ## Range queries over an hour beside Prometheu
 screenshots: build ## Take the pictures in docs/images/ from a demo cluster (about eight minutes).
 	@scripts/screenshots
 
-.PHONY: bench-gc
-bench-gc: ## CPU per request and memory of a whole gateway process by GOGC.
-	@scripts/load ./gateway/worker TestNodeGC
-
 .PHONY: bench-gates
 bench-gates: ## Play 260,000 gates with fresh seeds: false failures, and what is caught (half an hour and more).
 	@scripts/load ./rollout/gate '(TestExactPower|TestKnownPower|TestFalseFailures|TestPower)'
 	@scripts/load ./rollout/gate TestScenarios
-
-.PHONY: bench-rollback
-bench-rollback: ## Time from the first bad point to the order to roll back, at 500 requests/s a side.
-	@scripts/load ./e2e TestRollbackIsOrdered
 
 .PHONY: bench-targets
 bench-targets: ## Check the promised times of drains, stops, pushes, rollbacks and leases; needs an idle machine.
@@ -311,9 +241,31 @@ bench-targets: ## Check the promised times of drains, stops, pushes, rollbacks a
 	@scripts/load ./manager TestStopAnswersPolls
 	@scripts/load ./e2e '(TestEndToEnd|TestFallAndReturn|TestRolloutsInSteps|TestHAProxy|TestNginx)'
 
-.PHONY: bench-polls
-bench-polls: ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS.
-	@scripts/load ./e2e TestPolls
+# A drill, load run or benchmark that is one Go test takes one line: its package and its name.
+run-test = @scripts/load $(or $(TEST),$(error There is no target $@; `make help-all` lists them))
+drill-%: ; $(run-test)
+load-%: ; $(run-test)
+bench-%: ; $(run-test)
+
+bench-gc: TEST = ./gateway/worker TestNodeGC ## CPU per request and memory of a whole gateway process by GOGC.
+bench-polls: TEST = ./e2e TestPolls ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS.
+bench-preview: TEST = ./e2e TestLoadPreview ## CPU per request of a busy node with a preview running, beside the same without one.
+bench-rollback: TEST = ./e2e TestRollbackIsOrdered ## Time from the first bad point to the order to roll back, at 500 requests/s a side.
+drill-consumers: TEST = ./e2e TestDrillConsumers ## Count 10,000 consumers through a rollout, a worker restart and an outage, and print what they cost the manager; five minutes.
+drill-conversation: TEST = ./e2e TestDrillConversation ## Kill three leaders during one incident, and count the messages to a chat and PagerDuty. It takes 16 minutes.
+drill-count: TEST = ./e2e TestDrillCount ## Compare the manager's counts with the clients' through a rollout, a restart of all nodes and an outage of five minutes.
+drill-dashboards: TEST = ./grafana TestDrillWideFleet ## Ask every dashboard query of an hour of the wide reference fleet, within the limits of 1 GiB; about ten minutes.
+drill-incidents: TEST = ./e2e TestDrillIncidents ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
+drill-objectives: TEST = ./e2e TestDrillObjectives ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
+drill-rollouts: TEST = ./e2e TestDrillRollouts ## Try seeded mistakes and harmless changes on real processes, by preview and by gates; 50 minutes. SEED=n, CHANGES=120 and FLEETS=small|wide choose them.
+drill-service: TEST = ./e2e 'TestDrillService($(or $(SCENES),.*))' ## Show that three nodes behind HAProxy behave as one service. SCENES=regexp chooses some, such as DeadHost.
+load-editor: build
+load-editor: TEST = ./e2e 'TestEditor.*' ## Change a running cluster on the page, and measure the editor with 5,000 endpoints.
+load-list: TEST = ./manager TestListUnderLoad ## The list of 5,000 nodes while they poll, report and send telemetry.
+load-replication: TEST = ./e2e TestTelemetryOfAGroup ## Three managers: one killed for a minute, one paused; PromQL and Jaeger answers compared.
+load-restart: TEST = ./gateway/agent TestLoadRestart ## 10 restart orders to a node under 200 strict clients.
+load-supervise: TEST = ./e2e TestLoadSupervised ## Five supervised gateways behind HAProxy under 200 strict clients, through every change, restart, drain and death: 100,000 requests.
+load-swap: TEST = ./gateway/agent TestLoadSwap ## 100 revisions and 500 more swaps on a node under 200 strict clients.
 
 .PHONY: fuzz
 fuzz: ## Fuzz every decoder of outside bytes, FUZZTIME each (default 20s).
@@ -326,7 +278,7 @@ tidy: ## Check that go.mod and go.sum are tidy.
 	$(GO) mod verify
 
 .PHONY: check
-check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test, test-e2e and race.
+check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test-e2e and race.
 	@scripts/check
 
 .PHONY: clean

@@ -3,7 +3,6 @@
 // their users do: with the API, with PromQL, with the Jaeger API, with the
 // command line and in a browser.
 //
-// The files drill_*_test.go hold the drills, and load_*_test.go the load runs. They
-// take minutes, and make starts each by a verb of its own. They need the build tag
-// "drill", and share the harness of the tests, which are all other files.
+// All tests but TestSmoke need the build tag "e2e". The files drill_*_test.go hold the
+// drills, and load_*_test.go the load runs. They take minutes, and also need the tag "drill".
 package e2e

@@ -41,7 +41,7 @@ func buildAndRun(m *testing.M) (err error) {
 	// This builds where `make build` does, so that nothing is linked twice. `make test` has
 	// just done so, and sets TEST_BUILT. The tests run copies, because agents replace their
 	// workers when another build touches the program.
-	build := exec.Command("sh", "-c", `[ "$TEST_BUILT" ] || CGO_ENABLED=0 scripts/build bin &&
+	build := exec.Command("sh", "-c", `[ "$TEST_BUILT" ] || scripts/build bin &&
 		cp bin/binnacle bin/binnacle-manager bin/binnacle-gateway "$0"`, bin)
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package gateway
 
 import (
@@ -16,7 +18,6 @@ import (
 // own, as in a container: what others leave there is reaped, a worker that dies
 // is replaced, SIGTERM drains.
 func TestProcessOne(t *testing.T) {
-	testkit.EndToEnd(t)
 	enter, err := exec.LookPath("nsenter")
 	if err != nil {
 		t.Skipf("this test needs nsenter, which is part of util-linux: %v", err)

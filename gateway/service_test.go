@@ -1,3 +1,5 @@
+//go:build e2e
+
 package gateway
 
 import (
@@ -40,7 +42,6 @@ func notifySocket(t *testing.T) (path string, next func() string) {
 // TestNotify starts both kinds of gateway as systemd does, and looks at what
 // they tell it over a life.
 func TestNotify(t *testing.T) {
-	testkit.EndToEnd(t)
 	for _, kind := range []string{"standalone", "member"} {
 		t.Run(kind, func(t *testing.T) {
 			s := newSite(t)
@@ -80,7 +81,6 @@ func TestNotify(t *testing.T) {
 // TestReapOrphans makes this process the reaper of its descendants, as process
 // 1 of a container is.
 func TestReapOrphans(t *testing.T) {
-	testkit.EndToEnd(t)
 	const setChildSubreaper = 36 // PR_SET_CHILD_SUBREAPER
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0); errno != 0 {
 		t.Skipf("this process cannot be a reaper: %v", errno)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package gateway
 
 import (
@@ -77,7 +79,6 @@ func (s *site) secured(cert, key string) {
 // TestServerChanges reloads files that take another listening socket or another
 // TLS configuration, of both kinds of gateway.
 func TestServerChanges(t *testing.T) {
-	testkit.EndToEnd(t)
 	for _, kind := range []string{"standalone", "member"} {
 		t.Run(kind, func(t *testing.T) {
 			s := newSite(t)
@@ -130,7 +131,6 @@ func TestServerChanges(t *testing.T) {
 // TestSignalToTheGroupWithDelay is what Ctrl-C is to a node that gives its load
 // balancers time: the worker has the signal as well, and serves on.
 func TestSignalToTheGroupWithDelay(t *testing.T) {
-	testkit.EndToEnd(t)
 	for _, kind := range []string{"standalone", "member"} {
 		t.Run(kind, func(t *testing.T) {
 			s := newSite(t)
@@ -176,7 +176,6 @@ func TestSignalToTheGroupWithDelay(t *testing.T) {
 
 // TestMemberInYAML joins by a file of another form, and reads it again.
 func TestMemberInYAML(t *testing.T) {
-	testkit.EndToEnd(t)
 	s := newSite(t)
 	s.file = filepath.Join(filepath.Dir(s.file), "krakend.yaml")
 	write := func(name string) {

@@ -1,12 +1,11 @@
+//go:build e2e
+
 package gateway
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -17,38 +16,9 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// envSupervise makes the test binary an agent with a program.
-const envSupervise = "BINNACLE_TEST_SUPERVISE"
-
-// superviseSpec is what such a process is told.
-type superviseSpec struct {
-	Block      Block
-	ConfigFile string
-	Program    program.Options
-}
-
-func superviseProcess(text string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	var spec superviseSpec
-	err := json.Unmarshal([]byte(text), &spec)
-	if err == nil {
-		err = Supervise(ctx, SuperviseOptions{
-			Block: spec.Block, ConfigFile: spec.ConfigFile, Program: spec.Program,
-			Log: slog.New(slog.NewTextHandler(os.Stderr, nil)),
-		})
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
-}
-
 // TestProgramOutlivesItsAgent kills the agent alone: the program runs on, and
 // the next agent takes it over as it is, or changes what it runs.
 func TestProgramOutlivesItsAgent(t *testing.T) {
-	testkit.EndToEnd(t)
 	dir := t.TempDir()
 	file, out := filepath.Join(dir, "any.conf"), filepath.Join(dir, "out")
 	write := func(s string) {

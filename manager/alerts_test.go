@@ -1,3 +1,5 @@
+//go:build e2e
+
 package manager
 
 import (
@@ -73,7 +75,6 @@ func startAlertmanager(t *testing.T, addr string, in *inbox) {
 // TestAlertsReachPeople follows a built-in rule from the metric to the API, the page,
 // a webhook, and an Alertmanager that is down at first.
 func TestAlertsReachPeople(t *testing.T) {
-	testkit.EndToEnd(t)
 	direct, routed, addr := newInbox(t), newInbox(t), testkit.FreeAddr(t)
 	m := startTest(t, func(o *Options) {
 		o.AnonymousRole, o.Alerts.Interval, o.Alerts.Cluster = "admin", 200*time.Millisecond, "prod"

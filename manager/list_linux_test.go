@@ -1,7 +1,8 @@
+//go:build e2e
+
 package manager
 
 import (
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -20,7 +21,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -30,7 +30,6 @@ const listLimit = 200 * time.Millisecond
 // A manager of a large fleet answers its list of nodes quickly while they all
 // poll, report and send telemetry: 1,000 nodes here, 5,000 with `make load-list`.
 func TestListUnderLoad(t *testing.T) {
-	testkit.EndToEnd(t)
 	size, during := 1000, 3*time.Second
 	if testkit.FullLoad() {
 		size, during = 5000, 20*time.Second
@@ -109,32 +108,6 @@ func TestListUnderLoad(t *testing.T) {
 }
 
 func round(d time.Duration) time.Duration { return d.Round(100 * time.Microsecond) }
-
-// enrollMany makes so many nodes members, as they do it themselves.
-func enrollMany(t *testing.T, m *Manager, n int, address string) []binnacle.NodeID {
-	t.Helper()
-	token := newJoinToken(t, m)
-	ids := make([]binnacle.NodeID, n)
-	for i := range ids {
-		key, err := pki.NewNodeKey()
-		if err != nil {
-			t.Fatal(err)
-		}
-		csr, err := pki.NewCSR(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rec, _, err := m.registry.Enroll(t.Context(), api.EnrollRequest{
-			TokenID: token.ID, Secret: token.Secret, CSR: string(csr), Name: fmt.Sprintf("gw-%04d", i), Address: address, Version: "0.1.0",
-			Labels: map[string]string{"zone": fmt.Sprint("z", i%3), "rack": fmt.Sprint("r", i%40)},
-		}, netip.MustParseAddr("127.0.0.1"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		ids[i] = rec.ID
-	}
-	return ids
-}
 
 // served returns an address where connections are taken until the test ends: the
 // manager looks whether a node serves where it says.

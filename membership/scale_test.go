@@ -1,3 +1,5 @@
+//go:build slow
+
 package membership
 
 import (
@@ -11,7 +13,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state/statetest"
@@ -24,7 +25,6 @@ const scaleNodes = 5000
 // gossip tells: all are registered and ready, the list is quick and memory modest.
 // What gossip itself takes for as many is package gossip's to show.
 func TestRegistryScale(t *testing.T) {
-	testkit.Large(t)
 	c := newCluster(t, statetest.New(t), func(o *RegistryOptions) { o.Log = nil })
 	requests := make([]api.EnrollRequest, scaleNodes)
 	for i := range requests {

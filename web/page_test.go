@@ -1,3 +1,5 @@
+//go:build e2e
+
 package web
 
 import (
@@ -288,7 +290,6 @@ func (p *tab) calm() {
 const drawn = `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3`
 
 func TestOverviewInBrowser(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -371,7 +372,6 @@ func TestOverviewInBrowser(t *testing.T) {
 
 // TestKeyboard goes through a view without a mouse.
 func TestKeyboard(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL+"/nodes", 1280, 900)
@@ -410,7 +410,6 @@ func TestKeyboard(t *testing.T) {
 
 // TestMenu opens and closes the administration's menu by keyboard, on a phone.
 func TestMenu(t *testing.T) {
-	testkit.EndToEnd(t)
 	p := open(t, openBrowser(t), startAPI(t, fleet).URL+"/nodes", 390, 844)
 	p.wait("the role is known", `document.querySelector('.more a[href="/audit"]') !== null`)
 	eval[chromedp.Void](p, `document.querySelector('.more summary').focus()`)
@@ -431,7 +430,6 @@ func TestMenu(t *testing.T) {
 // browser keeps a left page for the way back, and a few kept streams would use
 // up all connections that it opens to one host.
 func TestLeavingLetsGo(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -452,7 +450,6 @@ func TestLeavingLetsGo(t *testing.T) {
 // TestManagerAway holds the page to its words while the manager restarts: last
 // data greyed with their age, then live again by itself.
 func TestManagerAway(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	p := open(t, browser, f.URL, 1280, 900)
@@ -467,7 +464,6 @@ func TestManagerAway(t *testing.T) {
 }
 
 func TestEmptyInBrowser(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, func() api.Overview {
 		return api.Overview{Cluster: api.Cluster{Managers: []api.Manager{{NodeAddress: "0.0.0.0:19899", Leader: true}}}}
@@ -489,7 +485,6 @@ func TestEmptyInBrowser(t *testing.T) {
 
 // TestWidths opens every view at three widths: nothing may stand out sideways.
 func TestWidths(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
 	for _, width := range []int64{390, 1280, 1920} {
@@ -510,7 +505,6 @@ func TestWidths(t *testing.T) {
 
 // TestManyNodes draws only the rows in view, and scrolling finds the last.
 func TestManyNodes(t *testing.T) {
-	testkit.EndToEnd(t)
 	browser := openBrowser(t)
 	o := fleet()
 	for i := range 1000 {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package krakend
 
 // What the broker reads and writes: AMQP 0-9-1, https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf.

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package krakend compares the gateway with KrakenD Community Edition 2.13.8: it
 // plays recorded requests on the program, with an HTTP backend and a message
 // broker behind it, and wants the answers that KrakenD gave. testdata has an

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -19,7 +21,6 @@ import (
 )
 
 func TestEnrollApplyStop(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -67,7 +68,6 @@ func TestEnrollApplyStop(t *testing.T) {
 // TestTelemetryCarriesTheRevision looks for an export under the revision that
 // was left and one under the revision that came, at once at the swap.
 func TestTelemetryCarriesTheRevision(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -86,7 +86,6 @@ func TestTelemetryCarriesTheRevision(t *testing.T) {
 }
 
 func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -103,7 +102,6 @@ func TestPlanChangesUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -131,7 +129,6 @@ func TestRestartOrdersUnderLoadLoseNothing(t *testing.T) {
 }
 
 func TestBrokenRevisionChangesNothing(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -163,7 +160,6 @@ func twice(raw []byte) string {
 }
 
 func TestForgedRevisionsAreRefused(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -200,7 +196,6 @@ func TestForgedRevisionsAreRefused(t *testing.T) {
 }
 
 func TestOlderPlanIsRefused(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.plan.Epoch, m.plan.Serial = 3, 50
@@ -215,7 +210,6 @@ func TestOlderPlanIsRefused(t *testing.T) {
 }
 
 func TestWorkerKilled(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -235,7 +229,6 @@ func TestWorkerKilled(t *testing.T) {
 
 // TestCrashLoopFallsBack kills the worker twice within a minute of an apply.
 func TestCrashLoopFallsBack(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -271,7 +264,6 @@ func TestCrashLoopFallsBack(t *testing.T) {
 }
 
 func TestBootsFromLastGoodWithoutManager(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -301,7 +293,6 @@ func TestBootsFromLastGoodWithoutManager(t *testing.T) {
 }
 
 func TestManagerAwayAtFirstStart(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.stop()
@@ -315,7 +306,6 @@ func TestManagerAwayAtFirstStart(t *testing.T) {
 }
 
 func TestFullClusterIsAskedAgain(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	m.refusal = &api.Problem{Title: "Forbidden", Status: http.StatusForbidden, Detail: api.SeatsMessage}
@@ -329,7 +319,6 @@ func TestFullClusterIsAskedAgain(t *testing.T) {
 }
 
 func TestForgottenNodeEnrollsAnew(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -347,7 +336,6 @@ func TestForgottenNodeEnrollsAnew(t *testing.T) {
 }
 
 func TestDrainOrder(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -376,7 +364,6 @@ func TestDrainOrder(t *testing.T) {
 
 // TestOwnKeysWin pushes a revision that sets what belongs to the node.
 func TestOwnKeysWin(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -389,7 +376,6 @@ func TestOwnKeysWin(t *testing.T) {
 
 // TestOwnFileAgain moves the node to another port while it serves.
 func TestOwnFileAgain(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -411,7 +397,6 @@ func TestOwnFileAgain(t *testing.T) {
 }
 
 func TestStateCutInHalf(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -448,7 +433,6 @@ func TestStateCutInHalf(t *testing.T) {
 // clients until they stay away: whoever turns away within a second of the news
 // meets no closed port.
 func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -512,7 +496,6 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 
 // Clients that never turn away do not hold the end up for longer than the delay.
 func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -549,7 +532,6 @@ func TestStopUnderTrafficEndsAfterTheDelay(t *testing.T) {
 }
 
 func TestStateFolderAfterAStop(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -585,7 +567,6 @@ func TestStateFolderAfterAStop(t *testing.T) {
 }
 
 func TestExpiredCertificateIsRenewed(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -606,7 +587,6 @@ func TestExpiredCertificateIsRenewed(t *testing.T) {
 // TestKnownAgain has a manager deny a node that no token can bring back, and
 // then remember it.
 func TestKnownAgain(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -628,7 +608,6 @@ func TestKnownAgain(t *testing.T) {
 // TestDeathWhileApplying ends the worker while it builds a large revision: the
 // one before is served again, and the large one is not tried once more.
 func TestDeathWhileApplying(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()
@@ -660,7 +639,6 @@ func TestDeathWhileApplying(t *testing.T) {
 }
 
 func TestGossip(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	id, err := m.auth.ManagerIdentity("m1")

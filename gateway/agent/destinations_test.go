@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -13,7 +15,6 @@ import (
 
 // TestDestinationsOfCredentials builds Lambda backends, and never calls them.
 func TestDestinationsOfCredentials(t *testing.T) {
-	testkit.EndToEnd(t)
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_EC2_METADATA_DISABLED": "true",
 		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_CA_BUNDLE": "",

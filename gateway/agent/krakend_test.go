@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -38,7 +40,6 @@ func (n *node) conflict() []byte {
 // TestSuperviseKrakenD brings a program that cannot reload through good and bad
 // revisions.
 func TestSuperviseKrakenD(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newKrakenD(t, m)

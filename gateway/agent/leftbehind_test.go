@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -25,7 +27,6 @@ import (
 // meanwhile, and be found by the next agent: what it counted arrives there, under
 // the revision that it runs.
 func TestTelemetryOfAWorkerLeftBehind(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "{}") }))
 	defer backend.Close()
@@ -87,7 +88,6 @@ func TestTelemetryOfAWorkerLeftBehind(t *testing.T) {
 // TestEmptiedStateFolder: the socket of a worker that an agent left behind is
 // taken over although all files of the node were removed.
 func TestEmptiedStateFolder(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	exe, err := os.Executable()
 	if err != nil {

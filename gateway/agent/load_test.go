@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -21,17 +23,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
-
-// scale picks between a full and a reduced size.
-func scale(full, reduced int) int {
-	if testkit.FullLoad() {
-		return full
-	}
-	return reduced
-}
-
-// thinkTime is a client's pause between requests. Only a measurement may take the whole machine.
-func thinkTime() time.Duration { return time.Duration(scale(0, 20)) * time.Millisecond }
 
 // traffic is load of all kinds at once: kept and new connections, GET and POST,
 // some requests of 300 ms. Its clients are strict: they send nothing twice, as
@@ -199,7 +190,6 @@ func (n *node) footprint() footprint {
 // once with a worker that records no telemetry. Then come more swaps without load,
 // for what each might leave behind.
 func TestLoadSwap(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	t.Run("telemetry", func(t *testing.T) { loadSwap(t, true) })
 	t.Run("without", func(t *testing.T) { loadSwap(t, false, silentWorker) })
@@ -255,7 +245,6 @@ func loadSwap(t *testing.T, telemetry bool, workerArgs ...string) {
 // TestLoadRestart orders restart after restart of a node under load: each time
 // another process takes over the listening socket.
 func TestLoadRestart(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := mixedNode(t, m)
@@ -280,7 +269,6 @@ func TestLoadRestart(t *testing.T) {
 
 // TestStopWithIdleClients ends a node whose clients keep connections.
 func TestStopWithIdleClients(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m).run()

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -15,7 +17,6 @@ import (
 // TestLeaveOfRevisions: a revision's Lua reaches files only where the node's own
 // block lets it, and goes on where it did before there was such leave.
 func TestLeaveOfRevisions(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)

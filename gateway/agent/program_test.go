@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -80,7 +82,6 @@ func (n *node) file2() string {
 // one that passes the check and does not serve, a crash, a restart order, a
 // change by hand, and the end.
 func TestSuperviseNginx(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNginx(t, m).run()
@@ -175,7 +176,6 @@ func TestSuperviseNginx(t *testing.T) {
 // TestSuperviseBootsFromLastGood starts without a manager, and with a file that
 // something else wrote to.
 func TestSuperviseBootsFromLastGood(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNginx(t, m).run()
@@ -197,7 +197,6 @@ func TestSuperviseBootsFromLastGood(t *testing.T) {
 // TestSuperviseAnything uses a program of a few lines of shell: no reload, no
 // health address, its environment and references.
 func TestSuperviseAnything(t *testing.T) {
-	testkit.EndToEnd(t)
 	m := newManager(t)
 	n := newNode(t, m)
 	out := filepath.Join(filepath.Dir(n.file), "out")

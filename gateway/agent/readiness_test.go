@@ -1,3 +1,5 @@
+//go:build e2e
+
 package agent
 
 import (
@@ -40,7 +42,6 @@ func hasRefused(s api.Status, ref api.RevisionRef) bool {
 }
 
 func TestNewNodeThatRefusesIsNotReady(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -64,7 +65,6 @@ func TestNewNodeThatRefusesIsNotReady(t *testing.T) {
 }
 
 func TestRefusedFirstRolloutLeavesNodesReady(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)
@@ -84,7 +84,6 @@ func TestRefusedFirstRolloutLeavesNodesReady(t *testing.T) {
 }
 
 func TestExemptionIsReported(t *testing.T) {
-	testkit.EndToEnd(t)
 	testkit.Parallel(t)
 	m := newManager(t)
 	n := newNode(t, m)

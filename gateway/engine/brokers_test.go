@@ -1,3 +1,5 @@
+//go:build e2e
+
 package engine
 
 import (
@@ -107,7 +109,6 @@ func (w *wire) cut() {
 }
 
 func TestRabbitMQ(t *testing.T) {
-	testkit.EndToEnd(t)
 	port := rabbit(t)
 	t.Run("amqp", func(t *testing.T) { testAMQP(t, newWire(t, port)) })
 	t.Run("pubsub", func(t *testing.T) { testPubSub(t, port) })

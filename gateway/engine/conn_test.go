@@ -1,3 +1,5 @@
+//go:build e2e
+
 package engine
 
 import (
@@ -23,7 +25,6 @@ import (
 // whose request arrives in two halves. None of them loses a request, and the
 // drain does not wait for those that say nothing.
 func TestDrainWithIdleClients(t *testing.T) {
-	testkit.EndToEnd(t)
 	t.Parallel()
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	e := newEngine(t, conf(`{"endpoint": "/x", "method": "POST", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/x", "method": "GET"}]}`))
@@ -114,7 +115,6 @@ func TestDrainWithIdleClients(t *testing.T) {
 
 // TestDrainTLS drains idle connections over TLS, HTTP/1.1 and HTTP/2.
 func TestDrainTLS(t *testing.T) {
-	testkit.EndToEnd(t)
 	t.Parallel()
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	e := newEngine(t, conf(`{"endpoint": "/x", "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/x"}]}`))

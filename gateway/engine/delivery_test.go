@@ -1,3 +1,5 @@
+//go:build e2e
+
 package engine
 
 import (
@@ -210,7 +212,6 @@ func natsServer(t *testing.T) string {
 }
 
 func TestNATS(t *testing.T) {
-	testkit.EndToEnd(t)
 	addr := testkit.FreeAddr(t)
 	t.Setenv("NATS_SERVER_URL", "nats://a:b@"+addr)
 	raw := conf(brokerEndpoint("/orders", "1m", "nats://", `"backend/pubsub/publisher": {"topic_url": "orders?natsv2"}`),

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package engine
 
 import (
@@ -15,7 +17,6 @@ import (
 
 // TestIntrospectionAtProvider uses the npm package oidc-provider.
 func TestIntrospectionAtProvider(t *testing.T) {
-	testkit.EndToEnd(t)
 	const dir = "../../e2e/testdata/oidc-provider"
 	if _, err := os.Stat(dir + "/node_modules"); err != nil {
 		t.Skip("oidc-provider is not installed: install Node.js and run `npm ci` in " + dir)

@@ -164,11 +164,6 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 
 func TestPreview(t *testing.T) { previewChanges(t, "true") }
 
-func TestPreviewWithoutFastPath(t *testing.T) {
-	testkit.Large(t)
-	previewChanges(t, "false")
-}
-
 // previewChanges changes one thing at a time in a configuration whose @fast_path is fast.
 func previewChanges(t *testing.T, fast string) {
 	t.Parallel()

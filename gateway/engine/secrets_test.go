@@ -1,3 +1,5 @@
+//go:build slow && !race
+
 package engine
 
 import (
@@ -61,7 +63,6 @@ func withSecrets(doc map[string]any, try func(where string, raw []byte)) {
 // configuration of the corpus, and looks for it in all that those see who may not
 // read configurations: what is public of faults and warnings, errors and the log.
 func TestSecretsStayInTheFile(t *testing.T) {
-	testkit.Large(t)
 	tried := 0
 	for _, raw := range corpusConfigs(t) {
 		var doc map[string]any

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package engine
 
 import (
@@ -22,7 +24,6 @@ import (
 // TestCorpusAgainstTheLastRelease plays the corpus on this version and on the last release. A
 // request whose response or backend calls differ must quote its upgrade note.
 func TestCorpusAgainstTheLastRelease(t *testing.T) {
-	testkit.EndToEnd(t)
 	program := filepath.Join(released.Build(t, released.Commits[len(released.Commits)-1]), "binnacle-gateway")
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {

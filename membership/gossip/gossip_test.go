@@ -501,3 +501,7 @@ func TestEventQueue(t *testing.T) {
 		t.Errorf("after taking: got %+v", got)
 	}
 }
+
+func simAddr(part byte, i int) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, part, byte(i >> 8), byte(i)}), binnacle.PortGossip)
+}

@@ -1,3 +1,5 @@
+//go:build slow
+
 package gossip
 
 import (
@@ -29,7 +31,6 @@ const scaleNodes = 5000
 // The nodes are stubs that speak as much of memberlist's protocol as it takes to be
 // alive: they say so, and answer probes.
 func TestScale(t *testing.T) {
-	testkit.Large(t)
 	a := newAuthority(t)
 	id, err := a.ManagerIdentity("m")
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package gossip
 
 import (
@@ -15,15 +17,14 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
 // The simulations: whole members, the manager among them, on a network in
 // memory and in virtual time. Each prints its seed and its figure.
 //
-//	go test ./membership/gossip -run TestSim -v -sim.seed 42
-//	BINNACLE_HEAVY=1 go test ./membership/gossip -run TestSim -v    300 members too
+//	go test -tags slow ./membership/gossip -run TestSim -v -sim.seed 42
+//	BINNACLE_HEAVY=1 go test -tags slow ./membership/gossip -run TestSim -v    300 members too
 var simSeed = flag.Uint64("sim.seed", 1, "seed of the simulated network's faults; 0 draws one")
 
 // heavy skips what takes minutes, unless it is asked for.
@@ -71,9 +72,6 @@ type simMember struct {
 // simulate runs f in a bubble with a cluster of n members that see each other.
 func simulate(t *testing.T, n int, f func(s *sim)) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("simulations are not short")
-	}
 	seed := *simSeed
 	if seed == 0 {
 		seed = rand.Uint64() >> 16
@@ -119,10 +117,6 @@ func newSim(t *testing.T, a *pki.Authority, n *simNet, dir string, size int, par
 	}
 	t.Logf("joined after %v", s.until(2*time.Minute, "all see each other", s.whole))
 	return s
-}
-
-func simAddr(part byte, i int) netip.AddrPort {
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, part, byte(i >> 8), byte(i)}), binnacle.PortGossip)
 }
 
 // start begins a life of m.
@@ -278,7 +272,6 @@ func (s *sim) close() {
 
 // A machine that dies is known dead to all others soon.
 func TestSimCrash(t *testing.T) {
-	testkit.Large(t)
 	f := func(n int, limit time.Duration) func(t *testing.T) {
 		return func(t *testing.T) {
 			if n > 100 {
@@ -315,7 +308,6 @@ func TestSimCrash(t *testing.T) {
 
 // Loss alone kills nobody.
 func TestSimLoss(t *testing.T) {
-	testkit.Large(t)
 	simulate(t, 50, func(s *sim) {
 		lasts := 10 * time.Minute
 		if os.Getenv("BINNACLE_HEAVY") == "" {
@@ -333,7 +325,6 @@ func TestSimLoss(t *testing.T) {
 
 // Members that stall take no healthy one with them.
 func TestSimStall(t *testing.T) {
-	testkit.Large(t)
 	simulate(t, 64, func(s *sim) {
 		stalled := []*simMember{s.members[1+s.dice.IntN(31)], s.members[32+s.dice.IntN(32)]}
 		for _, m := range stalled {
@@ -357,7 +348,6 @@ func TestSimStall(t *testing.T) {
 
 // Blocked UDP is told as such, also where the manager seldom probes.
 func TestSimUDPBlocked(t *testing.T) {
-	testkit.Large(t)
 	f := func(n int) func(t *testing.T) {
 		return func(t *testing.T) {
 			if n > 100 {
@@ -394,7 +384,6 @@ func TestSimUDPBlocked(t *testing.T) {
 
 // A split heals by itself, whatever happened meanwhile.
 func TestSimPartition(t *testing.T) {
-	testkit.Large(t)
 	type split func(i, n int) int
 	half := func(i, n int) int { return i * 2 / n }
 	one := func(i, n int) int {
@@ -454,7 +443,6 @@ func TestSimPartition(t *testing.T) {
 
 // Cuts of one direction neither kill the healthy nor last beyond their end.
 func TestSimOneWayCuts(t *testing.T) {
-	testkit.Large(t)
 	simulate(t, variantSize(), func(s *sim) {
 		a, b := s.members[1], s.members[2]
 		// One link, one way: others vouch.
@@ -481,7 +469,6 @@ func TestSimOneWayCuts(t *testing.T) {
 // Two clusters on one network stay two, also when one takes over addresses of
 // the other, and when somebody gave them one key and one label.
 func TestSimClustersStayApart(t *testing.T) {
-	testkit.Large(t)
 	f := func(name string, mixed bool) {
 		t.Run(name, func(t *testing.T) {
 			other, dir := newAuthority(t), t.TempDir()

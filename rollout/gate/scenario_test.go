@@ -1,3 +1,5 @@
+//go:build slow && !race
+
 package gate
 
 import (
@@ -148,7 +150,6 @@ func (p *played) play(seed uint64, extra float64, looks int, blind bool) (outcom
 // whatever happens to both sides. One with 2 points more errors is found as often as
 // computed.
 func TestScenarios(t *testing.T) {
-	testkit.Large(t)
 	full := testkit.FullLoad()
 	gates, pasts, every, seed := 16, 2, 4, uint64(7)
 	if full {

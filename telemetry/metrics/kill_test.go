@@ -1,3 +1,5 @@
+//go:build e2e
+
 package metrics
 
 import (
@@ -9,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestKill kills a process that writes, again and again, and wants each sample
@@ -18,7 +18,6 @@ import (
 // since each commit is in the system's hands. (What a power failure may lose is
 // bounded by TestRun.)
 func TestKill(t *testing.T) {
-	testkit.EndToEnd(t)
 	if dir := os.Getenv("BINNACLE_TEST_KILL"); dir != "" {
 		writeUntilKilled(t, dir)
 		return

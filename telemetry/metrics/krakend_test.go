@@ -1,3 +1,5 @@
+//go:build slow && !race
+
 package metrics
 
 import (
@@ -133,7 +135,6 @@ func (g *stockGateway) export(at time.Time) pmetric.Metrics {
 // and one of which is away for a while, and wants every panel of KrakenD's public
 // dashboard to say the same of both.
 func TestKrakendDashboard(t *testing.T) {
-	testkit.Large(t)
 	native, classic := openStore(t), openStore(t, func(o *Options) { o.Histograms = Classic })
 	const span = 30 * time.Minute
 	for n := range 3 {

@@ -1,6 +1,7 @@
 package traces
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
 
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
@@ -247,4 +250,10 @@ func TestAnswersAreBounded(t *testing.T) {
 	if status := ask(t, api+"/api/traces?"+ids.Encode(), &got); status != 200 || len(got.Data) != 50 {
 		t.Errorf("by id: got %d with %d traces; want 50", status, len(got.Data))
 	}
+}
+
+func numbered(n uint64) pcommon.TraceID {
+	var id pcommon.TraceID
+	binary.BigEndian.PutUint64(id[8:], n)
+	return id
 }

@@ -1,8 +1,9 @@
+//go:build e2e
+
 package traces
 
 import (
 	"bufio"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,9 +13,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"go.opentelemetry.io/collector/pdata/pcommon"
-
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // spansPerSecond is the pace of the process that TestKill kills.
@@ -24,7 +22,6 @@ const spansPerSecond = 200
 // that was acknowledged more than a second before to be there afterwards. The
 // process writes to a real disk in virtual time, so a stall does not use up that second.
 func TestKill(t *testing.T) {
-	testkit.EndToEnd(t)
 	if dir := os.Getenv("BINNACLE_TEST_KILL"); dir != "" {
 		synctest.Test(t, func(t *testing.T) { writeUntilKilled(t, dir) })
 		return
@@ -59,12 +56,6 @@ func TestKill(t *testing.T) {
 			t.Error(err)
 		}
 	}
-}
-
-func numbered(n uint64) pcommon.TraceID {
-	var id pcommon.TraceID
-	binary.BigEndian.PutUint64(id[8:], n)
-	return id
 }
 
 func writeUntilKilled(t *testing.T, dir string) {

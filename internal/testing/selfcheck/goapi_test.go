@@ -92,15 +92,15 @@ func currentGoAPI(t *testing.T) goAPI {
 	return api
 }
 
-// loadGoAPI reads the compiler's export data. It uses the settings of `make build`, which
-// has put them into the build cache.
+// loadGoAPI reads the compiler's export data. It keeps the settings of the environment,
+// so that it shares the build cache of the tests.
 var loadGoAPI = sync.OnceValues(func() (goAPI, error) {
 	var paths []string
 	for _, dir := range publicPackages {
 		paths = append(paths, path.Join(module, dir))
 	}
-	list := exec.Command("go", append([]string{"list", "-trimpath", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
-	list.Env, list.Stderr = append(os.Environ(), "CGO_ENABLED=0"), os.Stderr
+	list := exec.Command("go", append([]string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
+	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)

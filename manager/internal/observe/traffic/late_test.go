@@ -1,3 +1,5 @@
+//go:build slow
+
 package traffic
 
 import (
@@ -17,7 +19,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -142,7 +143,6 @@ func (s *site) reader() Reader {
 // TestLateTelemetry plays the reference fleet through an outage of five minutes, in which all nodes
 // restart and take a revision. Each seed ends the manager and delivers the spools in another way.
 func TestLateTelemetry(t *testing.T) {
-	testkit.Large(t)
 	// The first store starts a goroutine that never ends, which must not happen in a bubble.
 	if err := openStore(t, t.TempDir()).Close(); err != nil {
 		t.Fatal(err)

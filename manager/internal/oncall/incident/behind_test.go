@@ -1,3 +1,5 @@
+//go:build slow
+
 package incident
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -23,7 +24,6 @@ import (
 // TestLateTelemetryIsNoStop watches the real live activity. Exports are delayed from the second
 // minute on, and the traffic really stops in the sixth.
 func TestLateTelemetryIsNoStop(t *testing.T) {
-	testkit.Large(t)
 	const trouble, stop = 2 * time.Minute, 6 * time.Minute
 	during := func(at time.Duration) bool { return at > trouble && at < trouble+2*time.Minute }
 	for name, delay := range map[string]func(at time.Duration) time.Duration{

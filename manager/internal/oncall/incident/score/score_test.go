@@ -1,3 +1,5 @@
+//go:build slow
+
 package score
 
 import (
@@ -13,7 +15,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var (
@@ -53,7 +54,6 @@ func (o run) play(t *testing.T) *result {
 }
 
 func TestScore(t *testing.T) {
-	testkit.Large(t)
 	if *seedsFlag == "" {
 		checkFloor(t)
 		return
