@@ -36,7 +36,7 @@ var Module = module.Module{
 		},
 		Auth: &module.Auth{
 			Credential: "API key", Reasons: []reason.Reason{reason.APIKeyMissing, reason.APIKeyInvalid, reason.Role}, Demands: [][]string{{"roles"}},
-			Personal: personal, Hide: hide, Revoked: revoked, Holders: holders,
+			Personal: personal, Hide: hide, Revoked: isRevoked, Holders: holders,
 		},
 	}},
 	Setup: func(env *module.Env) { module.Once(env, readAPIKeys) },
@@ -233,7 +233,7 @@ func takeKeyLimit(block map[string]any) (name, settings string) {
 // credential is a key that a request has passed with.
 type credential string
 
-func revoked(env *module.Env) func(any, time.Time) bool {
+func isRevoked(env *module.Env) func(any, time.Time) bool {
 	guard := &Guard{File: module.Once(env, readAPIKeys).file, List: env.Credentials.List}
 	return func(c any, opened time.Time) bool {
 		key, ok := c.(credential)
