@@ -7,6 +7,7 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/state/damage"
 )
@@ -40,6 +41,8 @@ type Options struct {
 	// Expected reports whether a node that has fallen silent may still be serving, and so deliver
 	// that time later. If it is nil, all may. It is called with the Aggregator locked.
 	Expected func(binnacle.NodeID) bool
+	// Declared names the services that count as gateways. It is called with the Aggregator locked, and may be nil.
+	Declared dialect.Declared
 	// Observe gets what each export of a gateway adds to the count, and must keep no reference to it.
 	// It is called with the Aggregator locked, and may be nil.
 	Observe func(*tally.Export)
@@ -76,8 +79,10 @@ type Sender struct {
 	Version string
 	// Peer is the address that the last batch came from.
 	Peer string
-	// Gateway is true if the sender's metrics are those of a gateway. Only gateways
+	// Gateway is true if the sender is recognized or declared as one. Only gateways
 	// count toward the cluster, its endpoints and its backends.
-	Gateway  bool
+	Gateway bool
+	// Group is empty unless the gateway is declared.
+	Group    binnacle.Group
 	LastSeen time.Time
 }

@@ -121,6 +121,7 @@ func (a *Aggregator) Unmanaged() []Sender {
 	out := make([]Sender, len(senders))
 	for i, s := range senders {
 		out[i] = s.info
+		out[i].Group = s.group
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -17,6 +18,8 @@ type metric struct {
 	signal  tally.Signal
 	krakend bool // of krakend-otel: routes in gin's form, ports not to be trusted
 	factor  float64
+	// histogram is nil unless the metric is in the table of a product.
+	histogram *dialect.Histogram
 }
 
 // metricOf recognizes the duration histograms and counters of both dialects. krakend-otel
@@ -51,13 +54,10 @@ func metricOf(name, unit string) (metric, bool) {
 	return m, true
 }
 
-// krakendScope is the prefix of krakend-otel's scope names.
-const krakendScope = "io.krakend."
-
 // by adjusts m for the sending library. krakend-otel has the same quirks when it
 // uses the conventional metric names.
 func (m metric) by(scope string) metric {
-	m.krakend = m.krakend || strings.HasPrefix(scope, krakendScope)
+	m.krakend = m.krakend || dialect.OfScope(scope) == dialect.KrakenD
 	return m
 }
 
@@ -70,12 +70,13 @@ type place struct {
 	errorType string
 	reason    reason.Reason
 	method    string
+	histogram *dialect.Histogram // see metric
 	// of a server stream
 	route string
 	// of a client stream
 	address string
 	port    int
-	backend binnacle.BackendID // of address and port; empty without an address
+	backend binnacle.BackendID // of address and port, or the one to which a server stream's route leads
 	// endpoint is the gateway's route whose request called the backend, if the
 	// sender says so.
 	endpoint string
@@ -92,6 +93,9 @@ const maxAttribute = 256
 
 // placeOf reads a stream's attributes.
 func placeOf(m metric, attrs wire.PointAttrs) place {
+	if m.histogram != nil {
+		return productPlace(m, attrs)
+	}
 	p := place{
 		signal: m.signal, status: intAttr(attrs, "http.response.status_code", "http.status_code"), errorType: strAttr(attrs, "error.type"),
 		reason: reason.Reason(strAttr(attrs, reason.Attribute)), method: tally.Method(strAttr(attrs, "http.request.method", "http.method")),
@@ -161,11 +165,4 @@ func intAttr(attrs wire.PointAttrs, names ...string) int {
 		}
 	}
 	return 0
-}
-
-// isGateway reports whether an unmanaged sender speaks a gateway's dialect.
-// Others, such as an instrumented backend, must not count for the cluster:
-// each of its requests has been counted at the gateway.
-func isGateway(service, scope string, m metric) bool {
-	return m.by(scope).krakend || service == binnacle.ServiceGateway
 }

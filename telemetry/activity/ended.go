@@ -34,6 +34,7 @@ func (a *Aggregator) release(at time.Time) {
 				a.freeStreams(s, func(st *stream) bool { return slices.Contains(ended, st.process) })
 			}
 		}
+		a.freeRestarted(s, crowded)
 		maps.DeleteFunc(s.shared, func(id sharedID, _ *target) bool { return id.revision != s.revision })
 		if s.active(now) {
 			running[GroupRevision{s.group, s.revision}] = true

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
 // A gap is the part of a cumulative stream that lies in the hole of its delivery. The point after
@@ -63,7 +64,7 @@ func (in *ingest) closeHole(id binnacle.NodeID, d *delivery) {
 	}
 	slices.SortFunc(waiting, func(a, b *stream) int { return cmp.Compare(a.gap.head.t, b.gap.head.t) })
 	current := in.export
-	in.export = export{sender: s, delivery: d, origin: binnacle.Origin{Managed: s.managed, Node: id, Group: s.group}}
+	in.export = export{sender: s, dialect: dialect.Conventions, delivery: d, origin: binnacle.Origin{Managed: s.managed, Node: id, Group: s.group}}
 	for _, st := range waiting {
 		if p := cmp.Or(st.process, s.newest()); p != in.process || st.gap.revision != in.origin.Revision || !sameExport(in.cur.t, st.gap.head.t) {
 			in.finish()

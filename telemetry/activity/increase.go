@@ -115,7 +115,7 @@ func (in *ingest) advanced(st *stream, sum float64, zero uint64, inc *increase) 
 // stream, or nil if it must be looked up.
 func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) {
 	delta, known := m.Temporality == wire.Delta, true
-	if st == nil {
+	if st == nil || in.ofAnotherProcess(st, m) {
 		// A stream that changes its kind or temporality is another stream.
 		form := byte(0)
 		if in.cur.bounds == nil {
@@ -130,6 +130,7 @@ func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) 
 		if m.ScopeVersion != "" && !in.sender.managed {
 			hash = in.withVersion(hash, m.ScopeVersion, delta)
 		}
+		hash = in.withStart(hash, m)
 		if st = in.sender.streams[hash]; st == nil {
 			if !in.admitsStream() {
 				return

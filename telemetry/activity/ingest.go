@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -42,6 +43,7 @@ type ingest struct {
 type export struct {
 	origin   binnacle.Origin
 	sender   *sender
+	dialect  *dialect.Dialect
 	delivery *delivery // nil unless the sender is a gateway
 	process  *process
 	procID   string
@@ -60,7 +62,7 @@ func (a *Aggregator) WriteMetrics(ctx context.Context, o binnacle.Origin, m *wir
 		if service := strAttr(rm.Attrs, "service.name"); service != binnacle.ServiceManager {
 			a.refillOnce(context.WithoutCancel(ctx)) // an increase must know what the store has of it
 			a.mu.Lock()
-			a.in.export, a.in.wall = export{origin: o}, a.now().UnixNano()
+			a.in.export, a.in.wall = export{origin: o, dialect: dialectOf(rm)}, a.now().UnixNano()
 			a.in.resource(rm, service)
 			a.mu.Unlock()
 		}
@@ -106,13 +108,10 @@ func (in *ingest) resource(rm *wire.Resource, service string) {
 	for i := range rm.Metrics {
 		m := &rm.Metrics[i]
 		if how, ok := metricOf(m.Name, m.Unit); ok {
-			if !s.isGateway() && isGateway(service, m.Scope, how) {
-				s.info.Gateway = true
-				s.forgetTargets()
-			}
 			in.metric(how.by(m.Scope), m)
 		}
 	}
+	in.productHistograms(rm)
 	if s.managed && in.newest > in.began && points < len(s.streams) {
 		in.feedUnchanged()
 	}
@@ -139,6 +138,7 @@ func (in *ingest) survey(rm *wire.Resource) (n int, at int64, found bool) {
 	for i := range rm.Metrics {
 		m := &rm.Metrics[i]
 		_, read := metricOf(m.Name, m.Unit)
+		read = read || in.ofProduct(m)
 		if len(m.Points) > 0 && (at == 0 || read && n == 0) {
 			in.times(0, m.Points[0].Time)
 			at = in.cur.t
@@ -184,10 +184,7 @@ func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
 		s = &sender{id: id, managed: o.Managed, processes: map[string]*process{}, streams: map[uint64]*stream{}}
 		in.senders[id] = s
 	}
-	if s.group != o.Group || s.shared == nil {
-		s.group = o.Group
-		s.forgetTargets()
-	}
+	in.assignRole(s, service)
 	s.info.LastSeen = time.Unix(0, in.wall).UTC()
 	if !s.managed {
 		s.info.ID, s.info.Service, s.info.Version = id, service, strAttr(attrs, "service.version")

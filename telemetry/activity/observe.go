@@ -35,7 +35,9 @@ func (in *ingest) observe(p *place, inc *increase, as timing) {
 	if p.signal == tally.Calls {
 		list = &o.Calls
 	}
-	*list = append(*list, tally.Timed{Count: tally.Count{Key: p.key(), N: float64(inc.count)}, Latency: o.buckets[first:]})
+	key := p.key()
+	key.Backend = p.backend
+	*list = append(*list, tally.Timed{Count: tally.Count{Key: key, N: float64(inc.count)}, Latency: o.buckets[first:]})
 }
 
 // publish hands over the export of time at. One that is late covers no time, and has no requests.

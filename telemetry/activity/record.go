@@ -28,6 +28,9 @@ func (in *ingest) markFed(st *stream) {
 // increase counts the requests between from and in.cur.t. If from is 0, they count only toward
 // totals. known is the time of the point that they were subtracted from.
 func (in *ingest) increase(st *stream, inc *increase, from, known int64) {
+	if inc = in.uncounted(st.place, inc); inc == nil {
+		return
+	}
 	st.count(inc.count)
 	if from == 0 {
 		in.observed.late = true

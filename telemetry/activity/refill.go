@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
 // refiller turns the stored samples of one roll-up metric back into increases.
@@ -191,7 +192,10 @@ func (id rollupID) keys() []keyID {
 	case rollupNode, rollupNodeIrregular:
 		return []keyID{{kind: kindNode, node: id.node}}
 	case rollupEndpoint, rollupEndpointIrregular:
-		keys := []keyID{{kind: kindCluster}, {kind: kindGroup, group: id.group}, {kind: kindEndpoint, group: id.group, method: id.method, route: id.route}}
+		keys := []keyID{{kind: kindGroup, group: id.group}, {kind: kindEndpoint, group: id.group, method: id.method, route: id.route}}
+		if !dialect.IsProxy(id.group) {
+			keys = append(keys, keyID{kind: kindCluster})
+		}
 		if id.managed {
 			keys = append(keys, keyID{kind: kindRevision, group: id.group, revision: id.revision})
 		}

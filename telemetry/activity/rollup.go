@@ -67,7 +67,7 @@ const labelLate = "late"
 type rollupID struct {
 	kind    rollupKind
 	outcome binnacle.Outcome
-	// managed series have a revision; the others have neither that nor a group, but for
+	// managed series have a revision; the others have none, and a group only if they are declared, but for
 	// rollupNodeEven and rollupNodeBackendEven, which have a group alone.
 	managed  bool
 	group    binnacle.Group

@@ -25,6 +25,7 @@ type sender struct {
 	processes map[string]*process
 	streams   map[uint64]*stream
 	shared    map[sharedID]*target
+	routed    map[response]uint64 // see uncounted
 
 	pairsRefused bool // see admitPair
 }

@@ -2,6 +2,7 @@ package activity
 
 import (
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -49,6 +50,10 @@ type sharedID struct {
 // setTargets sets what a stream adds to under the revision of the current batch.
 func (in *ingest) setTargets(st *stream) {
 	st.revision = in.origin.Revision
+	if !in.counted(st.place) {
+		st.shared, st.target = nil, &in.noTarget
+		return
+	}
 	switch st.place.signal {
 	case tally.Responses:
 		st.shared, st.target = in.shared(st.place.outcome), in.placeTarget(st.place)
@@ -70,6 +75,7 @@ func (in *ingest) placeTarget(p *place) *target {
 	switch {
 	case !id.gateway:
 	case p.signal == tally.Responses:
+		in.endpoints.add(p.backend, p.route)
 		b.key(keyID{kind: kindEndpoint, group: base.group, method: p.method, route: p.route})
 		base.method, base.route = p.method, p.route
 		b.rollup(rollupEndpoint, base)
@@ -118,8 +124,9 @@ func (in *ingest) shared(o binnacle.Outcome) *target {
 	node.managed, node.revision = false, 0
 	b.rollup(rollupNodeEven, node)
 	if s.isGateway() {
-		b.t.cluster = true
-		b.key(keyID{kind: kindCluster})
+		if b.t.cluster = !dialect.IsProxy(base.group); b.t.cluster {
+			b.key(keyID{kind: kindCluster})
+		}
 		b.key(keyID{kind: kindGroup, group: base.group})
 		if s.managed {
 			b.key(keyID{kind: kindRevision, group: base.group, revision: base.revision})
@@ -133,7 +140,7 @@ func (in *ingest) shared(o binnacle.Outcome) *target {
 // baseID returns the part of a roll-up's ID that follows from the current batch's sender.
 func (in *ingest) baseID(o binnacle.Outcome) rollupID {
 	if !in.sender.managed {
-		return rollupID{outcome: o}
+		return rollupID{outcome: o, group: in.sender.group}
 	}
 	return rollupID{outcome: o, managed: true, group: in.sender.group, revision: in.origin.Revision}
 }

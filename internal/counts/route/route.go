@@ -5,9 +5,10 @@ package route
 import "strings"
 
 // Template returns a reported route in KrakenD's form: ":id" and "*rest" become "{id}" and
-// "{rest}". It returns "" for anything but a path, such as "404 Not Found".
+// "{rest}". It returns "" for a text such as "404 Not Found", which is neither a path nor the
+// name of a router, as orders@file is.
 func Template(reported string) string {
-	if !strings.HasPrefix(reported, "/") {
+	if !strings.HasPrefix(reported, "/") && !strings.Contains(reported, "@") {
 		return ""
 	}
 	if !strings.Contains(reported, "/:") && !strings.Contains(reported, "/*") {

@@ -16,7 +16,8 @@ type Export struct {
 	// Since and Until are the times of the process's previous export and of this one.
 	Since, Until time.Time
 	// Responses has all requests by method, route, outcome and status. Calls has all calls by
-	// route, backend, outcome and status. A key may repeat.
+	// route, backend, outcome and status. A key may repeat. A response has a backend if its
+	// gateway reports where routes lead, instead of the routes of its calls.
 	Responses, Calls []Timed
 	// Irregular and FailedCalls are Report.Irregular and Report.Suspects.
 	Irregular, FailedCalls []Count

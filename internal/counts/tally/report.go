@@ -104,7 +104,7 @@ func (r *Report) Explain(sent Signals, calls func(binnacle.BackendID, string) bo
 			r.Irregular = append(r.Irregular, c)
 		}
 		if c.Reason, c.Derived = reason.OfResponse(c.Status, c.ErrorType, c.Route != ""), true; derive && c.Reason != "" {
-			c.Reason = cmp.Or(r.likeliestCause(c), c.Reason)
+			c.Reason = cmp.Or(r.likeliestCause(c, calls), c.Reason)
 			r.blame(c, calls)
 		}
 	}
@@ -199,8 +199,14 @@ func (r *Report) callsOf(route string) []Count {
 
 // likeliestCause returns the most frequent reason among the failed calls that can have caused
 // the status of f, or "".
-func (r *Report) likeliestCause(f Count) (best reason.Reason) {
-	calls, most := r.callsOf(f.Route), 0.0
+func (r *Report) likeliestCause(f Count, called func(binnacle.BackendID, string) bool) (best reason.Reason) {
+	r.suspects = append(r.suspects[:0], r.callsOf(f.Route)...)
+	for _, c := range r.unrouted {
+		if called(c.Backend, f.Route) {
+			r.suspects = append(r.suspects, c)
+		}
+	}
+	calls, most := r.suspects, 0.0
 	for _, c := range calls {
 		n := 0.0
 		for _, same := range calls {

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 )
@@ -98,6 +99,8 @@ func Method(s string) string {
 func (r *reading) selector(calls bool, metric string, matchers ...string) string {
 	if r.Group != "" {
 		matchers = append(matchers, equal(binnacle.LabelGroup, string(r.Group)))
+	} else if r.By == 0 && r.Nodes == nil && r.Route == "" && !r.Calls { // the total of the cluster
+		matchers = append(matchers, dialect.NoProxies)
 	}
 	if r.Revision != nil && !slices.Contains(withoutRevision, metric) {
 		matchers = append(matchers, equal(binnacle.LabelRevision, r.Revision.String()))

@@ -199,6 +199,9 @@ func (s *splitter) addResponse(c *tally.Timed) {
 		return
 	}
 	e := s.of(c.Method, c.Route)
+	if e.endpoint != nil && c.Backend != "" {
+		s.called(e.endpoint.route, c.Backend)
+	}
 	if e.good += c.N; e.endpoint == nil || c.Outcome != binnacle.OK {
 		return
 	}
