@@ -104,6 +104,8 @@ type Manager struct {
 	watched     watched
 	self        *selfTelemetry
 	diagnostics *diagnostics.Service
+	quotas      *quotas.Desk
+	shares      *shares.Service
 	credentials *credentiallists.Lists
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
@@ -318,11 +320,11 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 
 	m.diagnostics = diagnostics.New(m.group)
-	desk := new(quotas.Desk)
-	limitShares := shares.New(shares.Options{Nodes: m.registry.AliveInGroup, Demand: m.activity.Demand, Managers: m.group})
+	m.quotas = new(quotas.Desk)
+	m.shares = shares.New(shares.Options{Nodes: m.registry.AliveInGroup, Demand: m.activity.Demand, Managers: m.group})
 	m.nodeAPI = nodeapi.New(nodeapi.Options{
 		Authority: m.authority, Registry: m.registry, Keeper: m.keeper, Rollout: m.rollout, Receiver: m.receiver, Usage: m.replication.WriteUsage, Sparse: m.takesSparse, Audit: m.audit, Refusals: m.refusals,
-		Diagnostics: m.diagnostics.Add, Shares: limitShares, Quotas: desk, Credentials: m.credentials.Page, TakeBack: m.takeBackCredentials, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return uint64(readMemory().inUse()) }, Log: m.log, Metrics: m.set,
+		Diagnostics: m.diagnostics.Add, Shares: m.shares, Quotas: m.quotas, Credentials: m.credentials.Page, TakeBack: m.takeBackCredentials, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return uint64(readMemory().inUse()) }, Log: m.log, Metrics: m.set,
 	})
 
 	if err := m.openAlerts(); err != nil {
@@ -358,16 +360,17 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Dir: o.DataDir, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
-		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication, Diagnostics: m.diagnostics, Shares: limitShares, Quotas: desk, Credentials: m.credentials,
+		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
-		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles, Consumers: m.consumers, Objectives: m.objectives,
-		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Restored: m.restored, Flags: o.Flags,
+		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles,
+		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
 		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
 		StrictTransport: o.TLSCert != "", Log: m.log,
 	})
+	m.operatorAPI.Add(m.features()...)
 	m.handler = m.operatorAPI.Handler()
 
 	// Listeners last.

@@ -2,17 +2,15 @@ package manager
 
 import (
 	"flag"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/describe"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/web"
 )
 
-var update = flag.Bool("update", false, "rewrite the files that are generated from the route table")
+var update = flag.Bool("update", false, "rewrite the files that are generated from the routes")
 
 const apiIntroduction = `# The operator API
 
@@ -31,19 +29,15 @@ Go programs can use the package [~api~](../../api/example_test.go), which has no
 `
 
 // TestAPIReference keeps the OpenAPI description, the page's types and the manual's list of calls
-// equal to the route table and package api.
+// equal to the routes and package api.
 func TestAPIReference(t *testing.T) {
-	pageFiles := slices.Concat(web.Open(), web.Pages(), []string{"/assets/"})
-	var routes []describe.Route
-	for _, rt := range startTest(t, nil).operatorAPI.Routes() {
-		if path, ok := strings.CutPrefix(rt.Pattern, "GET "); ok && slices.Contains(pageFiles, path) {
-			continue
+	var routes []spec.Operation
+	for _, f := range startTest(t, nil).operatorAPI.Features() {
+		for _, rt := range f.Routes {
+			if !rt.Page {
+				routes = append(routes, rt.Operation())
+			}
 		}
-		route := describe.Route{Pattern: rt.Pattern, Right: rt.Right}
-		if rt.Role != access.Nobody {
-			route.Role = rt.Role.String()
-		}
-		routes = append(routes, route)
 	}
 	d, err := describe.New("..", routes)
 	if err != nil {

@@ -2,9 +2,12 @@ package operatorapi
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,16 +16,18 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -35,7 +40,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
-// Options of New. All but SSO are needed.
+// Options of New. All are needed unless their comment says otherwise. They do not grow with
+// the features: see API.Add.
 type Options struct {
 	Store    *state.Store
 	Events   *events.Log
@@ -52,19 +58,19 @@ type Options struct {
 	Notifier *notify.Notifier
 	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
 	Telemetry rollout.Telemetry
-	// Diagnostics has the log lines and top clients of nodes.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Diagnostics *diagnostics.Service
-	// Consumers has the count by consumer.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Consumers *consumers.Store
-	// Objectives has the error budgets.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Objectives *objectives.Service
-	// Shares has each node's part of its group's rate limits.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Shares *shares.Service
-	// Quotas has nodes read and reset quotas.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Quotas *quotas.Desk
-	// Credentials has the revoked tokens and the API keys of all groups.
+	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Credentials *credentiallists.Lists
-	// Silences has the silences and acknowledgements; nil leaves their routes out.
+	// Silences has the silences and acknowledgements; nil means that there are none.
 	Silences *silences.Store
 	// Firing returns the alerts that fire.
 	Firing func() []api.Alert
@@ -96,7 +102,7 @@ type Options struct {
 	Cluster binnacle.ClusterID
 	Name    string
 	Started time.Time
-	// Restored is set on the first start after a restore.
+	// Deprecated: It is not used. Only the routes of Credentials needed it.
 	Restored bool
 	// Flags is what GET /v1/settings shows.
 	Flags map[string]string
@@ -124,25 +130,44 @@ type Options struct {
 	Log *slog.Logger
 }
 
+// Incidents finds incidents in the traffic and keeps the history of all.
+type Incidents interface {
+	// Current returns the incidents of the traffic that last or have just ended.
+	Current() []api.Incident
+	// List returns the incidents that overlap a range of time, whose ends may be zero.
+	List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
+}
+
+// History has the incidents by their ids.
+type History interface {
+	Get(id string) (api.Incident, bool)
+	Detail(ctx context.Context, id string) (api.IncidentDetail, error)
+	Append(ctx context.Context, id string, e api.TimelineEntry) error
+}
+
+// ClusterKey rotates the cluster key. Changes run at the leader.
+type ClusterKey interface {
+	Status() api.ClusterKey
+	// Rotated reports whether a rotation was ever started.
+	Rotated() bool
+	Rotate(ctx context.Context, actor string, force bool) error
+	EndOld(ctx context.Context, actor string, force bool) error
+}
+
 // API is the operator API of one manager. It is safe for concurrent use.
 type API struct {
 	Options
-	hub      *hub
-	diffs    parentDiffs
+	features []feature.Feature
+	overview overview.API
 	cross    *http.CrossOriginProtection
+	failures *login.Failures
 	stopping chan struct{} // closed when open streams are to end
-	failed   failedLogins
-	people   *people
-	logins   commandLogins
-	reads    chan struct{} // holds a token for each running search of traffic or requests
-	exports  chan struct{} // likewise for exports of usage
-	recent   tally.Recent
+	searches chan struct{} // see feature.Call
 }
 
 // New returns the operator API over the parts of a manager.
 func New(o Options) *API {
-	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{})}
-	a.reads, a.exports = make(chan struct{}, maxReads), make(chan struct{}, maxExports)
+	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{}), searches: make(chan struct{}, feature.MaxSearches)}
 	if a.Telemetry == nil {
 		a.Telemetry = o.Metrics
 	}
@@ -152,18 +177,49 @@ func New(o Options) *API {
 	if a.TraceStore == nil {
 		a.TraceStore = o.Traces.Reader()
 	}
-	a.hub = newHub(a.overview)
-	a.people = &people{provider: o.SSO, access: o.Access, leads: o.Store.Leads, log: o.Log, unsaved: map[string]sso.Person{}}
+	a.failures = &login.Failures{Record: a.record}
+	a.addCore()
 	return a
 }
 
-// Run makes the overviews that viewers of the page get, and ends logins with the
-// identity provider's sessions, until ctx ends.
+// Add adds features. It is meant for package manager, which calls it before any other method.
+func (a *API) Add(features ...feature.Feature) { a.features = append(a.features, features...) }
+
+// Features returns all features, with the declarations of their routes.
+func (a *API) Features() []feature.Feature { return slices.Clone(a.features) }
+
+// Run runs the loops of all features, until ctx ends or one of them fails.
 func (a *API) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { a.people.run(ctx) })
-	return a.hub.run(ctx)
+	errs := make([]error, len(a.features))
+	for i, f := range a.features {
+		if f.Run == nil {
+			continue
+		}
+		wg.Go(func() {
+			if err := f.Run(ctx); err != nil && ctx.Err() == nil {
+				errs[i] = fmt.Errorf("%s: %w", f.Name, err)
+				cancel()
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// Attention returns what needs attention now, as GET /v1/cluster lists it.
+func (a *API) Attention(ctx context.Context) []api.Trouble { return a.overview.Attention(ctx) }
+
+// troubles asks each feature what needs attention.
+func (a *API) troubles(nodes []api.Node) (all []api.Trouble) {
+	for _, f := range a.features {
+		if f.Attention != nil {
+			all = append(all, f.Attention(nodes)...)
+		}
+	}
+	return all
 }
 
 // StopStreams ends the event streams, which would last for as long as their

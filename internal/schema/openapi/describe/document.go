@@ -1,5 +1,5 @@
 // Package describe generates the OpenAPI description of the operator API, and from it the page's
-// TypeScript types. Its sources are the manager's route table, the list in operations.go, and
+// TypeScript types. Its sources are the routes that the manager's features declare, and
 // the types of package api with their doc comments. It reads Go source files, so only tests
 // use it.
 package describe
@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -18,48 +17,51 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 )
 
-// Route is a line of the manager's route table.
-type Route struct {
-	Pattern string // as for http.ServeMux, with a method
-	Role    string // empty if the route is open to all
-	Right   string // allows the call without the role
+// tag is a section of the reference.
+type tag struct {
+	Name        string `json:"name"`
+	Description string `json:"description"`
+}
+
+var tags = []tag{
+	{"cluster", "The cluster"}, {"nodes", "Nodes"}, {"traffic", "Traffic"}, {"revisions", "Revisions and previews"}, {"edits", "Edits"},
+	{"rollouts", "Rollouts"}, {"credentials", "Revoked JWTs and API keys"}, {"events", "Events, alerts and the audit log"},
+	{"access", "Tokens and logins"}, {"managers", "Managers"}, {"license", "The license"}, {"integrations", "Integrations"},
 }
 
 // Description is the description of the operator API.
 type Description struct {
-	routes  []Route
+	routes  []spec.Operation
 	schemas *schemas
 	paths   map[string]map[string]any
 }
 
 // New describes routes. root is the folder of the module's source. The error lists everything
 // that lacks a description.
-func New(root string, routes []Route) (*Description, error) {
+func New(root string, routes []spec.Operation) (*Description, error) {
 	source, err := readSource(root)
 	if err != nil {
 		return nil, err
 	}
 	d := &Description{routes: routes, schemas: &schemas{source: source, named: map[string]*schema{}}, paths: map[string]map[string]any{}}
 	var errs []error
-	unused, ids := maps.Clone(operations), map[string]bool{}
-	for _, rt := range routes {
-		op := operations[rt.Pattern]
-		delete(unused, rt.Pattern)
-		if op.id == "" || op.tag == "" || op.summary == "" || op.command == "" || op.responses == nil {
-			errs = append(errs, fmt.Errorf("%s is not described: in internal/schema/openapi/describe/operations.go, give it an id, a tag, a summary, "+
-				"a command, its parameters, body and responses; then run make reference", rt.Pattern))
+	ids := map[string]bool{}
+	for _, op := range routes {
+		if op.ID == "" || op.Summary == "" || op.Command == "" || op.Responses == nil {
+			errs = append(errs, fmt.Errorf("%s is not described: give it an ID, a summary, a command and responses; then run make reference", op.Pattern))
 			continue
 		}
-		if ids[op.id] {
-			errs = append(errs, fmt.Errorf("%s: another operation also has the id %s", rt.Pattern, op.id))
+		if !slices.ContainsFunc(tags, func(t tag) bool { return t.Name == op.Tag }) {
+			errs = append(errs, fmt.Errorf("%s has the tag %q: want one of %v", op.Pattern, op.Tag, tags))
 		}
-		ids[op.id] = true
-		errs = append(errs, d.add(rt, op))
-	}
-	for pattern := range unused {
-		errs = append(errs, fmt.Errorf("operations.go describes %s, which is not in the route table", pattern))
+		if ids[op.ID] {
+			errs = append(errs, fmt.Errorf("%s: another operation also has the id %s", op.Pattern, op.ID))
+		}
+		ids[op.ID] = true
+		errs = append(errs, d.add(op))
 	}
 	d.schemas.of(api.Problem{})
 	return d, errors.Join(append(errs, d.schemas.errs...)...)
@@ -78,7 +80,7 @@ the operator's calls on that group. Callers from loopback without a token are vi
 func (d *Description) JSON() ([]byte, error) {
 	responses := map[string]any{}
 	for status, text := range problems {
-		responses[problemName(status)] = map[string]any{"description": text, "content": d.content(content{api.ProblemType: api.Problem{}})}
+		responses[problemName(status)] = map[string]any{"description": text, "content": d.content(spec.Content{api.ProblemType: api.Problem{}})}
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -101,44 +103,47 @@ func (d *Description) JSON() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-var wildcard = regexp.MustCompile(`(\w+/)?\{(\w+)\}`)
+var wildcard = regexp.MustCompile(`\{\w+\}`)
 
-func (d *Description) add(rt Route, op operation) error {
-	method, path, _ := strings.Cut(rt.Pattern, " ")
+func (d *Description) add(op spec.Operation) error {
+	method, path, _ := strings.Cut(op.Pattern, " ")
 	if path = strings.Replace(path, "...}", "}", 1); strings.HasSuffix(path, "/") {
 		path += "{path}"
 	}
-	var params []param
-	for _, m := range wildcard.FindAllStringSubmatch(path, -1) {
-		p, ok := pathParams[m[0]]
-		if !ok {
-			return fmt.Errorf("%s: describe %s in pathParams of internal/schema/openapi/describe/parameters.go", rt.Pattern, m[0])
+	var params, others []spec.Param // the wildcards come first
+	var described []string
+	for _, p := range op.Params {
+		if p.In == "path" {
+			params, described = append(params, p), append(described, "{"+p.Name+"}")
+		} else {
+			others = append(others, p)
 		}
-		p.Name, p.In, p.Required = m[2], "path", true
-		params = append(params, p)
 	}
-	out := object[any]{{"operationId", op.id}, {"tags", []string{op.tag}}, {"summary", op.summary}}
+	if want := wildcard.FindAllString(path, -1); !slices.Equal(described, want) {
+		return fmt.Errorf("%s: its Target and Params describe the wildcards %v; want %v", op.Pattern, described, want)
+	}
+	out := object[any]{{"operationId", op.ID}, {"tags", []string{op.Tag}}, {"summary", op.Summary}}
 	details, security := "Open to all.", []map[string][]string{}
-	if rt.Role != "" {
-		details, security = "Needs the role "+rt.Role+".", []map[string][]string{{"token": {rt.Role}}, {"session": {rt.Role}}}
-		if rt.Right != "" {
-			details = fmt.Sprintf("Needs the role %s or the right `%s`.", rt.Role, rt.Right)
-			security = append(security, map[string][]string{"token": {rt.Right}})
+	if op.Role != "" {
+		details, security = "Needs the role "+op.Role+".", []map[string][]string{{"token": {op.Role}}, {"session": {op.Role}}}
+		if op.Right != "" {
+			details = fmt.Sprintf("Needs the role %s or the right `%s`.", op.Role, op.Right)
+			security = append(security, map[string][]string{"token": {op.Right}})
 		}
 	}
-	out = append(out, member[any]{"description", strings.TrimSpace(op.details + "\n\n" + details)}, member[any]{"security", security})
-	if all := append(params, op.params...); all != nil {
+	out = append(out, member[any]{"description", strings.TrimSpace(op.Details + "\n\n" + details)}, member[any]{"security", security})
+	if all := append(params, others...); all != nil {
 		out = append(out, member[any]{"parameters", all})
 	}
-	if op.body != nil {
-		out = append(out, member[any]{"requestBody", map[string]any{"required": true, "content": d.content(op.body)}})
+	if op.Body != nil {
+		out = append(out, member[any]{"requestBody", map[string]any{"required": true, "content": d.content(op.Body)}})
 	}
 	responses := map[string]any{"default": problemRef(0)}
-	for _, status := range errorsOf(rt, op, params != nil) {
+	for _, status := range errorsOf(op, params != nil) {
 		responses[strconv.Itoa(status)] = problemRef(status)
 	}
-	for _, r := range op.responses {
-		responses[strconv.Itoa(r.status)] = d.response(r)
+	for _, r := range op.Responses {
+		responses[strconv.Itoa(r.Status)] = d.response(r)
 	}
 	if d.paths[path] == nil {
 		d.paths[path] = map[string]any{}
@@ -149,16 +154,16 @@ func (d *Description) add(rt Route, op operation) error {
 
 // errorsOf returns the statuses of an operation's errors: those that it lists, and those that
 // follow from its route.
-func errorsOf(rt Route, op operation, hasPathParams bool) []int {
-	statuses, reads := slices.Clone(op.errors), strings.HasPrefix(rt.Pattern, "GET ")
+func errorsOf(op spec.Operation, hasPathParams bool) []int {
+	statuses, reads := slices.Clone(op.Errors), strings.HasPrefix(op.Pattern, "GET ")
 	for status, applies := range map[int]bool{
-		http.StatusBadRequest:            hasPathParams || op.params != nil || op.body != nil,
-		http.StatusUnauthorized:          rt.Role != "",
-		http.StatusForbidden:             rt.Role != "" || !reads,
+		http.StatusBadRequest:            op.Params != nil || op.Body != nil,
+		http.StatusUnauthorized:          op.Role != "",
+		http.StatusForbidden:             op.Role != "" || !reads,
 		http.StatusNotFound:              hasPathParams,
-		http.StatusConflict:              rt.Role != "" && !reads,
-		http.StatusUnprocessableEntity:   rt.Role != "" && !reads,
-		http.StatusRequestEntityTooLarge: op.body != nil,
+		http.StatusConflict:              op.Role != "" && !reads,
+		http.StatusUnprocessableEntity:   op.Role != "" && !reads,
+		http.StatusRequestEntityTooLarge: op.Body != nil,
 	} {
 		if applies {
 			statuses = append(statuses, status)
@@ -194,18 +199,18 @@ func problemRef(status int) any {
 	return map[string]string{"$ref": "#/components/responses/" + problemName(status)}
 }
 
-func (d *Description) response(r response) any {
-	out := map[string]any{"description": r.text}
-	if r.content != nil {
-		out["content"] = d.content(r.content)
+func (d *Description) response(r spec.Response) any {
+	out := map[string]any{"description": r.Text}
+	if r.Content != nil {
+		out["content"] = d.content(r.Content)
 	}
-	if r.etag {
-		out["headers"] = map[string]any{"ETag": map[string]any{"description": "Send it as If-Match with an edit.", "schema": text}}
+	if r.ETag {
+		out["headers"] = map[string]any{"ETag": map[string]any{"description": "Send it as If-Match with an edit.", "schema": spec.Text}}
 	}
 	return out
 }
 
-func (d *Description) content(c content) any {
+func (d *Description) content(c spec.Content) any {
 	out := map[string]any{}
 	for mediaType, v := range c {
 		out[mediaType] = map[string]any{"schema": d.schemas.of(v)}

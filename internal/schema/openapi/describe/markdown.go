@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 )
 
 // Markdown returns a table of the operations for each tag.
@@ -11,24 +13,25 @@ func (d *Description) Markdown() string {
 	var b strings.Builder
 	for _, tag := range tags {
 		fmt.Fprintf(&b, "\n## %s\n\n| call | role | what it does | parameters | command |\n|---|---|---|---|---|\n", tag.Description)
-		for _, rt := range d.routes {
-			op := operations[rt.Pattern]
-			if op.tag != tag.Name {
+		for _, op := range d.routes {
+			if op.Tag != tag.Name {
 				continue
 			}
-			role := cmp.Or(rt.Role, "open")
-			if rt.Right != "" {
-				role += " or `" + rt.Right + "`"
+			role := cmp.Or(op.Role, "open")
+			if op.Right != "" {
+				role += " or `" + op.Right + "`"
 			}
 			var params []string
-			for _, p := range op.params {
-				params = append(params, "`"+p.Name+"`")
+			for _, p := range op.Params {
+				if p.In != "path" {
+					params = append(params, "`"+p.Name+"`")
+				}
 			}
-			command := op.command
-			if command != noCommand {
+			command := op.Command
+			if command != spec.NoCommand {
 				command = "`binnacle " + command + "`"
 			}
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", rt.Pattern, role, op.summary, strings.Join(params, ", "), command)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", op.Pattern, role, op.Summary, strings.Join(params, ", "), command)
 		}
 	}
 	return b.String()

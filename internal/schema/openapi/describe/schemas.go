@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 )
 
 // schema is the part of JSON Schema that the API needs. The zero value allows anything.
@@ -18,9 +20,6 @@ type schema struct {
 	Type        any             `json:"type,omitempty"` // a name, or a name and "null"
 	Format      string          `json:"format,omitempty"`
 	Enum        []any           `json:"enum,omitempty"`
-	Default     any             `json:"default,omitempty"`
-	Minimum     any             `json:"minimum,omitempty"`
-	Maximum     any             `json:"maximum,omitempty"`
 	OneOf       []*schema       `json:"oneOf,omitempty"`
 	Items       *schema         `json:"items,omitempty"`
 	Required    []string        `json:"required,omitempty"`
@@ -53,9 +52,9 @@ type schemas struct {
 	errs   []error
 }
 
-// of returns the schema of v's type. A *schema stands for itself.
-func (s *schemas) of(v any) *schema {
-	if given, ok := v.(*schema); ok {
+// of returns the schema of v's type. A *spec.Schema stands for itself.
+func (s *schemas) of(v any) any {
+	if given, ok := v.(*spec.Schema); ok {
 		return given
 	}
 	return s.ofType(reflect.TypeOf(v))

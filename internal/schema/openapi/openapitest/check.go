@@ -86,7 +86,7 @@ func check(r *http.Request, status int, contentType string, body []byte) error {
 	}
 	if err := d.checkResponse(op, r, status, contentType, body); err != nil {
 		return fmt.Errorf("%s with status %d does not match the OpenAPI description: %w\n"+
-			"If the manager is right, update internal/schema/openapi/describe/operations.go and run make reference", pattern, status, err)
+			"If the manager is right, update the declaration of the route and run make reference", pattern, status, err)
 	}
 	return nil
 }

@@ -1,0 +1,26 @@
+package manager
+
+import (
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/quotas"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+)
+
+// features lists the features besides the core of package operatorapi. A new feature is one
+// more row. All parts of the manager are open when this is called.
+func (m *Manager) features() []feature.Feature {
+	return []feature.Feature{
+		consumers.API{Consumers: m.consumers, Store: m.store, Log: m.log}.Feature(),
+		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
+		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
+		objectives.API{Objectives: m.objectives}.Feature(),
+		quotas.API{Quotas: m.quotas}.Feature(),
+		shares.API{Shares: m.shares}.Feature(),
+		silences.API{Silences: m.silences, History: m.incidents}.Feature(),
+	}
+}

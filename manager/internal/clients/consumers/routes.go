@@ -1,0 +1,157 @@
+package consumers
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// API serves the usage of consumers.
+type API struct {
+	Consumers *Store
+	Store     *state.Store // has the erasures
+	Log       *slog.Logger
+
+	exports chan struct{} // holds a token for each running export
+}
+
+var usageParams = []spec.Param{
+	spec.Query("by", spec.Text, "What tells rows apart: total, or a list of consumer (the default), group, endpoint, node and revision, separated by commas."),
+	spec.Query("step", spec.Text, "A duration such as 5m or 1d, which also tells rows apart by time."),
+	spec.Query("consumer", spec.Text, "The name of a consumer."), feature.SinceParam, feature.UntilParam, feature.GroupParam, feature.NodeParam, feature.MethodParam, feature.RouteParam,
+}
+
+// Feature declares the routes and the loop.
+func (a API) Feature() feature.Feature {
+	a.exports = make(chan struct{}, maxExports)
+	loop := func(ctx context.Context) error { return a.Consumers.Run(ctx, a.Store) }
+	return feature.Feature{Name: "consumers", Run: loop, Routes: []feature.Route{{
+		Pattern: "GET /v1/consumers", Role: access.Operator, Right: access.RightConsumersRead, Scope: feature.AnyGroup,
+		ID: "listConsumers", Tag: "traffic", Summary: "Get the usage of consumers for a time range", Command: "consumers",
+		Details: "The default range is the last 24 hours.",
+		Params: slices.Concat(usageParams, []spec.Param{
+			spec.Query("show", spec.OneOf("all", "failing", "new", "quiet"), "Selects the rows with failures, of new consumers, or with requests only in the seven days before."),
+			spec.Query("search", spec.Text, "Selects the consumers whose name contains this."), spec.Limit(100, 30000),
+		}),
+		Handler: feature.OK(a.listConsumers),
+	}, {
+		Pattern: "GET /v1/consumers/export", Role: access.Operator, Right: access.RightConsumersRead, Scope: feature.AnyGroup,
+		ID: "exportConsumers", Tag: "traffic", Summary: "Download all usage of consumers for a time range", Command: "consumers --export csv",
+		Params:  slices.Concat(usageParams, []spec.Param{spec.Query("format", spec.OneOf("json", "csv"), "The default is json.")}),
+		Handler: feature.Handler{Serve: a.exportConsumers, Responses: []spec.Response{{Status: 200, Text: "Success.", Content: spec.Content{"application/json": api.ConsumerExport{}, "text/csv": spec.Text}}}},
+	}, {
+		Pattern: "POST /v1/consumers/erase", Role: access.Admin,
+		ID: "eraseConsumer", Tag: "traffic", Summary: "Erase the name of a consumer", Command: "consumers NAME --erase",
+		Details: "Its requests so far then count as others.",
+		Handler: feature.DoneWith(a.eraseConsumer),
+	}}}
+}
+
+const (
+	// maxExports bounds the exports of usage that run at once, and exportTimeout one of them.
+	maxExports    = 2
+	exportTimeout = 15 * time.Minute
+)
+
+// consumerQueryOf returns a query, and the groups that the caller may see. Nil stands for all.
+func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Group, err error) {
+	get, p := r.URL.Query().Get, feature.Caller(r.Context())
+	q = api.ConsumerQuery{
+		By: get("by"), Consumer: get("consumer"), Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")),
+		Method: strings.ToUpper(get("method")), Route: get("route"),
+	}
+	if !feature.SeesConsumers(p) {
+		if groups = p.Groups(); q.Group != "" && !p.Operates(q.Group) { // not empty, or the route would have refused the call
+			return q, nil, feature.ConsumersForbidden(p, q.Group)
+		}
+	}
+	if step := get("step"); step != "" {
+		var ok bool
+		if q.Step, ok = timerange.Duration(step); !ok || q.Step <= 0 {
+			return q, nil, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 5m, 1h or 1d", step)
+		}
+	}
+	if q.Since, q.Until, err = feature.Range(r, 24*time.Hour); get("until") == "" {
+		q.Until = time.Time{}
+	}
+	return q, groups, err
+}
+
+func (a API) listConsumers(r *http.Request) (api.ConsumerList, error) {
+	q, groups, err := consumerQueryOf(r)
+	if err != nil {
+		return api.ConsumerList{}, err
+	}
+	q.Show, q.Search = r.URL.Query().Get("show"), r.URL.Query().Get("search")
+	if q.Limit, err = httpkit.QueryInt(r, "limit", DefaultLimit, 1, MaxLimit); err != nil {
+		return api.ConsumerList{}, err
+	}
+	list, err := feature.Search(r, func(ctx context.Context) (api.ConsumerList, error) { return a.Consumers.List(ctx, q, groups) })
+	if err != nil {
+		return api.ConsumerList{}, feature.SearchProblem(err, tally.ErrUsageQuery)
+	}
+	return list, nil
+}
+
+// exportConsumers sends all rows of a query while it reads them.
+func (a API) exportConsumers(w http.ResponseWriter, r *http.Request) error {
+	q, groups, err := consumerQueryOf(r)
+	if err != nil {
+		return err
+	}
+	export, err := a.Consumers.Export(q, groups)
+	if err != nil {
+		return feature.SearchProblem(err, tally.ErrUsageQuery)
+	}
+	write, mediaType, format := export.WriteJSON, "application/json", cmp.Or(r.URL.Query().Get("format"), "json")
+	if format == "csv" {
+		write, mediaType = export.WriteCSV, "text/csv; charset=utf-8"
+	} else if format != "json" {
+		return httpkit.Fail(http.StatusBadRequest, "format=%q: want json or csv", format)
+	}
+	select {
+	case a.exports <- struct{}{}:
+		defer func() { <-a.exports }()
+	default:
+		return httpkit.Fail(http.StatusServiceUnavailable, "%d exports are running: try again later", maxExports)
+	}
+	h := w.Header()
+	h.Set("Content-Type", mediaType)
+	h.Set("Content-Disposition", `attachment; filename="binnacle-consumers.`+format+`"`)
+	h.Set("Cache-Control", "no-store")
+	if !export.IncompleteSince.IsZero() {
+		h.Set(api.HeaderIncompleteSince, export.IncompleteSince.Format(time.RFC3339))
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // Without it, the export may only take longer.
+	if err := write(r.Context(), w); err != nil {
+		a.Log.Warn("an export of usage ended early", "err", err)
+		panic(http.ErrAbortHandler) // Half an export must not look whole.
+	}
+	return nil
+}
+
+// eraseConsumer takes the name from the body, which no log records.
+func (a API) eraseConsumer(r *http.Request, body feature.Body[api.ConsumerErasure]) error {
+	e, err := body.Read()
+	if err != nil {
+		return err
+	}
+	if e.Consumer == "" {
+		return httpkit.Fail(http.StatusBadRequest, "consumer is empty: name the consumer to erase")
+	}
+	return a.Consumers.Erase(r.Context(), a.Store, e.Consumer)
+}

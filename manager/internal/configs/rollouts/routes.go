@@ -1,0 +1,149 @@
+// Package rollouts lets operators start, watch and steer rollouts. Package rollout carries them
+// out.
+package rollouts
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/rollout"
+)
+
+// API serves the rollouts.
+type API struct {
+	Rollout *rollout.Service
+}
+
+// Feature declares the routes.
+func (a API) Feature() feature.Feature {
+	target := feature.Target{Kind: "rollout", Wildcard: "id", Description: "The id of a rollout."}
+	return feature.Feature{Name: "rollouts", Routes: []feature.Route{{
+		Pattern: "POST /v1/groups/{group}/rollouts", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "startRollout", Tag: "rollouts", Summary: "Roll out a revision", Command: "rollout start REVISION",
+		Handler: feature.CreatedWith(a.startRollout),
+	}, {
+		Pattern: "POST /v1/groups/{group}/rollback", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "rollBack", Tag: "rollouts", Summary: "Return to the previous revision that completed a rollout", Command: "rollback",
+		Params:  []spec.Param{spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")},
+		Handler: feature.Created(a.rollBack),
+	}, {
+		Pattern: "POST /v1/groups/{group}/restart", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "restartGroup", Tag: "rollouts", Summary: "Restart the nodes of a group one after another", Command: "restart",
+		Handler: feature.Created(a.restartGroup),
+	}, {
+		Pattern: "GET /v1/rollouts", Role: access.Operator, Scope: feature.AnyGroup,
+		ID: "listRollouts", Tag: "rollouts", Summary: "List the rollouts", Command: "rollout status",
+		Handler: feature.List(a.listRollouts),
+	}, {
+		Pattern: "GET /v1/rollouts/{id}", Role: access.Operator, Scope: a.ofRollout, Target: target,
+		ID: "getRollout", Tag: "rollouts", Summary: "Get a rollout with its steps, verdicts and report", Command: "rollout status ROLLOUT",
+		Handler: feature.OK(a.getRollout),
+	}, {
+		Pattern: "POST /v1/rollouts/{id}/abort", Role: access.Operator, Scope: a.ofRollout, Target: target,
+		ID: "abortRollout", Tag: "rollouts", Summary: "Abort a rollout and roll its nodes back", Command: "rollout abort ROLLOUT",
+		Handler: feature.OK(a.steerRollout(a.Rollout.Abort)),
+	}, {
+		Pattern: "POST /v1/rollouts/{id}/pause", Role: access.Operator, Scope: a.ofRollout, Target: target,
+		ID: "pauseRollout", Tag: "rollouts", Summary: "Pause a rollout", Command: "rollout pause ROLLOUT",
+		Handler: feature.OK(a.steerRollout(a.Rollout.Pause)),
+	}, {
+		Pattern: "POST /v1/rollouts/{id}/resume", Role: access.Operator, Scope: a.ofRollout, Target: target,
+		ID: "resumeRollout", Tag: "rollouts", Summary: "Resume a paused rollout", Command: "rollout resume ROLLOUT",
+		Handler: feature.OK(a.steerRollout(a.Rollout.Resume)),
+	}, {
+		Pattern: "POST /v1/rollouts/{id}/promote", Role: access.Operator, Scope: a.ofRollout, Target: target,
+		ID: "promoteRollout", Tag: "rollouts", Summary: "Pass the current step without waiting for its gate", Command: "rollout promote ROLLOUT",
+		Handler: feature.OK(a.steerRollout(a.Rollout.Promote)),
+	}}}
+}
+
+// ofRollout is the scope of calls on the rollout {id}.
+func (a API) ofRollout(r *http.Request, p access.Principal) (bool, error) {
+	ro, err := a.Rollout.Rollout(r.Context(), r.PathValue("id"))
+	return err == nil && p.Operates(ro.Group), err
+}
+
+func (a API) startRollout(r *http.Request, body feature.Body[api.NewRollout]) (api.Rollout, error) {
+	g, err := feature.PathGroup(r)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	n, err := body.Read()
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	ro, err := a.Rollout.StartRollout(r.Context(), g, n, feature.Caller(r.Context()).Name)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	return audited(r, ro), nil
+}
+
+func (a API) rollBack(r *http.Request) (api.Rollout, error) {
+	g, err := feature.PathGroup(r)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	var from uint64
+	if text := r.URL.Query().Get("from"); text != "" {
+		if from, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return api.Rollout{}, httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
+		}
+	}
+	ro, err := a.Rollout.RollbackFrom(r.Context(), g, binnacle.Revision(from), feature.Caller(r.Context()).Name)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	return audited(r, ro), nil
+}
+
+func (a API) restartGroup(r *http.Request) (api.Rollout, error) {
+	g, err := feature.PathGroup(r)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	ro, err := a.Rollout.RestartGroup(r.Context(), g, feature.Caller(r.Context()).Name)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	return audited(r, ro), nil
+}
+
+func (a API) listRollouts(r *http.Request) ([]api.Rollout, error) {
+	ros, err := a.Rollout.Rollouts(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	p := feature.Caller(r.Context())
+	return slices.DeleteFunc(ros, func(ro api.Rollout) bool { return !p.Operates(ro.Group) }), nil
+}
+
+func (a API) getRollout(r *http.Request) (api.Rollout, error) {
+	return a.Rollout.Rollout(r.Context(), r.PathValue("id"))
+}
+
+// steerRollout adapts pause, resume, promote and abort.
+func (a API) steerRollout(do func(ctx context.Context, id, actor string) (api.Rollout, error)) func(*http.Request) (api.Rollout, error) {
+	return func(r *http.Request) (api.Rollout, error) {
+		ro, err := do(r.Context(), r.PathValue("id"), feature.Caller(r.Context()).Name)
+		if err != nil {
+			return api.Rollout{}, err
+		}
+		return audited(r, ro), nil
+	}
+}
+
+// audited tells the audit log of the rollout that a call began or steered, and returns it.
+func audited(r *http.Request, ro api.Rollout) api.Rollout {
+	feature.Changed(r.Context(), "revision", ro.From.String(), ro.To.String())
+	feature.Changed(r.Context(), "rollout", "", string(ro.State))
+	return ro
+}

@@ -1,0 +1,108 @@
+package overview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
+	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
+)
+
+// cluster is the answer of GET /v1/cluster.
+func (a API) cluster(nodes []api.Node) api.Cluster {
+	operatorAddr, nodeAddr := a.Addresses()
+	c := api.Cluster{
+		ID: a.Cluster, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: a.Started,
+		Managers: []api.Manager{{Name: a.Name, Address: operatorAddr, NodeAddress: nodeAddr, Leader: true, Version: binnacle.Version, Commit: buildinfo.Commit()}},
+		Nodes:    map[api.NodeState]int{api.Alive: 0, api.Suspect: 0, api.Unreachable: 0, api.Down: 0, api.Left: 0},
+		Activity: a.Activity.Cluster(feature.ShortWindow),
+		License:  a.Keeper.Summary(),
+		Rollouts: a.Rollout.Running(),
+	}
+	if a.Group != nil && a.Group.HasPeers() {
+		c.Managers = a.Managers().Managers
+	}
+	if a.Remotes != nil {
+		c.Remotes = a.Remotes()
+	}
+	for _, n := range nodes {
+		if n.Managed {
+			c.Nodes[n.State]++
+		} else {
+			c.Unmanaged++
+		}
+	}
+	return c
+}
+
+// health says how the cluster is that has these nodes; nil when nobody waits for the answer
+// any more. It has the names of all consumers.
+func (a API) health(ctx context.Context, c api.Cluster, nodes []api.Node) *api.Health {
+	rollouts, err := a.Rollout.Rollouts(ctx)
+	if err != nil {
+		return nil
+	}
+	var limits []api.Trouble
+	if a.Limits != nil {
+		limits = a.Limits()
+	}
+	return health.Of(&health.Seen{
+		Now: time.Now(), Nodes: nodes, Rollouts: rollouts, License: c.License,
+		Managers: slices.Concat(a.Troubles(nodes), a.unknownTroubles(), limits), CutOff: a.CutOffSince(), Alerts: a.Alerts(), Remotes: c.Remotes, Incidents: a.Incidents(),
+	})
+}
+
+// Attention returns what needs attention now, as GET /v1/cluster lists it.
+func (a API) Attention(ctx context.Context) []api.Trouble {
+	nodes := a.All(time.Now(), feature.ShortWindow)
+	if h := a.health(ctx, a.cluster(nodes), nodes); h != nil {
+		return h.Attention
+	}
+	return nil
+}
+
+// overview gathers all that the overview page shows live.
+func (a API) overview() api.Overview {
+	now := time.Now()
+	nodes, backends := a.All(now, feature.ShortWindow), failingOnly(live.Backends(a.Activity, feature.ShortWindow))
+	recent, at := a.Activity.Step()
+	if at.IsZero() {
+		at = now
+	}
+	c := a.cluster(nodes)
+	c.Health = a.health(context.Background(), c, nodes)
+	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent}
+}
+
+// failingOnly leaves the cells with errors: the whole matrix of a large fleet is
+// too much to send every two seconds, and GET /v1/activity has the rest.
+func failingOnly(list []api.Backend) []api.Backend {
+	for i := range list {
+		var failing []api.ActivityRow
+		for _, r := range list[i].Nodes {
+			if r.Activity != nil && r.Activity.Errors > 0 {
+				failing = append(failing, r)
+			}
+		}
+		list[i].Nodes = failing
+	}
+	return list
+}
+
+// unknownTroubles names the nodes that call, but that the manager does not know.
+func (a API) unknownTroubles() (out []api.Trouble) {
+	for _, n := range a.Registry.Unknown() {
+		t := api.Trouble{Key: "unknown/" + string(n.ID), Severity: api.Warning, Subject: "Node " + n.Name, Link: "/nodes",
+			Text: "at " + n.Peer.String() + " is unknown to the manager and gets no revocations: give it a new join token"}
+		if n.Group != "" {
+			t.Text += " for group " + string(n.Group)
+		}
+		out = append(out, t)
+	}
+	return out
+}

@@ -1,0 +1,134 @@
+// Package eventlog lets operators list events and follow them as they happen. Package events
+// stores them.
+package eventlog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// API serves the event log.
+type API struct {
+	Events   *events.Log
+	Stopping <-chan struct{} // closed when open streams are to end
+}
+
+// Feature declares the routes.
+func (a API) Feature() feature.Feature {
+	return feature.Feature{Name: "eventlog", Routes: []feature.Route{{
+		Pattern: "GET /v1/events", Role: access.Viewer,
+		ID: "listEvents", Tag: "events", Summary: "List events", Command: "events",
+		Params: []spec.Param{
+			spec.Query("kind", spec.Text, "Selects the kinds that begin with this text."),
+			spec.Query("after", spec.Number, "Selects the events after the one with this id."),
+			feature.GroupParam, feature.NodeParam, feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
+		},
+		Handler: feature.List(a.listEvents),
+	}, {
+		Pattern: "GET /v1/events/stream", Role: access.Viewer,
+		ID: "streamEvents", Tag: "events", Summary: "Stream events as they happen", Command: "events --follow",
+		Details: "These are server-sent events, whose data is an Event.",
+		Params:  []spec.Param{spec.Header("Last-Event-ID", "First sends the events after the one with this id.")},
+		Handler: feature.Handler{Serve: a.streamEvents, Responses: spec.OKAs("text/event-stream", api.Event{})},
+	}}}
+}
+
+func (a API) listEvents(r *http.Request) ([]api.Event, error) {
+	limit, err := httpkit.QueryInt(r, "limit", 100, 1, 1000)
+	if err != nil {
+		return nil, err
+	}
+	after, err := httpkit.QueryInt(r, "after", 0, 0, 1<<62)
+	if err != nil {
+		return nil, err
+	}
+	since, until, err := feature.Bounds(r)
+	if err != nil {
+		return nil, err
+	}
+	q := r.URL.Query()
+	return a.Events.List(r.Context(), events.Filter{
+		After: uint64(after), Limit: limit, Kind: q.Get("kind"), Since: since, Until: until,
+		Group: binnacle.Group(q.Get("group")), Node: binnacle.NodeID(q.Get("node")),
+	})
+}
+
+// streamEvents sends events as they happen. A client that comes back with
+// Last-Event-ID first gets what it has missed, as far as the log still has it.
+func (a API) streamEvents(w http.ResponseWriter, r *http.Request) error {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	live := a.Events.Subscribe(ctx) // before the log is read, so that nothing falls between
+	missed, err := a.missedEvents(r)
+	if err != nil {
+		return err
+	}
+	send := feature.Stream(w)
+	var last uint64 // the id of the last event sent
+	sendNew := func(list []api.Event) error {
+		for _, e := range list {
+			if e.ID <= last {
+				continue
+			}
+			b, err := json.Marshal(e)
+			if err != nil {
+				return err
+			}
+			if err := send("event", fmt.Sprint(e.ID), b); err != nil {
+				return err
+			}
+			last = e.ID
+		}
+		return nil
+	}
+	if send("", "", nil) != nil || sendNew(missed) != nil {
+		return nil // the client has left
+	}
+	idle := time.NewTicker(feature.WriteTimeout)
+	defer idle.Stop()
+	for {
+		select {
+		case e, ok := <-live:
+			next := []api.Event{e}
+			if last != 0 && e.ID > last+1 { // the client was slow and the subscription overflowed
+				next, err = a.Events.List(ctx, events.Filter{After: last})
+			}
+			if !ok || err != nil || sendNew(next) != nil {
+				return nil
+			}
+		case <-idle.C:
+			if err := send("", "", nil); err != nil {
+				return nil
+			}
+		case <-r.Context().Done():
+			return nil
+		case <-a.Stopping:
+			return nil
+		}
+	}
+}
+
+// missedEvents returns the events after the request's Last-Event-ID, if it has one.
+func (a API) missedEvents(r *http.Request) ([]api.Event, error) {
+	header := r.Header.Get("Last-Event-ID")
+	if header == "" {
+		return nil, nil
+	}
+	after, err := strconv.ParseUint(header, 10, 64)
+	if err != nil {
+		return nil, httpkit.Fail(http.StatusBadRequest, "Last-Event-ID %.40q: want the id of an event, a whole number", header)
+	}
+	return a.Events.List(r.Context(), events.Filter{After: after})
+}

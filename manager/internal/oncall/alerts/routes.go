@@ -1,0 +1,61 @@
+// Package alerts shows operators the alerts that fire, and sends test alerts. Package alerting
+// evaluates the rules and notifies the receivers.
+package alerts
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+)
+
+// API serves the alerts.
+type API struct {
+	Firing   func() []api.Alert
+	Notifier *notify.Notifier
+	Silences *silences.Store // may be nil
+}
+
+// Feature declares the routes.
+func (a API) Feature() feature.Feature {
+	return feature.Feature{Name: "alerts", Routes: []feature.Route{{
+		Pattern: "GET /v1/alerts", Role: access.Viewer,
+		ID: "getAlerts", Tag: "events", Summary: "Get the firing alerts and the state of their receivers", Command: "alert",
+		Handler: feature.OK(a.getAlerts),
+	}, {
+		Pattern: "POST /v1/alerts/test", Role: access.Admin,
+		ID: "testAlert", Tag: "events", Summary: "Send a test alert to each receiver", Command: "alert test",
+		Handler: feature.List(a.testAlert),
+	}}}
+}
+
+// Current returns the alerts that fire and the state of their receivers.
+func (a API) Current() api.Alerts {
+	return api.Alerts{Firing: a.Firing(), Receivers: a.Notifier.Receivers()}
+}
+
+func (a API) getAlerts(*http.Request) (api.Alerts, error) {
+	out := a.Current()
+	if a.Silences != nil {
+		out.Firing = slices.Clone(out.Firing)
+		for i, alert := range out.Firing {
+			in, _ := a.Silences.Incident(alert, "")
+			out.Firing[i].SilencedBy = a.Silences.Matching(alert, in, time.Now())
+		}
+	}
+	return out, nil
+}
+
+func (a API) testAlert(r *http.Request) ([]api.AlertReceiver, error) {
+	outcomes := a.Notifier.Test(r.Context(), feature.Caller(r.Context()).Name)
+	if len(outcomes) == 0 {
+		return nil, httpkit.Fail(http.StatusConflict, "the manager has no receiver for alerts: start it with --alertmanager-url, --alert-webhook, --alert-webhook-file or --alert-pagerduty-key-file")
+	}
+	return outcomes, nil
+}

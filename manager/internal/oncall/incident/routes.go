@@ -1,0 +1,142 @@
+package incident
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/postmortem"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// API serves the incidents.
+type API struct {
+	// Incidents and History are usually one Watcher. Each may be nil.
+	Incidents interface {
+		Current() []api.Incident
+		List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
+	}
+	History interface {
+		feature.History
+		Detail(ctx context.Context, id string) (api.IncidentDetail, error)
+		Append(ctx context.Context, id string, e api.TimelineEntry) error
+	}
+	// Marked returns a copy of a list with what is acknowledged and silenced.
+	Marked func(...api.Incident) []api.Incident
+}
+
+// Feature declares the routes.
+func (a API) Feature() feature.Feature {
+	return feature.Feature{Name: "incident", Routes: []feature.Route{{
+		Pattern: "GET /v1/incidents", Role: access.Viewer,
+		ID: "listIncidents", Tag: "events", Summary: "List current and past incidents", Command: "incidents",
+		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
+		Handler: feature.List(a.listIncidents),
+	}, {
+		Pattern: "GET /v1/incidents/{id}", Role: access.Viewer, Target: feature.Incident,
+		ID: "getIncident", Tag: "events", Summary: "Get an incident with its chart, example requests and timeline", Command: "incidents show ID",
+		Handler: feature.OK(a.getIncident),
+	}, {
+		Pattern: "GET /v1/incidents/{id}/report", Role: access.Viewer, Target: feature.Incident,
+		ID: "getIncidentReport", Tag: "events", Summary: "Get the report of an incident in Markdown", Command: "incidents report ID",
+		Handler: feature.Handler{Serve: a.getIncidentReport, Responses: spec.OKAs("text/markdown", spec.Text)},
+	}, {
+		Pattern: "POST /v1/incidents/{id}/notes", Role: access.Operator, Scope: feature.AnyGroup, Target: feature.Incident,
+		ID: "addIncidentNote", Tag: "events", Summary: "Add a note to the timeline of an incident", Command: "incidents note ID TEXT",
+		Handler: feature.CreatedWith(a.addIncidentNote),
+	}}}
+}
+
+// Current returns the incidents of the traffic that last or have just ended.
+func (a API) Current() []api.Incident {
+	if a.Incidents == nil {
+		return nil
+	}
+	return a.Marked(a.Incidents.Current()...)
+}
+
+func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
+	since, until, err := feature.Bounds(r)
+	if err != nil {
+		return nil, err
+	}
+	var list []api.Incident
+	if a.Incidents != nil {
+		if list, err = a.Incidents.List(r.Context(), since, until); err != nil {
+			return nil, err
+		}
+	}
+	return incidentsFor(feature.Caller(r.Context()), a.Marked(list...)...), nil
+}
+
+// maxNoteBytes bounds a note in a timeline.
+const maxNoteBytes = 2000
+
+// incidentDetail returns the incident {id} as the caller may see it.
+func (a API) incidentDetail(r *http.Request) (d api.IncidentDetail, err error) {
+	in, err := feature.PathIncident(r, a.History)
+	if err != nil {
+		return d, err
+	}
+	d, err = feature.Search(r, func(ctx context.Context) (api.IncidentDetail, error) { return a.History.Detail(ctx, in.ID) })
+	p := feature.Caller(r.Context())
+	d.Incident = incidentsFor(p, a.Marked(d.Incident)...)[0]
+	d.ExampleRequests = slices.DeleteFunc(d.ExampleRequests, func(e api.KeptRequest) bool {
+		return !p.May(access.Operator, access.RightTracesRead) && !p.Operates(e.Group)
+	})
+	for i := range d.ExampleRequests {
+		if e := &d.ExampleRequests[i]; !feature.SeesConsumers(p) && !p.Operates(e.Group) {
+			e.Consumer = ""
+		}
+	}
+	return d, err
+}
+
+func (a API) getIncident(r *http.Request) (api.IncidentDetail, error) {
+	return a.incidentDetail(r)
+}
+
+func (a API) getIncidentReport(w http.ResponseWriter, r *http.Request) error {
+	d, err := a.incidentDetail(r)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
+	w.Header().Set("Content-Disposition", `attachment; filename="incident-`+d.ID+`.md"`)
+	_, err = io.WriteString(w, postmortem.Markdown(&d, time.Now()))
+	return err
+}
+
+func (a API) addIncidentNote(r *http.Request, body feature.Body[api.IncidentNote]) (api.TimelineEntry, error) {
+	in, err := feature.PathIncident(r, a.History)
+	if err != nil {
+		return api.TimelineEntry{}, err
+	}
+	p := feature.Caller(r.Context())
+	if !p.May(access.Operator, "") && !slices.ContainsFunc(in.Groups, p.Operates) {
+		return api.TimelineEntry{}, httpkit.Fail(http.StatusForbidden, "a note needs the role operator for a group of incident %s", in.ID)
+	}
+	note, err := body.Read()
+	if err != nil {
+		return api.TimelineEntry{}, err
+	}
+	e := api.TimelineEntry{Time: time.Now().UTC(), Kind: "note", Actor: p.Name, Text: binnacle.Lines(strings.TrimSpace(note.Text))}
+	if e.Text == "" || len(e.Text) > maxNoteBytes {
+		return api.TimelineEntry{}, httpkit.Fail(http.StatusBadRequest, "the text of a note must have 1 to %d bytes, not %d", maxNoteBytes, len(e.Text))
+	}
+	if err = a.History.Append(r.Context(), in.ID, e); errors.Is(err, ErrTimelineFull) {
+		return api.TimelineEntry{}, httpkit.Fail(http.StatusConflict, "incident %s takes no more notes: %v", in.ID, err)
+	} else if err != nil {
+		return api.TimelineEntry{}, err
+	}
+	return e, nil
+}

@@ -1,0 +1,158 @@
+package silences
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// API serves silences and acknowledgements.
+type API struct {
+	Silences *Store
+	History  feature.History
+}
+
+// Feature declares the routes and the loop.
+func (a API) Feature() feature.Feature {
+	target := feature.Target{Kind: "silence", Wildcard: "id", Description: "The id of a silence."}
+	return feature.Feature{Name: "silences", Run: a.Silences.Run, Routes: []feature.Route{{
+		Pattern: "GET /v1/silences", Role: access.Viewer,
+		ID: "listSilences", Tag: "events", Summary: "List silences", Command: "silence",
+		Handler: feature.List(a.listSilences),
+	}, {
+		Pattern: "POST /v1/silences", Role: access.Operator, Scope: feature.AnyGroup,
+		ID: "createSilence", Tag: "events", Summary: "Silence alerts and incidents for a time", Command: "silence add MATCHER",
+		Handler: feature.CreatedWith(a.createSilence),
+	}, {
+		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target,
+		ID: "endSilence", Tag: "events", Summary: "End a silence now", Command: "silence end ID",
+		Handler: feature.Done(a.endSilence),
+	}, {
+		Pattern: "POST /v1/incidents/{id}/acknowledgement", Role: access.Operator, Scope: a.ofIncident, Target: feature.Incident,
+		ID: "acknowledgeIncident", Tag: "events", Summary: "Acknowledge an incident", Command: "incidents ack ID",
+		Handler: feature.OKWith(a.acknowledgeIncident),
+	}, {
+		Pattern: "DELETE /v1/incidents/{id}/acknowledgement", Role: access.Operator, Scope: a.ofIncident, Target: feature.Incident,
+		ID: "unacknowledgeIncident", Tag: "events", Summary: "Withdraw an acknowledgement", Command: "incidents unack ID",
+		Handler: feature.Done(a.unacknowledgeIncident),
+	}}}
+}
+
+// Marked returns a copy of list with what is acknowledged and silenced. s may be nil.
+func (s *Store) Marked(list ...api.Incident) []api.Incident {
+	list = slices.Clone(list)
+	for i := range list {
+		if s != nil {
+			s.Mark(&list[i])
+		}
+	}
+	return list
+}
+
+// confinedTo returns the groups to which one of the matchers confines a silence, if p operates all of them.
+func (a API) confinedTo(p access.Principal, matchers []api.Matcher) (groups []binnacle.Group, by string) {
+	for _, m := range matchers {
+		switch {
+		case m.Op != "" && m.Op != "=":
+		case m.Name == binnacle.LabelGroup && p.Operates(binnacle.Group(m.Value)):
+			return []binnacle.Group{binnacle.Group(m.Value)}, m.Name
+		case m.Name == LabelIncidentID:
+			if groups := a.Silences.Groups(m.Value); feature.OperatesAll(p, groups) {
+				return groups, m.Name
+			}
+		}
+	}
+	return nil, ""
+}
+
+// ofIncident is the scope of calls that concern all groups of the incident {id}.
+func (a API) ofIncident(r *http.Request, p access.Principal) (bool, error) {
+	in, err := feature.PathIncident(r, a.History)
+	return err == nil && feature.OperatesAll(p, a.Silences.Groups(in.ID)), err
+}
+
+// ofSilence is the scope of calls on the silence {id}.
+func (a API) ofSilence(r *http.Request, p access.Principal) (bool, error) {
+	s, err := a.Silences.Get(r.PathValue("id"))
+	groups, _ := a.confinedTo(p, s.Matchers)
+	return groups != nil, err
+}
+
+func (a API) listSilences(*http.Request) ([]api.Silence, error) {
+	return a.Silences.List(), nil
+}
+
+func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest]) (api.Silence, error) {
+	req, err := body.Read()
+	if err != nil {
+		return api.Silence{}, err
+	}
+	p := feature.Caller(r.Context())
+	switch groups, by := a.confinedTo(p, req.Matchers); {
+	case p.Role >= access.Operator, len(req.Matchers) == 0: // Create refuses the latter
+	case groups == nil:
+		return api.Silence{}, httpkit.Fail(http.StatusForbidden, "%s operates only some groups: add a matcher group=NAME for one of them", p.Name)
+	case by == LabelIncidentID: // the incident may spread to the groups of others
+		var names []string
+		for _, g := range groups {
+			names = append(names, regexp.QuoteMeta(string(g)))
+		}
+		req.Matchers = append(req.Matchers, api.Matcher{Name: binnacle.LabelGroup, Op: "=~", Value: strings.Join(names, "|")})
+	}
+	s, err := a.Silences.Create(r.Context(), req, p.Name)
+	if err != nil {
+		return api.Silence{}, err
+	}
+	feature.Changed(r.Context(), "silence "+s.ID, "", silenceText(s))
+	feature.Changed(r.Context(), "reason", "", s.Reason)
+	return s, nil
+}
+
+func silenceText(s api.Silence) string {
+	return s.Selector() + " from " + s.StartsAt.Format(time.RFC3339) + " to " + s.EndsAt.Format(time.RFC3339)
+}
+
+func (a API) endSilence(r *http.Request) error {
+	s, err := a.Silences.Get(r.PathValue("id"))
+	if err == nil {
+		err = a.Silences.End(r.Context(), s.ID, feature.Caller(r.Context()).Name)
+	}
+	if err != nil {
+		return err
+	}
+	feature.Changed(r.Context(), "silence "+s.ID, silenceText(s), "")
+	return nil
+}
+
+func (a API) acknowledgeIncident(r *http.Request, body feature.Body[api.AcknowledgementRequest]) (api.Acknowledgement, error) {
+	in, err := feature.PathIncident(r, a.History)
+	if err != nil {
+		return api.Acknowledgement{}, err
+	}
+	req, err := body.ReadOptional()
+	if err != nil {
+		return api.Acknowledgement{}, err
+	}
+	ack, err := a.Silences.Acknowledge(r.Context(), in, feature.Caller(r.Context()).Name, req.Note)
+	if err != nil {
+		return api.Acknowledgement{}, err
+	}
+	feature.Changed(r.Context(), "note", "", ack.Note)
+	return ack, nil
+}
+
+func (a API) unacknowledgeIncident(r *http.Request) error {
+	in, err := feature.PathIncident(r, a.History)
+	if err != nil {
+		return err
+	}
+	return a.Silences.Unacknowledge(r.Context(), in, feature.Caller(r.Context()).Name)
+}

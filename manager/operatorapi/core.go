@@ -1,0 +1,65 @@
+package operatorapi
+
+import (
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/configs/edits"
+	"github.com/binnacle-project/binnacle/manager/internal/configs/previews"
+	"github.com/binnacle-project/binnacle/manager/internal/configs/revisions"
+	"github.com/binnacle-project/binnacle/manager/internal/configs/rollouts"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/discovery"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/license"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/snapshot"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/datasources"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/eventlog"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/alerts"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/auditlog"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/tokens"
+	"github.com/binnacle-project/binnacle/manager/internal/self/managers"
+	"github.com/binnacle-project/binnacle/manager/internal/self/status"
+)
+
+// addCore adds the features that every caller of New gets. They need only Options. All others,
+// and any new one, are rows in manager/features.go.
+func (a *API) addCore() {
+	view := nodes.View{Registry: a.Registry, Keeper: a.Keeper, Rollout: a.Rollout, Metrics: a.Metrics, Activity: a.Activity, Lease: a.Lease}
+	group := managers.API{Group: a.Group, Registry: a.Registry, Name: a.Name}
+	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
+	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
+	a.overview = overview.API{
+		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
+		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
+		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits,
+	}
+	a.Add(
+		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
+		login.API{Access: a.Access, Store: a.Store, SSO: a.SSO, Failures: a.failures, Log: a.Log}.Feature(),
+		tokens.API{Access: a.Access, Tokens: a.Tokens, Record: a.record}.Feature(),
+		a.overview.Feature(),
+		nodes.API{View: view, Drop: a.Drop}.Feature(),
+		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
+		license.API{Keeper: a.Keeper, Nodes: view}.Feature(),
+		live.API{Activity: a.Activity}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent)}}.Feature(),
+		requests.API{TraceStore: a.TraceStore}.Feature(),
+		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
+		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
+		previews.API{Rollout: a.Rollout}.Feature(),
+		edits.API{Rollout: a.Rollout, Activity: a.Activity}.Feature(),
+		rollouts.API{Rollout: a.Rollout}.Feature(),
+		eventlog.API{Events: a.Events, Stopping: a.stopping}.Feature(),
+		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status}.Feature(),
+		firing.Feature(),
+		incidents.Feature(),
+		group.Feature(),
+		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
+		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys}.Feature(),
+	)
+}
