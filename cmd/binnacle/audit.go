@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 func newAudit(conn *connection) *cobra.Command {
@@ -30,7 +31,7 @@ separately from the control state, so a restore does not change it.`,
   binnacle audit export audit.jsonl && binnacle audit verify audit.jsonl`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if d, err := time.ParseDuration(within.since); err == nil && d <= 0 {
+			if d, err := timerange.ParseDuration(within.since); err == nil && d <= 0 {
 				within.since = "" // this flag has always taken 0 for no bound
 			}
 			var err error

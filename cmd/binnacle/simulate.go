@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/cmd/internal/cli"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 func newLicenseSimulate(conn *connection) *cobra.Command {
@@ -27,7 +27,7 @@ func newLicenseSimulate(conn *connection) *cobra.Command {
 			if managerGone != "" {
 				flag, text = "--manager-gone", managerGone
 			}
-			d, err := cli.ParseDuration(text)
+			d, err := timerange.ParseDuration(text)
 			if d < 0 {
 				err = errors.New("must not be negative")
 			}

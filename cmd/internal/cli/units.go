@@ -6,9 +6,10 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // AcceptUnits lets durations have days, weeks and years, flags named "…-bytes" have units such as
@@ -21,7 +22,7 @@ func AcceptUnits(flags *pflag.FlagSet) {
 		switch kind := f.Value.Type(); {
 		case kind == "duration":
 			f.Value = converted{f.Value, func(text string) (string, error) {
-				d, err := ParseDuration(text)
+				d, err := timerange.ParseDuration(text)
 				return d.String(), err
 			}}
 			if f.DefValue == "0s" {
@@ -50,26 +51,6 @@ func (c converted) Set(text string) error {
 		return err
 	}
 	return c.Value.Set(text)
-}
-
-var (
-	longUnit    = regexp.MustCompile(`[\d.]+[dwy]`)
-	hoursOfUnit = map[byte]float64{'d': 24, 'w': 7 * 24, 'y': 365 * 24}
-)
-
-// ParseDuration is time.ParseDuration with Prometheus's further units: d, w and y.
-func ParseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(longUnit.ReplaceAllStringFunc(text, func(part string) string {
-		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
-		if err != nil {
-			return part
-		}
-		return strconv.FormatFloat(n*hoursOfUnit[part[len(part)-1]], 'f', -1, 64) + "h"
-	}))
-	if err != nil {
-		return 0, errors.New("want a duration such as 90s, 36h or 15d")
-	}
-	return d, nil
 }
 
 var size = regexp.MustCompile(`^([\d.]+(?:e\+?\d+)?) ?(?:([kmgt])(i?))?b?$`)

@@ -1,20 +1,15 @@
 // Package timerange parses the "since" and "until" of commands and routes. Each is a
 // Duration before now, a time of day, a date, or a time in RFC 3339. Callers choose the
-// defaults and the time zone.
+// defaults and the time zone. All other durations of commands and routes are also parsed here.
 package timerange
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 )
 
 // Forms lists what Parse accepts, for help texts and errors.
 const Forms = "a duration (90m, 2d), a time of day (10:20), a date (2026-01-31 10:20) or RFC 3339"
-
-// maxDays bounds a duration in days, so that it cannot overflow.
-const maxDays = 36500
 
 // Parse returns the range that since and until name. An empty text gives the zero time.
 //
@@ -66,21 +61,6 @@ func anyForm(text string, now time.Time) (time.Time, bool) {
 		}
 	}
 	return timeOfDay(text, now)
-}
-
-// Duration parses a Go duration that is not negative and may begin with days, as in 1d12h.
-func Duration(text string) (time.Duration, bool) {
-	var days uint64
-	if before, after, ok := strings.Cut(text, "d"); ok {
-		var err error
-		if days, err = strconv.ParseUint(before, 10, 64); err != nil || days > maxDays {
-			return 0, false
-		}
-		text = "0s" + after
-	}
-	d, err := time.ParseDuration(text)
-	total := d + time.Duration(days)*24*time.Hour
-	return total, err == nil && d >= 0 && total >= 0
 }
 
 // timeOfDay returns the most recent occurrence of a time such as 10:20 or 10:20:30.

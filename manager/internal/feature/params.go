@@ -33,7 +33,7 @@ func Window(r *http.Request) (time.Duration, error) {
 	if s == "" {
 		return ShortWindow, nil
 	}
-	d, err := time.ParseDuration(s)
+	d, err := timerange.ParseDuration(s)
 	if n, notSeconds := strconv.Atoi(s); notSeconds == nil {
 		d, err = time.Duration(n)*time.Second, nil
 	}

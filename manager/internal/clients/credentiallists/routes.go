@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -97,7 +98,7 @@ func (a API) parseCall(r *http.Request) (c credentialCall, err error) {
 		return c, err
 	}
 	if text := r.URL.Query().Get("wait"); text != "" {
-		if c.wait, err = time.ParseDuration(text); err != nil || c.wait < 0 || c.wait > maxConfirmWait {
+		if c.wait, err = timerange.ParseDuration(text); err != nil || c.wait < 0 || c.wait > maxConfirmWait {
 			return c, httpkit.Fail(http.StatusBadRequest, "wait: want a duration from 0s to %v", maxConfirmWait)
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -57,7 +57,7 @@ func (a API) Feature() feature.Feature {
 func previewOptions(r *http.Request) (o api.PreviewOptions, err error) {
 	q := r.URL.Query()
 	if text := q.Get("duration"); text != "" {
-		if o.Duration, err = time.ParseDuration(text); err != nil {
+		if o.Duration, err = timerange.ParseDuration(text); err != nil {
 			return o, httpkit.Fail(http.StatusBadRequest, "duration=%.40q: want a duration such as 30s or 5m", text)
 		}
 	}

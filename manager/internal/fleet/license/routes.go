@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -91,7 +92,7 @@ func (a API) license() api.License {
 // maxScenario bounds what is played through: a hundred years.
 const maxScenario = 100 * 365 * 24 * time.Hour
 
-// scenario reads ?expire_in= or ?manager_gone=, as Go writes durations.
+// scenario reads ?expire_in= or ?manager_gone=.
 func scenario(q url.Values) (licensing.Scenario, error) {
 	var s licensing.Scenario
 	for _, p := range []struct {
@@ -101,7 +102,7 @@ func scenario(q url.Values) (licensing.Scenario, error) {
 		if !q.Has(p.name) {
 			continue
 		}
-		d, err := time.ParseDuration(q.Get(p.name))
+		d, err := timerange.ParseDuration(q.Get(p.name))
 		if err != nil || d < 0 || d > maxScenario {
 			return s, httpkit.Fail(http.StatusBadRequest, "%s=%.40q: want a non-negative duration such as 0s or 144h", p.name, q.Get(p.name))
 		}
