@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -179,12 +180,7 @@ func (k *Keeper) trusted() []IssuerPublicKey {
 
 // recordEvent appends an event, and logs any failure.
 func (k *Keeper) recordEvent(ctx context.Context, kind, actor, message string) {
-	if k.o.Events == nil {
-		return
-	}
-	if _, err := k.o.Events.Append(ctx, api.Event{Kind: kind, Actor: actor, Message: message}); err != nil {
-		k.log.Error("could not store an event", "kind", kind, "message", message, "err", err)
-	}
+	eventsink.Sink{Events: k.o.Events, Log: k.log}.Record(ctx, api.Event{Kind: kind, Actor: actor, Message: message})
 }
 
 func (k *Keeper) register(set *vm.Set) {

@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
@@ -425,7 +426,5 @@ func (m *Manager) nodeName(id binnacle.NodeID) string {
 
 // record appends an event; that it cannot is logged and stops nothing.
 func (m *Manager) record(ctx context.Context, e api.Event) {
-	if _, err := m.events.Append(ctx, e); err != nil {
-		m.log.Error("could not record an event", "kind", e.Kind, "err", err)
-	}
+	eventsink.Sink{Events: m.events, Log: m.log}.Record(ctx, e)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -38,7 +39,7 @@ type enroller struct {
 	license   Seats // may be nil
 	seats     seatRule
 	periods   Periods
-	events    eventRecorder
+	events    eventsink.Sink
 	log       *slog.Logger
 
 	limiter  peerLimiter
@@ -107,7 +108,7 @@ func (e *enroller) enroll(ctx context.Context, q api.EnrollRequest, peer netip.A
 		return Record{}, nil, err
 	}
 	e.tracker.markEnrolled(rec, peer, now)
-	e.events.record(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
+	e.events.Record(ctx, api.Event{Kind: events.NodeEnrolled, Group: rec.Group, Node: rec.ID, Actor: string(rec.ID),
 		Message: fmt.Sprintf("%s enrolled with the join token %s from %s", rec.Name, use.name(), peer)})
 	e.log.Info("node enrolled", "node", rec.ID, "name", rec.Name, "group", rec.Group, "peer", peer)
 	return rec, certPEM, nil
@@ -122,7 +123,7 @@ func (e *enroller) recordRefusal(ctx context.Context, q api.EnrollRequest, peer 
 	if binnacle.CheckName("group", string(q.Group)) != nil {
 		q.Group = "" // a stranger's text is no group: it would stay as the label of a counter
 	}
-	e.events.record(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
+	e.events.Record(ctx, api.Event{Kind: events.NodeRefused, Group: q.Group, Actor: peer.String(), Message: "enrollment from " + peer.String() + " refused: " + p.Error()})
 }
 
 func checkRequest(q api.EnrollRequest) (ed25519.PublicKey, string, error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/membership/pki"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -76,7 +77,7 @@ type Registry struct {
 	prober     *prober
 	reconciler *reconciler
 	seats      seatRule
-	events     eventRecorder
+	events     eventsink.Sink
 
 	o        RegistryOptions
 	log      *slog.Logger
@@ -109,7 +110,7 @@ func OpenRegistry(ctx context.Context, o RegistryOptions) (*Registry, error) {
 	r := &Registry{
 		nodeTable: newNodeTable(o.Store),
 		seats:     seatRule{o.Periods, o.SeatHold},
-		events:    eventRecorder{o.Events, log},
+		events:    eventsink.Sink{Events: o.Events, Log: log},
 		o:         o,
 		log:       log,
 		count:     registryCounters{o.Metrics},
@@ -147,21 +148,4 @@ func (r *Registry) Changed() <-chan struct{} {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.changed
-}
-
-// eventRecorder appends the registry's events.
-type eventRecorder struct {
-	events Events // may be nil
-	log    *slog.Logger
-}
-
-// record appends an event. A failure is only logged, because the change has
-// already happened.
-func (r eventRecorder) record(ctx context.Context, e api.Event) {
-	if r.events == nil {
-		return
-	}
-	if _, err := r.events.Append(ctx, e); err != nil {
-		r.log.Error("could not store an event", "kind", e.Kind, "node", e.Node, "message", e.Message, "err", err)
-	}
 }

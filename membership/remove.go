@@ -44,7 +44,7 @@ func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why st
 	}
 	r.announceChange()
 	r.log.Info("node forgotten", "node", id, "name", rec.Name, "actor", actor)
-	r.events.record(ctx, api.Event{Kind: events.NodeForgotten, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: actor, Message: rec.Name + " was forgotten" + why})
+	r.events.Record(ctx, api.Event{Kind: events.NodeForgotten, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: actor, Message: rec.Name + " was forgotten" + why})
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (r *Registry) RevokeWith(ctx context.Context, id binnacle.NodeID, o RevokeO
 	if done.Detail != "" {
 		message += "; " + done.Detail
 	}
-	r.events.record(ctx, api.Event{Kind: events.NodeRevoked, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: o.Actor, Message: message})
+	r.events.Record(ctx, api.Event{Kind: events.NodeRevoked, Group: rec.Group, Node: id, NodeName: rec.Name, Actor: o.Actor, Message: message})
 	return done, nil
 }
 

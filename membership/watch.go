@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -36,7 +37,7 @@ type reconciler struct {
 	prober  *prober
 	store   *state.Store
 	periods Periods
-	events  eventRecorder
+	events  eventsink.Sink
 	log     *slog.Logger
 
 	// writeMu is held while a node is erased, and from finding changes until they are stored.
@@ -106,14 +107,14 @@ func (r *reconciler) reconcileNodes(ctx context.Context, nodes iter.Seq[*node]) 
 		r.table.announceChange()
 	}
 	for _, n := range f.joined {
-		r.events.record(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
+		r.events.Record(ctx, api.Event{Kind: events.NodeJoined, Group: n.Group, Node: n.ID, Actor: string(n.ID), Message: n.Name + " joined"})
 	}
 	for _, t := range f.transitions {
 		r.recordTransition(ctx, t)
 	}
 	for _, e := range f.copied {
 		r.log.Warn("two machines have the same node identity", "node", e.Node, "cause", e.Message)
-		r.events.record(ctx, e)
+		r.events.Record(ctx, e)
 	}
 	return err
 }
@@ -268,7 +269,7 @@ func (r *reconciler) recordTransition(ctx context.Context, t transition) {
 	if t.flapped {
 		f := e
 		f.Kind, f.Message = events.NodeFlapping, fmt.Sprintf("%s is flapping (%s); its changes are not recorded until it is stable", n.Name, n.StateCause)
-		r.events.record(ctx, f)
+		r.events.Record(ctx, f)
 	}
 	// While a node flaps, only a change that ends the flapping gets an event.
 	if t.damped && n.State != api.Down && n.State != api.Left {
@@ -289,5 +290,5 @@ func (r *reconciler) recordTransition(ctx context.Context, t transition) {
 	case api.Left:
 		e.Kind, e.Message = events.NodeLeft, fmt.Sprintf("%s left: %s", n.Name, n.StateCause)
 	}
-	r.events.record(ctx, e)
+	r.events.Record(ctx, e)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -111,9 +112,7 @@ func (db *store) commitOrder(ctx context.Context, id binnacle.NodeID, edit func(
 // recordEvent appends an event. The change behind it is already durable, so a failure is
 // only logged.
 func (db *store) recordEvent(ctx context.Context, e api.Event) {
-	if _, err := db.events.Append(context.WithoutCancel(ctx), e); err != nil {
-		db.log.Warn("an event could not be stored", "kind", e.Kind, "message", e.Message, "err", err)
-	}
+	eventsink.Sink{Events: db.events, Log: db.log}.Record(context.WithoutCancel(ctx), e)
 }
 
 // wakeRun makes Run reconcile the rollouts.

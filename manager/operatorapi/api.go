@@ -177,7 +177,6 @@ func New(o Options) *API {
 	if a.TraceStore == nil {
 		a.TraceStore = o.Traces.Reader()
 	}
-	a.failures = &login.Failures{Record: a.record}
 	a.addCore()
 	return a
 }
@@ -225,10 +224,3 @@ func (a *API) troubles(nodes []api.Node) (all []api.Trouble) {
 // StopStreams ends the event streams, which would last for as long as their
 // viewers stay. It is called once.
 func (a *API) StopStreams() { close(a.stopping) }
-
-// record appends an event; that it cannot is logged and stops nothing.
-func (a *API) record(ctx context.Context, e api.Event) {
-	if _, err := a.Events.Append(ctx, e); err != nil {
-		a.Log.Error("could not record an event", "kind", e.Kind, "err", err)
-	}
-}

@@ -2,6 +2,7 @@ package operatorapi
 
 import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/edits"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/previews"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/revisions"
@@ -29,6 +30,8 @@ import (
 // addCore adds the features that every caller of New gets. They need only Options. All others,
 // and any new one, are rows in manager/features.go.
 func (a *API) addCore() {
+	record := eventsink.Sink{Events: a.Events, Log: a.Log}.Record
+	a.failures = &login.Failures{Record: record}
 	view := nodes.View{Registry: a.Registry, Keeper: a.Keeper, Rollout: a.Rollout, Metrics: a.Metrics, Activity: a.Activity, Lease: a.Lease}
 	group := managers.API{Group: a.Group, Registry: a.Registry, Name: a.Name}
 	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
@@ -41,7 +44,7 @@ func (a *API) addCore() {
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
 		login.API{Access: a.Access, Store: a.Store, SSO: a.SSO, Failures: a.failures, Log: a.Log}.Feature(),
-		tokens.API{Access: a.Access, Tokens: a.Tokens, Record: a.record}.Feature(),
+		tokens.API{Access: a.Access, Tokens: a.Tokens, Record: record}.Feature(),
 		a.overview.Feature(),
 		nodes.API{View: view, Drop: a.Drop}.Feature(),
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
