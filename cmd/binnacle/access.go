@@ -19,17 +19,11 @@ import (
 func newWhoami(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "whoami", Short: "Show the current manager and identity", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				me, err := c.Me(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), me, func(w io.Writer) {
-					printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", conn.managers.current(), me.Name, me.Role, firstOf(strings.Join(me.Rights, ", "), dash))
-				})
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.Me, error) {
+			return c.Me(ctx)
+		}, func(w io.Writer, me api.Me) {
+			printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", conn.managers.current(), me.Name, me.Role, firstOf(strings.Join(me.Rights, ", "), dash))
+		}),
 	}
 }
 
@@ -37,46 +31,32 @@ func newLogin(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "login", Short: "Print a single-use browser login link; list and end browser sessions", Args: noArgs,
 		Long: `Login prints a single-use login link for a browser. The session has your role, and ends when your token expires or is revoked.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				code, err := c.LoginCode(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), code, func(w io.Writer) {
-					printf(w, "%s/login?code=%s\n", conn.managers.current(), code.Code)
-				})
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.LoginCode, error) {
+			return c.LoginCode(ctx)
+		}, func(w io.Writer, code api.LoginCode) {
+			printf(w, "%s/login?code=%s\n", conn.managers.current(), code.Code)
+		}),
 	}
 	list := &cobra.Command{
 		Use: "list", Short: "List browser sessions", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				sessions, err := c.Sessions(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), sessions, func(w io.Writer) {
-					fmt.Fprintln(w, "ID\tNAME\tMAY\tTOKEN\tFROM\tSINCE\tUNTIL")
-					for _, s := range sessions {
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Name, may(s.Role, s.Rights), firstOf(s.Token, dash),
-							firstOf(s.Address, dash), s.Created.Local().Format(time.DateTime), s.Expires.Local().Format(time.DateTime))
-					}
-				})
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Session, error) {
+			return c.Sessions(ctx)
+		}, func(w io.Writer, sessions []api.Session) {
+			fmt.Fprintln(w, "ID\tNAME\tMAY\tTOKEN\tFROM\tSINCE\tUNTIL")
+			for _, s := range sessions {
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Name, may(s.Role, s.Rights), firstOf(s.Token, dash),
+					firstOf(s.Address, dash), s.Created.Local().Format(time.DateTime), s.Expires.Local().Format(time.DateTime))
+			}
+		}),
 	}
 	end := &cobra.Command{
 		Use: "end SESSION", Short: "End a browser session", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if err := c.EndSession(ctx, args[0]); err != nil {
-					return err
-				}
-				return conn.done(cmd, result{"session": args[0]}, "%s is logged out\n", args[0])
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			if err := c.EndSession(ctx, args[0]); err != nil {
+				return err
+			}
+			return conn.done(cmd, result{"session": args[0]}, "%s is logged out\n", args[0])
+		}),
 	}
 	cmd.AddCommand(list, end, newLoginSSO(conn))
 	return cmd
@@ -85,14 +65,12 @@ func newLogin(conn *connection) *cobra.Command {
 func newHealth(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "health", Short: "Check whether the manager is ready (exit code 0: ready, 3: starting or stopping, 5: unreachable)", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if err := c.Ready(ctx); err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), map[string]string{"status": "ready"}, func(w io.Writer) { fmt.Fprintln(w, "ready") })
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			if err := c.Ready(ctx); err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), map[string]string{"status": "ready"}, func(w io.Writer) { fmt.Fprintln(w, "ready") })
+		}),
 	}
 }
 

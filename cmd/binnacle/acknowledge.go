@@ -12,15 +12,13 @@ func newAcknowledge(conn *connection) *cobra.Command {
 	var note string
 	cmd := &cobra.Command{
 		Use: "ack ID", Aliases: []string{"acknowledge"}, Short: "Acknowledge an incident, which stops repeats until it ends or gets worse", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				ack, err := c.Acknowledge(ctx, args[0], note)
-				if err != nil {
-					return err
-				}
-				return conn.done(cmd, ack, "Incident %s is acknowledged. Receivers hear of it again when it ends or gets worse.\n", args[0])
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			ack, err := c.Acknowledge(ctx, args[0], note)
+			if err != nil {
+				return err
+			}
+			return conn.done(cmd, ack, "Incident %s is acknowledged. Receivers hear of it again when it ends or gets worse.\n", args[0])
+		}),
 	}
 	cmd.Flags().StringVar(&note, "note", "", "`TEXT` for the incident's timeline")
 	return cmd
@@ -29,14 +27,12 @@ func newAcknowledge(conn *connection) *cobra.Command {
 func newUnacknowledge(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "unack ID", Aliases: []string{"unacknowledge"}, Short: "Withdraw the acknowledgement of an incident", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				err := c.Unacknowledge(ctx, args[0])
-				if err == nil {
-					err = conn.done(cmd, map[string]any{"id": args[0], "acknowledged": false}, "Incident %s is not acknowledged.\n", args[0])
-				}
-				return err
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			err := c.Unacknowledge(ctx, args[0])
+			if err == nil {
+				err = conn.done(cmd, map[string]any{"id": args[0], "acknowledged": false}, "Incident %s is not acknowledged.\n", args[0])
+			}
+			return err
+		}),
 	}
 }

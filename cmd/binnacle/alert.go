@@ -16,15 +16,9 @@ import (
 func newAlert(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alert", Aliases: []string{"alerts"}, Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				alerts, err := c.Alerts(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), alerts, func(w io.Writer) { printAlerts(w, alerts) })
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.Alerts, error) {
+			return c.Alerts(ctx)
+		}, printAlerts),
 	}
 	cmd.AddCommand(newAlertTest(conn), newAlertRules(conn))
 	return conn.watchable(cmd)
@@ -62,32 +56,30 @@ func newAlertTest(conn *connection) *cobra.Command {
 		Use: "test", Short: "Send a test alert to each receiver of the manager", Args: noArgs,
 		Long: `Test makes the manager send the alert BinnacleTest, of severity warning, to each receiver, whatever its
 limits and the silences. It fails if one of them does not accept it.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				outcomes, err := c.TestAlert(ctx)
-				if err != nil {
-					return err
-				}
-				if err := conn.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
-					fmt.Fprintln(w, "RECEIVER\tHOST\tRESULT")
-					for _, r := range outcomes {
-						printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
-					}
-				}); err != nil {
-					return err
-				}
-				failed := 0
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			outcomes, err := c.TestAlert(ctx)
+			if err != nil {
+				return err
+			}
+			if err := conn.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
+				fmt.Fprintln(w, "RECEIVER\tHOST\tRESULT")
 				for _, r := range outcomes {
-					if r.Error != "" {
-						failed++
-					}
+					printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
 				}
-				if failed > 0 {
-					return fmt.Errorf("%d of %d receivers did not accept the test alert", failed, len(outcomes))
+			}); err != nil {
+				return err
+			}
+			failed := 0
+			for _, r := range outcomes {
+				if r.Error != "" {
+					failed++
 				}
-				return nil
-			})
-		},
+			}
+			if failed > 0 {
+				return fmt.Errorf("%d of %d receivers did not accept the test alert", failed, len(outcomes))
+			}
+			return nil
+		}),
 	}
 }
 

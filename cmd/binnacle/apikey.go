@@ -29,18 +29,16 @@ func newAPIKeyCreate(conn *connection, group *string) *cobra.Command {
 		Long: `Create issues a key for the endpoints that have an auth/api-keys block. The manager keeps only its hash.
 The key goes to standard output, and the nodes that accept it go to standard error.`,
 		Example: "  binnacle apikey create acme --role user --expires-in 2160h",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				created, err := c.CreateAPIKey(ctx, binnacle.Group(*group), api.NewAPIKey{Name: args[0], Roles: roles, ExpiresIn: life.Seconds()}, confirmWait)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), created, func(w io.Writer) {
-					printCoverage(cmd.ErrOrStderr(), "valid", created.Coverage)
-					printf(w, "%s\n", created.Secret)
-				})
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			created, err := c.CreateAPIKey(ctx, binnacle.Group(*group), api.NewAPIKey{Name: args[0], Roles: roles, ExpiresIn: life.Seconds()}, confirmWait)
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), created, func(w io.Writer) {
+				printCoverage(cmd.ErrOrStderr(), "valid", created.Coverage)
+				printf(w, "%s\n", created.Secret)
 			})
-		},
+		}),
 	}
 	cmd.Flags().StringSliceVar(&roles, "role", nil, "a `ROLE` of the key; repeatable")
 	cmd.Flags().DurationVar(&life, "expires-in", 0, "`DURATION` until the key expires; 0 means never")
@@ -51,28 +49,22 @@ func newAPIKeyList(conn *connection, group *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the issued keys and those of the group's revision, without their values", Args: noArgs,
 		Example: "  binnacle apikey list --group edge",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				keys, err := c.APIKeys(ctx, binnacle.Group(*group))
-				if err != nil {
-					return err
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.APIKeys, error) {
+			return c.APIKeys(ctx, binnacle.Group(*group))
+		}, func(w io.Writer, keys api.APIKeys) {
+			printCoverage(w, "up to date", keys.Coverage)
+			fmt.Fprintln(w, "\nNAME\tROLES\tSOURCE\tSTATE\tSINCE\tEXPIRES")
+			for _, k := range keys.Items {
+				source, state := "file", "valid"
+				if k.Issued {
+					source = "issued"
 				}
-				return conn.print(cmd.OutOrStdout(), keys, func(w io.Writer) {
-					printCoverage(w, "up to date", keys.Coverage)
-					fmt.Fprintln(w, "\nNAME\tROLES\tSOURCE\tSTATE\tSINCE\tEXPIRES")
-					for _, k := range keys.Items {
-						source, state := "file", "valid"
-						if k.Issued {
-							source = "issued"
-						}
-						if k.Revoked {
-							state = "revoked"
-						}
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, firstOf(strings.Join(k.Roles, ", "), dash), source, state, dateTime(k.Changed), dateTime(k.Expires))
-					}
-				})
-			})
-		},
+				if k.Revoked {
+					state = "revoked"
+				}
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, firstOf(strings.Join(k.Roles, ", "), dash), source, state, dateTime(k.Changed), dateTime(k.Expires))
+			}
+		}),
 	}
 }
 

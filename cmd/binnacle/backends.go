@@ -17,23 +17,21 @@ func newBackends(conn *connection) *cobra.Command {
 		Use:   "backends",
 		Short: "List the backends that nodes call; show one",
 		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if within.given() {
-					return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend}, within)
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			if within.given() {
+				return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend}, within)
+			}
+			bs, err := c.Backends(ctx)
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), bs, func(w io.Writer) {
+				fmt.Fprintln(w, "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS")
+				for _, b := range bs {
+					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d\n", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
 				}
-				bs, err := c.Backends(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), bs, func(w io.Writer) {
-					fmt.Fprintln(w, "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS")
-					for _, b := range bs {
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d\n", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
-					}
-				})
 			})
-		},
+		}),
 	}
 	within.register(cmd.Flags(), "")
 	cmd.AddCommand(newBackendsShow(conn))
@@ -44,39 +42,37 @@ func newBackendsShow(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use: "show BACKEND", Short: "Show a backend's traffic by node and endpoint, and why calls fail", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				id, err := backendID(ctx, c, args[0])
-				if err != nil {
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			id, err := backendID(ctx, c, args[0])
+			if err != nil {
+				return err
+			}
+			b, err := c.Backend(ctx, id)
+			if err != nil {
+				return err
+			}
+			traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend, Backend: id}, within)
+			if err != nil {
+				return err
+			}
+			if done, err := conn.encode(cmd.OutOrStdout(), struct {
+				api.Backend
+				Traffic *api.TrafficList `json:"traffic,omitempty"`
+			}{b, traffic}); done {
+				return err
+			}
+			var byNode *api.TrafficList
+			if within.given() {
+				if byNode, err = readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNodeBackend, Backend: id}, within); err != nil {
 					return err
 				}
-				b, err := c.Backend(ctx, id)
-				if err != nil {
-					return err
-				}
-				traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend, Backend: id}, within)
-				if err != nil {
-					return err
-				}
-				if done, err := conn.encode(cmd.OutOrStdout(), struct {
-					api.Backend
-					Traffic *api.TrafficList `json:"traffic,omitempty"`
-				}{b, traffic}); done {
-					return err
-				}
-				var byNode *api.TrafficList
-				if within.given() {
-					if byNode, err = readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNodeBackend, Backend: id}, within); err != nil {
-						return err
-					}
-				}
-				names := namesOfNodes(ctx, c)
-				return conn.table(cmd.OutOrStdout(), func(w io.Writer) {
-					printBackend(w, b, byNode, names)
-					printReasons(w, traffic, names)
-				})
+			}
+			names := namesOfNodes(ctx, c)
+			return conn.table(cmd.OutOrStdout(), func(w io.Writer) {
+				printBackend(w, b, byNode, names)
+				printReasons(w, traffic, names)
 			})
-		},
+		}),
 	}
 	within.register(cmd.Flags(), trafficDefault)
 	return conn.watchable(cmd)

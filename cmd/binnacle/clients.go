@@ -25,26 +25,24 @@ Counts are estimated in bounded memory. A single number is exact, and a range ho
 		Example: `  binnacle clients
   binnacle clients --node gw-1 --limit 50`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
-				filter := api.ClientFilter{Group: binnacle.Group(group), Limit: limit}
-				if node != "" {
-					if filter.Node, err = nodeID(ctx, c, node); err != nil {
-						return err
-					}
-				}
-				clients, err := c.Clients(ctx, filter)
-				if err != nil {
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) (err error) {
+			filter := api.ClientFilter{Group: binnacle.Group(group), Limit: limit}
+			if node != "" {
+				if filter.Node, err = nodeID(ctx, c, node); err != nil {
 					return err
 				}
-				warnUnreachable(cmd.ErrOrStderr(), clients.Unreachable)
-				return conn.print(cmd.OutOrStdout(), clients, func(w io.Writer) {
-					printf(w, "%s since %s, %d of them rejected\n", words.Count(clients.Busiest.Total, "request"), clock(clients.Since), clients.Rejected.Total)
-					printRanking(w, "BUSIEST", clients.Busiest)
-					printRanking(w, "MOST REJECTED", clients.Rejected)
-				})
+			}
+			clients, err := c.Clients(ctx, filter)
+			if err != nil {
+				return err
+			}
+			warnUnreachable(cmd.ErrOrStderr(), clients.Unreachable)
+			return conn.print(cmd.OutOrStdout(), clients, func(w io.Writer) {
+				printf(w, "%s since %s, %d of them rejected\n", words.Count(clients.Busiest.Total, "request"), clock(clients.Since), clients.Rejected.Total)
+				printRanking(w, "BUSIEST", clients.Busiest)
+				printRanking(w, "MOST REJECTED", clients.Rejected)
 			})
-		},
+		}),
 	}
 	f := cmd.Flags()
 	f.StringVar(&group, "group", "", "only the clients of this `GROUP`")

@@ -23,21 +23,19 @@ managers and nodes move automatically. Both keys are valid until "end-old". Gate
 
 Exit codes: 0 done; 1 --wait ran out before all had moved; 3 the manager refused.`,
 		Example: "  binnacle cluster-key rotate\n  binnacle cluster-key --wait 10m && binnacle cluster-key end-old",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				k, err := c.ClusterKey(ctx)
-				if err == nil {
-					k, err = awaitMoves(cmd.Context(), c, k, wait, api.ClusterKey.AllMoved)
-				}
-				if err == nil {
-					err = printClusterKey(conn, cmd, k)
-				}
-				if err == nil && wait > 0 && !k.AllMoved() {
-					err = errors.New("not all managers and nodes have moved to the new key")
-				}
-				return err
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			k, err := c.ClusterKey(ctx)
+			if err == nil {
+				k, err = awaitMoves(cmd.Context(), c, k, wait, api.ClusterKey.AllMoved)
+			}
+			if err == nil {
+				err = printClusterKey(conn, cmd, k)
+			}
+			if err == nil && wait > 0 && !k.AllMoved() {
+				err = errors.New("not all managers and nodes have moved to the new key")
+			}
+			return err
+		}),
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait up to this `DURATION` until all have moved, and fail otherwise")
 	cmd.AddCommand(newRotateKey(conn), newEndOldKey(conn))
@@ -56,18 +54,16 @@ and names the others. These move when they return. The old key stays valid until
 
 It exits with 3 if a rotation is open, a manager is too old, or a removed manager knows the join secret.`,
 		Example: "  binnacle cluster-key rotate",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				k, err := c.RotateClusterKey(ctx, change)
-				if err != nil {
-					return err
-				}
-				if k, err = awaitMoves(cmd.Context(), c, k, pendingWait, nonePending); err != nil {
-					return fmt.Errorf("the rotation has started, but its progress is unknown: %w", err)
-				}
-				return printClusterKey(conn, cmd, k)
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			k, err := c.RotateClusterKey(ctx, change)
+			if err != nil {
+				return err
+			}
+			if k, err = awaitMoves(cmd.Context(), c, k, pendingWait, nonePending); err != nil {
+				return fmt.Errorf("the rotation has started, but its progress is unknown: %w", err)
+			}
+			return printClusterKey(conn, cmd, k)
+		}),
 	}
 	cmd.Flags().BoolVar(&change.Force, "force", false, "rotate although a removed manager knows the managers' join secret")
 	return cmd
@@ -82,16 +78,14 @@ rotation stop working, and people who use single sign-on log in again.
 
 It exits with 3 if no rotation is open, or if some managers or nodes have not moved.`,
 		Example: "  binnacle cluster-key end-old",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				k, err := c.EndOldClusterKey(ctx, change)
-				if err != nil {
-					return err
-				}
-				defer printf(cmd.ErrOrStderr(), "Take a new backup with the key now: nodes refuse a manager that is restored with the old one.\n")
-				return printClusterKey(conn, cmd, k)
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			k, err := c.EndOldClusterKey(ctx, change)
+			if err != nil {
+				return err
+			}
+			defer printf(cmd.ErrOrStderr(), "Take a new backup with the key now: nodes refuse a manager that is restored with the old one.\n")
+			return printClusterKey(conn, cmd, k)
+		}),
 	}
 	cmd.Flags().BoolVar(&change.Force, "force", false, "leave behind those that have not moved; such nodes keep serving, and must enroll again")
 	return cmd

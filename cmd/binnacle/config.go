@@ -254,37 +254,35 @@ past 24 hours. With FILE ("-" for standard input) it compares the group's desire
 file. With two numbers it compares those revisions. Without arguments it compares the desired revision
 with the newest one.`,
 		Args: maxArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				var d api.Diff
-				var err error
-				switch len(args) {
-				case 0:
-					d, err = c.Diff(ctx, binnacle.Group(group), 0, 0)
-				case 1:
-					var conf []byte
-					if conf, _, err = readConfig(cmd.InOrStdin(), args[0]); err == nil {
-						d, err = c.DiffConfig(ctx, binnacle.Group(group), conf)
-					}
-				default:
-					var from, to binnacle.Revision
-					if from, err = parseRevision(args[0]); err == nil {
-						to, err = parseRevision(args[1])
-					}
-					if err == nil {
-						d, err = c.Diff(ctx, binnacle.Group(group), from, to)
-					}
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			var d api.Diff
+			var err error
+			switch len(args) {
+			case 0:
+				d, err = c.Diff(ctx, binnacle.Group(group), 0, 0)
+			case 1:
+				var conf []byte
+				if conf, _, err = readConfig(cmd.InOrStdin(), args[0]); err == nil {
+					d, err = c.DiffConfig(ctx, binnacle.Group(group), conf)
 				}
-				if err != nil {
-					return err
+			default:
+				var from, to binnacle.Revision
+				if from, err = parseRevision(args[0]); err == nil {
+					to, err = parseRevision(args[1])
 				}
-				if done, err := conn.encode(cmd.OutOrStdout(), d); done {
-					return err
+				if err == nil {
+					d, err = c.Diff(ctx, binnacle.Group(group), from, to)
 				}
-				printDiff(cmd.OutOrStdout(), d)
-				return nil
-			})
-		},
+			}
+			if err != nil {
+				return err
+			}
+			if done, err := conn.encode(cmd.OutOrStdout(), d); done {
+				return err
+			}
+			printDiff(cmd.OutOrStdout(), d)
+			return nil
+		}),
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to compare in")
 	return cmd
@@ -421,24 +419,22 @@ func newConfigHistory(conn *connection) *cobra.Command {
 		Use:   "history",
 		Short: "List the revisions of a group, newest last",
 		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				revs, err := c.Revisions(ctx, binnacle.Group(group))
-				if err != nil {
-					return err
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			revs, err := c.Revisions(ctx, binnacle.Group(group))
+			if err != nil {
+				return err
+			}
+			runs, err := running(ctx, c, binnacle.Group(group))
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), revs, func(w io.Writer) {
+				fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE")
+				for _, r := range revs {
+					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime), r.Author, r.Bytes, messageWithCommit(r))
 				}
-				runs, err := running(ctx, c, binnacle.Group(group))
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), revs, func(w io.Writer) {
-					fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE")
-					for _, r := range revs {
-						printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime), r.Author, r.Bytes, messageWithCommit(r))
-					}
-				})
 			})
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to list")
 	return cmd
@@ -490,38 +486,36 @@ func newConfigShow(conn *connection) *cobra.Command {
 prints the configuration itself, byte for byte.`,
 		Example: "  binnacle config show 7 --raw > krakend.json",
 		Args:    maxArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				n, err := revisionOrDesired(ctx, c, binnacle.Group(group), args)
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			n, err := revisionOrDesired(ctx, c, binnacle.Group(group), args)
+			if err != nil {
+				return err
+			}
+			r, err := c.Revision(ctx, binnacle.Group(group), n)
+			if err != nil {
+				return err
+			}
+			if raw {
+				b, err := c.ConfigBytes(ctx, r.SHA256)
 				if err != nil {
 					return err
 				}
-				r, err := c.Revision(ctx, binnacle.Group(group), n)
-				if err != nil {
-					return err
+				return show(cmd.OutOrStdout(), b)
+			}
+			return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) {
+				printf(w, "revision\t%d of group %s\nsha256\t%s\ncreated\t%s by %s\nmessage\t%s\nbytes\t%d\n", r.Number, r.Group, r.SHA256,
+					r.Created.Local().Format(time.DateTime), firstOf(r.Author, dash), firstOf(r.Message, dash), r.Bytes)
+				if r.Commit != "" {
+					printf(w, "commit\t%s %s\n", r.Commit, r.CommitURL)
 				}
-				if raw {
-					b, err := c.ConfigBytes(ctx, r.SHA256)
-					if err != nil {
-						return err
-					}
-					return show(cmd.OutOrStdout(), b)
+				if r.Source != "" {
+					printf(w, "made from\t%s\n", r.Source)
 				}
-				return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) {
-					printf(w, "revision\t%d of group %s\nsha256\t%s\ncreated\t%s by %s\nmessage\t%s\nbytes\t%d\n", r.Number, r.Group, r.SHA256,
-						r.Created.Local().Format(time.DateTime), firstOf(r.Author, dash), firstOf(r.Message, dash), r.Bytes)
-					if r.Commit != "" {
-						printf(w, "commit\t%s %s\n", r.Commit, r.CommitURL)
-					}
-					if r.Source != "" {
-						printf(w, "made from\t%s\n", r.Source)
-					}
-					for _, f := range r.Warnings {
-						printf(w, "warning\t%s\n", f)
-					}
-				})
+				for _, f := range r.Warnings {
+					printf(w, "warning\t%s\n", f)
+				}
 			})
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "the `GROUP` to look in")
 	cmd.Flags().BoolVar(&raw, "raw", false, "print the configuration itself")
@@ -552,24 +546,18 @@ func revisionOrDesired(ctx context.Context, c *api.Client, g binnacle.Group, arg
 func newConfigGroups(conn *connection) *cobra.Command {
 	return conn.watchable(&cobra.Command{
 		Use: "groups", Short: "List the groups: sets of nodes that share a configuration", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				gs, err := c.Groups(ctx)
-				if err != nil {
-					return err
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Group, error) {
+			return c.Groups(ctx)
+		}, func(w io.Writer, gs []api.Group) {
+			fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99")
+			for _, g := range gs {
+				desired := "own files"
+				if g.Desired > 0 {
+					desired = g.Desired.String()
 				}
-				return conn.print(cmd.OutOrStdout(), gs, func(w io.Writer) {
-					fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99")
-					for _, g := range gs {
-						desired := "own files"
-						if g.Desired > 0 {
-							desired = g.Desired.String()
-						}
-						printf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", g.Name, g.Format, desired, g.Revisions, g.Nodes, rate(g.Activity), ratio(g.Activity), p99(g.Activity))
-					}
-				})
-			})
-		},
+				printf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", g.Name, g.Format, desired, g.Revisions, g.Nodes, rate(g.Activity), ratio(g.Activity), p99(g.Activity))
+			}
+		}),
 	})
 }
 

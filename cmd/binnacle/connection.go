@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"time"
@@ -168,6 +169,27 @@ func (c *connection) call(cmd *cobra.Command, f func(ctx context.Context, client
 	ctx, cancel := context.WithTimeout(cmd.Context(), callTimeout)
 	defer cancel()
 	return f(ctx, client)
+}
+
+// runFunc is the RunE of a command.
+type runFunc = func(cmd *cobra.Command, args []string) error
+
+// calling makes a command that connects and runs f.
+func (c *connection) calling(f func(ctx context.Context, client *api.Client, cmd *cobra.Command, args []string) error) runFunc {
+	return func(cmd *cobra.Command, args []string) error {
+		return c.call(cmd, func(ctx context.Context, client *api.Client) error { return f(ctx, client, cmd, args) })
+	}
+}
+
+// printing makes a command that connects, calls get, and prints the result as JSON, YAML or a table.
+func printing[T any](c *connection, get func(ctx context.Context, client *api.Client, args []string) (T, error), table func(io.Writer, T)) runFunc {
+	return c.calling(func(ctx context.Context, client *api.Client, cmd *cobra.Command, args []string) error {
+		v, err := get(ctx, client, args)
+		if err != nil {
+			return err
+		}
+		return c.print(cmd.OutOrStdout(), v, func(w io.Writer) { table(w, v) })
+	})
 }
 
 // minWatch is the shortest --watch period, so that a typo cannot overload the manager.

@@ -47,25 +47,23 @@ func newEndpointList(conn *connection) *cobra.Command {
 	var group binnacle.Group
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the endpoints with their traffic of the last minute", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				list, err := c.Endpoints(ctx, group)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) {
-					fmt.Fprintln(w, "METHOD\tPATH\tREQUESTS\tERRORS\tP99\tLIMIT\tACCESS\tBACKENDS")
-					for _, e := range list.Items {
-						var backends []string
-						for _, b := range e.Backends {
-							backends = append(backends, strings.Join(b.Hosts, ",")+b.URLPattern)
-						}
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Method, e.Path, rate(e.Activity), ratio(e.Activity), p99(e.Activity),
-							firstOf(e.RateLimit, dash), e.Access, strings.Join(backends, " "))
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			list, err := c.Endpoints(ctx, group)
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) {
+				fmt.Fprintln(w, "METHOD\tPATH\tREQUESTS\tERRORS\tP99\tLIMIT\tACCESS\tBACKENDS")
+				for _, e := range list.Items {
+					var backends []string
+					for _, b := range e.Backends {
+						backends = append(backends, strings.Join(b.Hosts, ",")+b.URLPattern)
 					}
-				})
+					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Method, e.Path, rate(e.Activity), ratio(e.Activity), p99(e.Activity),
+						firstOf(e.RateLimit, dash), e.Access, strings.Join(backends, " "))
+				}
 			})
-		},
+		}),
 	}
 	groupFlag(cmd, &group)
 	return conn.watchable(cmd)
@@ -75,20 +73,18 @@ func newEndpointShow(conn *connection) *cobra.Command {
 	var group binnacle.Group
 	cmd := &cobra.Command{
 		Use: "show METHOD PATH", Short: "Print one endpoint as it is written", Args: endpointArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				method, path := endpointOf(args)
-				text, _, err := c.Endpoint(ctx, group, method, path)
-				if err != nil {
-					return err
-				}
-				if done, err := conn.encode(cmd.OutOrStdout(), json.RawMessage(text)); done {
-					return err
-				}
-				_, err = printf(cmd.OutOrStdout(), "%s", document(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))))
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			method, path := endpointOf(args)
+			text, _, err := c.Endpoint(ctx, group, method, path)
+			if err != nil {
 				return err
-			})
-		},
+			}
+			if done, err := conn.encode(cmd.OutOrStdout(), json.RawMessage(text)); done {
+				return err
+			}
+			_, err = printf(cmd.OutOrStdout(), "%s", document(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))))
+			return err
+		}),
 	}
 	groupFlag(cmd, &group)
 	return cmd

@@ -54,15 +54,9 @@ if you may see them.`,
 func newIncidentShow(conn *connection) *cobra.Command {
 	return conn.watchable(&cobra.Command{
 		Use: "show ID", Short: "Show an incident with its cause, harm, example requests and timeline", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				d, err := c.Incident(ctx, args[0])
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), d, func(w io.Writer) { printf(w, "%s", document(postmortem.Text(&d, time.Now()))) })
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, args []string) (api.IncidentDetail, error) {
+			return c.Incident(ctx, args[0])
+		}, func(w io.Writer, d api.IncidentDetail) { printf(w, "%s", document(postmortem.Text(&d, time.Now()))) }),
 	})
 }
 
@@ -70,15 +64,13 @@ func newIncidentReport(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "report ID", Short: "Print the report of an incident in Markdown, for a postmortem", Args: exactArgs(1),
 		Example: "  binnacle incidents report 12 > incident-12.md",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				report, err := c.IncidentReport(ctx, args[0])
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), map[string]string{"markdown": report}, func(w io.Writer) { printf(w, "%s", document(report)) })
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			report, err := c.IncidentReport(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), map[string]string{"markdown": report}, func(w io.Writer) { printf(w, "%s", document(report)) })
+		}),
 	}
 }
 
@@ -86,15 +78,13 @@ func newIncidentNote(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "note ID TEXT", Short: "Add a note to the timeline of an incident", Args: exactArgs(2),
 		Example: `  binnacle incidents note 12 "The database is failing over."`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				entry, err := c.AddIncidentNote(ctx, args[0], args[1])
-				if err != nil {
-					return err
-				}
-				return conn.done(cmd, entry, "Added the note to incident %s.\n", args[0])
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			entry, err := c.AddIncidentNote(ctx, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			return conn.done(cmd, entry, "Added the note to incident %s.\n", args[0])
+		}),
 	}
 }
 

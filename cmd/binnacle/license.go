@@ -21,15 +21,9 @@ import (
 func newLicense(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "license", Short: "Show, install, issue and inspect licenses", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				l, err := c.License(ctx)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), l, func(w io.Writer) { printLicense(w, l) })
-			})
-		},
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.License, error) {
+			return c.License(ctx)
+		}, printLicense),
 	}
 	cmd.AddCommand(newLicenseKeygen(conn), newLicenseIssue(conn), newLicenseInspect(conn), newLicenseInstall(conn), newLicenseSimulate(conn))
 	return cmd

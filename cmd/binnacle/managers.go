@@ -15,16 +15,10 @@ import (
 
 func newManagers(conn *connection) *cobra.Command {
 	// show makes a call that answers with the group, and prints that.
-	show := func(call func(*api.Client, context.Context, string) (api.ManagerGroup, error)) func(*cobra.Command, []string) error {
-		return func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				g, err := call(c, ctx, strings.Join(args, ""))
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), g, func(w io.Writer) { printManagers(w, g) })
-			})
-		}
+	show := func(call func(*api.Client, context.Context, string) (api.ManagerGroup, error)) runFunc {
+		return printing(conn, func(ctx context.Context, c *api.Client, args []string) (api.ManagerGroup, error) {
+			return call(c, ctx, strings.Join(args, ""))
+		}, printManagers)
 	}
 	cmd := &cobra.Command{
 		Use: "managers", Short: "Show the managers, the leader, and how many failures the group tolerates", Args: noArgs,
@@ -44,18 +38,16 @@ func newInvite(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Print an invitation for a new manager; it grants access to the cluster key", Args: noArgs,
 		Example: "  binnacle managers invite > manager.token",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				inv, err := c.InviteManager(ctx, api.NewInvitation{ExpiresIn: expires.Seconds()})
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), inv, func(w io.Writer) {
-					printf(w, "%s\n", inv.Token)
-					printf(cmd.ErrOrStderr(), "The invitation works once, until %s. On the new machine:\n  binnacle-manager run --join %s --invitation-file FILE\n", inv.Expires.Local().Format(time.DateTime), inv.Join)
-				})
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			inv, err := c.InviteManager(ctx, api.NewInvitation{ExpiresIn: expires.Seconds()})
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), inv, func(w io.Writer) {
+				printf(w, "%s\n", inv.Token)
+				printf(cmd.ErrOrStderr(), "The invitation works once, until %s. On the new machine:\n  binnacle-manager run --join %s --invitation-file FILE\n", inv.Expires.Local().Format(time.DateTime), inv.Join)
 			})
-		},
+		}),
 	}
 	cmd.Flags().DurationVar(&expires, "expires-in", time.Hour, "`DURATION` until the invitation expires")
 	return cmd

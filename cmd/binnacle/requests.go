@@ -23,26 +23,24 @@ its calls to backends.`,
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
-				q := q
-				if q.Since, q.Until, err = within.times(); err != nil {
-					return err
-				}
-				if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
-					return err
-				}
-				list, err := c.Requests(ctx, q)
-				if err != nil {
-					return err
-				}
-				err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
-				for _, w := range list.Warnings {
-					printf(cmd.ErrOrStderr(), "%s\n", w)
-				}
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) (err error) {
+			q := q
+			if q.Since, q.Until, err = within.times(); err != nil {
 				return err
-			})
-		},
+			}
+			if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
+				return err
+			}
+			list, err := c.Requests(ctx, q)
+			if err != nil {
+				return err
+			}
+			err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
+			for _, w := range list.Warnings {
+				printf(cmd.ErrOrStderr(), "%s\n", w)
+			}
+			return err
+		}),
 	}
 	f := cmd.Flags()
 	within.register(f, "1h before --until, or no bound with an id")

@@ -39,15 +39,13 @@ func newRevocation(conn *connection) *cobra.Command {
 		Use: "lift CLAIM VALUE", Short: "Undo a revocation", Args: exactArgs(2),
 		Long:    "Lift accepts tokens with this value again.\n\n" + confirmHelp,
 		Example: "  binnacle revocation lift sub alice",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				change, err := c.LiftRevocation(ctx, binnacle.Group(*group), args[0], args[1], confirmWait)
-				if err != nil {
-					return err
-				}
-				return conn.printChange(cmd, "lifted", change)
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			change, err := c.LiftRevocation(ctx, binnacle.Group(*group), args[0], args[1], confirmWait)
+			if err != nil {
+				return err
+			}
+			return conn.printChange(cmd, "lifted", change)
+		}),
 	})
 	return cmd
 }

@@ -51,44 +51,42 @@ func newRollout(conn *connection) *cobra.Command {
 	var evidence bool
 	status := &cobra.Command{
 		Use: "status [ROLLOUT]", Short: "List the rollouts, newest last, or show the steps of one", Args: maxArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if len(args) == 1 {
-					ro, err := c.Rollout(ctx, args[0])
-					if err != nil {
-						return err
-					}
-					if done, err := conn.encode(cmd.OutOrStdout(), ro); done {
-						return err
-					}
-					out, names := cmd.OutOrStdout(), namesOfNodes(ctx, c)
-					printRollout(out, ro, names)
-					if len(ro.Steps) > 0 {
-						if err := conn.table(out, func(w io.Writer) { printSteps(w, ro, names) }); err != nil {
-							return err
-						}
-					}
-					if evidence {
-						printEvidence(out, ro)
-					}
-					return nil
-				}
-				ros, err := c.Rollouts(ctx)
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				ro, err := c.Rollout(ctx, args[0])
 				if err != nil {
 					return err
 				}
-				return conn.print(cmd.OutOrStdout(), ros, func(w io.Writer) {
-					fmt.Fprintln(w, "ROLLOUT\tGROUP\tFROM\tTO\tSTRATEGY\tSTATE\tSTEP\tCONFIRMED\tREFUSED\tPENDING\tSTARTED\tREASON")
-					for _, r := range ros {
-						step := dash
-						if len(r.Steps) > 0 {
-							step = fmt.Sprintf("%d/%d", r.Step+1, len(r.Steps))
-						}
-						printf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\n", r.ID, r.Group, r.From, r.To, r.Strategy, r.State, step, len(r.Confirmed), len(r.Refused), len(r.Pending), r.Started.Local().Format(time.DateTime), r.Reason)
+				if done, err := conn.encode(cmd.OutOrStdout(), ro); done {
+					return err
+				}
+				out, names := cmd.OutOrStdout(), namesOfNodes(ctx, c)
+				printRollout(out, ro, names)
+				if len(ro.Steps) > 0 {
+					if err := conn.table(out, func(w io.Writer) { printSteps(w, ro, names) }); err != nil {
+						return err
 					}
-				})
+				}
+				if evidence {
+					printEvidence(out, ro)
+				}
+				return nil
+			}
+			ros, err := c.Rollouts(ctx)
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), ros, func(w io.Writer) {
+				fmt.Fprintln(w, "ROLLOUT\tGROUP\tFROM\tTO\tSTRATEGY\tSTATE\tSTEP\tCONFIRMED\tREFUSED\tPENDING\tSTARTED\tREASON")
+				for _, r := range ros {
+					step := dash
+					if len(r.Steps) > 0 {
+						step = fmt.Sprintf("%d/%d", r.Step+1, len(r.Steps))
+					}
+					printf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\n", r.ID, r.Group, r.From, r.To, r.Strategy, r.State, step, len(r.Confirmed), len(r.Refused), len(r.Pending), r.Started.Local().Format(time.DateTime), r.Reason)
+				}
 			})
-		},
+		}),
 	}
 	status.Flags().BoolVar(&evidence, "evidence", false, "with ROLLOUT, also what its gates measured, and the traffic before and after")
 	watch := &cobra.Command{
@@ -118,15 +116,13 @@ func newRollout(conn *connection) *cobra.Command {
 func steer(conn *connection, word, short string, call func(*api.Client, context.Context, string) (api.Rollout, error)) *cobra.Command {
 	return &cobra.Command{
 		Use: word + " ROLLOUT", Short: short, Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				ro, err := call(c, ctx, args[0])
-				if err != nil {
-					return err
-				}
-				return conn.done(cmd, ro, "rollout %s is %s\n", ro.ID, ro.State)
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			ro, err := call(c, ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return conn.done(cmd, ro, "rollout %s is %s\n", ro.ID, ro.State)
+		}),
 	}
 }
 

@@ -22,16 +22,14 @@ node's requests, including those that the limit refused. A new limit is listed a
 		Example: `  binnacle shares
   binnacle shares --group shop --watch`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				shares, err := c.GroupShares(ctx, group)
-				if err != nil {
-					return err
-				}
-				warnUnreachable(cmd.ErrOrStderr(), shares.Unreachable)
-				return conn.print(cmd.OutOrStdout(), shares, func(w io.Writer) { printShares(w, group, shares.Items) })
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			shares, err := c.GroupShares(ctx, group)
+			if err != nil {
+				return err
+			}
+			warnUnreachable(cmd.ErrOrStderr(), shares.Unreachable)
+			return conn.print(cmd.OutOrStdout(), shares, func(w io.Writer) { printShares(w, group, shares.Items) })
+		}),
 	}
 	groupFlag(cmd, &group)
 	return conn.watchable(cmd)

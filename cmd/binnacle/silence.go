@@ -20,16 +20,14 @@ func newSilence(conn *connection) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "silence", Aliases: []string{"silences"}, Short: "List, add and end silences of alerts and incidents", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				list, err := c.Silences(ctx)
-				if err != nil {
-					return err
-				}
-				list = slices.DeleteFunc(list, func(s api.Silence) bool { return !all && s.State == api.SilenceExpired })
-				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printSilences(w, list) })
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			list, err := c.Silences(ctx)
+			if err != nil {
+				return err
+			}
+			list = slices.DeleteFunc(list, func(s api.Silence) bool { return !all && s.State == api.SilenceExpired })
+			return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printSilences(w, list) })
+		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also list the silences that have expired")
 	cmd.AddCommand(newSilenceAdd(conn), newSilenceEnd(conn))
@@ -103,13 +101,11 @@ func parseMatchers(args []string) (list []api.Matcher, err error) {
 func newSilenceEnd(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "end ID", Aliases: []string{"expire"}, Short: "End a silence now", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if err := c.EndSilence(ctx, args[0]); err != nil {
-					return err
-				}
-				return conn.done(cmd, map[string]any{"id": args[0], "state": api.SilenceExpired}, "Silence %s has ended.\n", args[0])
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			if err := c.EndSilence(ctx, args[0]); err != nil {
+				return err
+			}
+			return conn.done(cmd, map[string]any{"id": args[0], "state": api.SilenceExpired}, "Silence %s has ended.\n", args[0])
+		}),
 	}
 }

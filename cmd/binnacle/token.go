@@ -56,32 +56,26 @@ func newToken(conn *connection) *cobra.Command {
 	f.BoolVar(&t.ShortLived, "short-lived", false, "forget its nodes soon after they leave or become unreachable, as for pods and autoscaled machines")
 	list := &cobra.Command{
 		Use: "list", Short: "List tokens, without their secrets", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				ts, err := c.Tokens(ctx)
-				if err != nil {
-					return err
+		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Token, error) {
+			return c.Tokens(ctx)
+		}, func(w io.Writer, ts []api.Token) {
+			fmt.Fprintln(w, "ID\tKIND\tNAME\tROLE\tGROUP\tUSES\tCREATED\tEXPIRES")
+			for _, t := range ts {
+				exp := "never"
+				if !t.Expires.IsZero() {
+					exp = t.Expires.Local().Format(time.DateTime)
 				}
-				return conn.print(cmd.OutOrStdout(), ts, func(w io.Writer) {
-					fmt.Fprintln(w, "ID\tKIND\tNAME\tROLE\tGROUP\tUSES\tCREATED\tEXPIRES")
-					for _, t := range ts {
-						exp := "never"
-						if !t.Expires.IsZero() {
-							exp = t.Expires.Local().Format(time.DateTime)
-						}
-						kind := t.Kind
-						if t.ShortLived {
-							kind += " (short-lived)"
-						}
-						uses := strconv.Itoa(t.Uses)
-						if t.Declared {
-							uses, exp = dash, "with its file"
-						}
-						printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, uses, t.Created.Local().Format(time.DateTime), exp)
-					}
-				})
-			})
-		},
+				kind := t.Kind
+				if t.ShortLived {
+					kind += " (short-lived)"
+				}
+				uses := strconv.Itoa(t.Uses)
+				if t.Declared {
+					uses, exp = dash, "with its file"
+				}
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, uses, t.Created.Local().Format(time.DateTime), exp)
+			}
+		}),
 	}
 	cmd.AddCommand(create, list, newTokenRevoke(conn), newTokenGenerate(conn))
 	return cmd
@@ -99,41 +93,39 @@ func newTokenRevoke(conn *connection) *cobra.Command {
 		Long: `Revoke invalidates a token immediately. Nodes that enrolled with a join token stay enrolled. Revoking an
 API token also ends its browser sessions and login links. Revoking the last admin token requires
 confirmation, or --yes.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				tokens, err := c.Tokens(ctx)
-				if err != nil {
-					return err
-				}
-				id, err := tokenID(tokens, args[0])
-				if err != nil {
-					return err
-				}
-				revoke := c.RevokeToken
-				if yes {
-					revoke = c.RevokeTokenConfirmed
-				}
-				err = revoke(ctx, id)
-				var p *api.Problem
-				if errors.As(err, &p) && p.Status == http.StatusConflict {
-					loss, _, _ := strings.Cut(p.Detail, ": repeat the call")
-					if err := confirm(cmd, loss+".\nRevoke it?"); err != nil {
-						return err
-					}
-					err = c.RevokeTokenConfirmed(cmd.Context(), id)
-				}
-				if err != nil {
-					return err
-				}
-				err = conn.done(cmd, result{"token": id}, "%s is revoked\n", args[0])
-				for _, t := range createdWith(tokens, id) {
-					if t.Expires.IsZero() || t.Expires.After(time.Now()) {
-						printf(cmd.ErrOrStderr(), "The %s token %s (%s) was created with %s and stays valid.\n", t.Kind, t.ID, t.Name, t.CreatedBy)
-					}
-				}
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			tokens, err := c.Tokens(ctx)
+			if err != nil {
 				return err
-			})
-		},
+			}
+			id, err := tokenID(tokens, args[0])
+			if err != nil {
+				return err
+			}
+			revoke := c.RevokeToken
+			if yes {
+				revoke = c.RevokeTokenConfirmed
+			}
+			err = revoke(ctx, id)
+			var p *api.Problem
+			if errors.As(err, &p) && p.Status == http.StatusConflict {
+				loss, _, _ := strings.Cut(p.Detail, ": repeat the call")
+				if err := confirm(cmd, loss+".\nRevoke it?"); err != nil {
+					return err
+				}
+				err = c.RevokeTokenConfirmed(cmd.Context(), id)
+			}
+			if err != nil {
+				return err
+			}
+			err = conn.done(cmd, result{"token": id}, "%s is revoked\n", args[0])
+			for _, t := range createdWith(tokens, id) {
+				if t.Expires.IsZero() || t.Expires.After(time.Now()) {
+					printf(cmd.ErrOrStderr(), "The %s token %s (%s) was created with %s and stays valid.\n", t.Kind, t.ID, t.Name, t.CreatedBy)
+				}
+			}
+			return err
+		}),
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "ask nothing")
 	return cmd

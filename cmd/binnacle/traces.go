@@ -160,48 +160,44 @@ reason, use binnacle requests.`,
 	f.IntVar(&limit, "limit", 20, "show at most this `NUMBER`")
 	cmd.AddCommand(&cobra.Command{
 		Use: "show TRACE", Short: "Show one trace as a tree", Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				var a traceAnswer
-				if err := jaeger(ctx, c, "/jaeger/api/traces/"+url.PathEscape(args[0]), &a); err != nil {
-					return err
-				}
-				if len(a.Data) == 0 {
-					return &api.Problem{Status: http.StatusNotFound, Title: "Not Found", Detail: "there is no trace " + args[0]}
-				}
-				return conn.print(cmd.OutOrStdout(), a.Data[0], func(w io.Writer) { printTrace(w, a.Data[0], namesOfNodes(ctx, c)) })
-			})
-		},
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			var a traceAnswer
+			if err := jaeger(ctx, c, "/jaeger/api/traces/"+url.PathEscape(args[0]), &a); err != nil {
+				return err
+			}
+			if len(a.Data) == 0 {
+				return &api.Problem{Status: http.StatusNotFound, Title: "Not Found", Detail: "there is no trace " + args[0]}
+			}
+			return conn.print(cmd.OutOrStdout(), a.Data[0], func(w io.Writer) { printTrace(w, a.Data[0], namesOfNodes(ctx, c)) })
+		}),
 	}, &cobra.Command{
 		Use: "services", Short: "List the services that sent spans, with their operations", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				type named struct {
-					Service    string   `json:"service"`
-					Operations []string `json:"operations"`
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			type named struct {
+				Service    string   `json:"service"`
+				Operations []string `json:"operations"`
+			}
+			services, err := traceServices(ctx, c)
+			if err != nil {
+				return err
+			}
+			list := []named{}
+			for _, s := range services {
+				var ops struct {
+					Data []string `json:"data"`
 				}
-				services, err := traceServices(ctx, c)
-				if err != nil {
+				if err := jaeger(ctx, c, "/jaeger/api/services/"+url.PathEscape(s)+"/operations", &ops); err != nil {
 					return err
 				}
-				list := []named{}
-				for _, s := range services {
-					var ops struct {
-						Data []string `json:"data"`
-					}
-					if err := jaeger(ctx, c, "/jaeger/api/services/"+url.PathEscape(s)+"/operations", &ops); err != nil {
-						return err
-					}
-					list = append(list, named{s, ops.Data})
+				list = append(list, named{s, ops.Data})
+			}
+			return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
+				fmt.Fprintln(w, "SERVICE\tOPERATIONS")
+				for _, s := range list {
+					printf(w, "%s\t%s\n", s.Service, strings.Join(s.Operations, ", "))
 				}
-				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
-					fmt.Fprintln(w, "SERVICE\tOPERATIONS")
-					for _, s := range list {
-						printf(w, "%s\t%s\n", s.Service, strings.Join(s.Operations, ", "))
-					}
-				})
 			})
-		},
+		}),
 	})
 	return cmd
 }
