@@ -131,10 +131,6 @@ bench-gateway: binaries ## CPU, memory and p99 of the gateway beside Lura and ng
 pgo: binaries ## Renew the profile that guides the compiler for the released gateway. `make build PGO=1` uses it too.
 	$(GO) run ./bench/gateway -parts everyday -pgo cmd/binnacle-gateway/release.pgo
 
-.PHONY: bench-json
-bench-json: ## JSON libraries beside the gateway's fast path: time, and whether they write the same bytes.
-	cd bench/json && $(GO) run .
-
 .PHONY: bench-traces
 bench-traces: binaries bench-jaeger ## CPU and disk for spans beside Jaeger with Badger, then query times over ten million spans.
 	$(GO) run ./bench traces $(BENCH_ARGS)

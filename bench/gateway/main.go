@@ -4,7 +4,8 @@
 // bytes.
 //
 // The everyday part runs the built programs instead, with tokens, bodies, TLS and access
-// logs, beside Lura with KrakenD's modules and nginx.
+// logs, beside Lura with KrakenD's modules and nginx. The failures part runs the built gateway
+// with requests that fail.
 //
 // Elsewhere each is a process of this same program, so that all link the same modules, as
 // KrakenD does. They take short turns in rotating order, and each ratio compares
@@ -24,7 +25,7 @@ import (
 
 const (
 	quickParts = "cpu,memory,latency"
-	allParts   = quickParts + ",connections,profile,everyday"
+	allParts   = quickParts + ",connections,profile,everyday,failures"
 )
 
 // bench is one run.
@@ -34,7 +35,7 @@ type bench struct {
 	pacedTurn  time.Duration // of latency
 	backend    *process
 
-	// These are for the everyday part.
+	// These are for the parts everyday and failures.
 	bin, beside, pgo string
 	rows             *regexp.Regexp
 }
@@ -46,10 +47,10 @@ func main() {
 	backend := flag.String("backend", "", "addresses of the backend, for -role")
 	file := flag.String("file", "", "configuration, for -role")
 	b := &bench{rounds: 31, slowRounds: 9, pacedTurn: 3 * time.Second, rows: regexp.MustCompile("")}
-	flag.StringVar(&b.bin, "bin", "bin", "directory of the programs for the everyday part")
-	flag.StringVar(&b.beside, "beside", "", "directory of another binnacle-gateway, which becomes the baseline of the everyday part")
+	flag.StringVar(&b.bin, "bin", "bin", "directory of the programs for the parts everyday and failures")
+	flag.StringVar(&b.beside, "beside", "", "directory of another binnacle-gateway, which becomes the baseline of the parts everyday and failures")
 	flag.StringVar(&b.pgo, "pgo", "", "file to which the everyday part writes a CPU profile for the compiler, instead of comparing")
-	flag.TextVar(b.rows, "rows", b.rows, "regular expression that selects rows of the everyday part")
+	flag.TextVar(b.rows, "rows", b.rows, "regular expression that selects rows of the parts everyday and failures")
 	flag.Parse()
 
 	var err error
@@ -78,9 +79,10 @@ func (b *bench) run(parts string) (err error) {
 	known := map[string]func([]*process) error{
 		"cpu": b.cpu, "memory": b.memory, "latency": b.latency, "connections": b.connections, "profile": b.profile,
 		"everyday": func([]*process) error { return b.everyday() },
+		"failures": func([]*process) error { return b.failures() },
 	}
-	if parts == "everyday" { // it starts its own contenders
-		return b.everyday()
+	if parts == "everyday" || parts == "failures" { // they start their own contenders
+		return known[parts](nil)
 	}
 	var all []*process
 	for _, role := range contenders {
