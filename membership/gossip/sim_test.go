@@ -72,6 +72,9 @@ type simMember struct {
 // simulate runs f in a bubble with a cluster of n members that see each other.
 func simulate(t *testing.T, n int, f func(s *sim)) {
 	t.Helper()
+	if testing.Short() && n > variantSize() {
+		t.Skip("only the small clusters are short")
+	}
 	seed := *simSeed
 	if seed == 0 {
 		seed = rand.Uint64() >> 16

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -20,7 +21,7 @@ import (
 // of the dashboards, whatever the fleet does meanwhile. Each seed is another history.
 func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 	page, dashboards := drawnByPage(t), drawnByDashboards(t)
-	for seed := range uint64(30) {
+	for seed := range testkit.Size[uint64](30, 3) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		between := func(least, most int) int { return least + r.IntN(most-least+1) }
 		store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})

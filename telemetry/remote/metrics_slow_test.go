@@ -11,11 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 func TestEngineAnswersAsTheEmbeddedStore(t *testing.T) {
-	for _, classic := range []bool{false, true} {
+	for _, classic := range testkit.Size([]bool{false, true}, []bool{false}) {
 		t.Run(fmt.Sprint("classic=", classic), func(t *testing.T) {
 			r := newRig(t, classic, 0)
 			if !r.store.Oldest().IsZero() {
