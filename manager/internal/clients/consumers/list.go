@@ -12,7 +12,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 )
 
 const (
@@ -160,7 +159,9 @@ func usageOf(c usage.Counts) api.ConsumerUsage {
 	u := api.ConsumerUsage{Requests: c.Requests(), Failures: c.Failures(), Reasons: []api.ConsumerReason{}}
 	for _, r := range c.Results {
 		if r.Reason != "" {
-			u.Reasons = append(u.Reasons, api.ConsumerReason{Reason: traffic.Describe(r.Reason), Status: r.Status, Count: r.N})
+			d := r.Reason.Describe()
+			why := api.Reason{Reason: string(d.Reason), Kind: string(d.Kind), Text: d.Text}
+			u.Reasons = append(u.Reasons, api.ConsumerReason{Reason: why, Status: r.Status, Count: r.N})
 		}
 	}
 	slices.SortStableFunc(u.Reasons, func(a, b api.ConsumerReason) int { return cmp.Compare(b.Count, a.Count) })
