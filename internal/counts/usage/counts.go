@@ -1,5 +1,5 @@
 // Package usage counts requests by consumer in a worker, and defines the reports that carry those
-// counts to the manager (ADR 21). Package telemetry/consumers stores them, and package tally
+// counts to the manager (ADR 21). Package consumers stores them, and package tally
 // defines how they are read.
 //
 // It imports little, because it is part of the gateway.
