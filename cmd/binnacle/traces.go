@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // What the commands read of Jaeger's query API; times are microseconds.
@@ -205,6 +206,9 @@ reason, use binnacle requests.`,
 // setTraceRange adds the time range to the parameters of a search.
 func setTraceRange(q url.Values, within rangeFlags, lookback string, lookbackGiven bool) error {
 	if !within.given() {
+		if d, ok := timerange.Duration(lookback); ok {
+			lookback = d.String() // Jaeger's API knows no weeks
+		}
 		q.Set("lookback", lookback)
 		return nil
 	}
