@@ -36,7 +36,8 @@ var endings = []ending{
 	{"incomplete, merged", "/merged/down", 200, "success, merged"},
 }
 
-// failuresFile takes the gateway's port, the backend's port and a closed port.
+// failuresFile takes the gateway's port, the backend's port and a closed port. Guarded endpoints
+// have backend paths of their own, or the gateway would refuse to reach those through {how}.
 const failuresFile = `{"version": 3, "listen_ip": "127.0.0.1", "port": %[1]d, "timeout": "1m", "host": ["http://127.0.0.1:%[2]d"],
 "extra_config": {"telemetry/opentelemetry": {"metric_reporting_period": 10, "exporters": {"otlp": [{"host": "127.0.0.1", "port": %[2]d, "use_http": true}]}}},
 "endpoints": [
@@ -44,9 +45,9 @@ const failuresFile = `{"version": 3, "listen_ip": "127.0.0.1", "port": %[1]d, "t
 	{"endpoint": "/noop/{how}", "output_encoding": "no-op", "backend": [{"url_pattern": "/{how}"}]},
 	{"endpoint": "/merged/{how}", "backend": [{"url_pattern": "/ok", "group": "a"}, {"url_pattern": "/{how}", "group": "b"}]},
 	{"endpoint": "/refused", "backend": [{"host": ["http://127.0.0.1:%[3]d"], "url_pattern": "/"}]},
-	{"endpoint": "/limited", "backend": [{"url_pattern": "/ok"}],
+	{"endpoint": "/limited", "backend": [{"url_pattern": "/limited/ok"}],
 	 "extra_config": {"qos/ratelimit/router": {"client_max_rate": 1, "strategy": "header", "key": "X-Absent"}}},
-	{"endpoint": "/private", "backend": [{"url_pattern": "/ok"}],
+	{"endpoint": "/private", "backend": [{"url_pattern": "/private/ok"}],
 	 "extra_config": {"auth/validator": {"alg": "HS256", "jwk_url": "http://127.0.0.1:%[2]d/keys", "disable_jwk_security": true, "cache": true}}}
 ]}`
 
