@@ -2,11 +2,9 @@ package e2e
 
 import (
 	"io"
-	"io/fs"
 	"net/http"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -17,7 +15,7 @@ import (
 // takes a revision, and shows on the page. Each step waits for a condition, and none
 // has to beat a timeout of the product.
 func TestSmoke(t *testing.T) {
-	dependOnSources(t)
+	testkit.DependOn(t, "..")
 	b, c := startBackends(t), startManager(t)
 	n := c.addNode("gw-1", b.config())
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{n.name: api.Alive})
@@ -64,19 +62,4 @@ func download(t *testing.T, url string) []byte {
 		t.Fatalf("GET %s: %s, %v", url, resp.Status, err)
 	}
 	return body
-}
-
-// dependOnSources lists every folder of the repository. Go then repeats the test after any
-// change, although the test imports little of the programs that it starts.
-func dependOnSources(t *testing.T) {
-	t.Helper()
-	err := filepath.WalkDir("..", func(_ string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && slices.Contains([]string{".git", "bin", "demo-data", "node_modules"}, d.Name()) {
-			return fs.SkipDir
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 const module = "github.com/binnacle-project/binnacle"
@@ -78,6 +80,7 @@ var listPackages = sync.OnceValues(func() ([]byte, error) {
 // modulePackages returns the packages of the module by import path.
 func modulePackages(t *testing.T) map[string]listedPackage {
 	t.Helper()
+	testkit.DependOn(t, ".")
 	out, err := listPackages()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
