@@ -8,7 +8,7 @@
 #   docker compose exec manager binnacle login --token-file /tokens/admin.token
 #
 # The service is at http://127.0.0.1:8080/home, Grafana at
-# http://127.0.0.1:3000 with the dashboard "Fleet". compose.victoria.yaml adds
+# http://127.0.0.1:3000 with the dashboard "Overview". compose.victoria.yaml adds
 # VictoriaMetrics and VictoriaTraces.
 name: binnacle
 
@@ -17,7 +17,7 @@ name: binnacle
 # the traffic reader.token. admin.token stays with the manager.
 x-binnacle: &binnacle
   image: binnacle:0.3.0
-  build: .
+  pull_policy: never # "credentials" builds it; several builds of one tag would clash
   restart: unless-stopped
 
 x-gateway: &gateway
@@ -34,6 +34,8 @@ x-gateway: &gateway
 services:
   credentials:
     <<: *binnacle
+    build: .
+    pull_policy: build
     restart: "no"
     command: [binnacle, token, generate, /tokens/admin.token, /shared/join/join.token, /shared/reader/reader.token]
     volumes:
@@ -52,6 +54,7 @@ services:
       - --node-addr=:9899
       - --gossip-addr=:9898
       - --alert-page-url=http://127.0.0.1:9897 # also for the links of dashboards
+      - --grafana-url=http://127.0.0.1:3000
       - --otlp-grpc-addr=:4317
       - --otlp-http-addr=:4318
       - --dns-addr=:53535
@@ -89,6 +92,8 @@ services:
   backends:
     <<: *binnacle
     command: [binnacle, demo, backends, --addr=:8061]
+    depends_on:
+      credentials: {condition: service_completed_successfully} # for the image
 
   traffic:
     <<: *binnacle
@@ -117,14 +122,14 @@ services:
     environment:
       BINNACLE_URL: http://manager:9897
       BINNACLE_PAGE: http://127.0.0.1:9897
-      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/binnacle/fleet.json
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/binnacle/overview.json
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
     ports: ["127.0.0.1:3000:3000"]
     volumes:
       # One by one, so that the folder stays open for the data sources of others.
       - ./grafana/provisioning/dashboards/binnacle.yaml:/etc/grafana/provisioning/dashboards/binnacle.yaml:ro
-      - ./grafana/provisioning/datasources/binnacle.yaml:/etc/grafana/provisioning/datasources/binnacle.yaml:ro
+      - ./compose/datasources.yaml:/etc/grafana/provisioning/datasources/binnacle.yaml:ro
       - ./grafana/dashboards:/var/lib/grafana/dashboards/binnacle:ro
       - reader-token:/tokens:ro
       - grafana-data:/var/lib/grafana

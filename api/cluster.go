@@ -21,6 +21,10 @@ type Cluster struct {
 	Health    *Health           `json:"health"`
 	// Remotes lists the remote engines that telemetry is sent to or read from.
 	Remotes []Remote `json:"remotes,omitempty"`
+	// Senders counts the senders of telemetry. GET /v1/senders lists them.
+	Senders *SenderCounts `json:"senders,omitempty"`
+	// Grafana is the address of the first dashboard, if the manager has --grafana-url.
+	Grafana string `json:"grafana,omitempty"`
 	// Commit identifies the source of the manager's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
 }

@@ -55,6 +55,9 @@ func TestCompose(t *testing.T) {
 	}
 	pinned := regexp.MustCompile(`:[0-9]+\.[0-9]+\.[0-9]+$`)
 	for name, s := range f.Services {
+		if (s.Build != "") != (name == "credentials") {
+			t.Errorf("%s: only the service credentials must build the image", name)
+		}
 		if !pinned.MatchString(s.Image) {
 			t.Errorf("%s: image %s is not pinned to a version", name, s.Image)
 		}

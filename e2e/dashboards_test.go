@@ -75,7 +75,7 @@ func checkDashboards(t *testing.T, c *cluster) {
 		for _, p := range d.AllPanels() {
 			for _, q := range p.Targets {
 				// The nodes of this cluster record neither phases nor stages, have no objectives, and each backend has one host.
-				if q.Datasource.UID != grafana.MetricsUID || strings.Contains(q.Expr, "_phase_duration_") || strings.Contains(q.Expr, "_stage_duration_") ||
+				if q.Datasource.Type != "prometheus" || p.Title == "Incidents" || strings.Contains(q.Expr, "_phase_duration_") || strings.Contains(q.Expr, "_stage_duration_") ||
 					p.Title == "Ejected" || strings.HasPrefix(p.Title, "Failovers") || strings.Contains(q.Expr, "_objective_") {
 					continue
 				}

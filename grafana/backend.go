@@ -43,7 +43,7 @@ func backend() Dashboard {
 	backendHosts(&g)
 	d := dashboard("backend", "Backend", "The services that the gateways call, and from which nodes they fail.", g)
 	d.Templating.List = []Variable{
-		groupVariable,
+		everyGroupVariable,
 		choice("backend", "Backend", "label_values("+binnacle.RollupBackend+`{group=~"$group"}, server_address)`),
 		choice("port", "Port", "label_values("+binnacle.RollupBackend+`{group=~"$group",server_address=~"$backend"}, server_port)`),
 		pageVariable,

@@ -75,7 +75,7 @@ func TestDrillWideFleet(t *testing.T) {
 			for _, file := range slices.Sorted(maps.Keys(all)) {
 				for _, p := range all[file].AllPanels() {
 					for _, q := range p.Targets {
-						if name := file + " " + p.Title + " " + q.RefID + " " + model.Duration(v.span).String(); q.Datasource.UID == MetricsUID && regexp.MustCompile(*widePanels).MatchString(name) {
+						if name := file + " " + p.Title + " " + q.RefID + " " + model.Duration(v.span).String(); q.Datasource.UID == metricsSource.UID && regexp.MustCompile(*widePanels).MatchString(name) {
 							askWide(t, store, name, v, q)
 						}
 					}

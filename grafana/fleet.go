@@ -12,8 +12,7 @@ func fleet() Dashboard {
 	g.add(stat("Errors", "Share of requests that ended in a 5xx response, a timeout or a transport failure. 4xx are not errors.", "percentunit",
 		share(binnacle.RollupGroup, ""), base, above(0.01, colorWarning), above(0.05, colorError)), 4, 4)
 	g.add(stat("Latency p99", "99th percentile of request duration.", "s", quantile("0.99", binnacle.RollupGroup, "")), 4, 4)
-	g.add(stat("Serving nodes", "Nodes whose telemetry shows traffic now.", "none",
-		"count("+perSecond(binnacle.RollupNode, inGroup, "instance")+" > 0) or vector(0)", Threshold{Color: colorError}, above(1, colorOK)), 4, 4)
+	g.add(servingNodes(inGroup), 4, 4)
 	g.add(stat("Nodes lost", "Managed nodes of all groups that are unreachable or down.", "none",
 		`max(sum by (instance) (binnacle_nodes{state=~"unreachable|down"}))`, base, above(1, colorError)), 4, 4)
 	g.add(stat("Alerts", "Firing alerts in all groups. The manager's page lists them.", "none", "max(binnacle_alerts_firing)", base, above(1, colorError)).
@@ -73,11 +72,11 @@ func fleet() Dashboard {
 
 	g.row("Nodes")
 	g.add(series("Requests by node", "The lines overlap when the load is balanced.", "reqps", false,
-		query(named(perSecond(binnacle.RollupNode, inGroup, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
+		query(named(ofGateways(perSecond(binnacle.RollupNode, inGroup, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
 	g.add(series("Error ratio by node", "If only one node has errors, check its network connections.", "percentunit", false,
-		query(named(share(binnacle.RollupNode, "instance")), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
+		query(named(ofGateways(share(binnacle.RollupNode, "instance"))), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
 	g.add(series("Latency p99 by node", "99th percentile of request duration on each node.", "s", false,
-		query(named(quantile("0.99", binnacle.RollupNode, "instance")), "{{node}}")).opens("node", "instance"), 8, 12)
+		query(named(ofGateways(quantile("0.99", binnacle.RollupNode, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
 
 	g.row("Backends")
 	const backend = "server_address, server_port"

@@ -20,7 +20,7 @@ import (
 //go:embed provisioning dashboards
 var Files embed.FS
 
-// UIDs of the provisioned data sources; panels refer to them.
+// UIDs of the provisioned data sources; dashboards open with them.
 const (
 	MetricsUID = "binnacle-metrics"
 	TracesUID  = "binnacle-traces"
@@ -28,7 +28,8 @@ const (
 
 // Dashboards returns all dashboards by the name of their file.
 func Dashboards() map[string]Dashboard {
-	return map[string]Dashboard{
+	all := map[string]Dashboard{
+		"overview.json":   overview(),
 		"fleet.json":      fleet(),
 		"node.json":       node(),
 		"backend.json":    backend(),
@@ -41,6 +42,11 @@ func Dashboards() map[string]Dashboard {
 		"trace.json":      trace(),
 		"traces.json":     traces(),
 	}
+	for file, d := range all { // it comes first, because the other variables read from it
+		d.Templating.List = append([]Variable{sourceVariable("datasource", "Data source", "prometheus", "Binnacle", MetricsUID)}, d.Templating.List...)
+		all[file] = d
+	}
+	return all
 }
 
 // Encode returns a dashboard as its file has it.

@@ -40,12 +40,15 @@ func TestPanels(t *testing.T) {
 	for name, d := range Dashboards() {
 		ids := map[int]bool{}
 		checkLayout(t, d.Panels)
+		if !offers(d, "datasource") || name == "overview.json" && len(d.AllPanels()) > 12 {
+			t.Errorf("%s lacks the choice of a data source, or has too many panels", name)
+		}
 		for _, p := range d.AllPanels() {
 			if ids[p.ID] {
 				t.Errorf("%s: two panels have the id %d", name, p.ID)
 			}
 			ids[p.ID] = true
-			if p.Type == "row" || p.Datasource.UID == TracesUID {
+			if p.Type == "row" || p.Datasource.UID == tracesSource.UID {
 				continue
 			}
 			switch p.Type {
@@ -92,7 +95,7 @@ func TestPanels(t *testing.T) {
 				if q.Exemplar && !strings.Contains(q.Expr, serverDuration) {
 					t.Errorf("%s: panel %q asks for exemplars of series that have none", name, p.Title)
 				}
-				if q.Datasource.UID != MetricsUID {
+				if q.Datasource.UID != metricsSource.UID {
 					t.Errorf("%s: panel %q reads from %q, which is not provisioned", name, p.Title, q.Datasource.UID)
 				}
 				if _, err := parser.NewParser(parser.Options{}).ParseExpr(Substitute(q.Expr)); err != nil {
@@ -158,6 +161,12 @@ func TestProvisioning(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkLink(t, traceLink)
+	compose, err := os.ReadFile("../compose/datasources.yaml")
+	_, ours, _ := strings.Cut(string(compose), "apiVersion")
+	before, after, isDefault := strings.Cut(ours, "    isDefault: true\n")
+	if !isDefault || !strings.HasSuffix(string(b), "apiVersion"+before+after) {
+		t.Errorf("Compose's data sources must be the exported ones, and alone have a default: %v", err)
+	}
 	if !strings.Contains(string(b), strings.ReplaceAll(traceLink, "$", "$$")) {
 		t.Errorf("exemplars do not link to %s", traceLink)
 	}

@@ -25,7 +25,7 @@ func (p Panel) links(title, dashboard, variable, label string) Panel {
 	} else if strings.Contains(expr, "$group") {
 		url += "&${group:queryparam}"
 	}
-	return p.link(title, url+"&${__url_time_range}")
+	return p.link(title, url+"&${datasource:queryparam}&${__url_time_range}")
 }
 
 // clicked stands for a label of the series that was clicked, or for a column of the row.

@@ -61,6 +61,7 @@ type Variable struct {
 type Link struct {
 	Title       string   `json:"title"`
 	Type        string   `json:"type"`
+	URL         string   `json:"url,omitempty"`
 	Tags        []string `json:"tags"`
 	Icon        string   `json:"icon"`
 	Tooltip     string   `json:"tooltip"`

@@ -10,17 +10,17 @@ func node() Dashboard {
 	const sent = `{` + ofWorkers + `,instance=~"$node"}`
 	failed := `{group=~"$group",instance=~"$node",outcome="error"}`
 	g.add(series("Requests", "Requests per second of the selected nodes, by outcome.", "reqps", true,
-		query(perSecond(binnacle.RollupNode, ofNode, "outcome"), "{{outcome}}")).byOutcome(), 8, 9)
+		query("sum by (outcome) "+ofGateways(perSecond(binnacle.RollupNode, ofNode, "instance, outcome")), "{{outcome}}")).byOutcome(), 8, 9)
 	g.add(series("Error ratio", "Share of requests that failed, by node.", "percentunit", false,
-		query(named(shareOf(binnacle.RollupNode, failed, ofNode, "instance")), "{{node}}")).warn(errorLevels()...), 8, 9)
+		query(named(ofGateways(shareOf(binnacle.RollupNode, failed, ofNode, "instance"))), "{{node}}")).warn(errorLevels()...), 8, 9)
 	g.add(series("Latency", "Response time quantiles across the selected nodes.", "s", false,
-		query(quantileOf("0.5", binnacle.RollupNode, ofNode, ""), "p50"),
-		query(quantileOf("0.95", binnacle.RollupNode, ofNode, ""), "p95"),
-		query(quantileOf("0.99", binnacle.RollupNode, ofNode, ""), "p99")).logScale(), 8, 9)
+		query("histogram_quantile(0.5, "+gatewayRates(ofNode)+")", "p50"),
+		query("histogram_quantile(0.95, "+gatewayRates(ofNode)+")", "p95"),
+		query("histogram_quantile(0.99, "+gatewayRates(ofNode)+")", "p99")).logScale(), 8, 9)
 	g.add(series("Slow requests and their traces", "p99 by node. Each dot is one request; click it to open its trace.", "s", false,
-		query(named(quantileOf("0.99", binnacle.RollupNode, ofNode, "instance")), "{{node}}")).logScale().exemplars(sent), 12, 9)
+		query(named(ofGateways(quantileOf("0.99", binnacle.RollupNode, ofNode, "instance"))), "{{node}}")).logScale().exemplars(sent), 12, 9)
 	g.add(heatmap("Latency distribution", "Distribution of request durations on the selected nodes.", "s",
-		rates(binnacle.RollupNode, ofNode, ""), 0.0001, 10), 12, 9)
+		gatewayRates(ofNode), 0.0001, 10), 12, 9)
 	g.row("Why requests fail")
 	failedRequests.add(&g, `,instance=~"$node"`, column{"instance", "Node", ""})
 	failedCalls.add(&g, `,instance=~"$node"`, column{"instance", "Node", ""})

@@ -1,7 +1,7 @@
 package grafana
 
 var (
-	metricsSource = Source{Type: "prometheus", UID: MetricsUID}
+	metricsSource = Source{Type: "prometheus", UID: "${datasource}"}
 	zero          = 0.0
 )
 

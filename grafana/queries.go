@@ -113,7 +113,7 @@ func steady(by string, rate func(by string) string) string {
 // steadyOverall follows a rate, and scales it as steady does, but for all nodes together. It suits
 // rates by endpoint, which would be too many if they were by node as well.
 func steadyOverall() string {
-	scale := perSecond(binnacle.RollupNodeEven, `{group=~"$group",group!=""}`, "") + " / (" + ownRequests("") + " > 0)"
+	scale := "sum(" + perSecond(binnacle.RollupNodeEven, inGroup, "instance") + " and on (instance) " + sentBodies + "{" + ofWorkers + "}) / (" + ownRequests("") + " > 0)"
 	return " * on () group_left () (clamp(" + scale + ", 0.5, 2) or vector(1))"
 }
 
@@ -144,6 +144,16 @@ func shareOf(metric, failed, all, by string) string {
 	return "(" + perSecond(metric, failed, by) + " or " + requests + " * 0) / " + requests
 }
 
+// ofGateways drops other services from a result by instance. They have roll-ups by node too.
+func ofGateways(expr string) string {
+	return "(" + expr + " unless on (instance) binnacle_service_info == 1)"
+}
+
+// gatewayRates is rates for the roll-up by node, without other services.
+func gatewayRates(matchers string) string {
+	return "sum" + ofGateways(rates(binnacle.RollupNode, matchers, "instance"))
+}
+
 // named adds the label node, the name of what instance is the id of; the id itself
 // where no name is known.
 func named(expr string) string {
@@ -164,8 +174,21 @@ func errorLevels() []Threshold {
 	return []Threshold{above(0.01, colorWarning), above(0.05, colorError)}
 }
 
-// groupVariable chooses groups; every dashboard over roll-ups has it.
-var groupVariable = choice("group", "Group", "label_values("+binnacle.RollupGroup+", group)")
+// groupVariable chooses groups; every dashboard over roll-ups has it. All leaves out the
+// groups of proxies, which alone have a colon, so that no sum counts a request twice.
+var groupVariable = func() Variable {
+	v := everyGroupVariable
+	v.AllValue = "[^:]*"
+	return v
+}()
+
+// everyGroupVariable is for calls to backends, which no two groups share.
+var everyGroupVariable = choice("group", "Group", "label_values("+binnacle.RollupGroup+", group)")
+
+// sourceVariable chooses among the data sources of a type. It opens with the provisioned one.
+func sourceVariable(name, label, kind, source, uid string) Variable {
+	return Variable{Name: name, Label: label, Type: "datasource", Query: kind, Refresh: 1, Current: map[string]any{"text": source, "value": uid}}
+}
 
 // choice is a variable that allows several values and all.
 func choice(name, label, query string) Variable {
@@ -178,7 +201,7 @@ func choice(name, label, query string) Variable {
 
 // nodeVariable chooses nodes by their names.
 var nodeVariable = func() Variable {
-	v := choice("node", "Node", `query_result(binnacle_node_info{group=~"$group"})`)
+	v := choice("node", "Node", "query_result"+ofGateways(`binnacle_node_info{group=~"$group"}`))
 	v.Regex = `/instance="(?<value>[^"]+)".*node="(?<text>[^"]+)"/`
 	return v
 }()

@@ -22,6 +22,10 @@ import (
 // known is what each query of each panel has to show of the week, added up over its
 // series. Panels of one title follow each other. Totals over the range are given per second.
 var known = map[string]map[string][]float64{
+	"overview.json": {
+		"Open incidents": {1}, "Not served in full": {11}, "Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Serving nodes": {2},
+		"Incidents": {1}, "Running revisions": {2}, "Requests by group": {40}, "Error ratio by group": {0.05}, "Latency p99 by group": {0.125},
+	},
 	"fleet.json": {
 		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Serving nodes": {2}, "Nodes lost": {0}, "Alerts": {1},
 		"Error budget left": {0.6}, "Burn rate": {2}, "Time without reports": {90},
@@ -121,7 +125,7 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 				asked := map[string]int{}
 				for _, p := range d.AllPanels() {
 					for _, q := range p.Targets {
-						if q.Datasource.UID != MetricsUID {
+						if q.Datasource.UID != metricsSource.UID {
 							continue
 						}
 						want := known[file][p.Title][asked[p.Title]:]

@@ -30,7 +30,7 @@ func rollout() Dashboard {
 		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), endpointLegend+", "+legend)).highest().logScale().opens("endpoint", "http_route"), 12, 10)
 	g.row("Progress")
 	g.add(series("Nodes by revision", "Nodes that served requests with each revision.", "none", false,
-		query("count by (group, revision) (histogram_count(sum by (instance, group, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0)", legend)), 12, 9)
+		query("count by (group, revision) "+ofGateways("histogram_count(sum by (instance, group, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0"), legend)), 12, 9)
 	g.add(series("Rollouts in progress", "Rollouts that are running now.", "none", false,
 		query("max(binnacle_rollouts_running)", "running")), 12, 9)
 	d := dashboard("rollout", "Rollout", "Revisions side by side, with a line where each rollout began and ended.", g)

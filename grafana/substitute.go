@@ -8,6 +8,6 @@ func Substitute(expr string) string {
 	return strings.NewReplacer(
 		"$__rate_interval", "2m", "$__interval_ms", "10000", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
 		"$service", ".*", "$route", ".*",
-		"$group", ".*", "$node", ".*", "$backend", ".*", "$port", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
+		"$group", groupVariable.AllValue, "$node", ".*", "$backend", ".*", "$port", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
 	).Replace(expr)
 }

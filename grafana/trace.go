@@ -24,7 +24,7 @@ func trace() Dashboard {
 	return d
 }
 
-var tracesSource = Source{Type: "jaeger", UID: TracesUID}
+var tracesSource = Source{Type: "jaeger", UID: "${traces}"}
 
 func traceDashboard(name, title, description string, g grid) Dashboard {
 	d := dashboard(name, title, description, g)
@@ -32,12 +32,12 @@ func traceDashboard(name, title, description string, g grid) Dashboard {
 	// Grafana's Jaeger source cannot fill a variable, so the services come from metrics.
 	service := choice("gateway", "Service", `label_values({__name__=~"(http_server_duration|`+serverDuration+`)(_count)?",job!="binnacle-manager"}, job)`)
 	service.Multi, service.IncludeAll, service.Current = false, false, textbox("", "").Current
-	d.Templating.List = []Variable{service, textbox("slower", "Slower than"), textbox("tags", "Tags"), pageVariable}
+	d.Templating.List = []Variable{sourceVariable("traces", "Traces from", "jaeger", "Binnacle traces", TracesUID), service, textbox("slower", "Slower than"), textbox("tags", "Tags"), pageVariable}
 	return d
 }
 
 func traceList() Panel {
-	link := traceLink + "&${gateway:queryparam}&${slower:queryparam}&${tags:queryparam}&${__url_time_range}"
+	link := traceLink + "&${datasource:queryparam}&${traces:queryparam}&${gateway:queryparam}&${slower:queryparam}&${tags:queryparam}&${__url_time_range}"
 	return Panel{
 		Type: "table", Title: "Traces", Datasource: &tracesSource,
 		Description: "The newest 50. Narrow them above by a duration such as 500ms, or by tags such as binnacle.reason=dns or http.route=/orders.",

@@ -212,6 +212,9 @@ func (w *week) addNode(n int) {
 		w.histogram(binnacle.RollupNode, of+revision+node, rate, 0.125, false)
 		w.histogram(binnacle.RollupNodeEven, of+node, rate, 0.125, false)
 	}
+	backend := fmt.Sprintf(`instance="orders-%d"`, n) // no panel may count it
+	w.histogram(binnacle.RollupNode, backend+`,outcome="ok"`, 100, 4, false)
+	w.numbers(backend, `binnacle_service_info:1 binnacle_node_info,node="orders":1`)
 	w.numbers(node+`group="edge"`, fmt.Sprintf(`binnacle_node_info,node="gw-%d":1`, n))
 	w.numbers(worker, `process_cpu_time_seconds_total:0.5/s process_memory_usage_bytes:100 go_goroutine_count:30
 		go_memory_used_bytes,go_memory_type="stack":6 go_memory_used_bytes,go_memory_type="other":54 go_thread_count:8
@@ -239,7 +242,7 @@ func (w *week) addManager(name string) {
 		binnacle_state_db_bytes:11 binnacle_state_disk_free_bytes:800 binnacle_metrics_read_only:0 binnacle_traces_read_only:0 binnacle_state_read_only:0
 		binnacle_metrics_blocks_quarantined_total:0 binnacle_traces_files_quarantined_total:0 binnacle_plan_waiters:1 binnacle_plan_builds_total:0.1/s
 		binnacle_gossip_members,state="alive":4 binnacle_gossip_health_score:0 binnacle_gossip_refused_packets_total,reason="key":0
-		binnacle_state_writes_total:4/s binnacle_state_failed_writes_total:0 binnacle_alerts_firing:1
+		binnacle_state_writes_total:4/s binnacle_state_failed_writes_total:0 binnacle_alerts_firing:1 binnacle_incident,incident="a",summary="b":1
 		binnacle_objective_budget_left_ratio,group="default",objective="service":0.6 binnacle_objective_burn_rate,group="default",objective="service":2
 		binnacle_objective_unreported_seconds,group="default",objective="service":90
 		process_cpu_seconds_total:0.2/s process_resident_memory_bytes:300 go_goroutines:90

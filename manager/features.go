@@ -7,6 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 )
@@ -20,6 +21,7 @@ func (m *Manager) features() []feature.Feature {
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
 		objectives.API{Objectives: m.objectives}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
+		senders.API{Senders: m.senders}.Feature(),
 		shares.API{Shares: m.shares}.Feature(),
 		silences.API{Silences: m.silences, History: m.incidents}.Feature(),
 	}

@@ -66,6 +66,14 @@ func (m *Manager) writePageURL(w io.Writer) {
 	fmt.Fprintf(w, `binnacle_page_info{url="%s"} 1`+"\n", escape.Replace(strings.TrimSuffix(cmp.Or(m.opts.Alerts.PageURL, own), "/")))
 }
 
+// firstDashboard returns the address to which the page links, or "".
+func (o Options) firstDashboard() string {
+	if o.GrafanaURL == "" {
+		return ""
+	}
+	return strings.TrimSuffix(o.GrafanaURL, "/") + "/d/binnacle-overview"
+}
+
 // newEventCounters returns the event counters that are in text but not in known, set to 0, and
 // adds them to known. A new group's counters have usually risen by their first copy.
 func newEventCounters(text []byte, known map[string]bool) (zeros []byte) {

@@ -27,7 +27,7 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 			return incident.Node{Name: rec.Name, Group: rec.Group}, ok
 		},
 		Requests: func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
-			return requests.Find(ctx, m.traceStore(), q)
+			return requests.Find(ctx, m.traceStore(), q, m.senders.Declarations()...)
 		},
 		Endpoints: func(ctx context.Context, g binnacle.Group, n binnacle.Revision) ([]api.Endpoint, error) {
 			_, config, err := m.rollout.Revision(ctx, g, n)

@@ -39,6 +39,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
@@ -86,6 +87,7 @@ type Manager struct {
 	metrics     *tsmetrics.Store
 	traces      *traces.Store
 	activity    *activity.Aggregator
+	senders     *senders.Service
 	consumers   *consumers.Store
 	objectives  *objectives.Service
 	access      *access.Access
@@ -286,15 +288,19 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.openRemotes(); err != nil {
 		return nil, err
 	}
+	if err := m.openSenders(ctx); err != nil {
+		return nil, err
+	}
 	if m.activity, err = activity.Open(activity.Options{
 		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Readmissions: m.registry, Expected: m.mayStillServe,
-		Observe: m.observeExport, Log: o.Log, Metrics: m.set,
+		Declared: m.senders.Group, Observe: m.observeExport, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
-	local := otlp.Fan(metricsSink{m.activity, m.metrics}, m.tracesSink())
+	m.senders.Resume(m.activity.Unmanaged())
+	local := otlp.Fan(m.senders, metricsSink{m.activity, m.metrics}, m.tracesSink())
 	m.receiver = otlp.New(otlp.Options{
-		Sink: m.replicating(m.forwarding(local), local), Logs: m.remotes.logs(), IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
+		Sink: m.replicating(m.forwarding(local), local), Logs: m.senders.Logs(m.remotes.logs()), Refused: m.senders.Refused, IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
 		MaxBytes: o.MaxRequestBytes, Gather: gatherTelemetry, Events: m.events, Log: o.Log, Metrics: m.set,
 	})
 	if m.self, err = startSelfTelemetry(ctx, m.receiver, m.name, m.set, m.log); err != nil {
@@ -369,7 +375,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
 		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
-		StrictTransport: o.TLSCert != "", Log: m.log,
+		Senders: m.senders, Grafana: o.firstDashboard(), StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	m.operatorAPI.Add(m.features()...)
 	m.handler = m.operatorAPI.Handler()

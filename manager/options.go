@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -95,6 +96,8 @@ type Options struct {
 	// OTLPAnonymous lets senders without a token use the OTLP ports from
 	// anywhere, not only from loopback.
 	OTLPAnonymous bool
+	// GrafanaURL is where browsers reach a Grafana with the dashboards. The page links to it. It may be empty.
+	GrafanaURL string
 	// SSO is the OpenID Connect provider by which people log in. Without an issuer
 	// there is none.
 	SSO sso.Options
@@ -247,6 +250,9 @@ const GossipOff = "off"
 func (o Options) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if u, err := url.Parse(o.GrafanaURL); o.GrafanaURL != "" && (err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
+		bad("--grafana-url: want an address without a password, such as https://grafana.example.com")
+	}
 	if o.DataDir == "" {
 		bad("--data-dir is empty: specify the directory for the manager's state")
 	}

@@ -142,7 +142,7 @@ func (m *Manager) writeMetrics(w io.Writer) {
 // escape writes a label's value as Prometheus's text form has it.
 var escape = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
-// writeNames writes the names of nodes, by which dashboards call them.
+// writeNames writes the names of nodes, by which dashboards call them, and marks the senders that are no gateways.
 func (m *Manager) writeNames(w io.Writer) {
 	name := func(id binnacle.NodeID, name string, g binnacle.Group) {
 		if name == "" {
@@ -153,8 +153,13 @@ func (m *Manager) writeNames(w io.Writer) {
 	for _, n := range m.registry.Nodes(time.Now()) {
 		name(n.ID, n.Name, n.Group)
 	}
-	for _, s := range m.activity.Unmanaged() {
-		name(s.ID, "", "")
+	for _, s := range m.senders.Complete(m.activity.Unmanaged()) {
+		name(s.ID, "", s.Group)
+		isService := 1
+		if s.Gateway {
+			isService = 0 // a series that merely ended would linger for five minutes
+		}
+		fmt.Fprintf(w, `binnacle_service_info{instance="%s"} %d`+"\n", escape.Replace(string(s.ID)), isService)
 	}
 }
 

@@ -4,17 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/otlp"
 )
 
 // reportSendersEvery keeps refused senders from filling the event log.
 const reportSendersEvery = time.Hour
+
+func (m *Manager) openSenders(ctx context.Context) (err error) {
+	m.senders, err = senders.Open(ctx, senders.Options{
+		State: m.store, Nodes: func() []api.Node { return m.registry.Nodes(time.Now()) }, Receiver: m.otlpReceiver, Log: m.log,
+	})
+	return err
+}
+
+func (m *Manager) otlpReceiver() api.OTLPReceiver {
+	r := api.OTLPReceiver{HTTP: m.OTLPHTTPAddr(), GRPC: m.OTLPGRPCAddr(), Anonymous: m.opts.OTLPAnonymous}
+	file, _ := filepath.Abs(filepath.Join(m.opts.tokensDir(), "otlp.token")) // Stat fails if this does
+	if _, err := os.Stat(file); err == nil {
+		r.TokenFile = file
+	}
+	return r
+}
 
 // identifyUnmanaged is the otlp.Identify of the OTLP ports.
 func (m *Manager) identifyUnmanaged(_ context.Context, s otlp.Sender) (binnacle.Origin, error) {
@@ -35,10 +54,10 @@ func (m *Manager) checkSender(s otlp.Sender) error {
 	if auth := s.Header("Authorization"); auth != "" {
 		p, err := m.access.TokenOf(auth)
 		if err != nil {
-			return fmt.Errorf("%w: %w", otlp.ErrUnauthenticated, err)
+			return fmt.Errorf("%w: %w: send Authorization: Bearer TOKEN, with the manager's otlp.token", otlp.ErrUnauthenticated, err)
 		}
 		if !p.May(access.Operator, access.RightOTLPWrite) {
-			return fmt.Errorf("%w: the token %s lacks the right %s", otlp.ErrForbidden, p.Name, access.RightOTLPWrite)
+			return fmt.Errorf("%w: the token %s lacks the right %s: use the manager's otlp.token", otlp.ErrForbidden, p.Name, access.RightOTLPWrite)
 		}
 		return nil
 	}

@@ -27,7 +27,7 @@ const (
 func (r *Receiver) LimitConnections(ln net.Listener, name string) net.Listener {
 	set := r.meters.set
 	l := &limitedListener{
-		Listener: ln, name: name, log: r.log, max: maxConnections, maxPerPeer: maxConnectionsPerPeer, peers: map[netip.Addr]int{},
+		Listener: ln, name: name, log: r.log, report: r.o.Refused, max: maxConnections, maxPerPeer: maxConnectionsPerPeer, peers: map[netip.Addr]int{},
 		refused: set.GetOrCreateCounter(fmt.Sprintf("binnacle_otlp_connections_refused_total{listener=%q}", name)),
 	}
 	set.GetOrCreateGauge(fmt.Sprintf("binnacle_otlp_connections{listener=%q}", name), func() float64 { return float64(l.open.Load()) })
@@ -38,6 +38,7 @@ type limitedListener struct {
 	net.Listener
 	name            string
 	log             *slog.Logger
+	report          func(Refused)
 	max, maxPerPeer int
 	refused         *metrics.Counter
 	open            atomic.Int64
@@ -56,7 +57,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		}
 		peer := addrPort(c.RemoteAddr()).Addr().Unmap()
 		if l.admit(peer) {
-			return &limitedConn{Conn: rawtcp.Wrap(c), leave: sync.OnceFunc(func() { l.leave(peer) })}, nil
+			return &limitedConn{Conn: rawtcp.Wrap(c), listener: l, leave: sync.OnceFunc(func() { l.leave(peer) })}, nil
 		}
 		_ = c.Close()
 	}
@@ -89,7 +90,20 @@ func (l *limitedListener) leave(peer netip.Addr) {
 
 type limitedConn struct {
 	net.Conn
-	leave func()
+	leave    func()
+	listener *limitedListener
+	begun    atomic.Bool
+}
+
+// Read implements net.Conn, and reports a sender that speaks the wrong protocol.
+func (c *limitedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 && !c.begun.Swap(true) {
+		if message := wrongProtocol(c.listener.name, p[:n]); message != "" {
+			c.listener.report(Refused{Peer: addrPort(c.RemoteAddr()).Addr(), Reason: reasonProtocol, Message: message})
+		}
+	}
+	return n, err
 }
 
 // Close implements net.Conn.

@@ -58,6 +58,7 @@ func (r *Receiver) GRPCServer(identify Identify, extra ...grpc.ServerOption) *gr
 type originKey struct{}
 
 type admitted struct {
+	sender Sender
 	origin binnacle.Origin
 	done   context.CancelFunc // cancels the message's timeout
 }
@@ -86,11 +87,12 @@ func (r *Receiver) tap(identify Identify) tap.ServerInHandle {
 			ref := classify(err)
 			if sig, ok := signalOf(info.FullMethodName); ok {
 				r.meters.done(sig, overGRPC, time.Now(), Result{}, ref.reason)
+				r.report(s, sig, ref)
 			}
 			return ctx, ref.grpc()
 		}
 		ctx, cancel := context.WithTimeout(ctx, r.bodies.total)
-		return context.WithValue(ctx, originKey{}, admitted{o, cancel}), nil
+		return context.WithValue(ctx, originKey{}, admitted{s, o, cancel}), nil
 	}
 }
 
@@ -159,7 +161,9 @@ func (w callStats) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	case *stats.End:
 		w.r.admission.leave()
 		if c, ok := ctx.Value(callKey{}).(*call); ok && !c.handled && s.Error != nil {
-			w.r.meters.done(c.sig, overGRPC, c.start, Result{}, classify(classifyReceive(s.Error)).reason)
+			ref := classify(classifyReceive(s.Error))
+			w.r.meters.done(c.sig, overGRPC, c.start, Result{}, ref.reason)
+			w.r.reportCall(ctx, c.sig, ref)
 		}
 	}
 }
@@ -189,10 +193,18 @@ func (r *Receiver) export(stream grpc.ServerStream, sig signal) error {
 		if why == internal {
 			r.log.Error("could not store a batch", "signal", string(sig), "err", err)
 		}
+		r.reportCall(stream.Context(), sig, ref)
 		err = ref.grpc()
 	}
 	r.meters.done(sig, overGRPC, start, res, why)
 	return err
+}
+
+// reportCall reports the refusal of a call that the tap handle has admitted.
+func (r *Receiver) reportCall(ctx context.Context, sig signal, ref *refusal) {
+	if from, ok := ctx.Value(originKey{}).(admitted); ok {
+		r.report(from.sender, sig, ref)
+	}
 }
 
 func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcResponse, Result, error) {

@@ -13,7 +13,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
 
@@ -31,6 +30,12 @@ func (r *Receiver) HTTPHandler(identify Identify) http.Handler {
 	for _, sig := range []signal{metricsSignal, tracesSignal, logsSignal} {
 		mux.Handle("/v1/"+string(sig), &httpHandler{r: r, sig: sig, identify: identify})
 	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, req *http.Request) {
+		if req.Method == http.MethodPost {
+			r.report(senderOf(req), "", classify(refuse(badRequest, "there is no path %.80q: send to /v1/metrics, /v1/traces or /v1/logs", req.URL.Path)))
+		}
+		http.NotFound(w, req)
+	})
 	return mux
 }
 
@@ -74,7 +79,9 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if media != mediaProto && media != mediaJSON {
 		h.r.meters.done(h.sig, overHTTP, start, Result{}, badMedia)
 		w.Header().Set("Accept-Post", mediaProto+", "+mediaJSON)
-		http.Error(w, "Content-Type "+strconv.Quote(media)+" is not supported: use "+mediaProto+" or "+mediaJSON, http.StatusUnsupportedMediaType)
+		ref := classify(refuse(badMedia, "Content-Type %q is not supported: use %s or %s", media, mediaProto, mediaJSON))
+		h.r.report(senderOf(req), h.sig, ref)
+		http.Error(w, ref.Error(), http.StatusUnsupportedMediaType)
 		return
 	}
 	json := media == mediaJSON
@@ -86,6 +93,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		if why == internal {
 			h.r.log.Error("could not store a batch", "signal", string(h.sig), "err", err)
 		}
+		h.r.report(senderOf(req), h.sig, ref)
 		writeRefusal(w, ref, media)
 	} else {
 		writeBody(w, http.StatusOK, media, body)
@@ -97,7 +105,7 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool) ([]byte, Result, error) {
 	var none Result
 	ctx := req.Context()
-	origin, err := identifyHTTP(h.identify, req)
+	origin, err := runIdentify(h.identify, ctx, senderOf(req))
 	if err != nil {
 		return nil, none, err
 	}
@@ -140,10 +148,9 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	return answer, res, nil
 }
 
-// identifyHTTP authenticates the sender of req.
-func identifyHTTP(identify Identify, req *http.Request) (binnacle.Origin, error) {
+func senderOf(req *http.Request) Sender {
 	peer, _ := netip.ParseAddrPort(req.RemoteAddr) // zero if it is not an IP address
-	return runIdentify(identify, req.Context(), Sender{Peer: peer, TLS: req.TLS, Header: req.Header.Get})
+	return Sender{Peer: peer, TLS: req.TLS, Header: req.Header.Get}
 }
 
 // writeRefusal answers with a Status in the media type of the request.

@@ -66,6 +66,8 @@ type Options struct {
 	// with others, which saves CPU. 0 turns this off.
 	Gather time.Duration
 
+	// Refused is told of each refusal. It must not block, and may be nil.
+	Refused func(Refused)
 	// Events records that two senders share an identity. It may be nil.
 	Events  Events
 	Log     *slog.Logger
@@ -94,6 +96,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.IsNode == nil {
 		o.IsNode = func(binnacle.NodeID) bool { return false }
+	}
+	if o.Refused == nil {
+		o.Refused = func(Refused) {}
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -217,6 +222,12 @@ func (r *Receiver) store(ctx context.Context, sig signal, a *attribution, b batc
 		res.Rejected = min(res.Rejected, total)
 	} else {
 		res = refused // nothing is left, or the request was empty: success
+	}
+	for _, c := range a.conflicts {
+		r.o.Refused(Refused{Peer: a.origin.Peer, Signal: string(sig), Reason: reasonConflict, Message: c})
+	}
+	if res.Rejected > 0 {
+		r.o.Refused(Refused{Peer: a.origin.Peer, Signal: string(sig), Reason: reasonPartial, Message: res.Message})
 	}
 	r.meters.items(sig, total, res.Rejected)
 	return res, nil

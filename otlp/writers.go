@@ -86,7 +86,7 @@ func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (c
 	if before != peer {
 		from = fmt.Sprintf("from %s and from %s", before, peer)
 	}
-	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and only one of them is counted: give each a unique "+
+	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and overwrite each other's series: give each a unique "+
 		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME", service, instance, from)
 }
 

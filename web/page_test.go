@@ -74,7 +74,7 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 	mux.HandleFunc("GET /v1/activity", func(w http.ResponseWriter, r *http.Request) {
 		writeTestJSON(w, api.ActivityList{By: api.ActivityBy(r.URL.Query().Get("by")), Window: 60, Time: time.Now(), Rows: []api.ActivityRow{}})
 	})
-	for _, path := range []string{"/v1/traffic", "/v1/incidents", "/v1/nodes/{id}/logs"} {
+	for _, path := range []string{"/v1/senders", "/v1/traffic", "/v1/incidents", "/v1/nodes/{id}/logs"} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeTestJSON(w, struct{}{}) })
 	}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -63,6 +63,7 @@ func Pages() []string {
 		"/objective",
 		"/nodes",
 		"/nodes/{id}",
+		"/senders",
 		"/backends",
 		"/backends/{id}",
 		"/matrix",

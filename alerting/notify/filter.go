@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
 // A filter says which conversations a receiver begins. The zero value admits all.
@@ -61,7 +62,7 @@ func (s Settings) filters(targets []target) ([]filter, error) {
 	})
 	apply("--alert-groups", s.Groups, func(f *filter, value string) error {
 		for group := range strings.SplitSeq(value, ",") {
-			if err := binnacle.CheckName("group", group); err != nil {
+			if err := binnacle.CheckName("group", strings.TrimPrefix(group, dialect.ProxyPrefix)); err != nil {
 				return err
 			}
 			f.groups = append(f.groups, group)

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,6 +118,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringArrayVar(&o.SSO.Scopes, "oidc-scope", o.SSO.Scopes, "`SCOPE` to request in addition to openid; repeatable (default profile and email). Some providers need groups, or offline_access so that logins last longer than an hour")
 	f.StringArrayVar(&o.SSO.Params, "oidc-param", o.SSO.Params, "an additional parameter of the authorization request, as `NAME=VALUE`; repeatable. Some providers need prompt=consent or access_type=offline to issue refresh tokens")
 	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "external `URL` of this manager, if it is behind a proxy (default that of each request)")
+	f.StringVar(&o.GrafanaURL, "grafana-url", o.GrafanaURL, "`URL` at which browsers reach Grafana, for a link from the web UI to the dashboards")
 	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")
 	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the TLS certificate for the web UI and the API")
 	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with the private key of the TLS certificate")
@@ -179,7 +181,8 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 	} else if m.Joined() {
 		tokens, admin = "use the tokens of the other managers", "admin.token"
 	}
-	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\ntokens         %s\n", base, m.NodeAddr(), tokens)
+	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\n", base, m.NodeAddr())
+	fmt.Fprintf(w, "OTLP           %s (HTTP), %s (gRPC)\ntokens         %s\n", cmp.Or(m.OTLPHTTPAddr(), "off"), cmp.Or(m.OTLPGRPCAddr(), "off"), tokens)
 	if ca != "" {
 		fmt.Fprintf(w, "authority      %s (SHA-256 %s): add it to the trusted CAs of browsers and clients\n", ca, sum)
 	}

@@ -64,6 +64,7 @@ existing data sources keep their token.`,
 			if err := in.Install(cmd.Context()); err != nil {
 				return err
 			}
+			in.Say("open the dashboard Overview first; start the manager with --grafana-url to link its page to it")
 			return conn.done(cmd, result{"url": in.URL}, "")
 		},
 	}

@@ -139,7 +139,7 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 		}
 	}
 	group("see", "Inspect the cluster:",
-		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
+		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newSenders(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
 		newConsumers(&conn), newObjectives(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Change the cluster:",
 		newConfig(&conn), newEndpoint(&conn), newTry(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),

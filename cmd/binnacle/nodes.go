@@ -35,6 +35,9 @@ func newNodes(conn *connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if len(nodes) == 0 {
+					printf(cmd.ErrOrStderr(), "No gateway is reporting to this manager. `binnacle senders` lists who sends telemetry, and who is refused.\n")
+				}
 				nodes = slices.DeleteFunc(nodes, func(n api.Node) bool { return !filter.matches(n) })
 				return conn.print(cmd.OutOrStdout(), nodes, func(w io.Writer) { printNodes(w, nodes) })
 			})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -47,7 +48,7 @@ shows status codes, where the time went, the revisions that changed it, and rece
 				return usageError{fmt.Errorf("traffic by %q: want one of %s", q.By, strings.Join(cmd.ValidArgs, ", "))}
 			}
 			if len(args) > 1 {
-				if q.Method, q.Route = endpointOf(args[1:]); q.By != api.ByEndpoint || !strings.HasPrefix(q.Route, "/") {
+				if q.Method, q.Route = endpointOf(args[1:]); q.By != api.ByEndpoint || route.Template(q.Route) == "" {
 					return usageError{errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")}
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
 // recentItems is how many failed requests and revisions are shown of an endpoint.
@@ -35,7 +36,7 @@ func (conn *connection) showEndpointTraffic(ctx context.Context, cmd *cobra.Comm
 	}{list, []endpointTraffic{}}
 	for _, row := range list.Rows {
 		e := endpointTraffic{TrafficRow: row}
-		if row.Group != "" {
+		if row.Group != "" && !dialect.IsProxy(row.Group) && strings.HasPrefix(row.Route, "/") { // others have no revisions
 			changes, err := c.EndpointChanges(ctx, row.Group, row.Method, row.Route)
 			noteLeftOut(cmd, "revisions", err)
 			e.Changes = changes.Items[:min(recentItems, len(changes.Items))]

@@ -206,6 +206,9 @@ func (t *Traffic) telemetryOptions(p engine.TelemetryProcess) (o telemetry.Optio
 		o = *t.opts.Telemetry
 	}
 	o.ServiceName = cmp.Or(p.ServiceName, o.ServiceName)
+	if o.InstanceID == "" && !o.Managed {
+		o.InstanceID = standaloneInstance(cmp.Or(o.ServiceName, binnacle.ServiceGateway), t.listeners)
+	}
 	o.ServiceVersion = cmp.Or(p.ServiceVersion, o.ServiceVersion)
 	o.Environment, o.Exporters, o.SampleRatio = p.Environment, p.Exporters, -1
 	if o.Log == nil {

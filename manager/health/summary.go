@@ -34,6 +34,7 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 
 // nodesAndNews returns the sentences about the nodes, and those about all else, which begin with a space.
 func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase) {
+	unseen := uncounted(s)
 	nodes = serving(s)
 	var rest, gone []api.Trouble
 	for _, t := range troubles {
@@ -44,6 +45,9 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 		default:
 			rest = append(rest, t)
 		}
+	}
+	if len(rest) == 0 && (len(s.Nodes) == 0 || len(unseen) > 0) { // it cannot tell that all is well
+		return append(nodes, unseen...), underWayPhrases(troubles)
 	}
 	if len(rest) == 0 {
 		return nodes, append(underWayPhrases(troubles), api.Phrase{Text: " Nothing needs attention."})
@@ -74,7 +78,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 		}
 		phrases = append(phrases, api.Phrase{Text: " " + words.Exact(more) + needs})
 	}
-	return nodes, phrases
+	return append(nodes, unseen...), phrases
 }
 
 // underWayPhrases names the rollouts that go as ordered.
@@ -156,6 +160,8 @@ func serving(s *Seen) []api.Phrase {
 		apart = ", " + words.Exact(drained) + " are drained"
 	}
 	switch {
+	case len(s.Nodes) == 0:
+		return []api.Phrase{{Text: "No gateway is reporting to this manager."}}
 	case want+drained == 0 && unmanaged == 1:
 		return []api.Phrase{{Text: "1 unmanaged gateway is reporting; there are no managed nodes."}}
 	case want+drained == 0 && unmanaged > 1:

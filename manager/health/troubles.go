@@ -40,6 +40,9 @@ type Seen struct {
 	Remotes []api.Remote
 	// Incidents are those of the traffic that last, or have ended in the last minutes.
 	Incidents []api.Incident
+	// Senders are those that are not nodes. Refused has the newest first.
+	Senders []api.Sender
+	Refused []api.RefusedSender
 
 	// Deprecated: Backends is ignored. Incidents say what is wrong with the traffic.
 	Backends []api.Backend

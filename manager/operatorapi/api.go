@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
@@ -70,6 +71,10 @@ type Options struct {
 	Quotas *quotas.Desk
 	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Credentials *credentiallists.Lists
+	// Senders has the declared gateways; nil means that there are none.
+	Senders *senders.Service
+	// Grafana is the address of the first dashboard, or empty.
+	Grafana string
 	// Silences has the silences and acknowledgements; nil means that there are none.
 	Silences *silences.Store
 	// Firing returns the alerts that fire.

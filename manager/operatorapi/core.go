@@ -32,14 +32,14 @@ import (
 func (a *API) addCore() {
 	record := eventsink.Sink{Events: a.Events, Log: a.Log}.Record
 	a.failures = &login.Failures{Record: record}
-	view := nodes.View{Registry: a.Registry, Keeper: a.Keeper, Rollout: a.Rollout, Metrics: a.Metrics, Activity: a.Activity, Lease: a.Lease}
+	view := nodes.View{Senders: a.Senders, Registry: a.Registry, Keeper: a.Keeper, Rollout: a.Rollout, Metrics: a.Metrics, Activity: a.Activity, Lease: a.Lease}
 	group := managers.API{Group: a.Group, Registry: a.Registry, Name: a.Name}
 	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
 	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
 	a.overview = overview.API{
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
-		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits,
+		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
@@ -50,8 +50,8 @@ func (a *API) addCore() {
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view}.Feature(),
 		live.API{Activity: a.Activity}.Feature(),
-		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent)}}.Feature(),
-		requests.API{TraceStore: a.TraceStore}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent)}, Services: view.Services}.Feature(),
+		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),

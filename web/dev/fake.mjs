@@ -255,6 +255,8 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
         return json(res, { name: "admin", role: "admin", rights: [] });
       case "/v1/cluster":
         return json(res, makeOverview(sceneName, scene, started).cluster);
+      case "/v1/senders":
+        return json(res, { items: [], refused: [], declarations: [], receiver: { http: "[::]:4318", grpc: "[::]:4317" } });
       case "/v1/nodes":
         return json(res, { items: makeOverview(sceneName, scene, started).nodes });
       case "/v1/backends":

@@ -345,6 +345,10 @@ export interface Cluster {
   health: Health | null;
   /** `remotes` lists the remote engines that telemetry is sent to or read from. */
   remotes?: Remote[];
+  /** `senders` counts the senders of telemetry. GET /v1/senders lists them. */
+  senders?: SenderCounts;
+  /** `grafana` is the address of the first dashboard, if the manager has --grafana-url. */
+  grafana?: string;
   /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
   commit?: string;
 }
@@ -593,6 +597,23 @@ export interface CredentialChange {
   changed: number;
   coverage: Coverage;
   warning?: string;
+}
+
+/** Declaration makes all senders with one service.name unmanaged gateways. */
+export interface Declaration {
+  service: string;
+  /** `group` is the group in which they count at present. That of a proxy begins with "proxy:". */
+  group: string;
+  position: string;
+  since: string;
+}
+
+/** DeclarationRequest is the body of PUT /v1/senders/declarations/{service}. */
+export interface DeclarationRequest {
+  /** `group` defaults to a name made from that of the service. */
+  group?: string;
+  /** `position` is "front" for a proxy in front of other gateways, which totals leave out, or "beside" for a gateway with traffic of its own. The default, "auto", means front while there are other gateways. */
+  position?: string;
 }
 
 /** DeviceLogin says how a person confirms a login on any device. */
@@ -1456,6 +1477,18 @@ export interface NotMoved {
   reason: string;
 }
 
+/** OTLPReceiver says how to send telemetry to a manager. */
+export interface OTLPReceiver {
+  /** `http` and `grpc` are the addresses that it listens on. One that is turned off is empty. */
+  http?: string;
+  /** `http` and `grpc` are the addresses that it listens on. One that is turned off is empty. */
+  grpc?: string;
+  /** `anonymous` is true if no sender needs a token. */
+  anonymous?: boolean;
+  /** `token_file` is the path of otlp.token on the manager's machine, if it has made one. */
+  token_file?: string;
+}
+
 /** Objective is an objective of a configuration, with its budget. */
 export interface Objective {
   group: string;
@@ -1712,6 +1745,20 @@ export interface ReasonList {
   items: Reason[];
 }
 
+/** RefusedSender counts the exports from one address that were refused for one reason, in whole or in part. */
+export interface RefusedSender {
+  address: string;
+  user_agent?: string;
+  /** `signal` is empty if the export did not get far enough to show it. */
+  signal?: string;
+  /** `reason` is an identifier such as unauthenticated. */
+  reason: string;
+  /** `message` says why the latest one was refused, and what to change. */
+  message: string;
+  count: number;
+  last_seen: string;
+}
+
 /** Remote is the state of the remote engine of one signal, as this manager sees it. */
 export interface Remote {
   /** `signal` is "metrics" or "traces". */
@@ -1966,6 +2013,50 @@ export interface Saturation {
   control_at: string;
   /** `result` is fail or pass. */
   result: VerdictResult;
+}
+
+/** Sender is one source of telemetry. */
+export interface Sender {
+  /** `id` is the label instance of its series. */
+  id: string;
+  name: string;
+  /** `service` is its service.name. It is empty for a node. */
+  service?: string;
+  /** `product` is set if its telemetry is that of a known gateway, such as Traefik. */
+  product?: string;
+  address?: string;
+  /** `role` is "node", "gateway" for an unmanaged gateway, or "service" for any other sender. */
+  role: string;
+  group?: string;
+  /** `counted` is true if its requests count as traffic. */
+  counted: boolean;
+  /** `in_total` is true if they also add to the total of the cluster. Those of a proxy do not. */
+  in_total: boolean;
+  /** `signals` says when "metrics", "traces" and "logs" last arrived. */
+  signals: Record<string, string> | null;
+  last_seen: string;
+  /** `advice` says what to change so that it is counted. */
+  advice?: string;
+}
+
+/** SenderCounts counts the senders that are not nodes. */
+export interface SenderCounts {
+  counted: number;
+  uncounted: number;
+  /** `refused` counts the addresses that were refused in the last hour. */
+  refused: number;
+}
+
+/** SenderList answers GET /v1/senders. */
+export interface SenderList {
+  /** `items` has those who have sent telemetry in the last day. */
+  items: Sender[] | null;
+  /** `refused` has what this manager has refused in the last hour, the newest first. */
+  refused: RefusedSender[] | null;
+  /** `truncated` is true if there were more senders or refusals than the lists hold. */
+  truncated?: boolean;
+  declarations: Declaration[] | null;
+  receiver: OTLPReceiver;
 }
 
 /** Session is a browser that is logged in. */

@@ -33,6 +33,7 @@ import { ObjectivePage, ObjectivesPage } from "./pages/objectives";
 import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
+import { SendersPage } from "./pages/senders";
 import { TokensPage } from "./pages/tokens";
 import { TracePage, TracesPage } from "./pages/traces";
 import { UploadPage } from "./pages/upload";
@@ -114,6 +115,8 @@ function view(store: Store, route: Route) {
       return <NodesPage store={store} />;
     case "node":
       return <NodePage store={store} id={route.id} key={route.id} />;
+    case "senders":
+      return <SendersPage store={store} />;
     case "backends":
       return <BackendsPage store={store} />;
     case "backend":

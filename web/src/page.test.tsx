@@ -8,7 +8,7 @@ import { App } from "./app";
 import { activity, backend, iso, node, NOW, overview, traffic } from "./fixtures";
 import { page, tag } from "./fixtures.render";
 import { retryDelay } from "./live";
-import { joinBlock, managerAddress } from "./pages/empty";
+import { joinBlock, managerAddress } from "./components/setup";
 import { trafficPath } from "./resources";
 import { parseWindow } from "./routes";
 import { Store } from "./store";
@@ -80,7 +80,7 @@ describe("hostile names stay text", () => {
 describe("states that are easily forgotten", () => {
   test("empty: the block to paste", () => {
     const html = page("/", overview([]));
-    expect(html).toContain("waiting for the first node");
+    expect(html).toContain("waiting for the first gateway");
     expect(html).toContain("manager.example:9899");
   });
   test("gone", () => {

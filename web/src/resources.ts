@@ -5,7 +5,7 @@
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   ActivityList, Alerts, APIKeys, AuditList, AuditVerdict, Backend, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SessionList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { courseStep, showOf, usageWindow } from "./consumers";
 import type { JaegerList, JaegerTrace } from "./jaeger";
@@ -43,6 +43,7 @@ export const rolloutsPath: Path<RolloutList> = "/v1/rollouts";
 export const licensePath: Path<License> = "/v1/license";
 export const managersPath: Path<ManagerGroup> = "/v1/managers";
 export const tokensPath: Path<TokenList> = "/v1/tokens";
+export const sendersPath: Path<SenderList> = "/v1/senders";
 export const alertsPath: Path<Alerts> = "/v1/alerts";
 export const auditPath: Path<AuditList> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
@@ -343,7 +344,9 @@ export function needs(s: NeedsOf): Need[] {
   const examples = incidents.flatMap((i) => examplePath(i) ?? []).slice(0, MOST_EXAMPLES).map((path) => each(path));
   switch (page) {
     case "overview":
-      return [...["cluster", "endpoint", "backend"].map((by) => traffic({ by })), ...past(traffic({ by: "node" }), history), ...events, ...examples];
+      return [...["cluster", "endpoint", "backend"].map((by) => traffic({ by })), ...past(traffic({ by: "node" }), history), ...events, ...examples, ...(s.nodes.length === 0 ? [each(sendersPath, FAST)] : [])];
+    case "senders":
+      return [each(sendersPath, FAST)];
     case "incidents":
       return [{ ...history, path: incidentsPath(w, WHOLE_HISTORY_S), costly: true }];
     case "incident": {

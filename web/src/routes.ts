@@ -5,7 +5,7 @@ import { between, windowName } from "./format";
 
 export type Page =
   | "incidents" | "incident"
-  | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "consumers" | "consumer" | "nodes" | "node" | "backends" | "backend" | "matrix"
+  | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "consumers" | "consumer" | "nodes" | "node" | "senders" | "backends" | "backend" | "matrix"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
 
@@ -27,6 +27,7 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/objective", page: "objective" },
   { pattern: "/nodes", page: "nodes" },
   { pattern: "/nodes/{id}", page: "node" },
+  { pattern: "/senders", page: "senders" },
   { pattern: "/backends", page: "backends" },
   { pattern: "/backends/{id}", page: "backend" },
   { pattern: "/matrix", page: "matrix" },

@@ -32,11 +32,14 @@ export function endpointMatchers(query: URLSearchParams): string {
 const NODES = { rollup: "node_even:http_server_request_duration_seconds", before: "node:http_server_request_duration_seconds" };
 const ENDPOINTS = { rollup: "endpoint_even:http_server_request_duration_seconds", before: "endpoint:http_server_request_duration_seconds" };
 
+/** The total leaves out proxies, because the gateways behind them count the same requests. */
+const NO_PROXIES = 'group!~"proxy:.*",';
+
 /** What the charts of a view are about; undefined for views without. */
 export function scopeOf({ page, id, query }: Route): Scope | undefined {
   switch (page) {
     case "overview":
-      return { rollup: "group:http_server_request_duration_seconds", matchers: "", live: true, calls: false };
+      return { rollup: "group:http_server_request_duration_seconds", matchers: NO_PROXIES, live: true, calls: false };
     case "group":
       return { rollup: "group:http_server_request_duration_seconds", matchers: `group=${promString(id)},`, live: false, calls: false };
     case "endpoint":
@@ -149,7 +152,7 @@ export function failuresQuery(step: number, { rollup, calls, matchers }: Pick<Sc
   if (calls) return share(sum("binnacle_gateway_backend_failures_total"), sum("http_client_request_duration_seconds"));
   // The gateways' own counter stands in for data that was stored without the roll-up. Its offset keeps it from being ahead.
   const counted = sum(`${ofEndpoint ? "endpoint" : "node"}:irregular_responses_total`, 'binnacle_reason!=""');
-  return share(`${counted} or ${sum("binnacle_gateway_request_failures_total", "", " offset 11s")}`, sum((ofEndpoint ? ENDPOINTS : NODES).before));
+  return share(`${counted} or ${sum("binnacle_gateway_request_failures_total", "", " offset 11s")}`, ofEndpoint ? sum(ENDPOINTS.before) : `${sum(NODES.before)} unless on (instance) binnacle_service_info == 1`);
 }
 
 /** The answer of query_range, as Prometheus gives it. */

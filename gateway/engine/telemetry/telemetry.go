@@ -70,7 +70,7 @@ type Options struct {
 	ServiceName string
 	// ServiceVersion is service.version; empty is binnacle.Version.
 	ServiceVersion string
-	// InstanceID is service.instance.id and must differ between processes,
+	// InstanceID is service.instance.id. On a node it must differ between processes,
 	// also between a worker and its successor; empty makes a random one.
 	InstanceID string
 	// Host is host.name; empty asks the system.

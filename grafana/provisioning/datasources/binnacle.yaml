@@ -2,6 +2,7 @@
 # manager's reader.token, which Grafana reads from /tokens (mount the manager's
 # tokens folder there, or change the path). $BINNACLE_PAGE is where browsers reach the
 # manager: a dot on a panel opens its trace there, or in Grafana.
+# Neither is the default, because Grafana does not start with two defaults.
 apiVersion: 1
 datasources:
   - name: Binnacle
@@ -9,7 +10,6 @@ datasources:
     type: prometheus
     access: proxy
     url: $BINNACLE_URL/prometheus
-    isDefault: true
     editable: true
     jsonData:
       httpMethod: POST

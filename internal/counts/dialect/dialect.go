@@ -61,7 +61,8 @@ var (
 		},
 	}
 
-	products = []*Dialect{Binnacle, KrakenD, Traefik}
+	// Products has all but the Conventions.
+	Products = []*Dialect{Binnacle, KrakenD, Traefik}
 )
 
 const (
@@ -71,7 +72,7 @@ const (
 
 // OfScope returns the dialect of an instrumentation scope.
 func OfScope(scope string) *Dialect {
-	for _, d := range products {
+	for _, d := range Products {
 		if strings.HasPrefix(scope, d.Scope) {
 			return d
 		}

@@ -77,7 +77,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], sparks?: { val
       cell: (n) => (
         <>
           <StateMark state={n.state} title={[n.state_cause, parseTime(n.state_since) === undefined ? "" : `since ${when(parseTime(n.state_since) ?? 0, now)}`].filter(Boolean).join(", ") || undefined} />
-          {!n.managed && <span class="tag" title="sends telemetry but is not enrolled: add the @cluster block to its file to manage it">unmanaged</span>}
+          {!n.managed && <span class="tag" title="sends telemetry but is not enrolled">unmanaged</span>}
           {(n.conditions ?? []).map((c) => <span key={c.kind} class="tag" title={c.cause}>{c.kind.replaceAll("_", " ")}</span>)}
         </>
       ),

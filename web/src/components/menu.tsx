@@ -18,7 +18,7 @@ const DAILY: readonly Tab[] = [
   { href: "/endpoints", label: "Endpoints", pages: ["endpoints", "endpoint"] },
   { href: "/consumers", label: "Consumers", pages: ["consumers", "consumer"] },
   { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },
-  { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
+  { href: "/nodes", label: "Nodes", pages: ["nodes", "node", "senders"] },
   { href: "/requests", label: "Requests", pages: ["requests", "clients", "traces", "trace"] },
   { href: "/alerts", label: "Alerts", pages: ["alerts"] },
   { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
@@ -80,6 +80,8 @@ function Forms({ forms, here }: { forms: Record<string, string>; here: string })
     </nav>
   );
 }
+
+export const NodeForms = ({ here }: { here: "Nodes" | "Senders" }) => <Forms forms={{ Nodes: "/nodes", Senders: "/senders" }} here={here} />;
 
 export const BackendForms = ({ here }: { here: "Table" | "Matrix" }) => <Forms forms={{ Table: "/backends", Matrix: "/matrix" }} here={here} />;
 

@@ -11,7 +11,7 @@ import { navigate } from "../navigate";
 import { apiKeysPath, revocationsPath } from "../resources";
 import { groupHref, nodeHref, withKey } from "../routes";
 import { type Doing, managerNow, type Store, useData, useStore } from "../store";
-import { CopyBlock } from "./empty";
+import { CopyBlock } from "../components/setup";
 
 interface Props {
   store: Store;

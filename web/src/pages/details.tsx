@@ -25,7 +25,7 @@ import { nodeEventsPath, trafficPath } from "../resources";
 import { groupHref, isNow, requestsHref, windowLabel } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { activityOf } from "../traffic";
-import { CopyBlock, joinBlock, managerAddress } from "./empty";
+import { CopyBlock, joinBlock, managerAddress } from "../components/setup";
 import { EventList } from "./events";
 
 export function NodePage({ store, id }: { store: Store; id: string }) {
@@ -47,7 +47,8 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <WindowPicker store={store} />
         </header>
         <Concerns store={store} keep={namesNode(id)} />
-        {!n.managed && (
+        {!n.managed && n.group && <p class="note">This is <a href="/senders">a declared gateway</a>. The manager counts its requests, and does not configure it.</p>}
+        {!n.managed && !n.group && (
           <div class="note" data-testid="unmanaged">
             <p>This gateway sends telemetry but is not enrolled: it uses no seat, receives no configuration and is ignored by gates. To manage it, add this block to its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before.</p>
             <CopyBlock text={joinBlock(managerAddress(overview?.cluster.managers ?? [], location.hostname))} />
@@ -68,7 +69,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Lease" testid="lease"><Lease n={n} now={now} /></Fact>
           <Fact name="Enrolled"><Time at={parseTime(n.enrolled)} now={now} /></Fact>
           <Fact name="Last poll">{parseTime(n.last_poll) === undefined ? NONE : <time title={hoverTime(parseTime(n.last_poll) ?? 0, now)}>{ago(parseTime(n.last_poll) ?? 0, now)}</time>}</Fact>
-          <Fact name="Group">{n.group && may(me, "operator", "", n.group) ? <a href={groupHref(n.group)}>{n.group}</a> : n.group || NONE}</Fact>
+          <Fact name="Group">{n.managed && n.group && may(me, "operator", "", n.group) ? <a href={groupHref(n.group)}>{n.group}</a> : n.group || NONE}</Fact>
           <Fact name="Address">{n.address || NONE}</Fact>
           <Fact name="Version">{buildOf(n)}</Fact>
           <Fact name="ID"><code>{n.id}</code></Fact>

@@ -1,7 +1,7 @@
 // The views that are one table each.
 
 import { BackendsTable, NodesTable } from "../components/fleet";
-import { BackendForms } from "../components/menu";
+import { BackendForms, NodeForms } from "../components/menu";
 import { WindowName, WindowPicker } from "../components/window";
 import { exact } from "../format";
 import { type Store, useStore } from "../store";
@@ -15,6 +15,7 @@ export function NodesPage({ store }: { store: Store }) {
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Nodes</h1>
+        <NodeForms here="Nodes" />
         <span class="aside">{states.join(", ")}</span>
         <WindowName store={store} />
         <WindowPicker store={store} />

@@ -1,5 +1,5 @@
 // Is the fleet well? The incidents or the sentence, the three charts, what needs attention, the
-// tables; and, before the first node, how to join one.
+// tables; and, before the first gateway, how to add one.
 
 import type { ComponentChildren } from "preact";
 import type { Overview, Trouble } from "../api";
@@ -23,7 +23,7 @@ export function OverviewPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
   const w = useWindow(store);
   if (!overview) return <Frame store={store} />;
-  if ((overview.nodes ?? []).length === 0 && isNow(w)) return <Empty overview={overview} />;
+  if ((overview.nodes ?? []).length === 0 && isNow(w)) return <Empty store={store} />;
   const troubles = overview.cluster.health?.attention ?? [];
   const harmed = w.kind === "live" && (overview.cluster.health?.incidents ?? []).length > 0;
   const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
@@ -36,7 +36,7 @@ export function OverviewPage({ store }: { store: Store }) {
   return (
     <>
       <section class="headline" aria-label="Summary">
-        <header class="bar"><h1>Overview</h1>{w.kind === "fixed" && <Meanwhile troubles={troubles} />}<WindowPicker store={store} /></header>
+        <header class="bar"><h1>Overview</h1><a class="aside linkish" href={overview.cluster.grafana ?? "/senders#grafana"} data-testid="grafana">Grafana</a><Refusals overview={overview} />{w.kind === "fixed" && <Meanwhile troubles={troubles} />}<WindowPicker store={store} /></header>
         {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <PastSentence store={store} />}
         {!harmed && <Tiles store={store} overview={overview} />}
       </section>
@@ -89,9 +89,15 @@ function Sentence({ store, overview }: { store: Store; overview: Overview }) {
       {incidents.length > MOST_INCIDENTS && <p><a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a></p>}
       <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
       {worst && <Example store={store} incident={worst} />}
-      <p class="sr" role="status">{attentionWords(attention) || "Nothing needs attention"}</p>
+      <p class="sr" role="status">{attentionWords(attention) || (overview.nodes?.length ? "Nothing needs attention" : "")}</p>
     </>
   );
+}
+
+/** Refused senders need no attention, because anyone can be one. */
+function Refusals({ overview }: { overview: Overview }) {
+  const count = overview.cluster.senders?.refused ?? 0;
+  return count > 0 ? <a class="aside linkish" href="/senders">{plural(count, "refused sender")}</a> : null;
 }
 
 /** A view of the past must not hide what is wrong now. */

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/licensing"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -16,6 +17,7 @@ import (
 
 // View joins what the parts of a manager know about each node.
 type View struct {
+	Senders  *senders.Service // may be nil
 	Registry *membership.Registry
 	Keeper   *licensing.Keeper
 	Rollout  *rollout.Service
@@ -92,14 +94,14 @@ func (v View) withSeries(n api.Node) api.Node {
 
 // unmanaged returns the gateways that only send telemetry.
 func (v View) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []api.Node {
-	senders := v.Activity.Unmanaged()
-	nodes := slices.Grow([]api.Node(nil), len(senders))
-	for _, s := range senders {
+	all := v.Senders.Complete(v.Activity.Unmanaged())
+	nodes := slices.Grow([]api.Node(nil), len(all))
+	for _, s := range all {
 		if !s.Gateway {
 			continue // sends telemetry, but is no gateway
 		}
 		n := api.Node{
-			ID: s.ID, Name: string(s.ID), Version: s.Version, State: api.Alive,
+			ID: s.ID, Name: string(s.ID), Group: s.Group, Version: s.Version, State: api.Alive,
 			Conditions: []api.Condition{}, Activity: act[s.ID], Address: s.Peer, LastPoll: s.LastSeen,
 		}
 		if now.Sub(s.LastSeen) > unmanagedFresh {
@@ -161,4 +163,15 @@ func showLease(n *api.Node, over map[binnacle.NodeID]time.Time, now time.Time) {
 			Cause: "it returned when all seats were taken: it keeps its lease until that expires, and gets a new one when a seat is free",
 		})
 	}
+}
+
+// Services returns the senders that are no gateways.
+func (v View) Services() map[binnacle.NodeID]bool {
+	services := map[binnacle.NodeID]bool{}
+	for _, s := range v.Senders.Complete(v.Activity.Unmanaged()) {
+		if !s.Gateway {
+			services[s.ID] = true
+		}
+	}
+	return services
 }

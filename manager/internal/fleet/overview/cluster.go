@@ -23,6 +23,10 @@ func (a API) cluster(nodes []api.Node) api.Cluster {
 		Activity: a.Activity.Cluster(feature.ShortWindow),
 		License:  a.Keeper.Summary(),
 		Rollouts: a.Rollout.Running(),
+		Grafana:  a.Grafana,
+	}
+	if a.Senders != nil {
+		c.Senders = a.Senders.Counts()
 	}
 	if a.Group != nil && a.Group.HasPeers() {
 		c.Managers = a.Managers().Managers
@@ -51,10 +55,14 @@ func (a API) health(ctx context.Context, c api.Cluster, nodes []api.Node) *api.H
 	if a.Limits != nil {
 		limits = a.Limits()
 	}
-	return health.Of(&health.Seen{
+	seen := &health.Seen{
 		Now: time.Now(), Nodes: nodes, Rollouts: rollouts, License: c.License,
 		Managers: slices.Concat(a.Troubles(nodes), a.unknownTroubles(), limits), CutOff: a.CutOffSince(), Alerts: a.Alerts(), Remotes: c.Remotes, Incidents: a.Incidents(),
-	})
+	}
+	if a.Senders != nil {
+		seen.Senders, seen.Refused = a.Senders.Others(), a.Senders.Refusals()
+	}
+	return health.Of(seen)
 }
 
 // Attention returns what needs attention now, as GET /v1/cluster lists it.

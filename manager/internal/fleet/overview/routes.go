@@ -27,6 +27,7 @@ type API struct {
 	Group    *peering.Group // may be nil
 	Cluster  binnacle.ClusterID
 	Name     string // of this manager
+	Grafana  string // the address of the first dashboard, or empty
 	Started  time.Time
 	Stopping <-chan struct{} // closed when open streams are to end
 

@@ -22,6 +22,8 @@ type tags map[string]string
 const (
 	tagKind  = "span.kind"
 	tagError = "error"
+	// tagService stands for the service of a search.
+	tagService = "service.name"
 )
 
 // with returns a search for each of the values, which stands for "or". Without values it returns none.

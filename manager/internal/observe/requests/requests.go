@@ -40,11 +40,11 @@ const (
 var ErrQuery = errors.New("invalid query")
 
 // Find returns the newest requests that match q. A zero Since or Until is no bound.
-func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery) (api.RequestList, error) {
+func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, declared ...api.Declaration) (api.RequestList, error) {
 	if err := normalize(&q); err != nil {
 		return api.RequestList{}, fmt.Errorf("%w: %w", ErrQuery, err)
 	}
-	f := &finder{RequestQuery: q, store: store, found: api.RequestList{Items: []api.KeptRequest{}}}
+	f := &finder{RequestQuery: q, store: store, declared: declared, found: api.RequestList{Items: []api.KeptRequest{}}}
 	if err := f.find(ctx); err != nil {
 		return api.RequestList{}, fmt.Errorf("find requests: %w", err)
 	}
@@ -53,6 +53,9 @@ func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery) (api.R
 	}
 	if len(f.found.Items) == 0 && q.Reason != "" && !slices.Contains(reason.All, reason.Reason(q.Reason).Describe()) {
 		f.warn(fmt.Sprintf("This manager knows no reason %q; `binnacle traffic reasons` lists them.", q.Reason))
+	}
+	if len(f.found.Items) == 0 && len(declared) > 0 && strings.Contains(q.Route+string(q.Backend), "@") {
+		f.warn("Traefik's spans name routers and services only with traceVerbosity: detailed. Otherwise search by group or path.")
 	}
 	return f.found, nil
 }
@@ -94,8 +97,9 @@ func normalize(q *api.RequestQuery) error {
 // finder is one query while it is being answered.
 type finder struct {
 	api.RequestQuery
-	store jaegerapi.Store
-	found api.RequestList
+	store    jaegerapi.Store
+	declared []api.Declaration
+	found    api.RequestList
 }
 
 func (f *finder) find(ctx context.Context) error {
@@ -108,7 +112,7 @@ func (f *finder) find(ctx context.Context) error {
 		f.take(a)
 		return err
 	}
-	searches, fallback := plan(f.RequestQuery)
+	searches, fallback := f.plan()
 	if err := f.searchAll(ctx, searches); err != nil || len(f.found.Items) > 0 {
 		return err
 	}
@@ -127,7 +131,8 @@ func (f *finder) searchAll(ctx context.Context, searches []tags) error {
 // search reads the traces that have a span with the tags, newest first, until no older one can
 // enter the result.
 func (f *finder) search(ctx context.Context, t tags) error {
-	q := jaegerapi.Query{Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
+	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
+	delete(t, tagService)
 	for range maxPages {
 		if q.Start = f.oldestWanted(); !q.End.IsZero() && !q.End.After(q.Start) {
 			return nil
@@ -179,7 +184,7 @@ func readDownTo(traces []ptrace.Traces, end time.Time) time.Time {
 func (f *finder) take(a jaegerapi.Answer) {
 	items := f.found.Items
 	for _, td := range a.Traces {
-		for _, r := range requestsOf(td) {
+		for _, r := range requestsOf(td, f.group) {
 			if f.matches(r) {
 				items = append(items, r.KeptRequest)
 			}
@@ -202,7 +207,7 @@ func (f *finder) warn(text string) {
 }
 
 func (f *finder) matches(r request) bool {
-	return is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) && is(f.Method, r.Method) && is(f.Route, r.Route) &&
+	return is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) && is(f.Method, r.Method) && (is(f.Route, r.Route) || f.Route == string(r.service)) &&
 		is(f.Consumer, r.Consumer) && is(f.Reason, r.Reason) && is(f.Group, r.Group) && is(f.Node, r.Node) &&
 		strings.HasPrefix(strconv.Itoa(r.Status), strings.TrimSuffix(f.Status, "xx")) &&
 		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) &&

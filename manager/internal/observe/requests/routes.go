@@ -19,7 +19,8 @@ import (
 
 // API serves the search for requests.
 type API struct {
-	TraceStore jaegerapi.Store
+	TraceStore   jaegerapi.Store
+	Declarations func() []api.Declaration
 }
 
 // Feature declares the routes.
@@ -59,7 +60,7 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 				return api.RequestList{}, httpkit.Fail(http.StatusForbidden, "%v", consumers.ErrHidden)
 			}
 		}
-		return Find(ctx, a.TraceStore, q)
+		return Find(ctx, a.TraceStore, q, a.Declarations()...)
 	})
 	if err != nil {
 		return api.RequestList{}, feature.SearchProblem(err, ErrQuery)

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
@@ -39,20 +39,22 @@ const maxDepth = 16
 type request struct {
 	api.KeptRequest
 	called []binnacle.BackendID
+	// service is the backend by the name that its gateway has for it, if any.
+	service binnacle.BackendID
 }
 
 // span is a span with its sender.
 type span struct {
 	ptrace.Span
 	resource pcommon.Map
-	scope    string
+	dialect  *dialect.Dialect
 }
 
 func spansOf(td ptrace.Traces) (all []span) {
 	for _, rs := range td.ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
-				all = append(all, span{s, rs.Resource().Attributes(), ss.Scope().Name()})
+				all = append(all, span{s, rs.Resource().Attributes(), dialect.OfScope(ss.Scope().Name())})
 			}
 		}
 	}
@@ -78,33 +80,33 @@ func (s span) status() int {
 	return n
 }
 
-func (s span) ofStock() bool { return strings.HasPrefix(s.scope, "io.krakend.") }
-
-// isRequest reports whether s is the server span of a gateway, not of a backend or a load balancer.
-func (s span) isRequest() bool {
-	return s.Kind() == ptrace.SpanKindServer &&
-		(attr(s.resource, binnacle.AttrGroup) != "" || s.ofStock() || s.scope == binnacle.ScopeGateway)
+// role returns the role and the group of the span's sender.
+func (s span) role(declared dialect.Declared) (dialect.Role, binnacle.Group) {
+	group := binnacle.Group(attr(s.resource, binnacle.AttrGroup)) // only a node has it
+	return declared.RoleOf(binnacle.Origin{Managed: group != "", Group: group}, attr(s.resource, tagService), s.dialect)
 }
+
+func (s span) isCall() bool { return s.Kind() == ptrace.SpanKindClient && s.attr(attrAddress) != "" }
 
 // backend returns the backend of a call, as metrics name it.
 func (s span) backend() binnacle.BackendID {
 	port, _ := strconv.Atoi(s.attr(attrPort))
-	if s.ofStock() {
+	if s.dialect == dialect.KrakenD {
 		port = 0
 	}
 	return binnacle.MakeBackendID(s.attr(attrAddress), port)
 }
 
 // requestsOf returns the requests in a trace. There are several if a client sent its own trace id.
-func requestsOf(td ptrace.Traces) (requests []request) {
+func requestsOf(td ptrace.Traces, declared dialect.Declared) (requests []request) {
 	spans := spansOf(td)
 	byID := make(map[pcommon.SpanID]span, len(spans))
 	for _, s := range spans {
 		byID[s.SpanID()] = s
 	}
-	calls := map[pcommon.SpanID][]span{} // by the nearest server span above
+	below := map[pcommon.SpanID][]span{} // by the nearest server span above
 	for _, s := range spans {
-		if s.Kind() != ptrace.SpanKindClient || s.attr(attrAddress) == "" {
+		if s.Kind() == ptrace.SpanKindServer {
 			continue
 		}
 		parent, ok := byID[s.ParentSpanID()]
@@ -112,31 +114,39 @@ func requestsOf(td ptrace.Traces) (requests []request) {
 			parent, ok = byID[parent.ParentSpanID()]
 		}
 		if ok {
-			calls[parent.SpanID()] = append(calls[parent.SpanID()], s)
+			below[parent.SpanID()] = append(below[parent.SpanID()], s)
 		}
 	}
 	for _, s := range spans {
-		if s.isRequest() {
-			requests = append(requests, requestOf(s, calls[s.SpanID()]))
+		if role, group := s.role(declared); s.Kind() == ptrace.SpanKindServer && role != dialect.Service {
+			requests = append(requests, requestOf(s, group, below[s.SpanID()]))
 		}
 	}
 	return requests
 }
 
-func requestOf(s span, calls []span) request {
+func requestOf(s span, group binnacle.Group, below []span) request {
 	r := request{KeptRequest: api.KeptRequest{
 		Time: s.StartTimestamp().AsTime(), TraceID: s.TraceID().String(), SpanID: s.SpanID().String(),
 		Duration: max(0, s.EndTimestamp().AsTime().Sub(s.StartTimestamp().AsTime()).Seconds()),
 		Method:   s.attr(attrMethod), Path: s.attr(attrPath), Route: route.Template(s.attr(attrRoute)), Status: s.status(), UserAgent: s.attr(attrUserAgent),
 		Client: s.attr(attrClient), Consumer: s.attr(usage.Attribute), RequestID: s.attr(attrRequestID), Slow: s.attr(reason.AttributeSlow) == "true",
-		Group: binnacle.Group(attr(s.resource, binnacle.AttrGroup)), Node: binnacle.NodeID(attr(s.resource, attrInstance)),
+		Group: group, Node: binnacle.NodeID(attr(s.resource, attrInstance)),
 		Reason: s.attr(reason.Attribute), Error: s.attr(reason.AttributeError), Backend: binnacle.BackendID(s.attr(reason.AttributeBackend)),
 	}}
 	if u, err := url.Parse(s.attr(attrURL)); err == nil {
 		r.Path = cmp.Or(r.Path, u.Path)
 	}
-	for _, call := range calls {
-		r.called = append(r.called, call.backend())
+	var calls []span
+	for _, inner := range below {
+		if inner.isCall() {
+			calls, r.called = append(calls, inner), append(r.called, inner.backend())
+		} else if s.dialect.SpanRoute != "" {
+			r.Route, r.service = cmp.Or(r.Route, inner.attr(s.dialect.SpanRoute)), cmp.Or(r.service, binnacle.BackendID(inner.attr(s.dialect.SpanBackend)))
+		}
+	}
+	if r.service != "" && len(calls) > 0 {
+		r.called = append(r.called, r.service)
 	}
 	if r.Reason == "" && r.Status != 0 {
 		r.derive(s, calls)
@@ -156,7 +166,7 @@ func (r *request) derive(s span, calls []span) {
 	r.Error = s.Status().Message()
 	for _, call := range calls {
 		if cause := reason.OfCall(call.status(), call.attr(attrErrorType)); cause != "" && reason.Explains(call.status(), r.Status) {
-			why, r.Backend, r.Error = cause, call.backend(), cmp.Or(call.Status().Message(), r.Error)
+			why, r.Backend, r.Error = cause, cmp.Or(r.service, call.backend()), cmp.Or(call.Status().Message(), r.Error)
 			break
 		}
 	}

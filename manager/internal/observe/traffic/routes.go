@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 // API serves the traffic tables.
 type API struct {
 	Reader Reader
+	// Services returns the senders that have roll-ups by node, but are no gateways.
+	Services func() map[binnacle.NodeID]bool
 }
 
 // Feature declares the routes.
@@ -55,6 +58,10 @@ func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 	})
 	if err != nil {
 		return api.TrafficList{}, feature.SearchProblem(err, ErrQuery)
+	}
+	if list.By == api.ByNode && q.Get("node") == "" {
+		services := a.Services()
+		list.Rows = slices.DeleteFunc(list.Rows, func(r api.TrafficRow) bool { return services[r.Node] })
 	}
 	return list, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
 const (
@@ -35,7 +36,7 @@ type change struct {
 // incident on some nodes, or one of missing traffic, a later change of a node takes its place.
 // nodeEvents is in order of time.
 func changeBefore(in *api.Incident, seen time.Time, rollouts []api.Rollout, nodeEvents []api.Event) change {
-	if len(in.Groups) == 1 && in.Groups[0] == "" {
+	if len(in.Groups) == 1 && (in.Groups[0] == "" || dialect.IsProxy(in.Groups[0])) {
 		return change{} // the changes of unmanaged gateways are not known
 	}
 	c := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -205,7 +206,7 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 
 // validGroup returns the label of a user's rule if it can name a group.
 func validGroup(label string) binnacle.Group {
-	if binnacle.CheckName("group", label) != nil {
+	if binnacle.CheckName("group", strings.TrimPrefix(label, dialect.ProxyPrefix)) != nil {
 		return ""
 	}
 	return binnacle.Group(label)

@@ -1,0 +1,114 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// SenderList answers GET /v1/senders.
+type SenderList struct {
+	// Items has those who have sent telemetry in the last day.
+	Items []Sender `json:"items"`
+	// Refused has what this manager has refused in the last hour, the newest first.
+	Refused []RefusedSender `json:"refused"`
+	// Truncated is true if there were more senders or refusals than the lists hold.
+	Truncated    bool          `json:"truncated,omitempty"`
+	Declarations []Declaration `json:"declarations"`
+	Receiver     OTLPReceiver  `json:"receiver"`
+}
+
+// SenderCounts counts the senders that are not nodes.
+type SenderCounts struct {
+	Counted   int `json:"counted"`
+	Uncounted int `json:"uncounted"`
+	// Refused counts the addresses that were refused in the last hour.
+	Refused int `json:"refused"`
+}
+
+// Sender is one source of telemetry.
+type Sender struct {
+	// ID is the label instance of its series.
+	ID   binnacle.NodeID `json:"id"`
+	Name string          `json:"name"`
+	// Service is its service.name. It is empty for a node.
+	Service string `json:"service,omitempty"`
+	// Product is set if its telemetry is that of a known gateway, such as Traefik.
+	Product string `json:"product,omitempty"`
+	Address string `json:"address,omitempty"`
+	// Role is "node", "gateway" for an unmanaged gateway, or "service" for any other sender.
+	Role  string         `json:"role"`
+	Group binnacle.Group `json:"group,omitempty"`
+	// Counted is true if its requests count as traffic.
+	Counted bool `json:"counted"`
+	// InTotal is true if they also add to the total of the cluster. Those of a proxy do not.
+	InTotal bool `json:"in_total"`
+	// Signals says when "metrics", "traces" and "logs" last arrived.
+	Signals  map[string]time.Time `json:"signals"`
+	LastSeen time.Time            `json:"last_seen"`
+	// Advice says what to change so that it is counted.
+	Advice string `json:"advice,omitempty"`
+}
+
+// RefusedSender counts the exports from one address that were refused for one reason, in whole or in part.
+type RefusedSender struct {
+	Address   string `json:"address"`
+	UserAgent string `json:"user_agent,omitempty"`
+	// Signal is empty if the export did not get far enough to show it.
+	Signal string `json:"signal,omitempty"`
+	// Reason is an identifier such as unauthenticated.
+	Reason string `json:"reason"`
+	// Message says why the latest one was refused, and what to change.
+	Message  string    `json:"message"`
+	Count    int       `json:"count"`
+	LastSeen time.Time `json:"last_seen"`
+}
+
+// OTLPReceiver says how to send telemetry to a manager.
+type OTLPReceiver struct {
+	// HTTP and GRPC are the addresses that it listens on. One that is turned off is empty.
+	HTTP string `json:"http,omitempty"`
+	GRPC string `json:"grpc,omitempty"`
+	// Anonymous is true if no sender needs a token.
+	Anonymous bool `json:"anonymous,omitempty"`
+	// TokenFile is the path of otlp.token on the manager's machine, if it has made one.
+	TokenFile string `json:"token_file,omitempty"`
+}
+
+// Declaration makes all senders with one service.name unmanaged gateways.
+type Declaration struct {
+	Service string `json:"service"`
+	// Group is the group in which they count at present. That of a proxy begins with "proxy:".
+	Group    binnacle.Group `json:"group"`
+	Position string         `json:"position"`
+	Since    time.Time      `json:"since"`
+}
+
+// DeclarationRequest is the body of PUT /v1/senders/declarations/{service}.
+type DeclarationRequest struct {
+	// Group defaults to a name made from that of the service.
+	Group binnacle.Group `json:"group,omitempty"`
+	// Position is "front" for a proxy in front of other gateways, which totals leave out, or "beside"
+	// for a gateway with traffic of its own. The default, "auto", means front while there are other gateways.
+	Position string `json:"position,omitempty"`
+}
+
+// Senders calls GET /v1/senders.
+func (c *Client) Senders(ctx context.Context) (SenderList, error) {
+	return call[SenderList](ctx, c, http.MethodGet, "/v1/senders", nil)
+}
+
+// DeclareGateway calls PUT /v1/senders/declarations/{service}.
+func (c *Client) DeclareGateway(ctx context.Context, service string, r DeclarationRequest) (Declaration, error) {
+	return call[Declaration](ctx, c, http.MethodPut, "/v1/senders/declarations/"+url.PathEscape(service), r)
+}
+
+// UndeclareGateway calls DELETE /v1/senders/declarations/{service}.
+func (c *Client) UndeclareGateway(ctx context.Context, service string) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/senders/declarations/"+url.PathEscape(service), nil)
+	return err
+}

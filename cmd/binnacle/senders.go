@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+)
+
+func newSenders(conn *connection) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "senders", Aliases: []string{"sender"}, Short: "List who sends telemetry and who is refused; declare a service a gateway", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				list, err := c.Senders(ctx)
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printSenders(w, list) })
+			})
+		},
+	}
+	cmd.AddCommand(newSendersDeclare(conn), newSendersUndeclare(conn))
+	return conn.watchable(cmd)
+}
+
+func printSenders(w io.Writer, list api.SenderList) {
+	if len(list.Items) == 0 {
+		printf(w, "No telemetry has arrived. The manager receives OTLP over HTTP at %s, and over gRPC at %s.\n",
+			firstOf(list.Receiver.HTTP, "no address"), firstOf(list.Receiver.GRPC, "no address"))
+	} else {
+		fmt.Fprintln(w, "NAME\tSERVICE\tROLE\tGROUP\tCOUNTED\tSIGNALS\tLAST SEEN\tADDRESS")
+	}
+	for _, s := range list.Items {
+		counted := "no"
+		if s.InTotal {
+			counted = "yes"
+		} else if s.Counted {
+			counted = "in its group"
+		}
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\n", s.Name, firstOf(s.Service, dash), s.Role, firstOf(string(s.Group), dash), counted,
+			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), firstOf(s.Address, dash))
+	}
+	advised := map[string]bool{}
+	for _, s := range list.Items {
+		if s.Advice == "" || advised[s.Service] {
+			continue
+		}
+		advised[s.Service] = true
+		printf(w, "\n%s: %s\n", s.Service, s.Advice)
+		if s.Role == string(dialect.Service) {
+			printf(w, "  binnacle senders declare '%s'\n", strings.ReplaceAll(s.Service, "'", `'\''`))
+		}
+	}
+	if len(list.Declarations) > 0 {
+		fmt.Fprintln(w, "\nDECLARED SERVICE\tGROUP\tPOSITION")
+	}
+	for _, d := range list.Declarations {
+		printf(w, "%s\t%s\t%s\n", d.Service, d.Group, d.Position)
+	}
+	for _, r := range list.Refused {
+		printf(w, "\nRefused %s from %s (%s), %d in all, the last %s ago:\n  %s\n", firstOf(r.Signal, "telemetry"), r.Address, firstOf(r.UserAgent, r.Reason), r.Count, since(r.LastSeen), r.Message)
+	}
+	if list.Truncated {
+		fmt.Fprintln(w, "\nThere are more senders or refusals than this list holds.")
+	}
+}
+
+func newSendersDeclare(conn *connection) *cobra.Command {
+	var r api.DeclarationRequest
+	cmd := &cobra.Command{
+		Use: "declare SERVICE", Short: "Count a service as a gateway", Args: exactArgs(1),
+		Long: `Declare makes all senders with this service.name unmanaged gateways, in a group of their own. Their
+requests count from their next export on.
+
+A proxy in front of other gateways is left out of the cluster's total, and its group begins with "proxy:".
+By default a service is taken for such a proxy while the manager has any other gateway.`,
+		Example: "  binnacle senders declare traefik\n  binnacle senders declare partner-api --position beside",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				d, err := c.DeclareGateway(ctx, args[0], r)
+				if err != nil {
+					return err
+				}
+				list, err := c.Senders(ctx)
+				if err != nil {
+					return err
+				}
+				return conn.print(cmd.OutOrStdout(), d, func(w io.Writer) {
+					printf(w, "%s counts as a gateway, in the group %s.\n", d.Service, d.Group)
+					if dialect.IsProxy(d.Group) {
+						fmt.Fprintln(w, "The cluster's total leaves it out. If its requests pass no other gateway, use --position beside.")
+					}
+					if !slices.ContainsFunc(list.Items, func(s api.Sender) bool { return s.Service == d.Service }) {
+						fmt.Fprintln(w, "No sender has this service name yet; `binnacle senders` lists them.")
+					}
+				})
+			})
+		},
+	}
+	cmd.Flags().StringVar((*string)(&r.Group), "group", "", "`NAME` of its group (default made from the service's name)")
+	cmd.Flags().StringVar(&r.Position, "position", "auto", "`POSITION` relative to the other gateways: front, beside or auto")
+	return cmd
+}
+
+func newSendersUndeclare(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "undeclare SERVICE", Short: "Stop counting a declared service as a gateway", Args: exactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				if err := c.UndeclareGateway(ctx, args[0]); err != nil {
+					return err
+				}
+				return conn.done(cmd, result{"service": args[0]}, "%s is no longer declared. What was counted stays.\n", args[0])
+			})
+		},
+	}
+}

@@ -1,0 +1,131 @@
+package senders
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/otlp"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/activity"
+)
+
+// The signals.
+const (
+	metrics = "metrics"
+	traces  = "traces"
+	logs    = "logs"
+)
+
+// WriteMetrics implements otlp.Sink.
+func (s *Service) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
+	for i := range m.Resources {
+		res := &m.Resources[i]
+		d, durations := dialect.Conventions, false
+		for j := range res.Metrics {
+			m := &res.Metrics[j]
+			d = d.Or(dialect.OfMetric(m.Scope, m.Name, m.Unit))
+			durations = durations || m.Name == binnacle.MetricServerDuration || m.Name == binnacle.MetricKrakendServerDuration
+		}
+		s.arrived(o, res.Attrs, metrics, d, durations)
+	}
+	return otlp.Result{}, nil
+}
+
+// WriteTraces implements otlp.Sink.
+func (s *Service) WriteTraces(_ context.Context, o binnacle.Origin, t *wire.Traces) (otlp.Result, error) {
+	for i := range t.Resources {
+		res, d := &t.Resources[i], dialect.Conventions
+		for j := range res.Scopes {
+			d = d.Or(dialect.OfScope(res.Scopes[j].Name))
+		}
+		s.arrived(o, res.Attrs, traces, d, false)
+	}
+	return otlp.Result{}, nil
+}
+
+// Logs returns a receiver of logs that notes their senders and calls next. It is nil if next is.
+func (s *Service) Logs(next func(*wire.Logs) error) func(*wire.Logs) error {
+	if next == nil {
+		return nil
+	}
+	return func(l *wire.Logs) error {
+		for i := range l.Resources {
+			attrs := l.Resources[i].Attrs
+			group := binnacle.Group(attr(attrs, binnacle.AttrGroup)) // only a node has it
+			o := binnacle.Origin{Managed: group != "", Group: group, Node: binnacle.NodeID(attr(attrs, "service.instance.id"))}
+			s.arrived(o, attrs, logs, dialect.Conventions, false)
+		}
+		return next(l)
+	}
+}
+
+func attr(attrs wire.Attrs, key string) string {
+	v, _ := attrs.Get(key)
+	return clip(v.View(), maxName)
+}
+
+func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, signal string, d *dialect.Dialect, durations bool) {
+	id := senderID{instance: o.Node}
+	if !o.Managed {
+		id = senderID{binnacle.NodeID(attr(attrs, "service.instance.id")), attr(attrs, "service.name")}
+	}
+	if id.service == binnacle.ServiceManager {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	one := s.senderLocked(id, o)
+	one.dialect, one.durations, one.last = d.Or(one.dialect), one.durations || durations, time.Now().UTC()
+	one.signals[signal] = one.last
+}
+
+// senderLocked finds or adds a sender.
+func (s *Service) senderLocked(id senderID, o binnacle.Origin) *sender {
+	senders := s.others
+	if o.Managed {
+		senders = s.nodes
+	}
+	one := senders[id]
+	if one == nil {
+		one = &sender{origin: o, dialect: dialect.Conventions, signals: map[string]time.Time{}}
+		if len(senders) >= maxSenders {
+			s.overflowed = time.Now()
+			dropOldest(senders, (*sender).priority)
+		}
+		senders[id] = one
+	}
+	if o.Peer.IsValid() {
+		one.origin = o
+	}
+	return one
+}
+
+// priority orders the senders of a full list, so that other services do not push out a known gateway.
+func (one *sender) priority() time.Time {
+	if one.dialect != dialect.Conventions {
+		return one.last.Add(time.Hour)
+	}
+	return one.last
+}
+
+// Resume adds the nodes, and the senders that live activity knows from before a restart. Without
+// them, a proxy that exports first would be taken for the only gateway.
+func (s *Service) Resume(known []activity.Sender) {
+	nodes := s.o.Nodes()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		s.senderLocked(senderID{instance: n.ID}, binnacle.Origin{Managed: true, Node: n.ID, Group: n.Group}).last = time.Now()
+	}
+	for _, k := range known {
+		peer, _ := netip.ParseAddr(k.Peer) // zero if it had none
+		one := s.senderLocked(senderID{k.ID, k.Service}, binnacle.Origin{Peer: peer})
+		one.last, one.signals[metrics], one.durations = k.LastSeen, k.LastSeen, true
+		if k.Gateway && k.Group == "" {
+			one.dialect = &dialect.Dialect{Native: true} // its next export names the product
+		}
+	}
+}

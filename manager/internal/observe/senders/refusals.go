@@ -1,0 +1,45 @@
+package senders
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/otlp"
+)
+
+type refusalID struct{ address, userAgent, signal, reason string }
+
+// Refused notes a refusal. It ignores those of the manager's own telemetry.
+func (s *Service) Refused(r otlp.Refused) {
+	if !r.Peer.IsValid() {
+		return
+	}
+	id := refusalID{r.Peer.Unmap().String(), clip(r.UserAgent, maxName), r.Signal, r.Reason}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	one := s.refusals[id]
+	if one == nil {
+		if len(s.refusals) >= maxRefusals {
+			s.overflowed = time.Now()
+			dropOldest(s.refusals, func(r *api.RefusedSender) time.Time { return r.LastSeen })
+		}
+		one = &api.RefusedSender{Address: id.address, UserAgent: id.userAgent, Signal: id.signal, Reason: id.reason}
+		s.refusals[id] = one
+	}
+	one.Message, one.Count, one.LastSeen = clip(r.Message, maxMessage), one.Count+1, time.Now().UTC()
+}
+
+// Refusals returns the recent refusals, the newest first.
+func (s *Service) Refusals() []api.RefusedSender {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.refusals, func(_ refusalID, r *api.RefusedSender) bool { return time.Since(r.LastSeen) > refusedFor })
+	list := make([]api.RefusedSender, 0, len(s.refusals))
+	for _, r := range s.refusals {
+		list = append(list, *r)
+	}
+	slices.SortFunc(list, func(a, b api.RefusedSender) int { return b.LastSeen.Compare(a.LastSeen) })
+	return list
+}

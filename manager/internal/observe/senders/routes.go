@@ -1,0 +1,52 @@
+package senders
+
+import (
+	"net/http"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// API serves the senders and their declarations.
+type API struct {
+	Senders *Service
+}
+
+// Feature declares the routes and the loop.
+func (a API) Feature() feature.Feature {
+	target := feature.Target{Kind: "service", Wildcard: "service", Description: "The service.name of some senders."}
+	return feature.Feature{Name: "senders", Run: a.Senders.Run, Routes: []feature.Route{{
+		Pattern: "GET /v1/senders", Role: access.Viewer,
+		ID: "listSenders", Tag: "nodes", Summary: "List who sends telemetry, and who was refused", Command: "senders",
+		Handler: feature.OK(a.listSenders),
+	}, {
+		Pattern: "PUT /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
+		ID: "declareGateway", Tag: "nodes", Summary: "Count a service as a gateway", Command: "senders declare SERVICE",
+		Handler: feature.OKWith(a.declareGateway),
+	}, {
+		Pattern: "DELETE /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
+		ID: "undeclareGateway", Tag: "nodes", Summary: "Stop counting a service as a gateway", Command: "senders undeclare SERVICE",
+		Handler: feature.Done(a.undeclareGateway),
+	}}}
+}
+
+func (a API) listSenders(*http.Request) (api.SenderList, error) { return a.Senders.List(), nil }
+
+func (a API) declareGateway(r *http.Request, body feature.Body[api.DeclarationRequest]) (api.Declaration, error) {
+	req, err := body.ReadOptional()
+	if err != nil {
+		return api.Declaration{}, err
+	}
+	service := r.PathValue("service")
+	before := a.Senders.Group(service)
+	d, err := a.Senders.Declare(r.Context(), service, req)
+	if err == nil {
+		feature.Changed(r.Context(), "group", string(before), string(d.Group))
+	}
+	return d, err
+}
+
+func (a API) undeclareGateway(r *http.Request) error {
+	return a.Senders.Undeclare(r.Context(), r.PathValue("service"))
+}

@@ -1,0 +1,196 @@
+// Package senders lists who sends telemetry and who is refused, and keeps the declarations that
+// make a service a gateway. Package dialect decides the roles. The lists are bounded and in
+// memory, and nothing on them raises an alert.
+package senders
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/telemetry/activity"
+)
+
+const (
+	// maxSenders bounds the nodes on the list, and again the other senders.
+	maxSenders  = 1000
+	maxRefusals = 100
+	// listedFor and refusedFor are how long a sender and a refusal stay on the list.
+	listedFor, refusedFor = 24 * time.Hour, time.Hour
+	// maxName and maxMessage bound the texts that senders choose, in bytes.
+	maxName, maxMessage = 256, 500
+)
+
+// Options configure a Service. All are required.
+type Options struct {
+	State *state.Store
+	// Nodes returns the enrolled nodes.
+	Nodes    func() []api.Node
+	Receiver func() api.OTLPReceiver
+	Log      *slog.Logger
+}
+
+// A Service keeps the lists and the declarations. It is safe for concurrent use.
+type Service struct {
+	o            Options
+	declaring    sync.Mutex               // orders changes of declarations
+	declarations *mirror.Map[declaration] // by service
+
+	mu            sync.Mutex // guards the rest
+	nodes, others map[senderID]*sender
+	refusals      map[refusalID]*api.RefusedSender
+	overflowed    time.Time // when an entry last found no room
+}
+
+type senderID struct {
+	instance binnacle.NodeID
+	service  string // empty for a node
+}
+
+type sender struct {
+	origin  binnacle.Origin
+	dialect *dialect.Dialect
+	signals map[string]time.Time
+	last    time.Time
+	// durations is true once it has sent a histogram of requests.
+	durations bool
+}
+
+// Open reads the declarations. Run follows them.
+func Open(ctx context.Context, o Options) (s *Service, err error) {
+	s = &Service{o: o, nodes: map[senderID]*sender{}, others: map[senderID]*sender{}, refusals: map[refusalID]*api.RefusedSender{}}
+	if s.declarations, err = mirror.Open[declaration](ctx, o.State, "declared-gateways/", o.Log); err != nil {
+		return nil, fmt.Errorf("read the declared gateways: %w", err)
+	}
+	return s, nil
+}
+
+// Run follows the control state until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	s.declarations.Run(ctx)
+	return nil
+}
+
+// List returns the senders, those with advice first and nodes last.
+func (s *Service) List() api.SenderList {
+	list := api.SenderList{Items: s.Others(), Refused: s.Refusals(), Declarations: s.Declarations(), Receiver: s.o.Receiver()}
+	nodes := s.o.Nodes()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		id := senderID{instance: n.ID}
+		if one := s.nodes[id]; one != nil && len(one.signals) > 0 {
+			item := s.describeLocked(id, one)
+			item.Name = cmp.Or(n.Name, item.Name)
+			list.Items = append(list.Items, item)
+		}
+	}
+	list.Truncated = time.Since(s.overflowed) < refusedFor
+	return list
+}
+
+// Others returns the senders that are not nodes.
+func (s *Service) Others() []api.Sender {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, senders := range []map[senderID]*sender{s.nodes, s.others} {
+		maps.DeleteFunc(senders, func(_ senderID, one *sender) bool { return time.Since(one.last) > listedFor })
+	}
+	list := make([]api.Sender, 0, len(s.others))
+	for id, one := range s.others {
+		list = append(list, s.describeLocked(id, one))
+	}
+	slices.SortFunc(list, func(a, b api.Sender) int {
+		return cmp.Or(cmp.Compare(b.Advice, a.Advice), cmp.Compare(a.Role, b.Role), cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
+	})
+	return list
+}
+
+// Counts sums up the list.
+func (s *Service) Counts() *api.SenderCounts {
+	addresses := map[string]bool{}
+	for _, r := range s.Refusals() {
+		addresses[r.Address] = true
+	}
+	counts := &api.SenderCounts{Refused: len(addresses)}
+	for _, one := range s.Others() {
+		if one.Counted {
+			counts.Counted++
+		} else {
+			counts.Uncounted++
+		}
+	}
+	return counts
+}
+
+func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
+	role, group := dialect.Declared(s.groupLocked).RoleOf(one.origin, id.service, one.dialect)
+	item := api.Sender{
+		ID: id.instance, Name: string(id.instance), Service: id.service, Product: one.dialect.Product, Role: string(role), Group: group,
+		Signals: maps.Clone(one.signals), LastSeen: one.last,
+	}
+	if one.origin.Peer.IsValid() {
+		item.Address = one.origin.Peer.Unmap().String()
+	}
+	switch {
+	case role == dialect.Service && item.Product != "":
+		item.Advice = "It looks like " + item.Product + ". Declare it a gateway to count its requests."
+	case role == dialect.Service:
+	case role == dialect.Gateway && one.signals[metrics].IsZero():
+		item.Advice = "It has sent no metrics yet, and traffic is counted from those. Check that it exports them."
+	case role == dialect.Gateway && item.Product == "" && !one.durations:
+		item.Advice = "It has not sent the histogram " + binnacle.MetricServerDuration + " yet, and traffic is counted from that."
+	default:
+		item.Counted, item.InTotal = true, !dialect.IsProxy(group)
+	}
+	return item
+}
+
+// Complete brings the senders that live activity knows up to date, and orders them by id. Activity
+// learns of a gateway only with its first request, and of a declaration only with the next export.
+// s may be nil.
+func (s *Service) Complete(known []activity.Sender) []activity.Sender {
+	if s == nil {
+		return known
+	}
+	all := map[binnacle.NodeID]activity.Sender{}
+	for _, one := range known {
+		all[one.ID] = one
+	}
+	for _, item := range s.Others() {
+		if one, ok := all[item.ID]; ok && one.Service == item.Service || !ok && item.Counted {
+			all[item.ID] = activity.Sender{
+				ID: item.ID, Service: item.Service, Version: one.Version, Peer: item.Address, Gateway: item.Counted, Group: item.Group, LastSeen: item.Signals[metrics],
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b activity.Sender) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// clip returns a copy of the beginning of a sender's text.
+func clip(text string, most int) string {
+	return strings.ToValidUTF8(strings.Clone(text[:min(len(text), most)]), "\uFFFD")
+}
+
+// dropOldest deletes the entry with the earliest time.
+func dropOldest[K comparable, V any](m map[K]V, timeOf func(V) time.Time) {
+	var oldest K
+	var earliest time.Time
+	for k, v := range m {
+		if t := timeOf(v); earliest.IsZero() || t.Before(earliest) {
+			oldest, earliest = k, t
+		}
+	}
+	delete(m, oldest)
+}
