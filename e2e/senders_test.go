@@ -115,7 +115,6 @@ func TestExportersAlone(t *testing.T) {
 		if !slices.ContainsFunc(health.Incidents, func(in api.Incident) bool { return slices.Contains(in.Backends, "legacy@file") }) {
 			return fmt.Errorf("have %+v", health.Incidents)
 		}
-		t.Log(health.Sentence(time.Time.String))
 		return nil
 	})
 	expectPanel(t, c, "Incidents", `count((%s) and on (summary) binnacle_incident{summary=~".*legacy@file.*"})`, 1, 0)
