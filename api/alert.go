@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -33,10 +34,14 @@ func (a Alert) Name() string { return a.Labels["alertname"] }
 // Summary says in one line what is wrong.
 func (a Alert) Summary() string { return cmp.Or(a.Annotations["summary"], a.Name()) }
 
-// Severity returns the label "severity". Any unknown value counts as a warning.
+// Severity returns the label "severity", in any case. The words by which other tools call
+// somebody at once count as critical, and any unknown value as a warning.
 func (a Alert) Severity() Severity {
-	if s := Severity(a.Labels["severity"]); s == Critical || s == Info {
-		return s
+	switch strings.ToLower(strings.TrimSpace(a.Labels["severity"])) {
+	case "critical", "crit", "error", "page", "fatal", "emergency", "high":
+		return Critical
+	case "info":
+		return Info
 	}
 	return Warning
 }

@@ -9,12 +9,20 @@ const (
 	ImpactKeyReplaced = "key_replaced"
 	// ImpactKeyRestricted means that a key loses a role.
 	ImpactKeyRestricted = "key_restricted"
+	// ImpactOriginLost means that CORS no longer allows an origin.
+	ImpactOriginLost = "origin_lost"
+	// ImpactPathClosed means that an endpoint begins to refuse requests as side doors to another.
+	ImpactPathClosed = "path_closed"
+	// ImpactPathTaken means that a new endpoint gets requests that an old one served.
+	ImpactPathTaken = "path_taken"
+	// ImpactProtectionLost means that an endpoint makes a call without the checks or filters that it had.
+	ImpactProtectionLost = "protection_lost"
 )
 
-// Impact is a part of a change that can lock out consumers, with their use in the last seven days.
+// Impact is a part of a change that can lock out clients or expose data, with the use by consumers in the last seven days.
 type Impact struct {
 	Kind string `json:"kind"`
-	// Subject is an endpoint, such as "GET /users/{id}", or the name of an API key.
+	// Subject is an endpoint, such as "GET /users/{id}", an origin, or the name of an API key.
 	Subject  string `json:"subject"`
 	Requests uint64 `json:"requests"`
 	// Consumers counts those who made the requests, and Names has the busiest of them.
@@ -25,7 +33,7 @@ type Impact struct {
 }
 
 // ImpactList says whom a change touches, those with the most requests first. It has the keys of the
-// file, and the endpoints that had consumers.
+// file, the endpoints that had consumers, and what follows from the files alone.
 type ImpactList struct {
 	Impacts []Impact `json:"impacts,omitempty"`
 	// MoreImpacts counts those that did not fit into the list.

@@ -301,12 +301,14 @@ type ReportLine struct {
 // ReportSide is what one window shows. Latencies are seconds, nil without
 // requests, as the ratio is.
 type ReportSide struct {
-	Requests     float64  `json:"requests"`
-	Errors       float64  `json:"errors"`
-	ClientErrors float64  `json:"client_errors"`
-	ErrorRatio   *float64 `json:"error_ratio"`
-	P50          *float64 `json:"p50"`
-	P99          *float64 `json:"p99"`
+	Requests     float64 `json:"requests"`
+	Errors       float64 `json:"errors"`
+	ClientErrors float64 `json:"client_errors"`
+	// Incomplete counts the responses that lack a part. As for a gate, ErrorRatio has them and the Errors.
+	Incomplete float64  `json:"incomplete,omitempty"`
+	ErrorRatio *float64 `json:"error_ratio"`
+	P50        *float64 `json:"p50"`
+	P99        *float64 `json:"p99"`
 }
 
 // Diff is the structural difference between two configurations, with the

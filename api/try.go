@@ -93,6 +93,8 @@ type TryResult struct {
 	Reason  string    `json:"reason,omitempty"`
 	Error   string    `json:"error,omitempty"`
 	Dropped []TryDrop `json:"dropped,omitempty"`
+	// Notes name the settings that had no effect on the request, or a surprising one.
+	Notes []TryNote `json:"notes,omitempty"`
 	// Example is an item for the @examples of Endpoint that expects this result, as JSON text.
 	// Variables lists the environment variables that stand for credentials in it.
 	Example   string   `json:"example,omitempty"`
@@ -116,6 +118,9 @@ func (r *TryResult) Locate(place func(pointer string) (line, column int)) {
 	}
 	for i := range r.Calls {
 		locate(&r.Calls[i].Place)
+	}
+	for i := range r.Notes {
+		locate(&r.Notes[i].Place)
 	}
 	for i := range r.Dropped {
 		locate(&r.Dropped[i].Place)
@@ -193,6 +198,12 @@ type TryDrop struct {
 	// Setting is a key or a block, such as input_headers. It is empty if HTTP itself is the cause.
 	Setting string `json:"setting,omitempty"`
 	// Text says all of this in a sentence, and what to do.
+	Text string `json:"text"`
+	Place
+}
+
+// TryNote is a remark about the setting at its place.
+type TryNote struct {
 	Text string `json:"text"`
 	Place
 }

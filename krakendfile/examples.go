@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // Examples is the key of an endpoint's extra_config that lists its tests. Their references are
@@ -142,19 +144,43 @@ func insertYAML(text []byte, s *Source, at, item string, isList bool) []byte {
 		}
 		last = i
 	}
-	if isList {
-		item = "- " + item
-	}
 	newline := "\n"
 	if strings.HasSuffix(lines[0], "\r\n") {
 		newline = "\r\n"
 	}
-	if item = strings.Repeat(" ", column-1) + item; strings.HasSuffix(lines[last], "\n") {
+	indent := strings.Repeat(" ", column-1)
+	if item = indent + strings.ReplaceAll(blockYAML(item, isList), "\n", newline+indent); strings.HasSuffix(lines[last], "\n") {
 		lines[last] += item + newline
 	} else {
 		lines[last] += newline + item
 	}
 	return []byte(strings.Join(lines, ""))
+}
+
+// blockYAML writes an item of a JSON list, or a member of an object, in YAML's block style. Numbers keep their digits.
+func blockYAML(item string, isList bool) string {
+	flow := "{" + item + "}"
+	if isList {
+		flow = "[" + item + "]"
+	}
+	var root yaml.Node
+	var unfold func(*yaml.Node)
+	unfold = func(n *yaml.Node) {
+		if n.Style = 0; strings.Contains(n.Value, "\n") || n.Value == "<<" {
+			n.Style = yaml.DoubleQuotedStyle
+		}
+		for _, inner := range n.Content {
+			unfold(inner)
+		}
+	}
+	var out strings.Builder
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	if yaml.Unmarshal([]byte(flow), &root) == nil {
+		unfold(&root)
+		_ = encoder.Encode(&root) // AddExample checks the result
+	}
+	return strings.TrimSuffix(out.String(), "\n")
 }
 
 // addsOneExample reports whether out differs from s only by one example. An anchor of YAML could spread it.

@@ -35,6 +35,8 @@ type File struct {
 	Agents []int
 	// Tolerated are the faults that do not stop this configuration; see [File.Tightened].
 	Tolerated []api.Fault
+	// Written has the strings with references by their pointers, if the file was read [ToCheck].
+	Written map[string]string
 
 	use Use
 }
@@ -291,6 +293,13 @@ func (f *File) Has(pointer string) bool {
 		return err == nil && i >= 0 && i < len(p)
 	}
 	return pointer == ""
+}
+
+// At returns the member of an object at a JSON pointer, or nil.
+func (f *File) At(pointer string) any {
+	parent, key := f.find(pointer)
+	object, _ := parent.(map[string]any)
+	return object[key]
 }
 
 // drop takes a value out of the document. In a list its place stays.

@@ -20,8 +20,13 @@ import (
 func fromYAML(text []byte) ([]byte, *api.Fault) {
 	return convert("YAML", text, func() (any, error) {
 		d := yaml.NewDecoder(bytes.NewReader(text))
+		var root yaml.Node
 		var doc, next any
-		if err := d.Decode(&doc); err != nil {
+		if err := d.Decode(&root); err != nil {
+			return nil, err
+		}
+		keepDates(&root, false)
+		if err := root.Decode(&doc); err != nil {
 			return nil, err
 		}
 		if err := d.Decode(&next); !errors.Is(err, io.EOF) {
@@ -29,6 +34,16 @@ func fromYAML(text []byte) ([]byte, *api.Fault) {
 		}
 		return doc, nil
 	})
+}
+
+// keepDates leaves the unquoted dates of examples as they are written, because they are compared with text.
+func keepDates(n *yaml.Node, inExamples bool) {
+	if inExamples && n.Tag == "!!timestamp" {
+		n.Tag = "!!str"
+	}
+	for i, inner := range n.Content {
+		keepDates(inner, inExamples || n.Kind == yaml.MappingNode && i%2 == 1 && n.Content[i-1].Value == Examples)
+	}
 }
 
 // fromTOML converts a document of TOML.

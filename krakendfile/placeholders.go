@@ -1,10 +1,14 @@
 package krakendfile
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/luraproject/lura/v2/config"
 )
 
 // What stands for a reference where a node's own values are not known: a word
@@ -18,10 +22,29 @@ const (
 // a reference.
 func StandsForReference(text string) bool { return text == placeholder }
 
+// WrittenHosts returns the hosts of the backends of all endpoints, with references in the place of
+// their placeholders. A check would otherwise take all such hosts for the same.
+func (f *File) WrittenHosts() map[*config.Backend][]string {
+	hosts := map[*config.Backend][]string{}
+	for i, e := range f.Config.Endpoints {
+		for j, remote := range e.Backend {
+			at := fmt.Sprintf("/endpoints/%d/backend/%d/host", f.Endpoints[i], j)
+			if !f.Has(at) {
+				at = "/host"
+			}
+			for k, host := range remote.Host {
+				hosts[remote] = append(hosts[remote], cmp.Or(f.Written[at+"/"+strconv.Itoa(k)], f.Written[at], host))
+			}
+		}
+	}
+	return hosts
+}
+
 // fillReferences puts placeholders into the document where a node will put its
 // own values, and refuses references that no node can follow.
 func (f *File) fillReferences() {
 	count := 0
+	f.Written = map[string]string{}
 	var fill func(path string, v any) any
 	fill = func(path string, v any) any {
 		switch v := v.(type) {
@@ -57,6 +80,7 @@ func (f *File) fillText(path, text string, count *int) string {
 			continue
 		}
 		*count++
+		f.Written[path] = text
 		kind, name := text[m[2]:m[3]], text[m[4]:m[5]]
 		switch {
 		case kind == "env" && !envName.MatchString(name):

@@ -206,3 +206,13 @@ func (a AllowList) resolved() AllowList {
 
 // HasReference reports whether s holds a reference.
 func HasReference(s string) bool { return reference.MatchString(s) }
+
+// ReplaceReferences replaces each reference in s, also an escaped one, by what replace returns for its text.
+func ReplaceReferences(s string, replace func(string) string) string {
+	return reference.ReplaceAllStringFunc(s, replace)
+}
+
+// Allows reports whether the list covers the name of a reference; kind is env or file.
+func (a AllowList) Allows(kind, name string) bool {
+	return kind == "env" && a.AllowsEnv(name) || kind == "file" && a.allowsFile(filepath.Clean(name))
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,14 +58,23 @@ func (r *Report) Advise(path, format string, args ...any) {
 	r.Warnings = r.add(r.Warnings, StageAdvice, path, format, args)
 }
 
+// moreFaults ends a list that is full.
+const moreFaults = "more errors will be shown once these are fixed"
+
 func (r *Report) add(list []api.Fault, stage, path, format string, args []any) []api.Fault {
-	if len(list) > MaxFaults {
+	alike := 0 // advice is bounded apart, so that it crowds out no warning
+	for _, f := range list {
+		if (f.Stage == StageAdvice) == (stage == StageAdvice) {
+			alike++
+		}
+	}
+	if alike > MaxFaults {
 		return list
 	}
 	f := api.Fault{Stage: stage, Path: path}
 	f.Line, f.Column = r.source.Place(path)
-	if len(list) == MaxFaults {
-		f, format, args = api.Fault{Stage: stage}, "more errors will be shown once these are fixed", nil
+	if alike == MaxFaults {
+		f, format, args = api.Fault{Stage: stage}, moreFaults, nil
 	}
 	f.Message, f.Detail = describe(format, args)
 	return append(list, f)
@@ -72,9 +82,15 @@ func (r *Report) add(list []api.Fault, stage, path, format string, args []any) [
 
 // Sort brings both lists into the order of the file.
 func (r *Report) Sort() {
+	line := func(f api.Fault) int {
+		if f.Message == moreFaults {
+			return math.MaxInt
+		}
+		return f.Line
+	}
 	for _, list := range [][]api.Fault{r.Faults, r.Warnings} {
-		slices.SortStableFunc(list[:min(len(list), MaxFaults)], func(a, b api.Fault) int {
-			return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
+		slices.SortStableFunc(list, func(a, b api.Fault) int {
+			return cmp.Or(cmp.Compare(line(a), line(b)), cmp.Compare(a.Column, b.Column))
 		})
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 // dropUnmatchedParams removes the parameters that gin keeps from a route that matched in part.

@@ -29,7 +29,7 @@ import (
 	_ "gocloud.dev/pubsub/mempubsub"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 // diffSettings finds in the files what samples may miss, because few requests show it. What

@@ -14,8 +14,8 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 // unescapedPrefix names the parameter that keeps a claim as it was before escapingClaims.

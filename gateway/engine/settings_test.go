@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 func TestSettings(t *testing.T) {

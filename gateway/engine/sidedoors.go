@@ -16,9 +16,9 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/staticfiles"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 

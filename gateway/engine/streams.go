@@ -8,7 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 

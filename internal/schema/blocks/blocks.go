@@ -27,6 +27,10 @@ type Block struct {
 	// unless the block authenticates.
 	Credential string          `json:"credential,omitempty"`
 	Reasons    []reason.Reason `json:"reasons,omitempty"`
+	// Guards is set if the block can refuse a request.
+	Guards bool `json:"guards,omitempty"`
+	// AtBackend is set if it can stand in a backend.
+	AtBackend bool `json:"at_backend,omitempty"`
 	// Restricts is set if the block decides who may call. Its Neutral keys have no part in that.
 	Restricts bool     `json:"restricts,omitempty"`
 	Neutral   []string `json:"neutral,omitempty"`

@@ -8,7 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 // PassOn adds headers to the input_headers of e.

@@ -20,6 +20,7 @@ func Blocks() []byte {
 	var all []blocks.Block
 	for _, n := range modules.Table.Namespaces {
 		b := blocks.Block{Name: n.Name, Aliases: n.Names()[1:], Secrets: n.Secrets, Restricts: n.Is(module.Restricts)}
+		b.Guards, b.AtBackend = n.Is(module.Guards), n.Levels&module.AtBackend != 0
 		if n.Auth != nil {
 			b.Credential, b.Reasons, b.Neutral = n.Auth.Credential, n.Auth.Reasons, n.Auth.Neutral
 		}

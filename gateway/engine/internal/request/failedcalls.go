@@ -12,9 +12,9 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/client"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 // failedCall is the failure of one backend call. It does not change once it is noted.

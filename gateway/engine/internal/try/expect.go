@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 // maxMismatches bounds the detail of a failed example.

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 // ErrDotSegment is returned for a path that has a .. segment in any encoding.

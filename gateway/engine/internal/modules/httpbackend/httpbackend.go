@@ -10,7 +10,7 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/client"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 const clientName, sideEffectsName = "backend/http/client", "@side_effects"

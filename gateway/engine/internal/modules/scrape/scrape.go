@@ -12,7 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 // Module is the row of the table. Module otel describes the block.

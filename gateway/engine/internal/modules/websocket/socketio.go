@@ -9,7 +9,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
 // addPolling adds a POST endpoint beside a WebSocket endpoint for Socket.IO, whose clients send

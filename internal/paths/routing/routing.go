@@ -1,5 +1,5 @@
 // Package routing answers questions about the endpoints and backends of a configuration that
-// Lura has initialized, such as how their paths are written. The engine and its modules share it.
+// Lura has initialized, such as how their paths are written. The engine, its modules and diffs share it.
 package routing
 
 import (
@@ -12,7 +12,8 @@ import (
 
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
-	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 
 // Template is an endpoint's path as KrakenD's users write it: gin's form,
@@ -85,7 +86,7 @@ func ServesSocketIO(e *config.EndpointConfig) bool {
 
 // ProxySetting returns a key of the block that Lura reads for an endpoint or a backend.
 func ProxySetting(extra config.ExtraConfig, key string) any {
-	block, _ := extra[proxy.Namespace].(map[string]any)
+	block, _ := blocks.Find("proxy").In(extra).(map[string]any)
 	return block[key]
 }
 
