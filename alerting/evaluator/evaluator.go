@@ -95,6 +95,7 @@ func New(o Options) (*Evaluator, error) {
 		return nil, fmt.Errorf("parse the page URL: %w", err)
 	}
 	o.Log = o.Log.With("component", "alerts")
+	file.warnOfSeverities(o.Log)
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Evaluator{
 		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},

@@ -1,11 +1,13 @@
 package evaluator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
@@ -13,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // ruleFile is a checked rule file. It is the rule engine's rules.GroupLoader.
@@ -50,6 +53,19 @@ func readRules(path string) (*ruleFile, error) {
 		}
 	}
 	return &ruleFile{name: name, groups: groups, parser: p}, nil
+}
+
+// warnOfSeverities names the rules whose severity is not known, because they may be meant to call somebody.
+func (f *ruleFile) warnOfSeverities(log *slog.Logger) {
+	for _, g := range f.groups.Groups {
+		for _, r := range g.Rules {
+			word := cmp.Or(r.Labels["severity"], g.Labels["severity"], "warning")
+			counts := api.Alert{Labels: map[string]string{"severity": word}}.Severity()
+			if counts == api.Warning && !strings.HasPrefix(strings.ToLower(word), "warn") && !strings.Contains(word, "{{") {
+				log.Warn("an unknown severity counts as warning; write critical, warning or info", "rule", r.Alert, "severity", word)
+			}
+		}
+	}
 }
 
 // redundant reports whether a rule is a redundant built-in one, in a file that has the rule for

@@ -22,6 +22,18 @@ type entry struct {
 	queued time.Time
 	// muted is set while a silence or the receiver's filter excludes it.
 	muted bool
+	// routingKey is the one with which PagerDuty took the last event, and needs the next. It is a
+	// secret, so it is not stored.
+	routingKey string
+	// invalid is the event that PagerDuty has called invalid. It is not sent again.
+	invalid attempt
+}
+
+// An attempt tells the events of one conversation apart.
+type attempt struct {
+	step       step
+	severity   api.Severity
+	routingKey string
 }
 
 // told is the last message that a receiver took.

@@ -53,7 +53,7 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 	for key, e := range q {
 		switch a, fires := firing[key]; {
 		case fires && e.resolved():
-			*e = entry{Alert: a, told: e.told, queued: now}
+			*e = entry{Alert: a, told: e.told, queued: now, routingKey: e.routingKey}
 		case fires:
 			a.Since = e.Since // it stays the same over a restart
 			e.Alert, e.heldUntil = a, time.Time{}

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
@@ -145,11 +148,17 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 	}
 	for {
 		due, soon := r.due()
+		key, _ := r.target.routingKey() // deliver reports the error
+		due = slices.DeleteFunc(due, func(n notice) bool { return n.invalid == attempt{n.step, n.Severity(), key} })
 		if len(due) == 0 {
 			return soon, nil
 		}
 		batch := due[:min(len(due), size)]
-		if err := r.deliver(ctx, batch); err != nil {
+		err := r.deliver(ctx, batch)
+		if refused, ok := errors.AsType[*refusal](err); ok && refused.status == http.StatusBadRequest && r.target.format == formatPagerDuty {
+			r.putAside(batch[0], key)
+			batch = nil
+		} else if err != nil {
 			return false, err
 		}
 		r.share(ctx)
@@ -158,6 +167,23 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		if err := sleep.For(ctx, pause); err != nil {
 			return false, err
 		}
+	}
+}
+
+// putAside keeps an event that PagerDuty has called invalid from holding up the others. It is sent
+// again only with another routing key than it had. key is the current one.
+func (r *receiver) putAside(n notice, key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch e := r.queue[keyOf(n.Alert, r.target.format)]; {
+	case e == nil:
+	case n.routingKey != "" && n.routingKey != key:
+		e.routingKey = ""
+	case n.step == stepEnd:
+		e.told = n.taken(time.Now().UTC())
+		r.dropped.Inc()
+	default:
+		e.invalid = attempt{n.step, n.Severity(), key}
 	}
 }
 
@@ -185,7 +211,13 @@ func (r *receiver) report(ctx context.Context, batch []notice) {
 
 // deliver makes one attempt and records its outcome.
 func (r *receiver) deliver(ctx context.Context, batch []notice) error {
-	err := r.post(ctx, batch)
+	key, err := r.target.routingKey()
+	if batch[0].open() {
+		key = cmp.Or(batch[0].routingKey, key)
+	}
+	if err == nil {
+		err = r.post(ctx, key, batch)
+	}
 	if err != nil && ctx.Err() != nil {
 		return err // the receiver is not at fault
 	}
@@ -205,16 +237,15 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 	r.lastDelivery = time.Now().UTC()
 	for _, n := range batch {
 		if e := r.queue[keyOf(n.Alert, r.target.format)]; e != nil { // its alert may have changed since
-			e.told = n.taken(r.lastDelivery)
+			e.told, e.routingKey = n.taken(r.lastDelivery), key
 		}
 	}
 	return nil
 }
 
-// post sends one message. Viewers read its errors, so they hold neither the URL nor
-// the body of the answer, which may quote the URL.
-func (r *receiver) post(ctx context.Context, batch []notice) error {
-	req, err := r.request(ctx, batch)
+// post sends one message. Viewers read its errors, so they hold no URL and no key.
+func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
+	req, err := r.request(ctx, key, batch)
 	if err != nil {
 		return withoutURL(err)
 	}
@@ -223,19 +254,31 @@ func (r *receiver) post(ctx context.Context, batch []notice) error {
 		return withoutURL(err)
 	}
 	defer resp.Body.Close()
-	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // lets the connection be used again
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10)) // the status decides
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	return &refusal{resp.StatusCode, retry.After(resp.Header, maxRetryAfter)}
+	return &refusal{resp.StatusCode, retry.After(resp.Header, maxRetryAfter), explanation(string(body), req, key)}
 }
 
-func (r *receiver) request(ctx context.Context, batch []notice) (*http.Request, error) {
-	u, err := r.target.address()
-	if err != nil {
-		return nil, err
+// explanation returns what a receiver says about its refusal, such as channel_is_archived. It
+// returns "" for a web page, and for a text that quotes a part of the URL or a credential.
+func explanation(body string, req *http.Request, key string) string {
+	const minSecret, maxText = 6, 200
+	sent := strings.Join([]string{req.URL.User.String(), req.URL.Path, req.URL.RequestURI(), req.Header.Get("Authorization"), key}, " ")
+	for part := range strings.FieldsFuncSeq(sent, func(r rune) bool { return strings.ContainsRune(" /?&=:%", r) }) {
+		if len(part) >= minSecret && strings.Contains(body, part) {
+			return ""
+		}
 	}
-	key, err := r.target.routingKey()
+	if body = strings.Join(strings.Fields(body), " "); strings.ContainsAny(body, "</") {
+		return ""
+	}
+	return binnacle.Line(redact.Masker{}.Line(body, maxText))
+}
+
+func (r *receiver) request(ctx context.Context, key string, batch []notice) (*http.Request, error) {
+	u, err := r.target.address()
 	if err != nil {
 		return nil, err
 	}
@@ -268,10 +311,11 @@ func withoutURL(err error) error {
 
 // refusal is an answer other than 2xx.
 type refusal struct {
-	status     int
-	retryAfter time.Duration
+	status      int
+	retryAfter  time.Duration
+	explanation string
 }
 
 func (r *refusal) Error() string {
-	return fmt.Sprintf("the response was %d %s", r.status, http.StatusText(r.status))
+	return strings.TrimSuffix(fmt.Sprintf("the response was %d %s: %s", r.status, http.StatusText(r.status), r.explanation), ": ")
 }
