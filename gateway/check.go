@@ -41,7 +41,7 @@ func checkFile(file string, inspect func(*krakendfile.Source) (faults, warnings 
 			faults = append(faults, blockFaults(s, err)...)
 		}
 	}
-	return faults, warnings, nil
+	return faults, append(warnings, referenceAdvice(s)...), nil
 }
 
 // blockFaults returns the faults of a cluster block that ParseBlock has refused with err.

@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/control"
 	"github.com/binnacle-project/binnacle/gateway/engine"
@@ -48,7 +47,7 @@ func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	defer s.endDrains()
 	worker.TuneMemory(s.log)
 	defer reapIfFirst(ctx)() // of checks that an orchestrator runs in the container
-	if err := s.take(ctx, raw); err != nil {
+	if err := s.bring(ctx, raw); err != nil {
 		return fmt.Errorf("%s: %w", o.ConfigFile, err)
 	}
 	s.log.Info("serving standalone", "address", s.ln.Addr().String(), "file", o.ConfigFile)
@@ -65,10 +64,10 @@ func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	}
 }
 
-// take brings raw to serve by a server of its own, and lets the one before it
+// take brings c to serve by a server of its own, and lets the one before it
 // drain. On error that one goes on.
-func (s *standalone) take(ctx context.Context, raw []byte) error {
-	settings, err := engine.SettingsOf(raw)
+func (s *standalone) take(ctx context.Context, c resolved) error {
+	settings, err := engine.SettingsOf(c.raw)
 	if err != nil {
 		return err
 	}
@@ -78,7 +77,7 @@ func (s *standalone) take(ctx context.Context, raw []byte) error {
 			return err
 		}
 	}
-	t, err := s.start(ctx, ln, raw)
+	t, err := s.start(ctx, ln, c)
 	if err != nil {
 		if ln != s.ln {
 			ln.Close()
@@ -100,8 +99,8 @@ func (s *standalone) take(ctx context.Context, raw []byte) error {
 	return nil
 }
 
-// start serves raw on a copy of ln.
-func (s *standalone) start(ctx context.Context, ln net.Listener, raw []byte) (*worker.Traffic, error) {
+// start serves c on a copy of ln.
+func (s *standalone) start(ctx context.Context, ln net.Listener, c resolved) (*worker.Traffic, error) {
 	f, err := control.File(ln)
 	if err != nil {
 		return nil, err
@@ -112,7 +111,7 @@ func (s *standalone) start(ctx context.Context, ln net.Listener, raw []byte) (*w
 		return nil, fmt.Errorf("copy the listening socket: %w", err)
 	}
 	t := worker.NewTraffic(worker.TrafficOptions{Log: s.log, Metrics: s.opts.Metrics, AccessLog: os.Stdout, Previous: s.traffic}, []net.Listener{own})
-	if err := t.Apply(ctx, raw, api.RevisionRef{}); err != nil {
+	if err := t.ApplyFile(ctx, c.raw, c.substitutions); err != nil {
 		s.end(t, time.Second)
 		return nil, err
 	}
@@ -147,14 +146,18 @@ func (s *standalone) reload(ctx context.Context) {
 // bring swaps to raw where a swap will do. With TLS it does not: the files that
 // the configuration names may have changed, as renewed certificates do.
 func (s *standalone) bring(ctx context.Context, raw []byte) error {
-	if s.settings.TLS == nil {
-		err := s.traffic.Apply(ctx, raw, api.RevisionRef{})
+	c, err := resolveStandalone(raw)
+	if err != nil {
+		return err
+	}
+	if s.traffic != nil && s.settings.TLS == nil {
+		err := s.traffic.ApplyFile(ctx, c.raw, c.substitutions)
 		if !control.HasCode(err, control.CodeRestart) {
 			return err
 		}
 		s.log.Info("the changed configuration requires a new server", "why", err)
 	}
-	return s.take(ctx, raw)
+	return s.take(ctx, c)
 }
 
 // drainLimit is how long what is in flight may take at an end.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
-	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -21,6 +21,11 @@ func Try(ctx context.Context, file string, r api.TryRequest) (api.TryResult, err
 		return api.TryResult{}, err
 	}
 	result, err := t.Try(ctx, r)
+	for _, a := range referenceAdvice(source) {
+		if !strings.HasPrefix(a.Path, "/endpoints/") || result.Endpoint != nil && strings.HasPrefix(a.Path, result.Endpoint.Path+"/") {
+			result.Notes = append(result.Notes, api.TryNote{Text: "A try fills in references as a node does, but " + a.Message, Place: api.Place{Path: a.Path}})
+		}
+	}
 	result.Locate(source.Place)
 	return result, err
 }
@@ -44,14 +49,9 @@ func newTrial(ctx context.Context, file string) (*engine.Trial, *krakendfile.Sou
 		return nil, nil, err
 	}
 	c := engine.PreviewConfig{Allow: krakendfile.AllowList{Env: []string{"*"}, Files: []string{"/"}}}
-	values := map[string]string{}
-	c.Raw, err = krakendfile.ResolveBy(source.JSON, func(kind, name string) (string, error) {
-		value, err := c.Allow.Lookup(kind, name)
-		values["${"+kind+":"+name+"}"] = value
-		return value, err
-	})
+	filled, err := resolve(source.JSON, c.Allow)
 	var t *engine.Trial
-	if c.Substitutions = redact.Substitutions(source.JSON, values); err == nil {
+	if c.Raw, c.Substitutions = filled.raw, filled.substitutions; err == nil {
 		engine.InterceptScriptCalls(true)
 		t, err = engine.NewTrial(ctx, c, nil)
 	}

@@ -59,6 +59,15 @@ func forwarding(env *module.Env, e *config.EndpointConfig, p proxy.Proxy) proxy.
 // it bounds the body, and does so after decompression.
 func (b *builder) decoding(remote *config.Backend) proxy.HTTPResponseParser {
 	decode, formatter, rule := b.decoderOf(remote), proxy.NewEntityFormatter(remote), b.responseRule(b.responseCost(remote))
+	var readers []func(context.Context, map[string]any)
+	for _, m := range b.modules {
+		if m.Decoded == nil {
+			continue
+		}
+		if read := m.Decoded(b.Env, remote); read != nil {
+			readers = append(readers, read)
+		}
+	}
 	return func(ctx context.Context, resp *http.Response) (_ *proxy.Response, err error) {
 		defer resp.Body.Close()
 		d := &struct { // one allocation
@@ -73,6 +82,9 @@ func (b *builder) decoding(remote *config.Backend) proxy.HTTPResponseParser {
 		if err = decode(&d.body, &d.out.Data); err != nil || d.body.Refusal() != nil {
 			d.body.Discard()
 			return nil, decodeError(&d.body, err)
+		}
+		for _, read := range readers {
+			read(ctx, d.out.Data)
 		}
 		d.out = formatter.Format(d.out)
 		return &d.out, nil

@@ -33,7 +33,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -211,6 +210,11 @@ func buildNow(o buildOptions) (g *generation, err error) {
 		}
 	}()
 
+	if b.Revision == 0 { // a node has filled in all those of a revision
+		for _, extra := range allExtraConfigs(b.Config) {
+			table.VoidReferences(extra)
+		}
+	}
 	b.settings()
 	b.prepareStreams()
 	b.prepareWildcards()
@@ -232,7 +236,7 @@ func buildNow(o buildOptions) (g *generation, err error) {
 	b.chooseFastPath()
 	chain := b.chain()
 	if b.tried != nil {
-		b.tried.Env, chain, b.modules = b.Env, withTry(chain), try.Watched(b.modules)
+		b.tried.Env, b.tried.File, chain, b.modules = b.Env, b.file, withTry(chain, b.tried), try.Watched(b.modules)
 	}
 	b.steps = b.withModules(chain)
 	b.gen.router, b.gen.outer = withCapitalMethods(b.Config.Endpoints, b.newRouter()), b.outer()
@@ -261,16 +265,11 @@ func (b *builder) settings() {
 
 	ts := otel.Service(b.Env)
 	b.gen.sampleRatio = ts.SampleRatio
-	if b.telemetry != nil {
+	if b.FindSecrets(b.substitutions); b.telemetry != nil {
 		o := telemetry.ScopeOptions{
 			Revision: b.Revision, SkipPaths: slices.Concat(ts.SkipPaths, b.router.HealthPaths()),
 			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.Proxies(), KeepRate: ts.KeepRate,
-			Secrets: redact.Secrets{References: b.substitutions},
-		}
-		for auth := range table.Auths {
-			if auth.Hide != nil {
-				auth.Hide(b.Env, &o)
-			}
+			Secrets: b.Hidden.Secrets, SecretHeaders: b.Hidden.SecretHeaders, SecretParams: b.Hidden.SecretParams,
 		}
 		b.Scope = b.telemetry.NewScope(o)
 		b.gen.scope = b.Scope

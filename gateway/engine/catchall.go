@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
@@ -86,19 +87,19 @@ func headTakers(env *module.Env) takesHead {
 	if !slices.ContainsFunc(endpoints, routing.IsCatchAll) {
 		return nil
 	}
-	var gets, checked []*door
+	var gets, checked []*doors.Door
 	for _, e := range endpoints {
-		if d := routeDoor(e); d.method == http.MethodGet && !routing.IsCatchAll(e) {
-			if gets = append(gets, d); hasChecks(e) {
+		if d := doors.Route(e); d.Method == http.MethodGet && !routing.IsCatchAll(e) {
+			if gets = append(gets, d); doors.HasChecks(e) {
 				checked = append(checked, d)
 			}
 		}
 	}
 	takers := takesHead{}
 	for _, d := range gets {
-		takers[d.endpoint] = slices.ContainsFunc(checked, func(other *door) bool {
-			_, narrower := d.pattern.Compare(other.pattern)
-			return other == d || narrower && strings.Count(d.endpoint.Endpoint, "/") == strings.Count(other.endpoint.Endpoint, "/")
+		takers[d.Endpoint] = slices.ContainsFunc(checked, func(other *doors.Door) bool {
+			_, narrower := d.Pattern.Compare(other.Pattern)
+			return other == d || narrower && strings.Count(d.Endpoint.Endpoint, "/") == strings.Count(other.Endpoint.Endpoint, "/")
 		})
 	}
 	return takers

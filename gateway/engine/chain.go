@@ -44,7 +44,7 @@ func (b *builder) chain() []module.Step {
 		{Phase: module.Count},  // first, so that a rejection counts for its endpoint
 		{Phase: module.Secure}, // rejections get its headers too
 		{Filter: takingRest},
-		{Filter: guardDoors},          // it needs the rest of a wildcard's path
+		{Filter: b.guardDoors},        // it needs the rest of a wildcard's path
 		{Phase: module.CompareChecks}, // a recheck can skip only the checks that follow
 		{Filter: b.errorMessages},
 		{Filter: b.boundBodies}, // after errorMessages, which explains its refusal
@@ -86,8 +86,10 @@ func (b *builder) chain() []module.Step {
 		{Phase: module.LimitBackend}, // as in KrakenD, the breaker counts the calls that it refuses
 		{Phase: module.ScriptBackend},
 		{Phase: module.ConditionBackend},
-		{Phase: module.Call}, // brokers, functions and WebSockets
-		{Call: callHTTP},     // unless a module calls
+		{Backend: requiringValues}, // a script may have replaced the URL, or a condition left the call out
+		{Phase: module.Deliver},    // no check stands between it and the backend
+		{Phase: module.Call},       // brokers, functions and WebSockets
+		{Call: callHTTP},           // unless a module calls
 
 		// The HTTP client of a backend.
 		{Phase: module.Modify},    // once, however many redirects follow

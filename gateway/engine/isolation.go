@@ -2,7 +2,6 @@ package engine
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
@@ -151,14 +151,13 @@ func previewName(e *config.EndpointConfig) string {
 	return strings.ToUpper(e.Method) + " " + routing.Template(e.Endpoint)
 }
 
-var namedParam = regexp.MustCompile(`\{[^/]*`)
-
 // routeOf drops the names of parameters, which make no difference to clients.
-func routeOf(name string) string { return namedParam.ReplaceAllString(name, "{}") }
+func routeOf(name string) string { return route.Identity(name) }
 
 // isolateBoth isolates two configurations, and removes the endpoints that reach out in either. It
 // returns all endpoints with their changes, and the service's changes that a preview cannot try.
 func isolateBoth(running, candidate *Config) (endpoints []api.PreviewEndpoint, untested []string) {
+	markLosses := diffDoors(&running.file.Config, &candidate.file.Config)
 	wasService, was := isolate(&running.file.Config)
 	isService, is := isolate(&candidate.file.Config)
 	all := maps.Clone(is)
@@ -181,6 +180,7 @@ func isolateBoth(running, candidate *Config) (endpoints []api.PreviewEndpoint, u
 			e.Differences, e.Untested = diffAuth(before, after)
 			exposed, lost := diffSettings(before, after)
 			e.Differences, e.Untested = append(e.Differences, exposed...), slices.Concat(e.Untested, lost, before.untested(after))
+			markLosses(&e)
 		}
 		if block := max(before.reachesOut, after.reachesOut); block != "" {
 			e.NotPreviewed = block + " cannot be isolated"

@@ -8,6 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
@@ -35,7 +36,7 @@ func diffSettings(before, after isolated) (exposed []api.PreviewDifference, unte
 		}
 		name, _, _ := strings.Cut(routing.BackendTemplate(from), "?")
 		for _, field := range from.DenyList {
-			if hides(from, field) && !hides(to, field) {
+			if doors.Hides(was, from, field) && !doors.Hides(is, to, field) {
 				exposed = append(exposed, api.PreviewDifference{Kind: api.DiffFilterLost, Backend: name, Name: field, Detail: "deny", Breaking: true})
 			}
 		}
@@ -43,14 +44,14 @@ func diffSettings(before, after isolated) (exposed []api.PreviewDifference, unte
 			exposed = append(exposed, api.PreviewDifference{Kind: api.DiffFilterLost, Backend: name, Detail: "allow", Breaking: true})
 		}
 		if len(to.AllowList) > 0 {
-			lose("allow", "no longer returned", missing(orAll(from.AllowList), to.AllowList, hasField))
+			lose("allow", "no longer returned", missing(orAll(from.AllowList), to.AllowList, doors.HasField))
 		} else {
-			lose("deny", "no longer returned", missing(to.DenyList, from.DenyList, hasField))
+			lose("deny", "no longer returned", missing(to.DenyList, from.DenyList, doors.HasField))
 		}
 		renamed := slices.AppendSeq(slices.Collect(maps.Keys(from.Mapping)), maps.Keys(to.Mapping))
 		slices.Sort(renamed)
 		lose("mapping", "renamed", slices.DeleteFunc(slices.Compact(renamed), func(field string) bool { return from.Mapping[field] == to.Mapping[field] }))
-		lose("input_query_strings of a backend", "no longer forwarded", missing(orAll(from.QueryStringsToPass), orAll(to.QueryStringsToPass), hasField))
+		lose("input_query_strings of a backend", "no longer forwarded", missing(orAll(from.QueryStringsToPass), orAll(to.QueryStringsToPass), doors.HasField))
 		lose("input_headers of a backend", "no longer forwarded", missing(orAll(from.HeadersToPass), orAll(to.HeadersToPass), forwardsHeader))
 	}
 	return exposed, untested
@@ -88,15 +89,24 @@ func orAll(list []string) []string {
 
 func forwardsHeader(entry, name string) bool { return entry == "*" || strings.EqualFold(entry, name) }
 
-// hasField reports whether entry is the field or an object around it.
-func hasField(entry, field string) bool {
-	return entry == "*" || entry == field || strings.HasPrefix(field, entry+".")
-}
-
-// hides reports whether a backend's filter removes a field. As in Lura, allow replaces deny.
-func hides(b *config.Backend, field string) bool {
-	if len(b.AllowList) > 0 {
-		return !slices.ContainsFunc(b.AllowList, func(entry string) bool { return hasField(entry, field) || hasField(field, entry) })
+// diffDoors returns a function that marks an endpoint as changed if it loses requests to another.
+// Few samples would show it.
+func diffDoors(running, candidate *config.ServiceConfig) func(*api.PreviewEndpoint) {
+	was, is := doors.NewPlan(running.Endpoints, nil), doors.NewPlan(candidate.Endpoints, nil)
+	lost := map[string][]string{}
+	for _, c := range is.NewClosures(was) {
+		if at := routeOf(previewName(c.Endpoint)); c.Door.Backend != nil {
+			lost[at] = append(lost[at], "the requests that it now refuses as a side door to "+doors.Name(c.Door.Endpoint))
+		}
 	}
-	return slices.ContainsFunc(b.DenyList, func(entry string) bool { return hasField(entry, field) })
+	for _, t := range is.Takeovers(was) {
+		if at := routeOf(previewName(t.Old)); !routing.IsCatchAll(t.Old) { // which is there to be replaced
+			lost[at] = append(lost[at], "the requests that now go to "+doors.Name(t.New))
+		}
+	}
+	return func(e *api.PreviewEndpoint) {
+		if requests := lost[routeOf(e.Endpoint)]; requests != nil {
+			e.Change, e.Untested = api.PreviewChanged, append(e.Untested, requests[:min(len(requests), maxLostNames)]...)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -14,6 +13,9 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
@@ -34,12 +36,16 @@ func isClaim(param string) bool { return strings.HasPrefix(param, "JWT.") }
 
 // escapingClaims makes each claim in the path of a url_pattern one segment. Lura inserts a claim
 // as it is, so that the user a%64min would be admin to the backend.
-func escapingClaims(_ *module.Env, e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
+func escapingClaims(env *module.Env, e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 	var claims []string
 	for _, remote := range e.Backend {
 		for _, name := range pathParams(remote) {
-			if isClaim(name) && !slices.Contains(claims, name) {
-				claims = append(claims, name)
+			listed, decided := httpbackend.HoldsPath(e, name)
+			if !isClaim(name) || listed || slices.Contains(claims, name) {
+				continue
+			}
+			if claims = append(claims, name); !decided && env.First("the claim "+name) {
+				env.Advise(env.Path(remote)+"/url_pattern", `a claim in a path is escaped as one segment, unlike in KrakenD; if it holds a path, list it in "@as_path" in the endpoint's extra_config: found %q`, name)
 			}
 		}
 	}
@@ -65,7 +71,7 @@ var linkField = regexp.MustCompile(`(?i)[._](next|prev|previous|link|href|locati
 //
 // A link from an earlier response can bring its query, if it ends the pattern. An identifier
 // cannot, because clients often choose those.
-func checkingPaths(_ *module.Env, remote *config.Backend, p proxy.Proxy) proxy.Proxy {
+func checkingPaths(env *module.Env, remote *config.Backend, p proxy.Proxy) proxy.Proxy {
 	names := slices.DeleteFunc(pathParams(remote), func(name string) bool { return !isClaim(name) && !responseParam.MatchString(name) })
 	if len(names) == 0 {
 		return p
@@ -76,7 +82,11 @@ func checkingPaths(_ *module.Env, remote *config.Backend, p proxy.Proxy) proxy.P
 	if ends && strings.TrimPrefix(prefix, "/") == "" { // the earlier backend supplies the whole target
 		return p
 	}
-	named, joined := linkField.MatchString(last), !strings.HasSuffix(prefix, "/")
+	listed, decided := httpbackend.HoldsPath(env.EndpointOf(remote), last)
+	named, joined := listed || linkField.MatchString(last), !strings.HasSuffix(prefix, "/")
+	if ends && !named && !decided && !strings.HasSuffix(strings.ToLower(last), "id") && env.First("the field "+last) {
+		env.Advise(env.Path(remote)+"/url_pattern", `the call can fail if this value has a query; if it is a link, list it in "@as_path" in the endpoint's extra_config: found %q`, asWritten(last))
+	}
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		for i, name := range names {
 			value := r.Params[name]
@@ -84,7 +94,7 @@ func checkingPaths(_ *module.Env, remote *config.Backend, p proxy.Proxy) proxy.P
 				value = value[:end]
 			}
 			if leavesSegment(value) {
-				return nil, strayValueError{name}
+				return nil, placeholderError{name, "is in the path, and its value has ?, #, a dot segment or another placeholder"}
 			}
 		}
 		r.URL.RawPath = spelling.Path(r.URL) // or a | in another parameter would undo the escapes
@@ -92,19 +102,60 @@ func checkingPaths(_ *module.Env, remote *config.Backend, p proxy.Proxy) proxy.P
 	}
 }
 
-// strayValueError says that the value of a parameter would leave its place in a path.
-type strayValueError struct{ param string }
-
-func (e strayValueError) Error() string {
-	return fmt.Sprintf("the value of {%s} in the path has ?, # or a dot segment", e.param)
+// requiringValues refuses a call whose URL still lacks a field of an earlier response, or whose
+// path lacks a claim. Otherwise all such requests would share one record.
+func requiringValues(env *module.Env, remote *config.Backend, p proxy.Proxy) proxy.Proxy {
+	var names []string
+	for _, m := range routing.Param.FindAllStringSubmatch(remote.URLPattern, -1) {
+		if responseParam.MatchString(m[1]) || isClaim(m[1]) && slices.Contains(pathParams(remote), m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	if names == nil {
+		return p
+	}
+	noField := "has no value: the earlier response lacks this field after its target, allow, deny, mapping and group, or it is null"
+	if e := env.EndpointOf(remote); e != nil && proxyblock.CallsInParallel(e) {
+		noField = "has no value, because the endpoint's proxy block does not say sequential"
+	}
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		for _, name := range names {
+			why := noField
+			if isClaim(name) {
+				why = "has no value: the request has no token with this claim at its top level"
+			}
+			switch value, ok := r.Params[name]; {
+			case r.URL == nil: // a script has set an invalid one
+			case !ok && strings.Contains(r.URL.Path+r.URL.RawQuery, "{{."+name+"}}"), value == proxyblock.Null && strings.Contains(r.URL.Path, value):
+				return nil, placeholderError{name, why}
+			}
+		}
+		return p(ctx, r)
+	}
 }
 
-// StatusCode returns the status that Lura sends to the client.
-func (strayValueError) StatusCode() int { return http.StatusBadRequest }
+// asWritten undoes the capital that Lura gives to the parameter of a response.
+func asWritten(param string) string {
+	return responseParam.ReplaceAllStringFunc(param, strings.ToLower)
+}
 
-// leavesSegment reports whether a value in a path would end the path, or climb out of its place.
+// placeholderError says why a parameter of a url_pattern cannot be filled in.
+type placeholderError struct{ param, why string }
+
+func (e placeholderError) Error() string {
+	return "{" + asWritten(e.param) + "} of url_pattern " + e.why
+}
+
+// Unwrap serves errors.Is.
+func (placeholderError) Unwrap() error { return request.ErrPlaceholder }
+
+// StatusCode returns the status that Lura sends to the client.
+func (placeholderError) StatusCode() int { return http.StatusBadRequest }
+
+// leavesSegment reports whether a value in a path would end the path, climb out of its place,
+// or have Lura put another value there.
 func leavesSegment(value string) bool {
-	if strings.ContainsAny(value, "?#") || spelling.Climbs(value) {
+	if strings.ContainsAny(value, "?#") || spelling.Climbs(value) || strings.Contains(value, "{{.Resp") || strings.Contains(value, "{{.JWT.") {
 		return true
 	}
 	if decoded, err := url.PathUnescape(value); err == nil {

@@ -215,7 +215,7 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 			return side, err
 		}
 	}
-	o.log, o.file, o.ref, o.leave = discard, parsed.file, c.Ref, c.Leave
+	o.log, o.file, o.ref, o.leave, o.substitutions = discard, parsed.file, c.Ref, c.Leave, c.Substitutions
 	ctx, cancel := context.WithTimeout(ctx, defaultBuildTimeout)
 	defer cancel()
 	g, err := build(ctx, o)
@@ -230,7 +230,7 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 	g.begin()
 	context.AfterFunc(o.lifetime, g.retire)
 	if t := o.tried; t != nil {
-		t.Handler, t.File, t.Lookup, t.Substitutions = g.handler(nil), parsed.file, c.Allow.Lookup, c.Substitutions
+		t.Handler, t.Lookup = g.handler(nil), c.Allow.Lookup
 	}
 	return preview.Side{Handler: g.handler(nil), WriteTimeout: parsed.Server.WriteTimeout, Probes: g.probes}, nil
 }

@@ -132,7 +132,7 @@ func closing(handle client.HTTPStatusHandler) client.HTTPStatusHandler {
 
 // reasonOf returns the reason for an error of Lura, a module or the engine, or "".
 func reasonOf(err error) reason.Reason {
-	if _, ok := err.(strayValueError); ok { //nolint:errorlint // Lura does not unwrap it either
+	if _, ok := err.(placeholderError); ok { //nolint:errorlint // Lura does not unwrap it either
 		return reason.BadRequest
 	} else if errors.Is(err, sd.ErrNoHosts) {
 		return reason.DNS

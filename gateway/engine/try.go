@@ -182,7 +182,8 @@ func unprovenCalls(running, candidate *config.ServiceConfig) map[string][]string
 }
 
 // withTry adds the steps by which a try follows its request to the chain of an isolated build.
-func withTry(chain []module.Step) []module.Step {
+func withTry(chain []module.Step, g *try.Gateway) []module.Step {
+	chain = slices.Insert(chain, slices.IndexFunc(chain, func(s module.Step) bool { return s.Phase == module.Charge }), module.Step{Handler: g.Stateless})
 	chain = slices.Insert(chain, slices.IndexFunc(chain, func(s module.Step) bool { return s.Phase == module.Count }), module.Step{Filter: try.Matched})
 	chain = slices.Insert(chain, slices.IndexFunc(chain, func(s module.Step) bool { return s.Phase == module.Accept }), module.Step{Proxy: try.Confined})
 	return slices.Insert(chain, slices.IndexFunc(chain, func(s module.Step) bool { return s.Phase == module.Balance }), module.Step{Transport: try.Signed})

@@ -93,6 +93,11 @@ func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) er
 	return t.ApplyWithin(ctx, raw, ref, nil)
 }
 
+// ApplyFile is Apply for the file of a standalone gateway. substitutions are those of engine.Config.
+func (t *Traffic) ApplyFile(ctx context.Context, raw []byte, substitutions map[string]string) error {
+	return t.apply(ctx, raw, api.RevisionRef{}, nil, substitutions)
+}
+
 // ApplyWithin is Apply for a pushed revision, which may use only the files, credentials
 // and Lua libraries in leave. A nil leave allows all.
 func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"unicode/utf8"
@@ -22,6 +23,7 @@ import (
 // Help is the part of the help that both commands have.
 const Help = `It shows the endpoint, each check, each backend call with its response, and what the client would get.
 Every header, parameter and field that was dropped names the setting that dropped it.
+Notes name the settings that did nothing.
 
 A write is shown and not sent, unless you pass --send-writes. The request is not counted as traffic,
 and passes no rate limit, quota, circuit breaker or cache. The path, headers and body may hold references,
@@ -124,6 +126,9 @@ func (f *Flags) SaveExample(out io.Writer, file string, r api.TryResult) error {
 		return err
 	}
 	fmt.Fprintf(out, "Saved as an example of %s in %s.\n", binnacle.Line(r.Endpoint.Name), file)
+	if r.Response != nil && r.Response.Status >= http.StatusInternalServerError {
+		fmt.Fprintf(out, "Warning: it expects the status %d, so it fails once the endpoint works. Correct \"status\" unless you mean that.\n", r.Response.Status)
+	}
 	var saved struct{ Expect struct{ Present []string } }
 	if json.Unmarshal([]byte(example), &saved) == nil && len(saved.Expect.Present) > 0 {
 		fmt.Fprintf(out, "It expects %s in every response. Remove optional fields from \"present\", or it fails at times.\n", binnacle.Line(words.And(saved.Expect.Present)))

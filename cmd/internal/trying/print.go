@@ -79,6 +79,9 @@ func Print(out io.Writer, r api.TryResult) {
 	for _, d := range r.Dropped {
 		p.row("Dropped", "%s%s.", d.Text, line(d.Place))
 	}
+	for _, n := range r.Notes {
+		p.row("Note", "%s%s.", n.Text, line(n.Place))
+	}
 }
 
 func (p printer) message(mark string, m api.TryMessage) {

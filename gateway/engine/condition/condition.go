@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +22,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -57,6 +60,8 @@ type adapter struct{ types.Adapter }
 // NativeToValue converts each value that a condition reads.
 func (a adapter) NativeToValue(value any) ref.Val {
 	switch v := value.(type) {
+	case Number:
+		return v.value()
 	case json.Number:
 		return types.String(v)
 	case map[string]any:
@@ -65,6 +70,25 @@ func (a adapter) NativeToValue(value any) ref.Val {
 		return types.NewDynamicList(a, v)
 	}
 	return a.Adapter.NativeToValue(value)
+}
+
+// A Number is a claim with all its digits.
+type Number string
+
+// MarshalJSON implements json.Marshaler.
+func (n Number) MarshalJSON() ([]byte, error) { return []byte(n), nil }
+
+// value is a double like any other claim, unless that would make two ids equal.
+func (n Number) value() ref.Val {
+	f, _ := strconv.ParseFloat(string(n), 64)
+	if math.Abs(f) < 1<<53 {
+		return types.Double(f)
+	} else if i, err := strconv.ParseInt(string(n), 10, 64); err == nil {
+		return types.Int(i)
+	} else if u, err := strconv.ParseUint(string(n), 10, 64); err == nil {
+		return types.Uint(u)
+	}
+	return types.Double(f)
 }
 
 // interruptEvery is the number of loop steps between checks for a canceled request.
@@ -136,10 +160,7 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 	}
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		if len(s.request) > 0 {
-			if err := pass(ctx, s.request, map[string]any{
-				"req_method": r.Method, "req_path": r.Path, "req_params": r.Params, "req_headers": r.Headers,
-				"req_querystring": map[string][]string(r.Query),
-			}); err != nil {
+			if err := s.passRequest(ctx, r); err != nil {
 				return nil, failure.Mark(reason.Denied, err)
 			}
 		}
@@ -158,6 +179,20 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 		}
 		return resp, nil
 	}
+}
+
+// passRequest judges a request by its path as it is spelled, and as it is served.
+func (s *Set) passRequest(ctx context.Context, r *proxy.Request) error {
+	values := map[string]any{
+		"req_method": r.Method, "req_path": r.Path, "req_params": r.Params, "req_headers": r.Headers,
+		"req_querystring": map[string][]string(r.Query),
+	}
+	served := spelling.Normal(r.Path)
+	if err := pass(ctx, s.request, values); err != nil || served == r.Path {
+		return err
+	}
+	values["req_path"] = served
+	return pass(ctx, s.request, values)
 }
 
 // Len counts each condition once for each subject that it uses.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -107,3 +108,20 @@ func SameServer(from, to *url.URL) bool {
 
 // KeepRedirect is the policy of a client that follows no redirect.
 func KeepRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+// Folder returns the absolute folder that a backend serves, or "" if it has none.
+func Folder(remote *config.Backend) string {
+	block, _ := remote.ExtraConfig["backend/static-filesystem"].(map[string]any)
+	for key, value := range block {
+		if path, ok := value.(string); ok && strings.EqualFold(key, "path") {
+			return Absolute(path)
+		}
+	}
+	return ""
+}
+
+// Absolute returns the absolute name of a file.
+func Absolute(name string) string {
+	abs, _ := filepath.Abs(name) // fails without a working directory, and then so does opening name
+	return cmp.Or(abs, name)
+}

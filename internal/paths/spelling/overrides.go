@@ -60,6 +60,12 @@ func Overrides(r *http.Request) (methods, paths []string) {
 	return methods, paths
 }
 
+// IsRead reports whether r is a GET or a HEAD for every backend.
+func IsRead(r *http.Request) bool {
+	methods, _ := Overrides(r)
+	return !slices.ContainsFunc(append(methods, r.Method), func(m string) bool { return m != http.MethodGet && m != http.MethodHead })
+}
+
 // Header returns the canonical name under which a backend may read a header. CGI and its
 // successors do not tell an underscore from a hyphen.
 func Header(name string) string {

@@ -68,6 +68,22 @@ func (p Pattern) Compare(q Pattern) (overlap, narrower bool) {
 	return compare(p.segments, q.segments)
 }
 
+// Meets reports whether a path without hidden separators can match both patterns.
+func (p Pattern) Meets(q Pattern) bool {
+	fits := func(a, b segment) bool {
+		return a.kind != literal || a == b || b.kind == parameter && strings.HasPrefix(a.text, b.text) && strings.HasSuffix(a.text, b.suffix)
+	}
+	for i := range min(len(p.segments), len(q.segments)) {
+		switch a, b := p.segments[i], q.segments[i]; {
+		case a.kind == remainder || b.kind == remainder:
+			return true
+		case !fits(a, b) || !fits(b, a):
+			return false
+		}
+	}
+	return len(p.segments) == len(q.segments)
+}
+
 func compare(p, q []segment) (overlap, narrower bool) {
 	decided, fixed := false, !slices.ContainsFunc(q, func(s segment) bool { return s.kind != literal })
 	for len(p) > 0 && len(q) > 0 && p[0].kind != remainder && q[0].kind != remainder {

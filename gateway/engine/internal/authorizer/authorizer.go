@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -35,6 +36,10 @@ type Question struct {
 	Method string
 	Header http.Header
 	Body   string
+	// For answers the request that asks, whose trace the call continues.
+	For http.ResponseWriter
+
+	transport http.RoundTripper
 }
 
 // An Answer is its response. Requests share it, and must not change it.
@@ -44,6 +49,15 @@ type Answer struct {
 	// Body is empty if it was longer than MaxBody.
 	Body  []byte
 	asked time.Time
+}
+
+// withoutCookies returns a for other requests than the one that has asked. They may be those of other clients.
+func (a *Answer) withoutCookies() *Answer {
+	if a.Header["Set-Cookie"] != nil {
+		a = &Answer{a.Status, maps.Clone(a.Header), a.Body, a.asked}
+		delete(a.Header, "Set-Cookie")
+	}
+	return a
 }
 
 // size estimates the memory of a from above.
@@ -72,13 +86,15 @@ type Client struct {
 	*answers
 	transport    http.RoundTripper // follows no redirect, which would take credentials elsewhere
 	url          *url.URL
-	identity     string // of the URL and the TLS settings
+	scope        *telemetry.Scope // may be nil
+	identity     string           // of the URL and the TLS settings
 	timeout, ttl time.Duration
 	cacheable    func(*Answer) bool
 }
 
 // Ask returns the answer to q. fresh passes over the cache.
 func (c *Client) Ask(ctx context.Context, q Question, fresh bool) (*Answer, error) {
+	q.transport = c.scope.Traced(q.For, "authorizer", c.transport)
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%s %s %q ", c.identity, q.Method, q.Body)
 	_ = q.Header.Write(hash) // sorted; a hash takes all
@@ -102,17 +118,20 @@ func (c *Client) share(ctx context.Context, key string, q Question, fresh bool) 
 		own = true
 		a, err := c.call(context.Background(), q) // others wait for it, even if this client leaves
 		if err == nil && c.ttl > 0 && c.cacheable(a) {
-			c.cache.Add(key, a, a.size())
+			c.cache.Add(key, a.withoutCookies(), a.size())
 		}
 		return a, err
 	})
 	select {
 	case r := <-result:
 		a := r.Val.(*Answer)
-		if r.Err == nil && !own && a.Status >= http.StatusMultipleChoices && a.Header["Set-Cookie"] != nil {
+		if r.Err != nil || own {
+			return a, r.Err
+		}
+		if a.Status >= http.StatusMultipleChoices && a.Header["Set-Cookie"] != nil {
 			return c.call(ctx, q) // strangers ask alike, but each needs a login session of its own
 		}
-		return a, r.Err
+		return a.withoutCookies(), nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -128,7 +147,7 @@ func (c *Client) call(ctx context.Context, q Question) (*Answer, error) {
 	maps.Copy(req.Header, q.Header)
 	req.Header["Idempotency-Key"] = nil // not sent; lets net/http replace an idle connection that was closed
 	asked := time.Now()
-	resp, err := c.transport.RoundTrip(req)
+	resp, err := q.transport.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -49,6 +50,9 @@ type Env struct {
 	AccessLog io.Writer // nil is off
 	Metrics   *metrics.Set
 	Scope     *telemetry.Scope // nil when telemetry is off
+	// Hidden has the secrets of the configuration, and Mask masks them. Whatever leaves the process passes it.
+	Hidden telemetry.ScopeOptions
+	Mask   redact.Masker
 
 	Memory      *Memory
 	Group       *Group
@@ -73,6 +77,7 @@ type Env struct {
 	upgrades   map[*config.EndpointConfig]bool
 	once       map[reflect.Type]any
 	identities map[string]int // how often Keep has seen each
+	said       map[string]bool
 }
 
 // Grants are what an Env lets modules reach.
@@ -159,7 +164,7 @@ type Sockets struct {
 func NewEnv(file *krakendfile.File, table *Table, grants Grants) *Env {
 	env := &Env{
 		Table: table, Config: new(file.Config), grants: grants, file: file, paths: map[any]string{}, once: map[reflect.Type]any{}, identities: map[string]int{},
-		endpointOf: map[*config.Backend]*config.EndpointConfig{}, upgrades: map[*config.EndpointConfig]bool{},
+		endpointOf: map[*config.Backend]*config.EndpointConfig{}, upgrades: map[*config.EndpointConfig]bool{}, said: map[string]bool{},
 	}
 	for i, e := range env.Config.Endpoints {
 		env.Locate(e, fmt.Sprintf("/endpoints/%d", file.Endpoints[i]))
@@ -222,6 +227,22 @@ func (env *Env) Block(owner any, name string) (block any, path string, ok bool) 
 	return block, env.paths[owner], ok
 }
 
+// Everywhere returns the blocks under a key that the service and the endpoints have.
+func (env *Env) Everywhere(key string) []any {
+	found := []any{env.Config.ExtraConfig[key]}
+	for _, e := range env.Config.Endpoints {
+		found = append(found, e.ExtraConfig[key])
+	}
+	return slices.DeleteFunc(found, func(block any) bool { return block == nil })
+}
+
+// Covered returns the endpoints to which the setting at path applies.
+func (env *Env) Covered(path string) []*config.EndpointConfig {
+	return slices.DeleteFunc(slices.Clone(env.Config.Endpoints), func(e *config.EndpointConfig) bool {
+		return !strings.HasPrefix(path, "/"+ExtraConfig) && !strings.HasPrefix(path, env.paths[e]+"/")
+	})
+}
+
 // Read decodes a Block. ok is also false if it does not fit, which the survey has reported.
 func (env *Env) Read(owner any, name string, into any) (path string, ok bool) {
 	block, path, ok := env.Block(owner, name)
@@ -249,6 +270,12 @@ func (env *Env) Mistake(path, format string, args ...any) { env.file.Mistake(pat
 
 // Advise adds advice; see krakendfile.Report.
 func (env *Env) Advise(path, format string, args ...any) { env.file.Advise(path, format, args...) }
+
+// First is as that of a Survey.
+func (env *Env) First(subject string) bool {
+	defer func() { env.said[subject] = true }()
+	return !env.said[subject]
+}
 
 // Tightened runs a step that earlier releases did not have; see krakendfile.File.Tightened.
 func (env *Env) Tightened(step func()) { env.file.Tightened(step) }

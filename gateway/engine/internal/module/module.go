@@ -5,11 +5,13 @@ package module
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // A Module is one feature. All its parts are optional.
@@ -30,6 +33,8 @@ type Module struct {
 	// Local returns what answers the calls to a backend within the process, or nil. It takes the
 	// place of all Transport steps.
 	Local func(*Env, *config.Backend) http.RoundTripper
+	// Decoded returns what reads the data of a backend's responses before they are filtered, or nil.
+	Decoded func(*Env, *config.Backend) func(ctx context.Context, data map[string]any)
 	// Agent builds an async agent, of which e is the endpoint. newProxy returns nil after a fault.
 	Agent func(env *Env, a *config.AsyncAgent, e *config.EndpointConfig, newProxy func() proxy.Proxy)
 	// Reason returns the reason of a request that fails with an error of the module, or "".
@@ -90,6 +95,9 @@ type Namespace struct {
 	// Untried returns the settings of a Contained block that samples cannot show, and their name.
 	// It removes those that depend on other requests.
 	Untried func(block map[string]any) (name, settings string)
+	// Stateless returns the part of a Stateful block that needs no state, which a try runs after the
+	// limits. That function reports whether it has let the request pass.
+	Stateless func(env *Env, path string, block any) func(*gin.Context) bool
 	// Auth is nil unless the block authenticates the clients of an endpoint.
 	Auth *Auth
 	// Decodes lists what the block spends to decode a request's body.
@@ -119,7 +127,12 @@ type Auth struct {
 	Personal func(env *Env, e *config.EndpointConfig) []string
 	// Fills returns the headers that it sets for the backends of e. The catch-all removes them.
 	Fills func(e *config.EndpointConfig) []string
-	// Hide adds what telemetry must not show.
+	// Unverified returns those of the Personal headers of e whose values a client can choose.
+	Unverified func(e *config.EndpointConfig) []string
+	// Doubt says why a limit that counts the clients of e by a header, or by consumer if that is "",
+	// cannot tell them apart. It returns "" if the authenticator knows no reason.
+	Doubt func(env *Env, e *config.EndpointConfig, header string) krakendfile.Known
+	// Hide adds what no output may show. Every authenticator has it, and it runs before Setup.
 	Hide func(*Env, *telemetry.ScopeOptions)
 	// Revoked returns a function that reports whether a credential of an open WebSocket is no longer
 	// good. That function also gets the credentials of other authenticators.

@@ -55,6 +55,7 @@ const (
 	LimitBackend     Phase = "limit the backend"
 	ScriptBackend    Phase = "script of the backend"
 	ConditionBackend Phase = "conditions of the backend"
+	Deliver          Phase = "deliver"
 	Call             Phase = "call"
 
 	Modify    Phase = "modify"

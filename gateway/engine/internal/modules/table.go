@@ -84,9 +84,12 @@ var Table = module.NewTable(
 	compress.Module,
 	logs.Module,
 	examples.Module,
-	// The agent reads this block.
+	// Package gateway reads these blocks.
 	module.Module{Namespaces: []module.Namespace{{
 		Name: binnacle.ConfigBlock, Levels: service, Preview: module.Reporting, Note: "Joins the node to a [cluster](gateway.md#the-block). It belongs in the node's own file.",
+	}, {
+		Name: "@allow_references", Levels: service, Preview: module.Reporting,
+		Note: "Lists in `env` and `files` the [references](editing.md#references) that a standalone gateway fills in. A node ignores it.",
 	}}},
 
 	lacking(module.Ignored, community, []module.Namespace{

@@ -65,7 +65,7 @@ type Comparer struct {
 	Duration  time.Duration
 	Budget    Budget
 
-	live   *rate.Limiter // nil without LiveCalls
+	live   *liveCalls // nil without LiveCalls
 	scores *scoreboard
 }
 
@@ -81,7 +81,7 @@ func (c *Comparer) Run(ctx context.Context, conn io.ReadWriteCloser, report func
 		return fmt.Errorf("send the plan to the worker: %w", err)
 	}
 	if c.scores = new(scoreboard); c.LiveCalls {
-		c.live = rate.NewLimiter(liveCallsPerSecond, liveCallsPerSecond)
+		c.live = &liveCalls{Limiter: rate.NewLimiter(liveCallsPerSecond, liveCallsPerSecond)}
 	}
 	results, samples := newTally(c.Endpoints, c.Untested), make(chan *sample)
 	pace := rate.NewLimiter(samplesPerSecond, maxSlots)
@@ -194,6 +194,9 @@ func (c *Comparer) compare(ctx context.Context, s *sample) result {
 		return result{skipped: x.skipped}
 	}
 	x.responses = c.causedByCandidate(ctx, x)
+	if x.candidate.sentCalls() && c.live.hasEffects(s.Endpoint) {
+		return result{skipped: skipEffects}
+	}
 	c.Names.maskParameters(s, x.calls)
 	return judge(x.candidate, x.calls, x.responses)
 }

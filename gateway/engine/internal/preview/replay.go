@@ -15,11 +15,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -32,7 +31,7 @@ type replay struct {
 	// control accepts the differences of calls that can be noise, and adds them to noise.
 	control bool
 	// live paces the calls that are really sent. If it is nil, none is.
-	live *rate.Limiter
+	live *liveCalls
 	// resend has recorded calls that are sent again, if that is safe.
 	resend []*call
 
@@ -151,13 +150,20 @@ func (r *replay) roundTrip(b Backend, next http.RoundTripper, req *http.Request)
 	}
 	recorded, send := r.match(c)
 	switch {
+	case send && r.live.hasEffects(r.sample.Endpoint):
+		r.skip(skipEffects)
+		return nil, errNotSent
 	case send:
 		r.live.Reserve() // the next sample waits for it, because waiting here would look like a timeout
 		if hasBody(req) {
 			req = req.WithContext(req.Context())
 			req.Body = io.NopCloser(bytes.NewReader(data))
 		}
-		return next.RoundTrip(req)
+		resp, err := next.RoundTrip(req)
+		if err == nil {
+			r.live.judge(r.sample, c, resp.StatusCode)
+		}
+		return resp, err
 	case recorded == nil:
 		return nil, errNotSent
 	}
@@ -210,7 +216,8 @@ func (r *replay) match(c *call) (recorded *call, send bool) {
 // maySend reports whether c is safe to send. A backend with client credentials would need a token,
 // which takes a POST.
 func (r *replay) maySend(c *call) bool {
-	return r.live != nil && isRead(r.sample.Method) && c.isRead() && c.Backend.Credentials == ""
+	return r.live != nil && isRead(r.sample.Method) && c.isRead() && c.Backend.Credentials == "" &&
+		spelling.IsRead(&http.Request{Method: c.Method, URL: parseURL(c.URL), Header: c.Header})
 }
 
 func (r *replay) isUsedLocked(c *call) bool { return slices.Contains(r.used, c) }

@@ -93,6 +93,9 @@ func (t *tally) findings() api.PreviewFindings {
 		if 2*e.unknown > e.Compared {
 			out.Untested = append(slices.Clip(out.Untested), "calls that cannot be sent, or that time out today")
 		}
+		if e.Skipped[skipEffects] > 0 {
+			out.Untested = append(slices.Clip(out.Untested), "calls that seem to need @side_effects")
+		}
 		for d, count := range e.counts {
 			if d.unsure && (count < 2 || 2*count < e.Compared) { // the name may belong to one client's data
 				d.Name = masked

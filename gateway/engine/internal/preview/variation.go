@@ -108,7 +108,7 @@ func (c *Comparer) withoutVariation(ctx context.Context, control, candidate *rep
 	isOpen := func(s score) bool { return !s.settled() }
 	for won := differences; len(c.scores.filter(k, won, isOpen)) > 0; {
 		first := rand.IntN(len(sides))
-		if !c.paced(ctx, s, func() { sides[first](); sides[1-first]() }) {
+		if !c.paced(ctx, s, func() { sides[first](); sides[1-first]() }) || k.live && c.live.hasEffects(s.Endpoint) {
 			return nil
 		}
 		if won = c.scores.add(k, differences, ofRunning, ofCandidate); time.Since(began) > c.Duration/2 {

@@ -30,7 +30,9 @@ const (
 // Conn is a pool of connections. It connects when it is first used, and again after a failure.
 // It is safe for concurrent use.
 type Conn struct {
-	client  scripter
+	client scripter
+	// shardOf returns the address of the master of a key. It is nil without a cluster.
+	shardOf func(ctx context.Context, key string) (string, error)
 	timeout time.Duration
 	log     *slog.Logger
 	warning rate.Sometimes
@@ -79,7 +81,14 @@ func Open(s Server, conf *tls.Config, log *slog.Logger) *Conn {
 		cluster := o.Cluster()
 		cluster.DisableRoutingPolicies = true
 		cluster.ReadTimeout = max(c.timeout, minReadTimeout)
-		c.client = redis.NewClusterClient(cluster)
+		client := redis.NewClusterClient(cluster)
+		c.client, c.shardOf = client, func(ctx context.Context, key string) (string, error) {
+			master, err := client.MasterForKey(ctx, key)
+			if err != nil {
+				return "", err
+			}
+			return master.Options().Addr, nil
+		}
 	} else {
 		c.client = redis.NewClient(o.Simple())
 	}

@@ -45,7 +45,8 @@ type Counter struct {
 func (c *Conn) Counter(name string) *Counter { return &Counter{newCaller(c), name} }
 
 // Do applies op to all windows of a client at once, and returns their counts as they were. That of a
-// window without any charge is -1. Do returns within the connection's timeout.
+// window without any charge is -1. Do returns within the connection's timeout, which each window
+// has to itself while a cluster moves them.
 func (c *Counter) Do(op Op, n int64, namespace, tier, client string, windows []Window) (was []int64, err error) {
 	// The start of a window is part of its key, so nodes need not agree on the time.
 	prefix := "binnacle:quota:{" + digest(digest(namespace, c.name), digest(tier, client)) + "}:"
@@ -60,8 +61,28 @@ func (c *Counter) Do(op Op, n int64, namespace, tier, client string, windows []W
 		}
 		return err
 	})
+	if len(windows) > 1 && isMigrating(err) {
+		return c.doEach(op, n, namespace, tier, client, windows)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the quota could not use Redis: %w", err)
+	}
+	return was, nil
+}
+
+// doEach is Do for one window after the other, since a cluster serves only single keys of a slot
+// that it moves. If one window is used up or fails, the others get back what was taken.
+func (c *Counter) doEach(op Op, n int64, namespace, tier, client string, windows []Window) (was []int64, _ error) {
+	for i, w := range windows {
+		one, err := c.Do(op, n, namespace, tier, client, windows[i:i+1])
+		if op == Take && (err != nil || max(one[0], 0) >= w.Amount) {
+			op = Read
+			_, _ = c.doEach(Add, -n, namespace, tier, client, windows[:i]) // the connection logs a failure
+		}
+		if err != nil {
+			return nil, err
+		}
+		was = append(was, one[0])
 	}
 	return was, nil
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -44,26 +45,49 @@ const (
 // A caller runs the scripts of one limit or quota.
 type caller struct {
 	conn *Conn
-	// The breaker is not the connection's, because a cluster can lose the shard of one limit.
-	breaker *gobreaker.CircuitBreaker[struct{}]
+	// breakers has one for each shard, by its address, because a cluster can lose one and serve the
+	// others. That of "" is for a single server, or for the map of a cluster's slots.
+	breakers *sync.Map
 }
 
-func newCaller(c *Conn) caller {
-	return caller{c, gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{
-		Timeout:     pause,
-		ReadyToTrip: func(n gobreaker.Counts) bool { return n.ConsecutiveFailures >= failuresToPause },
-	})}
-}
+func newCaller(c *Conn) caller { return caller{c, new(sync.Map)} }
 
 var errPaused = errors.New("it has failed repeatedly, and is tried again once a second")
 
 // call runs a script, and passes its result to read.
 func (c caller) call(script *redis.Script, keys []string, args []any, read func(*redis.Cmd) error) error {
-	_, err := c.breaker.Execute(func() (struct{}, error) {
-		// Not the request's context: a client that leaves is no failure of Redis.
-		ctx, cancel := context.WithTimeout(context.Background(), c.conn.timeout)
-		defer cancel()
-		err := read(script.Run(ctx, c.conn.client, keys, args...))
+	// Not the request's context: a client that leaves is no failure of Redis.
+	ctx, cancel := context.WithTimeout(context.Background(), c.conn.timeout)
+	defer cancel()
+	var shard string
+	if c.conn.shardOf != nil && len(keys) > 0 {
+		if err := c.guarded("", func() (err error) {
+			shard, err = c.conn.shardOf(ctx, keys[0])
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	return c.guarded(shard, func() error { return read(script.Run(ctx, c.conn.client, keys, args...)) })
+}
+
+// isMigrating reports whether a script has not run because its keys are on their way to another shard.
+func isMigrating(err error) bool {
+	return redis.HasErrorPrefix(err, "TRYAGAIN") || redis.HasErrorPrefix(err, "ASK ")
+}
+
+// guarded runs f unless the shard is paused.
+func (c caller) guarded(shard string, f func() error) error {
+	breaker, ok := c.breakers.Load(shard)
+	if !ok {
+		breaker, _ = c.breakers.LoadOrStore(shard, gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{
+			Timeout:      pause,
+			ReadyToTrip:  func(n gobreaker.Counts) bool { return n.ConsecutiveFailures >= failuresToPause },
+			IsSuccessful: func(err error) bool { return err == nil || isMigrating(err) },
+		}))
+	}
+	_, err := breaker.(*gobreaker.CircuitBreaker[struct{}]).Execute(func() (struct{}, error) {
+		err := f()
 		if err != nil {
 			c.conn.failed(err)
 		}

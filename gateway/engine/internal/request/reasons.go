@@ -29,7 +29,9 @@ import (
 var (
 	// ErrNothingSelected explains a response that its configuration has emptied.
 	ErrNothingSelected = errors.New("target or allow matches nothing in the backend's response")
-	errNoResponse      = errors.New("the proxy returned no response")
+	// ErrPlaceholder is wrapped by the errors of calls whose url_pattern cannot be filled in.
+	ErrPlaceholder = errors.New("a placeholder cannot be filled in")
+	errNoResponse  = errors.New("the proxy returned no response")
 )
 
 // Fail records why the request of c is not served in full. err may be nil.

@@ -89,14 +89,25 @@ func (l *List[T]) WarnIfChosen(env *module.Env, e *config.EndpointConfig) {
 	if !l.settled && !IsVerified(env, e, l.Header) {
 		l.settled = true
 		env.Warn(l.path+"/tier_key", "a client can choose its own tier by sending this header, unless a proxy replaces it; fill it by propagate_claims or propagate_role at %s", module.EndpointPlace(e))
+	} else if !l.settled && !isChecked(env, e, l.Header, true) && env.First(l.path) {
+		env.Advise(l.path+"/tier_key", "a client can choose its own tier, because the authorizer only receives this header; have it set the header, and list that in propagate_headers at %s", module.EndpointPlace(e))
 	}
 }
 
 // IsVerified reports whether an authenticator of e checks or fills a header, or a script that runs
 // before the limits may set it.
 func IsVerified(env *module.Env, e *config.EndpointConfig, header string) bool {
+	return isChecked(env, e, header, false)
+}
+
+// isChecked is IsVerified. strict leaves out the headers that an authorizer gets and may ignore.
+func isChecked(env *module.Env, e *config.EndpointConfig, header string, strict bool) bool {
+	same := func(name string) bool { return strings.EqualFold(name, header) }
 	for auth := range env.Table.Auths {
-		if auth.Personal != nil && slices.ContainsFunc(auth.Personal(env, e), func(name string) bool { return strings.EqualFold(name, header) }) {
+		if strict && auth.Unverified != nil && slices.ContainsFunc(auth.Unverified(e), same) {
+			continue
+		}
+		if auth.Personal != nil && slices.ContainsFunc(auth.Personal(env, e), same) {
 			return true
 		}
 	}

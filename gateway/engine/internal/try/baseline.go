@@ -79,7 +79,7 @@ func (x *exchange) replay(c, was *call, req *http.Request) (*http.Response, erro
 	if was.response.status == 0 {
 		return nil, cmp.Or(was.err, context.DeadlineExceeded)
 	}
-	resp := respond(&examples.Response{Status: was.response.status}, req)
+	resp := respond(&examples.Response{Status: examples.Status(was.response.status)}, req)
 	resp.Header, resp.ContentLength, resp.Body = was.response.header.Clone(), int64(len(was.response.body)), io.NopCloser(bytes.NewReader(was.response.body))
 	return x.record(c, resp), nil
 }

@@ -17,7 +17,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cors"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -115,7 +117,7 @@ func (x *exchange) dropsOfRequest(all *drops, c *call) {
 	}
 	e := x.endpoint
 	for _, name := range slices.Sorted(maps.Keys(x.header)) {
-		if slices.Equal(c.request.header[name], x.header[name]) {
+		if slices.Equal(c.request.header[name], x.header[name]) || name == "Origin" && cors.Covers(x.Env, e) { // which is for the gateway
 			continue
 		}
 		why, unlisted := x.unlisted(c, "input_headers", e.HeadersToPass, c.remote.HeadersToPass, func(list []string) bool { return hasName(list, name) })
@@ -130,8 +132,8 @@ func (x *exchange) dropsOfRequest(all *drops, c *call) {
 	for name, values := range x.url.Query() {
 		why, unlisted := x.unlisted(c, "input_query_strings", e.QueryString, c.remote.QueryStringsToPass, func(list []string) bool { return slices.Contains(list, name) })
 		switch {
-		case slices.Contains(x.hidden().SecretParams, name) && !sent.Has(name):
-			all.add(api.DropParameter, x.blockCause(func(n *module.Namespace) bool { return n.Auth != nil && n.Auth.Hide != nil }, "{setting} keeps keys from backends", e, nil), name)
+		case slices.Contains(x.Env.Hidden.SecretParams, name) && !sent.Has(name):
+			all.add(api.DropParameter, x.blockCause(func(n *module.Namespace) bool { return n.Name == credentials.Namespace }, "{setting} keeps keys from backends", e, nil), name)
 		case !sent.Has(name) || unlisted && !slices.Contains(sent[name], values[0]):
 			all.add(api.DropParameter, why, name)
 		}
@@ -208,17 +210,20 @@ func (x *exchange) dropsOfResponse(all *drops, c *call) map[string]any {
 	return x.dropsOfFormatter(all, c)
 }
 
+// formatted returns the data of the response under some settings, or nil if it cannot be decoded.
+func (c *call) formatted(settings config.Backend) (data map[string]any) {
+	content, _ := preview.Content(c.response.header, c.response.body)
+	if c.remote.Decoder(bytes.NewReader(content), &data) != nil {
+		return nil
+	}
+	return proxy.NewEntityFormatter(&settings).Format(proxy.Response{Data: data}).Data
+}
+
 // dropsOfFormatter gives Lura's formatter one more of the backend's settings at a time.
 func (x *exchange) dropsOfFormatter(all *drops, c *call) map[string]any {
 	remote := c.remote
-	content, decoded := preview.Content(c.response.header, c.response.body)
-	format := func(settings config.Backend) map[string]any {
-		var data map[string]any
-		if remote.Decoder(bytes.NewReader(content), &data) != nil {
-			return nil
-		}
-		return proxy.NewEntityFormatter(&settings).Format(proxy.Response{Data: data}).Data
-	}
+	_, decoded := preview.Content(c.response.header, c.response.body)
+	format := c.formatted
 	whole, target, kept := format(config.Backend{}), format(config.Backend{Target: remote.Target}), format(*remote)
 	if whole == nil {
 		if _, isList := decoded.([]any); isList != remote.IsCollection && decoded != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
+	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -117,7 +118,7 @@ func (s Suite) Run(ctx context.Context) []api.ExampleResult {
 
 func (s Suite) run(ctx context.Context, x *exchange, e Example, pace *rate.Limiter) api.ExampleResult {
 	x.sendReads, x.pace = s.LiveCalls, pace
-	r := api.ExampleResult{Endpoint: NameOf(e.Endpoint), Name: e.name, Outcome: api.ExampleUntested, Detail: "the time for examples is up", Place: api.Place{Path: e.path}}
+	r := api.ExampleResult{Endpoint: doors.Name(e.Endpoint), Name: e.name, Outcome: api.ExampleUntested, Detail: "the time for examples is up", Place: api.Place{Path: e.path}}
 	if ctx.Err() == nil && sleep.For(ctx, pace.ReserveN(time.Now(), 0).Delay()) == nil {
 		r.Outcome, r.Detail = x.runExample(ctx, e)
 	}
@@ -152,7 +153,7 @@ func (x *exchange) runExample(ctx context.Context, e Example) (outcome, detail s
 	case want.Request.Path == "" && strings.ContainsAny(template, "{*"):
 		return api.ExampleFailed, "the example needs request.path, because the endpoint has parameters"
 	case slices.ContainsFunc(want.Backend, func(b examples.Backend) bool {
-		return b.Response != nil && !isStatus(cmp.Or(b.Response.Status, http.StatusOK))
+		return b.Response != nil && !isStatus(cmp.Or(int(b.Response.Status), http.StatusOK))
 	}):
 		return api.ExampleFailed, "the status of a given response must be from 200 to 599"
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 const (
@@ -161,7 +162,7 @@ func (x *exchange) Flush() {}
 
 // RoundTrip implements preview.Interceptor.
 func (x *exchange) RoundTrip(b preview.Backend, next http.RoundTripper, req *http.Request) (*http.Response, error) {
-	c := &call{method: req.Method, url: req.URL, request: message{header: headerOf(req.Header, "")}, unsent: x.whyUnsent(b, req.Method)}
+	c := &call{method: req.Method, url: req.URL, request: message{header: headerOf(req.Header, "")}, unsent: x.whyUnsent(b, req)}
 	if req.Host != "" && req.Host != req.URL.Host {
 		c.request.header.Set("Host", req.Host)
 	}
@@ -194,16 +195,24 @@ func (x *exchange) RoundTrip(b preview.Backend, next http.RoundTripper, req *htt
 	return x.record(c, resp), nil
 }
 
-func isRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }
+// request returns the client's request without its body.
+func (x *exchange) request() *http.Request {
+	return &http.Request{Method: x.method, URL: x.url, Header: x.header}
+}
 
-// whyUnsent returns "" for a call that may be sent. Any call of a writing request counts as a write.
-func (x *exchange) whyUnsent(b preview.Backend, method string) string {
+// writes reports whether a call may change something. Any call of a writing request counts as a write.
+func (x *exchange) writes(call *http.Request) bool {
+	return x.method != http.MethodGet && x.method != http.MethodHead || !spelling.IsRead(call)
+}
+
+// whyUnsent returns "" for a call that may be sent.
+func (x *exchange) whyUnsent(b preview.Backend, call *http.Request) string {
 	switch {
 	case b.Shadow:
 		return unsentShadow
 	case x.sendWrites:
 		return ""
-	case !isRead(x.method) || !isRead(method):
+	case x.writes(call):
 		return unsentWrite
 	case b.SideEffects:
 		return unsentMarked
@@ -242,7 +251,7 @@ func (x *exchange) admit(b preview.Backend, c *call) (given *examples.Response, 
 }
 
 func respond(given *examples.Response, req *http.Request) *http.Response {
-	status, body := cmp.Or(given.Status, http.StatusOK), given.Text()
+	status, body := cmp.Or(int(given.Status), http.StatusOK), given.Text()
 	header := headerOf(multiple(given.Headers), "")
 	if header.Get("Content-Type") == "" && len(given.Body) > 0 && given.Body[0] != '"' {
 		header.Set("Content-Type", "application/json")

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
@@ -29,9 +30,9 @@ const maxMismatches = 3
 // and rollouts, so it has only names from the example and the configuration, and no values.
 func (x *exchange) judge(e *config.EndpointConfig, want examples.Example) (outcome, detail string) {
 	if x.endpoint != nil && x.Env.Path(x.endpoint) != x.Env.Path(e) {
-		return api.ExampleFailed, "the request matches " + NameOf(x.endpoint)
+		return api.ExampleFailed, "the request matches " + doors.Name(x.endpoint)
 	}
-	if x.endpoint == nil && x.method != http.MethodOptions && want.Expect.Status != x.response.status {
+	if x.endpoint == nil && x.method != http.MethodOptions && int(want.Expect.Status) != x.response.status {
 		return api.ExampleFailed, "the request does not reach the endpoint, and gets " + x.statusText()
 	}
 	var wrong []string
@@ -73,8 +74,8 @@ func (x *exchange) statusText() string {
 func (x *exchange) judgeResponse(want examples.Outcome) []string {
 	served := x.response.status < http.StatusBadRequest && x.failure.Reason == ""
 	switch {
-	case want.Status != 0 && want.Status != x.response.status:
-		return []string{fmt.Sprintf("want status %d, got %s", want.Status, x.statusText())}
+	case want.Status != 0 && int(want.Status) != x.response.status:
+		return []string{fmt.Sprintf("want status %v, got %s", want.Status, x.statusText())}
 	case want.Status < http.StatusBadRequest && !served:
 		return []string{"want a full response, got " + x.statusText()}
 	}
@@ -111,7 +112,7 @@ func (x *exchange) judgeContent(subject string, got *message, want examples.Cont
 		switch value, values := want.Headers[name], got.header.Values(name); {
 		case value == "" && len(values) > 0:
 			add(" has the header " + name)
-		case value != "" && len(values) == 0:
+		case value != "" && len(values) == 0, value == "*" && values[0] == "" && hasName(x.filled(), name): // a missing claim leaves it empty
 			add(" lacks the header " + name + x.because(headerKind, name))
 		case value != "" && value != "*" && !slices.Contains(values, value) && strings.Join(values, ", ") != value:
 			add(" has another value of the header " + name + x.because(headerKind, name))

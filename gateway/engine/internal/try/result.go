@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,9 +16,11 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cors"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/doors"
 )
 
 const (
@@ -34,7 +37,7 @@ func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
 		if e == nil {
 			return nil
 		}
-		return &api.TryEndpoint{Name: m.Name(NameOf(e)), Place: api.Place{Path: x.Env.Path(e)}}
+		return &api.TryEndpoint{Name: m.Name(doors.Name(e)), Place: api.Place{Path: x.Env.Path(e)}}
 	}
 	if r.Endpoint, r.Unknown = describe(x.endpoint), x.unknown; x.endpoint == nil && x.response.status >= http.StatusMultipleChoices {
 		nearest, _ := x.nearest()
@@ -65,6 +68,10 @@ func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
 		d.Text = m.Path(d.Text)
 		r.Dropped = append(r.Dropped, d)
 	}
+	for _, n := range x.notes() {
+		n.Text = m.Header(n.Text)
+		r.Notes = append(r.Notes, n)
+	}
 	if x.endpoint != nil {
 		r.Example, r.Variables = x.exampleOf(written, r)
 	}
@@ -78,37 +85,42 @@ func (x *exchange) allChecks() []api.TryCheck {
 		owners = ownersOf(x.endpoint)
 	}
 	forBrowsers := func(n *module.Namespace) bool { return n.Is(module.ForBrowsers) }
-	cors := x.Env.Table.Namespaces[slices.IndexFunc(x.Env.Table.Namespaces, forBrowsers)].Name
-	checks := slices.DeleteFunc(slices.Clone(x.checks), func(c api.TryCheck) bool { return c.Name == cors })
+	policy := x.Env.Table.Namespaces[slices.IndexFunc(x.Env.Table.Namespaces, forBrowsers)].Name
+	checks := slices.DeleteFunc(slices.Clone(x.checks), func(c api.TryCheck) bool { return c.Name == policy })
 	if x.header.Get("Origin") != "" && x.unknown == "" {
-		c := api.TryCheck{Name: cors, Outcome: api.CheckRefused, Detail: "a browser would refuse the response, because the service has no such block"}
-		for _, b := range x.blocks(forBrowsers, owners...) {
-			c.Path, c.Detail = b.path, "a browser would refuse the response; see allow_origins, allow_methods and allow_headers"
-		}
-		if x.response.header.Get("Access-Control-Allow-Origin") != "" {
-			c.Outcome, c.Detail = api.CheckPassed, ""
+		c := api.TryCheck{Name: policy, Outcome: api.CheckPassed}
+		if c.Path, c.Detail = cors.Explain(x.Env, x.endpoint, x.request(), x.response.header); c.Detail != "" {
+			c.Outcome, c.Detail = api.CheckRefused, "a browser would refuse the response, because "+c.Detail
 		}
 		checks = slices.Insert(checks, 0, c)
 	}
 	for _, b := range x.blocks(func(n *module.Namespace) bool { return n.Preview == module.Stateful && x.endpoint != nil }, owners...) {
-		checks = append(checks, api.TryCheck{Name: b.Name, Outcome: api.CheckSkipped, Place: api.Place{Path: b.path}})
+		if !slices.ContainsFunc(checks, func(c api.TryCheck) bool { return c.Path == b.path }) {
+			checks = append(checks, api.TryCheck{Name: b.Name, Outcome: api.CheckSkipped, Place: api.Place{Path: b.path}})
+		}
 	}
 	return checks
 }
 
-// masker masks references, API keys, JWTs, and the credentials that the gateway has added to calls.
+// masker masks references, the credentials of all authenticators, and those that the gateway has added to calls.
 func (x *exchange) masker() redact.Masker {
-	hidden := x.hidden()
+	hidden := x.Env.Hidden
 	// The search for hashed keys would cut bodies short. Only the client can have brought one.
 	secrets := redact.Secrets{References: maps.Clone(x.masks), Keys: slices.Clone(hidden.Secrets.Keys)}
 	for _, name := range hidden.SecretHeaders {
-		secrets.Keys = append(secrets.Keys, secretIn(x.header.Get(name)))
+		values := slices.Concat(x.header.Values(name), x.response.header.Values(name))
+		for _, c := range x.calls {
+			values = append(values, c.request.header.Values(name)...)
+		}
+		for _, value := range values {
+			secrets.Keys = append(secrets.Keys, secretsIn(name, value)...)
+		}
 	}
 	for _, name := range hidden.SecretParams {
 		secrets.Keys = append(secrets.Keys, x.url.Query().Get(name))
 	}
 	secrets.Keys = slices.DeleteFunc(secrets.Keys, func(key string) bool { return len(key) < minSecret })
-	maps.Copy(secrets.References, x.Substitutions)
+	maps.Copy(secrets.References, hidden.Secrets.References)
 	references := redact.New(redact.Secrets{References: secrets.References})
 	for _, c := range x.calls {
 		for _, secret := range x.addedSecrets(c) {
@@ -122,22 +134,43 @@ func (x *exchange) masker() redact.Masker {
 
 // addedSecrets returns the values of headers and parameters that look like credentials, and are not the client's.
 func (x *exchange) addedSecrets(c *call) (secrets []string) {
-	var claims []string
-	for auth := range x.Env.Table.Auths {
-		if auth.Fills != nil && x.endpoint != nil {
-			claims = append(claims, auth.Fills(x.endpoint)...)
-		}
-	}
+	claims := x.filled()
 	for _, pair := range [][2]map[string][]string{{c.request.header, x.header}, {c.url.Query(), x.url.Query()}} {
 		for name, values := range pair[0] {
 			for _, value := range values {
-				if isSecret(name) && !slices.Contains(pair[1][name], value) && !hasName(claims, name) {
+				if isSecret(name) && !slices.Contains(pair[1][name], value) && (!hasName(claims, name) || tokenName.MatchString(name)) {
 					secrets = append(secrets, secretIn(value))
 				}
 			}
 		}
 	}
 	return secrets
+}
+
+// tokenName matches the headers that hold a credential even if a claim fills them. X-Auth-User does not.
+var tokenName = regexp.MustCompile(`(?i)(token|secret|key|password|authorization)$`)
+
+// secretsIn returns the credentials in the value of a header.
+func secretsIn(name, value string) (secrets []string) {
+	if name = strings.ToLower(name); name == "set-cookie" {
+		value, _, _ = strings.Cut(value, ";")
+	} else if name != "cookie" {
+		return []string{secretIn(value)}
+	}
+	for pair := range strings.SplitSeq(value, ";") {
+		secrets = append(secrets, pair[strings.IndexByte(pair, '=')+1:])
+	}
+	return secrets
+}
+
+// filled returns the headers that the authenticators of the endpoint set.
+func (x *exchange) filled() (names []string) {
+	for auth := range x.Env.Table.Auths {
+		if auth.Fills != nil && x.endpoint != nil {
+			names = append(names, auth.Fills(x.endpoint)...)
+		}
+	}
+	return names
 }
 
 func isSecret(name string) bool {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -31,8 +32,8 @@ type saver struct {
 // exampleOf returns an example that expects the result r. It expects only what is likely to stay:
 // the status, the names of fields, and the path and the forwarded headers of each call.
 func (x *exchange) exampleOf(written api.TryRequest, r api.TryResult) (text string, variables []string) {
-	hidden := x.hidden()
-	s := &saver{secretNames: slices.Concat(hidden.SecretHeaders, hidden.SecretParams), masker: redact.New(hidden.Secrets)}
+	hidden := x.Env.Hidden
+	s := &saver{secretNames: slices.Concat(hidden.SecretHeaders, hidden.SecretParams), masker: redact.New(redact.Secrets{Keys: hidden.Secrets.Keys, IsKey: hidden.Secrets.IsKey})}
 	e := examples.Example{Request: examples.Request{Path: s.path(written.Path), Message: s.message(written.Headers, written.Body)}}
 	if !strings.EqualFold(x.method, x.endpoint.Method) {
 		e.Request.Method = x.method
@@ -48,13 +49,33 @@ func (x *exchange) exampleOf(written api.TryRequest, r api.TryResult) (text stri
 		e.Backend = nil
 	}
 	if r.Response != nil {
-		e.Expect.Status = r.Response.Status
+		e.Expect.Status = examples.Status(r.Response.Status)
 		_, data := preview.Content(r.Response.Headers, []byte(r.Response.Body))
-		object, _ := data.(map[string]any)
-		e.Expect.Present = slices.Sorted(maps.Keys(object))[:min(len(object), maxFields)]
+		present := fieldsOf(data)
+		e.Expect.Present = present[:min(len(present), maxFields)]
 		e.Expect.Absent = x.filteredFields()
 	}
 	return string(krakendfile.EscapeReferences(encode(e))), slices.Compact(slices.Sorted(slices.Values(s.variables)))
+}
+
+// fieldsOf returns the paths of the fields of an object, or of those that all items of a list have.
+func fieldsOf(data any) (paths []string) {
+	if list, _ := data.([]any); len(list) > 0 {
+		for _, name := range fieldsOf(list[0]) {
+			if _, inAll := find(list, "*."+name); inAll {
+				paths = append(paths, "*."+name)
+			}
+		}
+		return paths
+	}
+	object, _ := data.(map[string]any)
+	paths = slices.Sorted(maps.Keys(object))
+	if list, ok := object["collection"].([]any); ok {
+		for _, path := range fieldsOf(list) {
+			paths = append(paths, "collection."+path)
+		}
+	}
+	return paths
 }
 
 // encode returns JSON in which characters such as & stay readable.
@@ -110,10 +131,15 @@ func (x *exchange) backendOf(s *saver, c *call, shown api.TryCall) (b examples.B
 			b.Expect.Headers[name] = "*"
 		}
 	}
+	for _, name := range x.filled() {
+		if c.request.header.Get(name) != "" { // its value is that of one user
+			b.Expect.Headers[http.CanonicalHeaderKey(name)] = "*"
+		}
+	}
 	// An example never sends a write, so it needs the response.
-	isWrite := !isRead(x.method) || !isRead(c.method) || httpbackend.HasSideEffects(c.remote)
+	isWrite := x.writes(&http.Request{Method: c.method, URL: c.url, Header: c.request.header}) || httpbackend.HasSideEffects(c.remote)
 	if r := shown.Response; isWrite && r != nil && !r.Partial {
-		b.Response = &examples.Response{Status: r.Status, Message: examples.Message{Body: bodyOf(r.Body, func(name, value string) string {
+		b.Response = &examples.Response{Status: examples.Status(r.Status), Message: examples.Message{Body: bodyOf(r.Body, func(name, value string) string {
 			if s.isSecret(name) {
 				return redact.Redacted
 			}

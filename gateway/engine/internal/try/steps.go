@@ -210,3 +210,21 @@ func (c *check) around(remote *config.Backend, next proxy.Proxy, step func(proxy
 		return resp, err
 	}
 }
+
+// Stateless is the handler in the place of limits and quotas. It runs what of them needs no state.
+func (g *Gateway) Stateless(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
+	for _, b := range g.blocks(func(n *module.Namespace) bool { return n.Stateless != nil }, nil, e) {
+		passes, inner := b.Stateless(env, b.path, g.File.At(b.path)), next
+		if passes == nil {
+			continue
+		}
+		next = func(c *gin.Context) {
+			if ctx := c.Request.Context(); exchangeOf(ctx) == nil || passes(c) {
+				inner(c)
+			} else {
+				(&check{Name: b.Name, Place: api.Place{Path: b.path}}).note(ctx, api.CheckRefused)
+			}
+		}
+	}
+	return next
+}

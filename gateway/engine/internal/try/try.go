@@ -19,15 +19,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -38,11 +35,6 @@ type Gateway struct {
 	File    *krakendfile.File
 	// Lookup returns the value of a reference in a request.
 	Lookup func(kind, name string) (string, error)
-	// Substitutions mask the references of the configuration.
-	Substitutions map[string]string
-
-	hideOnce sync.Once
-	hide     telemetry.ScopeOptions
 }
 
 // Try serves one request. An error says what is wrong with the request.
@@ -151,11 +143,6 @@ func headerOf(headers map[string][]string, body string) http.Header {
 	return h
 }
 
-// NameOf returns the method and the path of an endpoint, as its file has them.
-func NameOf(e *config.EndpointConfig) string {
-	return strings.ToUpper(e.Method) + " " + routing.Template(e.Endpoint)
-}
-
 // nearest returns the endpoint that is most like the request, or nil if there is none. exact says
 // that the request has its method and path.
 func (x *exchange) nearest() (nearest *config.EndpointConfig, exact bool) {
@@ -251,16 +238,4 @@ func (g *Gateway) obstacle(e *config.EndpointConfig) error {
 		return errors.New(found[0].Name + " cannot be isolated, so only the checks before it are tried")
 	}
 	return nil
-}
-
-// hidden returns what the authenticators keep out of telemetry.
-func (g *Gateway) hidden() telemetry.ScopeOptions {
-	g.hideOnce.Do(func() {
-		for auth := range g.Env.Table.Auths {
-			if auth.Hide != nil {
-				auth.Hide(g.Env, &g.hide)
-			}
-		}
-	})
-	return g.hide
 }

@@ -98,6 +98,7 @@ func readAPIKeys(env *module.Env) (k apiKeys) {
 				}
 			}
 		}
+		adviseOnNames(env, path, object)
 		for _, f := range faults {
 			env.Fault(path+f.Path, "%s", krakendfile.Known(f.Text))
 		}
@@ -116,6 +117,15 @@ func readAPIKeys(env *module.Env) (k apiKeys) {
 		}
 	}
 	return k
+}
+
+// adviseOnNames finds keys that are one consumer by accident. An equal @name is meant so.
+func adviseOnNames(env *module.Env, path string, block map[string]any) {
+	for at, key := range module.Objects(path, block, "keys") {
+		if text, _ := key["@description"].(string); text != "" && key["@name"] == nil && !env.First("the key "+text[:min(len(text), credentials.MaxName)]) {
+			env.Advise(at, "an earlier key has the same @description, so both are one consumer, and share its limits and quotas; give each a @name")
+		}
+	}
 }
 
 // readAPIKeysBlock decodes a block. misplaced are the keys of the other level. They are faults,

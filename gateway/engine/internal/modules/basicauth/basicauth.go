@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/config"
@@ -15,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -29,7 +31,7 @@ var Module = module.Module{
 		Preview: module.Contained, Traits: module.Fast, Secrets: []string{"users"}, Files: []string{"htpasswd_path"},
 		Auth: &module.Auth{
 			Credential: "password", Reasons: []reason.Reason{reason.CredentialsMissing, reason.CredentialsInvalid},
-			Personal: personal, Holders: holders,
+			Personal: personal, Holders: holders, Hide: hide,
 		},
 		Help: map[string]string{
 			"htpasswd_path": "The path of a file on each node, as htpasswd -B writes it. It is read whenever the configuration is applied.",
@@ -98,6 +100,12 @@ func personal(_ *module.Env, e *config.EndpointConfig) []string {
 	return []string{"Authorization"}
 }
 
+func hide(env *module.Env, o *telemetry.ScopeOptions) {
+	if len(env.Everywhere(name)) > 0 {
+		o.SecretHeaders = append(o.SecretHeaders, "Authorization")
+	}
+}
+
 func holders(env *module.Env) func() []module.Holder {
 	var all []module.Holder
 	for _, r := range module.Once(env, readRealms) {
@@ -124,7 +132,7 @@ func requirePassword(env *module.Env, e *config.EndpointConfig, next gin.Handler
 	}
 	r, namer := module.Once(env, readRealms)[module.Identity(block)], consumer.Of(env)
 	return func(c *gin.Context) {
-		who, password, ok := c.Request.BasicAuth()
+		who, password, ok := basicAuth(c.Request)
 		if !ok {
 			challenge(c, reason.CredentialsMissing, errMissing)
 			return
@@ -144,6 +152,14 @@ func requirePassword(env *module.Env, e *config.EndpointConfig, next gin.Handler
 			c.AbortWithStatus(http.StatusServiceUnavailable)
 		}
 	}
+}
+
+// basicAuth also takes several spaces after the scheme, as RFC 9110 does.
+func basicAuth(r *http.Request) (who, password string, ok bool) {
+	if value := r.Header.Get("Authorization"); strings.Contains(value, "  ") {
+		r = &http.Request{Header: http.Header{"Authorization": {strings.Join(strings.Fields(value), " ")}}}
+	}
+	return r.BasicAuth()
 }
 
 func challenge(c *gin.Context, why reason.Reason, err error) {

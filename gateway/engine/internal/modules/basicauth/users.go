@@ -32,6 +32,8 @@ func readUsers(env *module.Env, path string, c shape) map[string]string {
 			env.Fault(at, "the file cannot be read: %v", err)
 		} else if hashes, badLine = parseHtpasswd(text); badLine > 0 {
 			env.Fault(at, "line %s of the file is not USER:HASH; "+wantHash, krakendfile.Known(strconv.Itoa(badLine)))
+		} else if len(hashes) == 0 {
+			env.Advise(at, "the file has no users; add one with htpasswd -B")
 		}
 	}
 	for _, who := range slices.Sorted(maps.Keys(c.Users)) {

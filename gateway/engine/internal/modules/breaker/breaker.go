@@ -73,7 +73,8 @@ func sparing(guard proxy.Middleware, p proxy.Proxy, pool *hostpool.Pool) proxy.P
 	guarded := guard(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		host := r.URL
 		resp, err := p(ctx, r)
-		own := err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, budget.ErrExhausted) || request.UploadOf(ctx).Refusal() != nil)
+		own := err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, budget.ErrExhausted) ||
+			errors.Is(err, request.ErrPlaceholder) || request.UploadOf(ctx).Refusal() != nil)
 		if own || pool != nil && pool.Outlier(host, err != nil) {
 			return nil, sparedError{err}
 		}

@@ -23,6 +23,9 @@ const (
 	minBytes = 1024
 	// maxActive bounds the compressors, of about 1 MiB each. Further responses are sent as they are.
 	maxActive = 64
+	// tagEnd ends the strong ETag of a compressed response, whose bytes are not those of the backend.
+	// A weak tag would never satisfy If-Match.
+	tagEnd = `-gz.b"`
 )
 
 // Module is the row of the table.
@@ -56,6 +59,8 @@ func compressing(env *module.Env) func(http.Handler) http.Handler {
 				return
 			}
 			z := &writer{Writer: request.Writer{ResponseWriter: w}, accepted: r.Method != http.MethodHead && acceptsGzip(r.Header)}
+			z.cached = strings.Join(r.Header["If-None-Match"], ",")
+			restoreTags(r.Header)
 			defer z.release()
 			next.ServeHTTP(z, r)
 			if z.begin(0); z.zip != nil { // not deferred, because an aborted response must not look whole
@@ -63,6 +68,24 @@ func compressing(env *module.Env) func(http.Handler) http.Handler {
 			}
 		})
 	}
+}
+
+// restoreTags gives conditions the tags that backends know. If-Range keeps its own, because
+// a range cannot continue compressed bytes.
+func restoreTags(h http.Header) {
+	for _, name := range []string{"If-Match", "If-None-Match"} {
+		for i, tags := range h[name] {
+			h[name][i] = strings.ReplaceAll(tags, tagEnd, `"`)
+		}
+	}
+}
+
+// compressedTag returns the ETag that a response has once it is compressed.
+func compressedTag(tag string) string {
+	if !strings.HasPrefix(tag, `"`) {
+		return tag
+	}
+	return strings.TrimSuffix(tag, `"`) + tagEnd
 }
 
 func acceptsGzip(h http.Header) bool {
@@ -86,6 +109,7 @@ type writer struct {
 	request.Writer
 	accepted, begun bool
 	status          int
+	cached          string       // the tags of If-None-Match
 	zip             *gzip.Writer // nil unless the response is compressed
 }
 
@@ -98,17 +122,19 @@ func (w *writer) begin(first int) {
 		return
 	}
 	w.begun = true
-	if h := w.Header(); isCompressible(h) {
+	h, unmodified := w.Header(), w.status == http.StatusNotModified
+	if unmodified || isCompressible(h) { // a 304 does not say what its type is
 		if !httpguts.HeaderValuesContainsToken(h["Vary"], "Accept-Encoding") {
 			h["Vary"] = append(slices.Clip(h["Vary"]), "Accept-Encoding")
 		}
 		if length, _ := strconv.Atoi(h.Get("Content-Length")); w.accepted && first > 0 && max(first, length) >= minBytes && w.acquire() {
 			h.Set("Content-Encoding", "gzip")
-			h.Del("Content-Length")
-			h.Del("Accept-Ranges")
-			if tag := h.Get("Etag"); strings.HasPrefix(tag, `"`) { // a strong tag promises the same bytes
-				h.Set("Etag", "W/"+tag)
+			for _, ofBytes := range []string{"Content-Length", "Accept-Ranges", "Content-Digest", "Repr-Digest", "Digest", "Content-Md5"} {
+				delete(h, ofBytes)
 			}
+		}
+		if tag := compressedTag(h.Get("Etag")); tag != "" && (w.zip != nil || unmodified && strings.Contains(w.cached, tag)) {
+			h.Set("Etag", tag)
 		}
 	}
 	w.ResponseWriter.WriteHeader(cmp.Or(w.status, http.StatusOK))

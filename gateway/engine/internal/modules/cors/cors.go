@@ -3,6 +3,8 @@
 package cors
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -13,6 +15,8 @@ import (
 	krakendcors "github.com/krakend/krakend-cors/v2"
 	cors "github.com/krakend/krakend-cors/v2/mux"
 	"github.com/luraproject/lura/v2/config"
+	"github.com/luraproject/lura/v2/encoding"
+	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
@@ -26,11 +30,12 @@ var Module = module.Module{
 		Name: "security/cors", Library: krakendcors.Namespace, Levels: module.AtService | module.AtEndpoint, TightenedAt: module.AtEndpoint, Shape: shape{}, Exact: true,
 		Note:    "an endpoint's block replaces the service's, also in the preflights that ask about its method and path. `debug` has no effect",
 		Preview: module.Contained, Traits: module.Fast | module.ForBrowsers,
-		Untried: preflightSettings,
+		Untried: preflightSettings, Check: checkOrigins,
 	}},
 	Steps: []module.Step{
 		{Phase: module.Origins, Server: crossOrigin},
 		{Phase: module.Secure, Filter: endpointCORS},
+		{Phase: module.Accept, Proxy: oneOrigin},
 	},
 }
 
@@ -39,6 +44,8 @@ var Module = module.Module{
 // also answers the preflights that ask about the endpoint.
 
 const nsCORS = "security/cors"
+
+const allowOrigin, allowCredentials = "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials"
 
 // corsPolicy answers preflights, and adds its headers to other responses.
 type corsPolicy = func(http.Handler) http.Handler
@@ -84,28 +91,59 @@ func endpointCORS(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 	}
 }
 
-// warnOfMethod warns if the policy that covers e does not allow its method.
-func warnOfMethod(env *module.Env, e *config.EndpointConfig) {
-	var c shape
-	path, ok := env.Read(e, nsCORS, &c)
+// settingsOf returns the policy that covers e, which may be nil.
+func settingsOf(env *module.Env, e *config.EndpointConfig) (c shape, path string, ok bool) {
+	if e != nil {
+		path, ok = env.Read(e, nsCORS, &c)
+	}
 	if !ok {
 		path, ok = env.Read(nil, nsCORS, &c)
 	}
 	if len(c.AllowMethods) == 0 { // the library's default
 		c.AllowMethods = []string{http.MethodGet, http.MethodPost, http.MethodHead}
 	}
+	return c, path, ok
+}
+
+// warnOfMethod gives advice if the policy that covers e does not allow its method. Only servers may call e.
+func warnOfMethod(env *module.Env, e *config.EndpointConfig) {
+	c, path, ok := settingsOf(env, e)
 	method := strings.ToUpper(e.Method)
 	allows := func(m string) bool { return strings.EqualFold(m, method) || env.Unresolved(m) }
-	if seen := module.Once(env, newWarned); ok && !routing.IsCatchAll(e) && !slices.ContainsFunc(c.AllowMethods, allows) && !seen[path+method] {
-		seen[path+method] = true
-		env.Warn(env.Path(e), "browsers on other origins cannot call this endpoint, because allow_methods of security/cors lacks %s", krakendfile.Known(method))
+	if ok && !routing.IsCatchAll(e) && !slices.ContainsFunc(c.AllowMethods, allows) && env.First(path+method) {
+		env.Advise(env.Path(e), "browsers on other origins cannot call this endpoint, because allow_methods of security/cors lacks %s", krakendfile.Known(method))
 	}
 }
 
-// warned has each policy and method once, because a file may have hundreds of such endpoints.
-type warned map[string]bool
+// checkOrigins finds the entries that no browser sends.
+func checkOrigins(s *module.Survey, path string, _ module.Level, block any) {
+	var c shape
+	_ = module.Decode(block, &c) // the survey reports wrong types
+	for i, origin := range c.AllowOrigins {
+		_, host, hasScheme := strings.Cut(origin, "://")
+		if strings.Contains(host, "/") || !hasScheme && !strings.Contains(origin, "*") && origin != "null" && !module.IsReference(origin) {
+			s.Advise(fmt.Sprintf("%s/allow_origins/%d", path, i), "this entry of allow_origins matches nothing; an origin has a scheme and a host, and no path or trailing slash: found %q", origin)
+		}
+	}
+}
 
-func newWarned(*module.Env) warned { return warned{} }
+// oneOrigin drops a backend's own copy of the headers that the policy has set, and that browsers take only once.
+func oneOrigin(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
+	if !Covers(env, e) || e.Backend[0].Encoding != encoding.NOOP {
+		return next
+	}
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		resp, err := next(ctx, r)
+		if c, ok := ctx.Value(gin.ContextKey).(*gin.Context); ok && resp != nil {
+			for _, name := range []string{allowOrigin, allowCredentials} {
+				if c.Writer.Header()[name] != nil {
+					delete(resp.Metadata.Headers, name)
+				}
+			}
+		}
+		return resp, err
+	}
+}
 
 // crossOrigin returns what stands before the router, or nil if there is no policy. The endpoints
 // must have been built.

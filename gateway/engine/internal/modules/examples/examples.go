@@ -63,9 +63,20 @@ type Backend struct {
 	Response *Response `json:"response,omitempty"`
 }
 
+// Status is that of a response. As for any number of JSON, 200.0 is 200.
+type Status int
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *Status) UnmarshalJSON(text []byte) error {
+	var n float64
+	err := json.Unmarshal(text, &n)
+	*s = Status(n)
+	return err
+}
+
 // Response is a given response.
 type Response struct {
-	Status int `json:"status,omitempty"`
+	Status Status `json:"status,omitempty"`
 	Message
 }
 
@@ -79,7 +90,7 @@ type Call struct {
 
 // Outcome is what is expected of the client's response.
 type Outcome struct {
-	Status int `json:"status,omitempty"`
+	Status Status `json:"status,omitempty"`
 	Content
 }
 

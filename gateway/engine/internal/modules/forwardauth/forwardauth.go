@@ -4,10 +4,10 @@ package forwardauth
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +19,12 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/authorizer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 const name = "auth/forward"
@@ -34,7 +38,7 @@ var Module = module.Module{
 		Auth: &module.Auth{
 			Credential: "authorizer's consent", Reasons: []reason.Reason{reason.AuthorizerDenied},
 			Neutral: []string{"timeout", "cache_ttl", "consumer_header", "propagate_headers"},
-			Fills:   filled, Personal: personal, Revoked: revoked,
+			Fills:   filled, Personal: personal, Revoked: revoked, Hide: hide, Unverified: unverified, Doubt: doubt,
 		},
 		Help: map[string]string{
 			"url":               "The address of the authorizer. A 2xx status lets the request pass.",
@@ -82,9 +86,7 @@ func setUp(env *module.Env) {
 // filled leaves out the headers that the authorizer needs from the client. guard.serve replaces those.
 func filled(e *config.EndpointConfig) []string {
 	s, _ := read(e)
-	return slices.DeleteFunc(s.Propagate, func(out string) bool {
-		return slices.ContainsFunc(s.Input, func(in string) bool { return strings.EqualFold(in, out) })
-	})
+	return slices.DeleteFunc(s.Propagate, func(out string) bool { return hasName(s.Input, out) })
 }
 
 func personal(_ *module.Env, e *config.EndpointConfig) []string {
@@ -95,10 +97,12 @@ func personal(_ *module.Env, e *config.EndpointConfig) []string {
 // guard checks the requests of one endpoint.
 type guard struct {
 	shape
-	client  *authorizer.Client
-	namer   *consumer.Namer
-	revoked func(credential any, at time.Time) bool
-	next    gin.HandlerFunc
+	client   *authorizer.Client
+	namer    *consumer.Namer
+	revoked  func(credential any, at time.Time) bool
+	next     gin.HandlerFunc
+	carriers []string // see shape.carriers
+	proxies  telemetry.Proxies
 }
 
 func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
@@ -116,7 +120,8 @@ func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gi
 	if env.CheckHeaders(path, slices.Concat(s.Input, s.Propagate)...); s.Consumer != "" {
 		env.CheckHeaders(path, s.Consumer)
 	}
-	return (&guard{s, authorizer.New(env, e, path, s.Settings, cacheable), consumer.Of(env), revoked(env), next}).serve
+	proxies := routerblock.Config{TrustedProxies: routerblock.Of(env.Config.ExtraConfig).TrustedProxies}.Proxies()
+	return (&guard{s, authorizer.New(env, e, path, s.Settings, cacheable), consumer.Of(env), revoked(env), next, s.carriers(), proxies}).serve
 }
 
 func allows(a *authorizer.Answer) bool { return a.Status/100 == 2 }
@@ -131,7 +136,7 @@ func cacheable(a *authorizer.Answer) bool {
 }
 
 func (g *guard) serve(c *gin.Context) {
-	q, credential := g.question(c)
+	q := g.question(c)
 	now, who := request.Of(c).Handshake.Time(), callerOf(q.Header)
 	a, err := g.client.Ask(c.Request.Context(), q, who.expired(now))
 	if err == nil && !allows(a) && !denies(a) {
@@ -141,7 +146,8 @@ func (g *guard) serve(c *gin.Context) {
 		g.client.Fail(c, err)
 		return
 	}
-	if subject := a.Header.Get(g.Consumer); subject != "" {
+	subject := a.Header.Get(g.Consumer)
+	if subject != "" {
 		request.Of(c).Identify(g.namer.Name(subject))
 		who = append(who, token{claims: map[string]any{"sub": subject}})
 	}
@@ -153,9 +159,11 @@ func (g *guard) serve(c *gin.Context) {
 		_, _ = c.Writer.Write(a.Body) // the client may be gone
 	case g.revoked(who, now):
 		request.Fail(c, reason.TokenRevoked, errors.New("the token or its subject is revoked"))
+		c.Header("WWW-Authenticate", jwt.InvalidToken)
 		c.AbortWithStatus(http.StatusUnauthorized)
 	default:
-		request.Authenticated(c, credential, who)
+		g.authenticated(c, q.Header, subject, who)
+		copyHeaders(c.Writer.Header(), a.Header, "Set-Cookie") // it renews a session
 		authorizer.Remove(c.Request.Header, g.Propagate)
 		copyHeaders(c.Request.Header, a.Header, g.Propagate...)
 		g.next(c)
@@ -163,28 +171,28 @@ func (g *guard) serve(c *gin.Context) {
 }
 
 // question describes a request by the headers that the authorizers of other proxies expect.
-// The first of input_headers that the request has is its credential.
-func (g *guard) question(c *gin.Context) (authorizer.Question, request.Credential) {
-	r, h, value := c.Request, http.Header{}, ""
-	copyHeaders(h, r.Header, g.Input...)
-	for _, header := range g.Input {
-		if strings.EqualFold(header, "X-Forwarded-For") {
-			h.Set(header, c.ClientIP())
-		}
-		value = cmp.Or(value, h.Get(header))
+func (g *guard) question(c *gin.Context) authorizer.Question {
+	r, h := c.Request, http.Header{}
+	if copyHeaders(h, r.Header, g.Input...); hasName(g.Input, "X-Forwarded-For") {
+		h.Set("X-Forwarded-For", c.ClientIP())
 	}
-	h.Set("X-Forwarded-Host", r.Host)
+	scheme, host := cmp.Or(h.Get("X-Forwarded-Proto"), "http"), r.Host
 	if r.TLS != nil {
-		h.Set("X-Forwarded-Proto", "https")
-	} else if h.Get("X-Forwarded-Proto") == "" {
-		h.Set("X-Forwarded-Proto", "http")
+		scheme = "https"
 	}
+	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && len(g.proxies.Trusted) > 0 && g.proxies.Trusts(peer.Addr()) {
+		first, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
+		hosts := strings.Join(r.Header["X-Forwarded-Host"], ",") // a proxy adds its value after the client's
+		scheme, host = cmp.Or(strings.TrimSpace(first), scheme), cmp.Or(strings.TrimSpace(hosts[strings.LastIndexByte(hosts, ',')+1:]), host)
+	}
+	h.Set("X-Forwarded-Proto", scheme)
+	h.Set("X-Forwarded-Host", host)
 	if !g.HeadersOnly {
 		h.Set("X-Forwarded-Method", r.Method)
-		h.Set("X-Forwarded-Uri", r.URL.RequestURI())
+		h.Set("X-Forwarded-Uri", spelling.Normal(r.URL.RequestURI()))
+		h.Set("X-Forwarded-Raw-Uri", r.URL.RequestURI())
 	}
-	id := sha256.Sum256([]byte(value))
-	return authorizer.Question{Method: g.Method, Header: h}, request.Credential{ID: string(id[:]), Header: value}
+	return authorizer.Question{Method: g.Method, Header: h, For: c.Writer}
 }
 
 func copyHeaders(to, from http.Header, names ...string) {

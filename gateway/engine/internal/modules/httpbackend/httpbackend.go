@@ -4,6 +4,8 @@ package httpbackend
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/encoding"
@@ -13,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
-const clientName, sideEffectsName = "backend/http/client", "@side_effects"
+const clientName, sideEffectsName, asPathName = "backend/http/client", "@side_effects", "@as_path"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -30,6 +32,9 @@ var Module = module.Module{
 	}, {
 		Name: sideEffectsName, Levels: module.AtBackend, Preview: module.Contained, Traits: module.Fast, Check: checkSideEffects,
 		Note: "Marks a backend whose GETs change something. [Previews](preview.md#reads-with-side-effects) and retries treat them as writes.",
+	}, {
+		Name: asPathName, Levels: module.AtEndpoint, Preview: module.Contained, Traits: module.Fast, Check: checkAsPath,
+		Note: "Lists the [placeholders that hold a path](routes.md#values-in-a-url_pattern), such as `JWT.org` or `resp0_more`. A claim then keeps its slashes and escapes, and a link its query.",
 	}},
 }
 
@@ -56,6 +61,21 @@ func checkSideEffects(s *module.Survey, path string, l module.Level, value any) 
 	} else if _, isBool := value.(bool); !isBool {
 		s.Warn(path, "@side_effects should be true or false; any other value counts as true")
 	}
+}
+
+func checkAsPath(s *module.Survey, path string, _ module.Level, value any) {
+	if module.Decode(value, new([]string)) != nil {
+		s.Advise(path, `@as_path has no effect unless it lists placeholders, as in ["JWT.org"]`)
+	}
+}
+
+// HoldsPath reports whether the @as_path of e lists a parameter. decided says that e has such a list. e may be nil.
+func HoldsPath(e *config.EndpointConfig, param string) (listed, decided bool) {
+	var names []string
+	if e != nil {
+		_ = module.Decode(e.ExtraConfig[asPathName], &names) // the survey gives advice
+	}
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(strings.Trim(name, "{}"), param) }), names != nil
 }
 
 // HasSideEffects reports whether a backend is marked so that its reads must not be repeated.

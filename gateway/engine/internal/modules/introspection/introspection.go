@@ -3,7 +3,10 @@
 package introspection
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,16 +42,17 @@ var Module = module.Module{
 			Reasons:    []reason.Reason{reason.TokenMissing, reason.TokenExpired, reason.TokenInvalid, reason.TokenRevoked, reason.Role},
 			Demands:    [][]string{{"roles"}, {"scopes"}, {"audience"}, {"issuer"}},
 			Neutral:    []string{"timeout", "cache_ttl", "client_secret", "propagate_claims"},
-			Fills:      filled, Personal: personal,
+			Fills:      filled, Personal: personal, Hide: jwt.Hiding(name),
 		},
 		Help: map[string]string{
-			"url":              "The provider's introspection endpoint.",
-			"client_id":        "The gateway's name at the provider. It is sent with client_secret by Basic authentication.",
-			"timeout":          "How long to wait for the provider. The default is the endpoint's timeout.",
-			"cache_ttl":        "How long an active token is not asked about again. The default is 10s.",
-			"roles":            "A token needs one of these roles, in the claim of roles_key.",
-			"scopes":           "A token needs one of these scopes, or all if scopes_matcher is all.",
-			"propagate_claims": "Pairs of a claim and the header in which backends get it. Clients cannot set these headers.",
+			"url":                "The provider's introspection endpoint.",
+			"client_id":          "The gateway's name at the provider. It is sent with client_secret by Basic authentication.",
+			"timeout":            "How long to wait for the provider. The default is the endpoint's timeout.",
+			"cache_ttl":          "How long an active token is not asked about again. The default is 10s.",
+			"allow_bound_tokens": "Accepts tokens with the claim cnf without their proof, which a proxy or the backend must then check.",
+			"roles":              "A token needs one of these roles, in the claim of roles_key.",
+			"scopes":             "A token needs one of these scopes, or all if scopes_matcher is all.",
+			"propagate_claims":   "Pairs of a claim and the header in which backends get it. Clients cannot set these headers.",
 		},
 	}},
 	Setup: setUp,
@@ -59,6 +63,7 @@ type shape struct {
 	authorizer.Settings
 	ClientID     string `json:"client_id"`
 	ClientSecret string `json:"client_secret"`
+	AllowBound   bool   `json:"allow_bound_tokens"`
 
 	// These are keys of auth/validator.
 	Header        string     `json:"auth_header_name"`
@@ -89,9 +94,10 @@ func personal(_ *module.Env, e *config.EndpointConfig) []string {
 
 // guard checks the requests of one endpoint.
 type guard struct {
-	client *authorizer.Client
-	header http.Header // of each call
-	rules  *jwt.Rules
+	client     *authorizer.Client
+	header     http.Header // of each call
+	rules      *jwt.Rules
+	allowBound bool
 }
 
 func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
@@ -119,7 +125,9 @@ func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gi
 		call.SetBasicAuth(url.QueryEscape(s.ClientID), url.QueryEscape(s.ClientSecret)) // RFC 6749, 2.3.1
 	}
 	client := authorizer.New(env, e, path, s.Settings, func(a *authorizer.Answer) bool { return verdict(a) == nil })
-	return (&guard{client, call.Header, jwt.NewRules(env, e, &rules, next)}).serve
+	g := &guard{client, call.Header, jwt.NewRules(env, e, &rules, next), s.AllowBound}
+	g.rules.Challenges = true
+	return g.serve
 }
 
 var errInactive = errors.New("the token is not an active access token")
@@ -152,7 +160,7 @@ func (g *guard) serve(c *gin.Context) {
 		return
 	}
 	switch err := g.admit(c, token); {
-	case errors.Is(err, errInactive):
+	case errors.Is(err, errInactive), errors.Is(err, errUnproven):
 		g.rules.Refuse(c, reason.TokenInvalid, err)
 	case err != nil:
 		g.client.Fail(c, err)
@@ -164,7 +172,7 @@ func (g *guard) admit(c *gin.Context, token string) error {
 	if strings.TrimSpace(token) == "" || len(token) > maxToken {
 		return errInactive
 	}
-	q := authorizer.Question{Method: http.MethodPost, Header: g.header, Body: "token_type_hint=access_token&token=" + url.QueryEscape(token)}
+	q := authorizer.Question{Method: http.MethodPost, Header: g.header, Body: "token_type_hint=access_token&token=" + url.QueryEscape(token), For: c.Writer}
 	a, err := g.client.Ask(c.Request.Context(), q, false) // the rules check exp and revocations for each request
 	if err != nil {
 		return err
@@ -172,5 +180,25 @@ func (g *guard) admit(c *gin.Context, token string) error {
 	if err := verdict(a); err != nil {
 		return err
 	}
+	if !g.allowBound && !isProven(c.Request, a.Body) {
+		return errUnproven
+	}
 	return g.rules.AdmitClaims(c, token, a.Body)
+}
+
+var errUnproven = errors.New("the token is bound by cnf to a key that the client has not shown; see allow_bound_tokens")
+
+// isProven reports whether a token is bound to no key, or to the client's certificate (RFC 8705).
+func isProven(r *http.Request, claims []byte) bool {
+	var token struct {
+		Confirmation map[string]any `json:"cnf"`
+	}
+	if !bytes.Contains(claims, []byte(`"cnf"`)) || json.Unmarshal(claims, &token) == nil && len(token.Confirmation) == 0 {
+		return true
+	}
+	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
+		return false
+	}
+	sum := sha256.Sum256(r.TLS.PeerCertificates[0].Raw)
+	return token.Confirmation["x5t#S256"] == base64.RawURLEncoding.EncodeToString(sum[:])
 }

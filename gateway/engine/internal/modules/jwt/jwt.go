@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
+	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
@@ -48,7 +49,7 @@ var Module = module.Module{
 			Reasons:    []reason.Reason{reason.TokenMissing, reason.TokenExpired, reason.TokenInvalid, reason.TokenRevoked, reason.Role},
 			Demands:    [][]string{{"roles"}, {"scopes", "scopes_key"}, {"audience"}, {"issuer"}},
 			Neutral:    []string{"cache", "cache_duration", "shared_cache_duration", "operation_debug", "propagate_claims"},
-			Fills:      claimHeaders, Personal: tokenHeaders, Revoked: revokedToken, Detail: tokenDetail,
+			Fills:      claimHeaders, Personal: tokenHeaders, Revoked: revokedToken, Detail: tokenDetail, Hide: Hiding(jose.ValidatorNamespace),
 		},
 		Help: map[string]string{
 			"alg":                  "The algorithm that tokens are signed with, such as RS256.",
@@ -201,6 +202,9 @@ func (v *tokenValidator) revalidateKeys(c *gin.Context) {
 
 // Rules judge the claims of an endpoint's tokens, whether a signature or a provider vouches for them.
 type Rules struct {
+	// Challenges adds WWW-Authenticate to refusals, which KrakenD's validator does not.
+	Challenges bool
+
 	conf        *jose.SignatureConfig
 	endpoint    *config.EndpointConfig
 	revoked     *revokerconfig.Rejecter // nil without auth/revoker
@@ -234,12 +238,34 @@ func NewRules(env *module.Env, e *config.EndpointConfig, c *jose.SignatureConfig
 func (v *Rules) AdmitClaims(c *gin.Context, token string, claims []byte) error {
 	sum := sha256.Sum256([]byte(token))
 	t := &signedToken{payload: claims, id: string(sum[:])}
-	if err := cmp.Or(josejson.Unmarshal(claims, &t.registered), josejson.Unmarshal(claims, &t.claims)); err != nil {
+	if err := cmp.Or(josejson.Unmarshal(claims, &t.claims), t.readVouched()); err != nil {
 		return fmt.Errorf("read the claims: %w", err)
 	}
+	t.exact = exactClaims(t.claims, claims)
 	t.consumer = v.namer.OfToken(t.claims, claims)
 	v.admit(c, t)
 	return nil
+}
+
+// providerSkew is how far the clock of a provider that calls a token active may be ahead.
+const providerSkew = 5 * time.Minute
+
+// readVouched reads the registered claims that still count once a provider has called a token active.
+func (t *signedToken) readVouched() error {
+	var c struct {
+		Issuer    string           `json:"iss"`
+		Audience  *jwt.Audience    `json:"aud"`
+		Expiry    *jwt.NumericDate `json:"exp"`
+		NotBefore *jwt.NumericDate `json:"nbf"`
+	}
+	err := josejson.Unmarshal(t.payload, &c)
+	if t.registered = (jwt.Claims{Issuer: c.Issuer, Expiry: c.Expiry}); c.Audience != nil {
+		t.registered.Audience = *c.Audience
+	}
+	if c.NotBefore != nil {
+		t.registered.NotBefore = jwt.NewNumericDate(c.NotBefore.Time().Add(-providerSkew))
+	}
+	return err
 }
 
 // admit serves a request if its token is valid now and has the required rights.
@@ -258,7 +284,7 @@ func (v *Rules) admit(c *gin.Context, t *signedToken) {
 		return
 	}
 	request.Authenticated(c, request.Credential{ID: t.id, Header: v.tokenHeader(c.Request)}, t)
-	v.propagate(c, t.claims)
+	v.propagate(c, t.exact)
 	v.next(c)
 }
 
@@ -271,7 +297,7 @@ func (v *Rules) verify(t *signedToken, now time.Time) error {
 	if claim := v.credentials.RevokedClaim(t.claims, func() []byte { return t.payload }, now); claim != "" {
 		return fmt.Errorf("%w by its claim %s", errRevoked, claim)
 	}
-	if v.revoked != nil && v.revoked.RejectToken(t.claims) || v.conditions.Reject(t.claims) {
+	if v.revoked != nil && v.revoked.RejectToken(t.claims) || v.conditions.Reject(t.exact) {
 		return errors.New("the token is revoked, or fails a condition")
 	}
 	return nil
@@ -288,12 +314,24 @@ func (v *Rules) authorize(claims map[string]any) error {
 		hasScopes = jose.ScopesAllMatcher
 	}
 	if !hasRole(c.RolesKey, claims, c.Roles) {
-		return errors.New("the token has none of the required roles")
+		return errors.New("the token has none of the required roles" + rolesHint(c, claims))
 	}
 	if c.ScopesKey != "" && !hasScopes(c.ScopesKey, claims, c.Scopes) {
-		return errors.New("the token lacks the required scopes")
+		return fmt.Errorf("the token lacks the required scopes in the claim %q, which scopes_key names", c.ScopesKey)
 	}
 	return nil
+}
+
+// rolesHint says where the roles of a refused token were sought.
+func rolesHint(c *jose.SignatureConfig, claims map[string]any) string {
+	outer, _, dotted := strings.Cut(c.RolesKey, ".")
+	switch {
+	case c.RolesKey == "":
+		return ", because roles_key is not set"
+	case dotted && !c.RolesKeyIsNested && claims[c.RolesKey] == nil && claims[outer] != nil:
+		return fmt.Sprintf(", because it has no claim named %q; set roles_key_is_nested to follow the dots", c.RolesKey)
+	}
+	return fmt.Sprintf(" in the claim %q, which roles_key names", c.RolesKey)
 }
 
 // propagate passes claims on as parameters and headers. They replace the client's headers.
@@ -346,12 +384,21 @@ func keyReason(err error) reason.Reason {
 	return reason.KeysUnavailable
 }
 
+// InvalidToken is the challenge of RFC 6750 for a token that is not accepted.
+const InvalidToken = `Bearer error="invalid_token"`
+
 // Refuse ends a request with 401, or with 403 if it lacks a role or a scope.
 func (v *Rules) Refuse(c *gin.Context, why reason.Reason, err error) {
 	request.Fail(c, why, err)
-	status := http.StatusUnauthorized
-	if why == reason.Role {
-		status = http.StatusForbidden
+	status, challenge := http.StatusUnauthorized, InvalidToken
+	switch why {
+	case reason.Role:
+		status, challenge = http.StatusForbidden, `Bearer error="insufficient_scope"`
+	case reason.TokenMissing:
+		challenge = "Bearer"
+	}
+	if v.Challenges {
+		c.Header("WWW-Authenticate", challenge)
 	}
 	if v.conf.OperationDebug {
 		v.log.Error("[ENDPOINT: "+v.endpoint.Endpoint+"][JWTValidator]", "The token is refused:", err.Error())
@@ -386,6 +433,17 @@ func PersonalHeaders(block any) []string {
 		return nil
 	}
 	return append(ClaimHeaders(block), cmp.Or(c.AuthHeaderName, "Authorization"), "Cookie")
+}
+
+// Hiding returns module.Auth.Hide for the blocks under a key, which name the places of their tokens.
+func Hiding(key string) func(*module.Env, *telemetry.ScopeOptions) {
+	return func(env *module.Env, o *telemetry.ScopeOptions) {
+		for _, block := range env.Everywhere(key) {
+			var c jose.SignatureConfig
+			_ = module.Decode(block, &c) // the endpoint reports its own faults
+			o.SecretHeaders = append(o.SecretHeaders, cmp.Or(c.AuthHeaderName, "Authorization"), "Cookie")
+		}
+	}
 }
 
 func tokenDetail(err error) string {

@@ -27,6 +27,7 @@ type signedToken struct {
 	payload    []byte
 	registered jwt.Claims
 	claims     map[string]any
+	exact      map[string]any // see exactClaims
 	// id is a hash of the payload, because the text around it can be written in many ways.
 	id, consumer string
 }
@@ -73,6 +74,7 @@ func (v *tokenValidator) checkSignature(token *jwt.JSONWebToken, id jwks.ID, key
 	}
 	sum := sha256.Sum256(t.payload)
 	t.id, t.consumer = string(sum[:]), v.namer.OfToken(t.claims, t.payload)
+	t.exact = exactClaims(t.claims, t.payload)
 	return t, nil
 }
 
@@ -86,6 +88,9 @@ func (t *signedToken) size() int {
 		case ':', ',', '[':
 			size += 56
 		}
+	}
+	if losesDigits(t.claims, false) {
+		return 2 * size
 	}
 	return size
 }

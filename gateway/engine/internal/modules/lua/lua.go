@@ -4,11 +4,13 @@ package lua
 
 import (
 	"cmp"
+	"context"
 	"crypto/md5"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 	lua "github.com/krakend/krakend-lua/v2"
@@ -24,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -171,7 +174,7 @@ func luaService(env *module.Env, r *gin.Engine) {
 	}
 	limits, timeout, log := script.Limits(env.Scripts), env.Config.Timeout, env.Lura
 	r.Use(func(c *gin.Context) {
-		if err := limits.Run(c, conf, timeout); err != nil {
+		if err := runOnServed(limits, c, conf, timeout); err != nil {
 			log.Error("[SERVICE: Gin][Lua]", err.Error())
 			scriptFailed(c, err)
 			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns err
@@ -187,7 +190,7 @@ func luaHandler(env *module.Env, e *config.EndpointConfig, handle gin.HandlerFun
 	}
 	limits, log := script.Limits(env.Scripts), env.Lura
 	return func(c *gin.Context) {
-		err := limits.Run(c, conf, e.Timeout)
+		err := runOnServed(limits, c, conf, e.Timeout)
 		if err == nil {
 			handle(c)
 			return
@@ -204,6 +207,21 @@ func luaHandler(env *module.Env, e *config.EndpointConfig, handle gin.HandlerFun
 		scriptFailed(c, err)
 		_ = c.AbortWithError(status, err) // it returns err
 	}
+}
+
+// runOnServed shows a script the path that is served. The client's spelling returns unless the script sets another path.
+func runOnServed(limits script.Limits, c *gin.Context, conf *lua.Config, timeout time.Duration) error {
+	written := c.Request.URL
+	if written == nil { // an earlier script has set an invalid one
+		return limits.Run(c, conf, timeout)
+	}
+	served := spelling.Served(written)
+	c.Request.URL = served
+	err := limits.Run(c, conf, timeout)
+	if u := c.Request.URL; served != written && u != nil && u.Path == served.Path {
+		u.Path, u.RawPath = written.Path, written.RawPath
+	}
+	return err
 }
 
 // scriptFailed records the error of a script among the handlers.
@@ -243,7 +261,11 @@ func around(env *module.Env, conf *lua.Config, next proxy.Proxy) proxy.Proxy {
 	if conf == nil {
 		return next
 	}
-	return script.Limits(env.Scripts).Proxy(luaproxy.New(*conf, next))
+	run := script.Limits(env.Scripts).Proxy(luaproxy.New(*conf, next))
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		r.Path = spelling.Normal(r.Path) // the call is made from r.URL
+		return run(ctx, r)
+	}
 }
 
 func reasonOf(err error) reason.Reason {

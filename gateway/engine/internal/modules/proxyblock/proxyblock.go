@@ -81,7 +81,7 @@ func Factory(env *module.Env, lura proxy.Factory) proxy.Factory {
 
 // CallsInParallel reports whether e calls several backends at once.
 func CallsInParallel(e *config.EndpointConfig) bool {
-	return routing.ProxySetting(e.ExtraConfig, sequential) != true && !HasFallback(e) &&
+	return !isSequence(e) && !HasFallback(e) &&
 		len(slices.DeleteFunc(slices.Clone(e.Backend), routing.IsShadow)) > 1
 }
 
@@ -90,11 +90,12 @@ func HasFallback(e *config.EndpointConfig) bool {
 	return routing.ProxySetting(e.ExtraConfig, "strategy") == fallback
 }
 
-// combining builds the endpoints whose backends Lura cannot combine: those that fall back, and
+// combining builds the endpoints whose backends Lura cannot combine: sequences, those that fall back, and
 // those with force_sandboxed_request. next builds each of their backends, and all other endpoints.
 func combining(env *module.Env, next proxy.Factory) proxy.Factory {
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
-		if len(e.Backend) < 2 || !fallsBack(e) && krakendfile.MeansOff(routing.ProxySetting(e.ExtraConfig, "force_sandboxed_request")) {
+		apart := fallsBack(e) || !krakendfile.MeansOff(routing.ProxySetting(e.ExtraConfig, "force_sandboxed_request"))
+		if len(e.Backend) < 2 || !apart && !isSequence(e) {
 			return next.New(e)
 		}
 		var backends []proxy.Proxy
@@ -105,10 +106,15 @@ func combining(env *module.Env, next proxy.Factory) proxy.Factory {
 			if err != nil {
 				return nil, err
 			}
-			backends = append(backends, sandboxed(p))
+			if apart {
+				p = sandboxed(p)
+			}
+			backends = append(backends, p)
 		}
 		combine := firstSuccess
-		if !fallsBack(e) {
+		if isSequence(e) {
+			combine = sequence(env, e)
+		} else if !fallsBack(e) {
 			combine = proxy.NewMergeDataMiddleware(env.Lura, e)
 		}
 		return proxy.NewStaticMiddleware(env.Lura, e)(proxy.NewFlatmapMiddleware(env.Lura, e)(combine(backends...))), nil

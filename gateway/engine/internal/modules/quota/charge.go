@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -25,7 +24,7 @@ import (
 )
 
 // A request is charged before it goes on, so that no number of nodes and clients can exceed a
-// quota. It is refunded if the gateway then rejects it.
+// quota. It is refunded if the gateway then rejects it before any backend has worked.
 
 const headerLimit, headerRemaining = "X-Quota-Limit", "X-Quota-Remaining"
 
@@ -37,6 +36,8 @@ type refusal struct {
 	cause  error     // of Redis
 	refill time.Time // if the quota is used up
 }
+
+var noTier = &refusal{status: http.StatusBadRequest, reason: reason.Denied, text: "the request matches no tier of its quota"}
 
 func (r *refusal) Error() string { return r.text }
 
@@ -87,7 +88,7 @@ func (a *attachment) take(from account) (*charge, *refusal) {
 	case from.plan == nil && a.AllowUnmatched:
 		return nil, nil
 	case from.plan == nil:
-		return nil, &refusal{status: http.StatusBadRequest, reason: reason.Denied, text: "the request matches no tier of its quota"}
+		return nil, noTier
 	case from.client == "":
 		return nil, &refusal{status: http.StatusBadRequest, reason: reason.Denied, text: "the request lacks the key by which its quota counts"}
 	}
@@ -120,38 +121,6 @@ func (c *charge) settle(n int64) {
 		c.plan.of.redis.Failures.Inc()
 	}
 }
-
-// weight returns what a response says that it costs, or else 1.
-func (a *attachment) weight(resp *proxy.Response) int64 {
-	if resp == nil || a.WeightKey == "" {
-		return 1
-	}
-	text := http.Header(resp.Metadata.Headers).Get(a.WeightKey)
-	if a.WeightStrategy != "header" {
-		text = fmt.Sprint(fieldAt(resp.Data, a.WeightKey))
-	}
-	if n, err := strconv.ParseFloat(text, 64); err == nil && n >= 0 {
-		return int64(math.Ceil(min(n, maxAmount)))
-	}
-	return 1
-}
-
-// fieldAt returns the field with this name. If there is none, dots lead into nested objects.
-func fieldAt(data map[string]any, name string) any {
-	first, rest, _ := strings.Cut(name, ".")
-	if inner, ok := data[first].(map[string]any); ok && data[name] == nil {
-		return fieldAt(inner, rest)
-	}
-	return data[name]
-}
-
-// A bill goes with a request from its handler to its proxies, which cannot see the client's request.
-type bill struct {
-	accounts map[*attachment]account // at backends; it does not change
-	weight   int64                   // of the endpoint's response
-}
-
-type billKey struct{}
 
 // charging wraps the handler of an endpoint in its own quota and that of the service.
 func charging(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
@@ -207,7 +176,7 @@ func serve(c *gin.Context, quotas []*attachment, b *bill, next gin.HandlerFunc) 
 		}
 	}
 	serve(c, quotas[1:], b, next)
-	if t := request.Of(c); t.Status() >= http.StatusBadRequest && isFree(t.Conclusion(c).Reason) {
+	if t := request.Of(c); t.Status() >= http.StatusBadRequest && isFree(t.Conclusion(c).Reason) && !b.hasWorked(nil) {
 		charge.settle(0)
 		header.Del(headerLimit)
 		header.Del(headerRemaining)
@@ -240,7 +209,7 @@ func weighing(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		resp, err := next(ctx, r)
 		if b, ok := ctx.Value(billKey{}).(*bill); ok {
-			b.weight = a.weight(resp)
+			b.weight = b.weigh(a, resp)
 		}
 		return resp, err
 	}
@@ -270,10 +239,10 @@ func chargingBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) 
 			return nil, refused
 		}
 		resp, err := next(ctx, r)
-		if err != nil && isFree(cmp.Or(table.ReasonOf(err), failure.Of(err))) {
+		if err != nil && isFree(cmp.Or(table.ReasonOf(err), failure.Of(err))) && !b.hasWorked(remote) {
 			charge.settle(0)
 		} else {
-			charge.settle(a.weight(resp))
+			charge.settle(b.weigh(a, resp))
 		}
 		return resp, err
 	}

@@ -9,15 +9,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/ratelimit"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tier"
 )
 
 const nsProcessors, nsQuota = "governance/processors", "governance/quota"
+
+const keyPrefix = "@ipv6_prefix"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -31,7 +35,8 @@ var Module = module.Module{
 		Help: map[string]string{"quotas": "Each has a name, the connection_name of a Redis, and rules with their limits."},
 	}, {
 		Name: nsQuota, Levels: module.AtService | module.AtEndpoint | module.AtBackend, Enterprise: true, Shape: quotaShape{}, Preview: module.Stateful,
-		Note:   "[charges a quota](quotas.md). Health checks and requests that the gateway rejects are free",
+		Note:  "[charges a quota](quotas.md). Health checks and requests that the gateway rejects are free",
+		Check: checkAddresses, Stateless: matchTiers, Own: []module.Key{{Name: keyPrefix, In: []string{"tiers"}}},
 		Traits: module.Guards, FastIf: func(block any) bool { return !weighsBody(block) },
 		StreamObstacle: func(block any) string { return map[bool]string{true: "weight_key"}[weighsBody(block)] },
 		Help: map[string]string{
@@ -47,8 +52,10 @@ var Module = module.Module{
 		{Phase: module.Charge, Handler: charging},
 		{Phase: module.Weigh, Proxy: weighing},
 		{Phase: module.ChargeBackend, Backend: chargingBackend},
+		{Phase: module.Deliver, Backend: delivering},
 	},
-	Reason: reasonOf,
+	Decoded: weighingData,
+	Reason:  reasonOf,
 }
 
 type processorsShape struct {
@@ -81,7 +88,41 @@ type quotaShape struct {
 		RuleName string `json:"rule_name"`
 		Strategy string `json:"strategy"`
 		Key      string `json:"key"`
+		Prefix   any    `json:"@ipv6_prefix"`
 	} `json:"tiers"`
+}
+
+func checkAddresses(s *module.Survey, path string, _ module.Level, block any) {
+	object, _ := block.(map[string]any)
+	for path, t := range module.Objects(path, object, "tiers") {
+		byAddress := strings.EqualFold(fmt.Sprint(t["strategy"]), "ip")
+		if key, _ := t["key"].(string); byAddress {
+			ratelimit.AdviseOnAddresses(s, path, key)
+		}
+		if t[keyPrefix] != nil && (!byAddress || ratelimit.IPv6Prefix(t) == 0) {
+			s.Advise(path+"/"+keyPrefix, `@ipv6_prefix has no effect unless it is a number from 1 to 128 beside "strategy": "ip"`)
+		}
+	}
+}
+
+// matchTiers returns what refuses the requests that match no tier of a block.
+func matchTiers(env *module.Env, path string, block any) func(*gin.Context) bool {
+	var s quotaShape
+	if block == nil || module.Decode(block, &s) != nil || s.AllowUnmatched {
+		return nil
+	}
+	tiers := tier.NewList[struct{}](env, path, s.TierKey, len(s.Tiers))
+	for i, t := range s.Tiers {
+		tiers.Add(env, fmt.Sprintf("%s/tiers/%d", path, i), t.Shape, struct{}{})
+	}
+	return func(c *gin.Context) bool {
+		_, ok := tiers.Find(c.GetHeader(s.TierKey))
+		if !ok {
+			request.Fail(c, noTier.reason, fmt.Errorf("%w by the header %s, which tier_key names", noTier, s.TierKey))
+			c.AbortWithStatus(noTier.status)
+		}
+		return ok
+	}
 }
 
 func weighsBody(block any) bool {
@@ -239,7 +280,8 @@ func readAttachment(env *module.Env, owner any) *attachment {
 			env.Fault(path+"/rule_name", "want the name of a rule of the quota, found %q", t.RuleName)
 		}
 		strategy := strings.ToLower(cmp.Or(t.Strategy, "header"))
-		if p.client = ratelimit.NewIdentifier(env, path, strategy, t.Key, 0); t.Key == "" && (strategy == "header" || strategy == "param") {
+		prefix := ratelimit.IPv6Prefix(map[string]any{keyPrefix: t.Prefix})
+		if p.client = ratelimit.NewIdentifier(env, path, strategy, t.Key, prefix); t.Key == "" && (strategy == "header" || strategy == "param") {
 			env.Fault(path, "key is missing; set it to the header or parameter that identifies a client, or set strategy to ip or consumer")
 		}
 		a.tiers.Add(env, path, t.Shape, p)

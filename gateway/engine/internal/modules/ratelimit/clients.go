@@ -89,8 +89,8 @@ func (s *clientBuckets) forgetOldestLocked() {
 // bits count as one client.
 const keyIPv6Prefix = "@ipv6_prefix"
 
-// ipv6Prefix reads keyIPv6Prefix from the block of a limit. It is 0 if the key is missing or invalid.
-func ipv6Prefix(block any) int {
+// IPv6Prefix reads @ipv6_prefix from the block of a limit. It is 0 if the key is missing or invalid.
+func IPv6Prefix(block any) int {
 	m, _ := block.(map[string]any)
 	if bits, _ := m[keyIPv6Prefix].(float64); bits >= 1 && bits <= 128 && bits == float64(int(bits)) {
 		return int(bits)
@@ -114,6 +114,7 @@ func NewIdentifier(env *module.Env, path, strategy, key string, ipv6Prefix int) 
 	case "ip":
 		return Identifier{Of: byAddress(key, ipv6Prefix)}
 	case "header":
+		adviseOnCallers(env, path, key)
 		return Identifier{Of: byHeader(http.CanonicalHeaderKey(key)), Header: key}
 	case "param":
 		return Identifier{Of: func(c *gin.Context) string { return c.Param(key) }}
@@ -121,10 +122,26 @@ func NewIdentifier(env *module.Env, path, strategy, key string, ipv6Prefix int) 
 		if consumer.Of(env).Off() {
 			env.Fault(path+"/strategy", "no request has a consumer, because @consumer is turned off or has a mistake; correct it, or use another strategy")
 		}
+		adviseOnCallers(env, path, "")
 		return Identifier{Of: byConsumer}
 	}
 	env.Fault(path, "strategy %q is not known; use ip, header, param or consumer", strategy)
 	return Identifier{}
+}
+
+// adviseOnCallers says if the limit at path cannot tell callers apart; see module.Auth.Doubt.
+func adviseOnCallers(env *module.Env, path, header string) {
+	for _, e := range env.Covered(path) {
+		for n := range env.Table.Blocks(e.ExtraConfig, module.AtEndpoint) {
+			if n.Auth == nil || n.Auth.Doubt == nil {
+				continue
+			}
+			if why := n.Auth.Doubt(env, e, header); why != "" {
+				env.Advise(path, "this limit cannot tell callers apart: %s: found %s", why, module.EndpointPlace(e))
+				return
+			}
+		}
+	}
 }
 
 // byHeader counts a header that has carried a credential by that credential, however it is spelled.

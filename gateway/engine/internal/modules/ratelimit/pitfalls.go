@@ -46,14 +46,18 @@ func checkLimit(s *module.Survey, path, name string, block any) {
 // addressPitfalls reports a limit by address that counts other clients than it seems to.
 func addressPitfalls(s *module.Survey, path string, c routerLimitShape, block any) {
 	byAddress := c.ClientMaxRate > 0 && strings.EqualFold(c.Strategy, "ip")
-	if !krakendfile.MeansOff(c.IPv6Prefix) && (!byAddress || ipv6Prefix(block) == 0) {
+	if !krakendfile.MeansOff(c.IPv6Prefix) && (!byAddress || IPv6Prefix(block) == 0) {
 		s.Refuse(path+"/"+keyIPv6Prefix, `@ipv6_prefix must be a number from 1 to 128, such as 64, beside client_max_rate and "strategy": "ip"`)
 	}
-	if !byAddress {
-		return
+	if byAddress {
+		AdviseOnAddresses(s, path, c.Key)
 	}
+}
+
+// AdviseOnAddresses says if clients can choose the address by which the limit at path counts them.
+func AdviseOnAddresses(s *module.Survey, path, key string) {
 	switch r := routerblock.Of(s.Config.ExtraConfig); {
-	case c.Key != "" && s.First("addresses"):
+	case key != "" && s.First("addresses"):
 		s.Advise(path+"/key", "the first address in this header names the client, so clients can avoid the limit unless a proxy replaces the header; remove key, and set trusted_proxies and remote_ip_headers in the router block")
 	case len(r.TrustedProxies) == 0 && (r.ForwardedByClientIP == nil || *r.ForwardedByClientIP) && s.First("addresses"):
 		s.Advise(path+"/strategy", "without trusted_proxies, clients can avoid a limit by address by sending X-Forwarded-For; list your proxies in the router block, or set forwarded_by_client_ip to false if there are none")

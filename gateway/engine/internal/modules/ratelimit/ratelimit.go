@@ -186,7 +186,7 @@ func localLimits(env *module.Env, path, place string, e *config.EndpointConfig, 
 	if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
 		return steps
 	}
-	identifier := NewIdentifier(env, path, c.Strategy, c.Key, ipv6Prefix(block))
+	identifier := NewIdentifier(env, path, c.Strategy, c.Key, IPv6Prefix(block))
 	size := capacity(c.ClientCapacity, c.ClientMaxRate)
 	store := module.Keep(env, func() (*clientBuckets, func()) {
 		store := newStore(&env.Memory.Clients, c.ClientMaxRate, size, c.TTL)
@@ -240,7 +240,7 @@ type routerLimitShape struct {
 	ClientCapacity uint64  `json:"client_capacity"`
 	Strategy       string  `json:"strategy"`
 	Key            string  `json:"key"`
-	IPv6Prefix     any     `json:"@ipv6_prefix"` // see ipv6Prefix
+	IPv6Prefix     any     `json:"@ipv6_prefix"` // see IPv6Prefix
 	Every          string  `json:"every"`
 	NumShards      uint64  `json:"num_shards"`
 	CleanupPeriod  string  `json:"cleanup_period"`

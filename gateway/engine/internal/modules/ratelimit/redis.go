@@ -37,7 +37,7 @@ type redisLimitShape struct {
 	ClientCapacity uint64              `json:"client_capacity"`
 	Strategy       string              `json:"strategy"`
 	Key            string              `json:"key"`
-	IPv6Prefix     any                 `json:"@ipv6_prefix"` // see ipv6Prefix
+	IPv6Prefix     any                 `json:"@ipv6_prefix"` // see IPv6Prefix
 	Every          redislimit.Duration `json:"every"`
 	OnFailureAllow bool                `json:"on_failure_allow"`
 }
@@ -140,7 +140,7 @@ func redisLimitStep(env *module.Env, path, place string, block any) limitStep {
 	}
 	var identifier Identifier
 	if l.ClientMaxRate > 0 {
-		identifier = NewIdentifier(env, path, l.Strategy, l.Key, ipv6Prefix(block))
+		identifier = NewIdentifier(env, path, l.Strategy, l.Key, IPv6Prefix(block))
 	}
 	r := Connect(env, path, l.connection())
 	if r.Conn == nil || l.MaxRate == 0 && l.ClientMaxRate == 0 {

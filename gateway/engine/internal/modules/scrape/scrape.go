@@ -88,15 +88,17 @@ func (x *exporter) backendLayer(remote *config.Backend) *backendLayer {
 	return cmp.Or(x.layersOf(remote).Backend.Metrics, x.Backend.Metrics, &backendLayer{RoundTrip: true})
 }
 
-func backendLabels(remote *config.Backend) attributes {
+func (x *exporter) backendLabels(remote *config.Backend) attributes {
 	return attributes{
-		{labelMethod, remote.Method}, {labelRoute, routeOf(remote)},
-		{"krakend_endpoint_method", remote.ParentEndpointMethod}, {"krakend_endpoint_route", remote.ParentEndpoint},
+		{labelMethod, remote.Method}, {labelRoute, x.routeOf(remote)},
+		{"krakend_endpoint_method", remote.ParentEndpointMethod}, {"krakend_endpoint_route", x.endpointLabel(remote.ParentEndpoint)},
 	}
 }
 
+func (x *exporter) endpointLabel(path string) string { return x.env.Mask.Path(x.env.Mask.Route(path)) }
+
 // routeOf spells a url_pattern as KrakenD does, as in /users/:id. It leaves out the query, which may hold a key.
-func routeOf(remote *config.Backend) string {
-	path, _, _ := strings.Cut(remote.URLPattern, "?")
+func (x *exporter) routeOf(remote *config.Backend) string {
+	path, _, _ := strings.Cut(x.env.Mask.Path(remote.URLPattern), "?")
 	return routing.Param.ReplaceAllStringFunc(path, func(param string) string { return ":" + strings.ToLower(strings.Trim(param, "{.}")) })
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 )
 
 var knownMethods = strings.Fields("GET POST PUT PATCH DELETE HEAD OPTIONS CONNECT TRACE")
@@ -94,10 +95,11 @@ func enter(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 	if x == nil {
 		return nil
 	}
-	m := x.serverMeter(e.Endpoint, x.layersOf(e).Global.Static)
+	label := x.endpointLabel(e.Endpoint)
+	m := x.serverMeter(label, x.layersOf(e).Global.Static)
 	return func(c *gin.Context) {
 		if w, ok := request.FindWriter[*response](c.Writer); ok {
-			w.meter, w.route = m, e.Endpoint
+			w.meter, w.route = m, label
 		}
 	}
 }
@@ -107,7 +109,7 @@ func measureProxy(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) p
 	if x == nil || x.Proxy.Disabled || x.layersOf(e).Proxy.Disabled {
 		return next
 	}
-	return x.stage(proxyDuration, next, x.Proxy.Static, x.layersOf(e).Proxy.Static, attributes{{labelMethod, e.Method}, {labelRoute, e.Endpoint}})
+	return x.stage(proxyDuration, next, x.Proxy.Static, x.layersOf(e).Proxy.Static, attributes{{labelMethod, e.Method}, {labelRoute, x.endpointLabel(e.Endpoint)}})
 }
 
 func measureBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
@@ -115,7 +117,7 @@ func measureBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) p
 	if x == nil || x.backendLayer(remote).DisableStage {
 		return next
 	}
-	return x.stage(backendDuration, next, x.backendLayer(remote).Static, backendLabels(remote))
+	return x.stage(backendDuration, next, x.backendLayer(remote).Static, x.backendLabels(remote))
 }
 
 func (x *exporter) stage(f *family, next proxy.Proxy, labels ...attributes) proxy.Proxy {
@@ -135,12 +137,13 @@ func measureCalls(env *module.Env, remote *config.Backend, next http.RoundTrippe
 		return next
 	}
 	l := x.backendLayer(remote)
-	m := x.newMeter(varying{"server_address", "server_port", labelStatus}, l.Static, backendLabels(remote), attributes{{"clientname", routeOf(remote)}})
-	return &transport{m, l.Connection, next}
+	m := x.newMeter(varying{"server_address", "server_port", labelStatus}, l.Static, x.backendLabels(remote), attributes{{"clientname", x.routeOf(remote)}})
+	return &transport{m, env.Mask, l.Connection, next}
 }
 
 type transport struct {
 	*meter
+	mask     redact.Masker
 	detailed bool
 	next     http.RoundTripper
 }
@@ -155,7 +158,8 @@ func (s *stopwatch) seconds() float64 { return time.Duration(s.took.Load()).Seco
 // RoundTrip implements http.RoundTripper.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	host, number, _ := net.SplitHostPort(telemetry.BackendName(req.URL)) // it has joined them
-	values, started := varying{host, number, "0"}, time.Now()
+	port, _ := strconv.Atoi(number)
+	values, started := varying{t.mask.Address(host, port), number, "0"}, time.Now()
 	var conn, lookup, handshake stopwatch
 	conn.start()
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { conn.stop() }}

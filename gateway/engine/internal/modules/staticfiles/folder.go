@@ -9,10 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/luraproject/lura/v2/config"
-
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -24,19 +23,15 @@ type folder struct {
 	listing bool
 	// inside allows only the folder, and files is what the node allows.
 	inside, files *node.Access
-	// withheld are the beginnings of the names that only an endpoint with checks may serve.
-	withheld []string
-}
-
-func absolute(name string) string {
-	abs, _ := filepath.Abs(name) // fails without a working directory, and then so does opening name
-	return cmp.Or(abs, name)
+	// served is what the block offers, and guarded are the parts that only endpoints with further checks may serve.
+	served  part
+	guarded []part
 }
 
 // newFolder records the faults of the block at the pointer at.
 func newFolder(env *module.Env, at string, s shape) *folder {
 	files, onNode := env.Node()
-	f := &folder{root: absolute(s.Path), listing: s.Listing}
+	f := &folder{root: routing.Absolute(s.Path), listing: s.Listing}
 	f.inside = &node.Access{Allow: krakendfile.AllowList{Files: []string{f.root + "/"}}}
 	f.files = cmp.Or(files, f.inside)
 	if s.Path == "" {
@@ -47,19 +42,6 @@ func newFolder(env *module.Env, at string, s shape) *folder {
 	return f
 }
 
-// withhold keeps f from being a side door to the files of e, if that restricts who may call.
-func (f *folder) withhold(env *module.Env, e *config.EndpointConfig) {
-	for _, remote := range e.Backend {
-		if root := Root(remote); root != "" && env.Table.Has(e.ExtraConfig, module.AtEndpoint, module.Restricts) {
-			fixed, _, _ := strings.Cut(remote.URLPattern, "{")
-			fixed, _, _ = strings.Cut(fixed, "?")
-			if strings.HasPrefix(root+fixed, f.root+"/") { // a public folder may lie within a guarded one
-				f.withheld = append(f.withheld, root+fixed)
-			}
-		}
-	}
-}
-
 // isHidden reports whether a segment of name begins with a dot, apart from that of RFC 8615.
 func isHidden(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(s string) bool { return strings.HasPrefix(s, ".") && s != ".well-known" })
@@ -68,7 +50,7 @@ func isHidden(name string) bool {
 // Open implements http.FileSystem.
 func (f *folder) Open(name string) (http.File, error) {
 	full := filepath.Join(f.root, name)
-	if isHidden(name) || f.inside.Check(full) != nil || slices.ContainsFunc(f.withheld, func(w string) bool { return strings.HasPrefix(full+"/", w) }) {
+	if isHidden(name) || f.inside.Check(full) != nil || f.withholds(full) {
 		return nil, fs.ErrNotExist
 	}
 	file, err := f.files.Open(full)

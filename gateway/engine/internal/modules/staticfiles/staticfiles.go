@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -56,21 +55,14 @@ type serverShape struct {
 	Skip   []string `json:"skip"`
 }
 
-// Root returns the absolute folder of a backend, or "" if it has none.
-func Root(remote *config.Backend) string {
-	var s shape
-	if block := remote.ExtraConfig[backendName]; block == nil || module.Decode(block, &s) != nil {
-		return ""
-	}
-	return absolute(s.Path)
-}
-
-// setUp replaces hosts before the first endpoint is built, because the guard of side doors compares all.
 func setUp(env *module.Env) {
 	for _, e := range env.Config.Endpoints {
 		for _, remote := range e.Backend {
-			// Browsers must see the redirect of a folder, or its relative links break.
-			if replaceHost(env, remote); Root(remote) != "" && routing.TakesRest(e) && remote.Encoding == encoding.NOOP {
+			if replaceHost(env, remote); routing.Folder(remote) == "" || remote.Encoding != encoding.NOOP {
+				continue
+			}
+			e.HeadersToPass, remote.HeadersToPass = withConditions(e.HeadersToPass), withConditions(remote.HeadersToPass)
+			if routing.TakesRest(e) { // browsers must see the redirect of a folder, or its relative links break
 				httpbackend.PassRedirects(remote)
 			}
 		}
@@ -89,29 +81,11 @@ func backend(env *module.Env, remote *config.Backend) http.RoundTripper {
 	if !ok {
 		return nil
 	}
-	return transport{http.NewFileTransport(newFolder(env, at, s))}
-}
-
-type transport struct{ files http.RoundTripper }
-
-// RoundTrip adds what a response from the network would have.
-func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if req.Body != nil {
-		req.Body.Close()
+	f := newFolder(env, at, s)
+	if e := env.EndpointOf(remote); e != nil {
+		f.guard(env, partOf(e, remote), e.ExtraConfig)
 	}
-	own := req.Clone(req.Context())
-	if folder, ok := strings.CutSuffix(own.URL.Path, "/"+index); ok { // net/http would redirect
-		own.URL.Path = folder + "/"
-	}
-	resp, err := t.files.RoundTrip(own)
-	if err != nil {
-		return nil, err
-	}
-	resp.Request = req
-	if n, err := strconv.ParseInt(resp.Header.Get("Content-Length"), 10, 64); err == nil {
-		resp.ContentLength = n
-	}
-	return resp, nil
+	return f
 }
 
 // takes reports whether a path is that of a file, and not of an endpoint.
@@ -135,9 +109,9 @@ func server(env *module.Env, r *gin.Engine) {
 		if s.takes(e.Endpoint) {
 			env.Warn(env.Path(e), "no request reaches this endpoint; add its path to skip of server/static-filesystem")
 		}
-		f.withhold(env, e)
 	}
-	files, count := http.StripPrefix(s.Prefix, http.FileServer(f)), func(http.ResponseWriter) {}
+	f.guard(env, part{base: f.root, reach: byService}, nil)
+	files, count := http.StripPrefix(s.Prefix, f), func(http.ResponseWriter) {}
 	if env.Scope != nil {
 		count = env.Scope.NewRoute(http.MethodGet, s.Prefix+"/*", telemetry.StaticAttributes{}).Enter
 	}

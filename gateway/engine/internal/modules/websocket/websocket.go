@@ -118,6 +118,9 @@ func prepareWebSockets(env *module.Env) map[*config.EndpointConfig]wsproxy.Optio
 				remote.Host[i] = httpScheme(scheme) + "://" + strings.TrimSuffix(address, "/")
 			}
 		}
+		if routing.IsWildcard(e.Endpoint) && !routing.ServesSocketIO(e) {
+			env.Advise(path, "this wildcard also passes plain GET requests on, so clients reach every page of the backend below url_pattern; narrow the path if only WebSockets are meant")
+		}
 		addPolling(env, e)
 	}
 	return options
@@ -284,7 +287,7 @@ func comparingChecks(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc 
 		checks := map[string]any{}
 		for n, block := range env.Table.Blocks(extra, module.AnyLevel) {
 			if n.Is(module.Admits) {
-				checks[n.Name] = []any{block, filesOf(env, n, block)}
+				checks[n.Name] = []any{deciding(n, block), filesOf(env, n, block)}
 			}
 		}
 		settings = append(settings, checks)
@@ -299,6 +302,19 @@ func comparingChecks(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc 
 			c.Abort()
 		}
 	}
+}
+
+// deciding returns a block without the keys, such as a timeout, on which no check of a client depends.
+func deciding(n *module.Namespace, block any) any {
+	keys, ok := block.(map[string]any)
+	if !ok || n.Auth == nil {
+		return block
+	}
+	keys = maps.Clone(keys)
+	maps.DeleteFunc(keys, func(key string, _ any) bool {
+		return slices.Contains(n.Auth.Neutral, key) && !strings.HasPrefix(key, "propagate_") // later checks read those headers
+	})
+	return keys
 }
 
 // filesOf returns the content of the files that a block names.

@@ -1,0 +1,150 @@
+package doors
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
+)
+
+// A Closure is a kind of request that an endpoint refuses as a side door.
+type Closure struct {
+	Endpoint *config.EndpointConfig
+	// Door is the route or the call of the endpoint that has the checks.
+	Door *Door
+}
+
+// String describes the refused requests.
+func (c Closure) String() string {
+	if c.Door.Backend == nil {
+		return "other spellings of " + Name(c.Door.Endpoint) + ", as in another case or with .json"
+	}
+	return fmt.Sprintf("requests that would call %s %s, which %s protects", c.Door.Method, c.Door.Path, Name(c.Door.Endpoint))
+}
+
+// Closures returns the side doors of e that a client can meet without disguising a separator or a method.
+func (s Side) Closures(e *config.EndpointConfig) (all []Closure) {
+	from, catchAll := Route(e), routing.IsCatchAll(e)
+	for _, d := range s.Routes {
+		if catchAll || d.Method == from.Method && d.Pattern.Meets(from.Pattern) {
+			all = append(all, Closure{e, d})
+		}
+	}
+	for _, call := range s.Calls {
+		asAsked := !call.Own.renamed || catchAll && call.Own.Path == "/*"
+		for _, d := range call.Others {
+			// If neither call is renamed, the router gives the plain spelling to the other endpoint.
+			if (d.renamed || !asAsked) && (catchAll || d.Method == call.Own.Method) && d.Pattern.Meets(call.Own.Pattern) {
+				all = append(all, Closure{e, d})
+			}
+		}
+	}
+	return all
+}
+
+func identity(e *config.EndpointConfig) string { return route.Identity(Name(e)) }
+
+func (p *Plan) byIdentity() map[string]*config.EndpointConfig {
+	all := map[string]*config.EndpointConfig{}
+	for _, d := range p.routes {
+		all[identity(d.Endpoint)] = d.Endpoint
+	}
+	return all
+}
+
+// NewClosures returns what the endpoints of p refuse, and served under before.
+func (p *Plan) NewClosures(before *Plan) (found []Closure) {
+	old := before.byIdentity()
+	for _, d := range p.routes {
+		was := old[identity(d.Endpoint)]
+		closures := p.Beside(d.Endpoint).Closures(d.Endpoint)
+		if was == nil || closures == nil {
+			continue
+		}
+		earlier := before.Beside(was).Closures(was)
+		found = append(found, slices.DeleteFunc(closures, func(c Closure) bool {
+			return slices.ContainsFunc(earlier, func(e Closure) bool {
+				return e.Door.Pattern.Equal(c.Door.Pattern) && e.Door.Method == c.Door.Method && (e.Door.Backend == nil) == (c.Door.Backend == nil)
+			})
+		})...)
+	}
+	return found
+}
+
+// A Takeover is a new endpoint that gets requests of an old one.
+type Takeover struct{ New, Old *config.EndpointConfig }
+
+// Takeovers returns those since before. The catch-all loses only what no other endpoint had.
+func (p *Plan) Takeovers(before *Plan) (found []Takeover) {
+	old, kept := before.byIdentity(), p.byIdentity()
+	for _, d := range p.routes {
+		if old[identity(d.Endpoint)] != nil || routing.IsCatchAll(d.Endpoint) {
+			continue
+		}
+		n := len(found)
+		for _, was := range before.routes {
+			if _, narrower := d.Pattern.Compare(was.Pattern); narrower && d.Method == was.Method && d.Pattern.Meets(was.Pattern) && kept[identity(was.Endpoint)] != nil {
+				found = append(found, Takeover{d.Endpoint, was.Endpoint})
+			}
+		}
+		if was := old[routing.CatchAllPath]; len(found) == n && was != nil && kept[routing.CatchAllPath] != nil {
+			found = append(found, Takeover{d.Endpoint, was})
+		}
+	}
+	return found
+}
+
+// An Exposure is an endpoint that makes the call of an old one, which may be itself, without its protection.
+type Exposure struct {
+	New, Old *config.EndpointConfig
+	// Lacks names blocks and filters.
+	Lacks []string
+}
+
+// Exposures returns those since before, at most one for each call.
+func (p *Plan) Exposures(before *Plan) (found []Exposure) {
+	old := before.byIdentity()
+	var all []*Door
+	for _, d := range before.routes {
+		all = append(all, before.calls[d.Endpoint]...)
+	}
+	for _, d := range p.routes {
+		own := before.calls[old[identity(d.Endpoint)]]
+		for _, call := range p.calls[d.Endpoint] {
+			earlier := all
+			if i := slices.IndexFunc(own, func(was *Door) bool { return was.sameCall(call) && was.Backend.Group == call.Backend.Group }); i >= 0 {
+				earlier = own[i : i+1]
+			}
+			for _, was := range earlier {
+				if lacks := p.lacks(call, was); lacks != nil {
+					found = append(found, Exposure{d.Endpoint, was.Endpoint, lacks})
+					break
+				}
+			}
+		}
+	}
+	return found
+}
+
+// lacks names the protections of the call was that a client avoids by a call of p.
+func (p *Plan) lacks(call, was *Door) []string {
+	_, narrower := was.Pattern.Compare(call.Pattern)
+	includes := narrower && was.Pattern.Meets(call.Pattern) && was.sharesHost(call) && (was.Method == call.Method || routing.IsCatchAll(call.Endpoint))
+	if !includes && !was.sameCall(call) || routing.IsShadow(was.Backend) || routing.IsShadow(call.Backend) {
+		return nil
+	}
+	if includes && slices.ContainsFunc(p.guardedCalls, func(d *Door) bool { return d.sameCall(was) && d.avoidedBy(call.Endpoint.ExtraConfig) }) {
+		return nil // it is refused as a side door
+	}
+	checks := slices.Concat(Unmet(was.Endpoint, call.Endpoint.ExtraConfig), unmet(was.Backend.ExtraConfig, call.Backend.ExtraConfig, restrictsCalls))
+	if identity(was.Endpoint) == identity(call.Endpoint) { // a diff shows how its blocks have changed
+		checks = slices.DeleteFunc(checks, func(name string) bool {
+			return blocks.Find(name).In(call.Endpoint.ExtraConfig) != nil || blocks.Find(name).In(call.Backend.ExtraConfig) != nil
+		})
+	}
+	return slices.Concat(checks, was.lostFilters(call))
+}
