@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
@@ -106,14 +108,23 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 		d.Note = strings.TrimPrefix(d.Note+"; the traffic could not be read", "; ")
 		return d, nil
 	}
+	byIdentity := map[string]api.Traffic{} // under its busiest name
+	for name, t := range traffic {
+		if id := route.Identity(name); t.Requests >= byIdentity[id].Requests {
+			byIdentity[id] = t
+		}
+	}
 	for i := range d.Endpoints {
 		e := &d.Endpoints[i]
-		t := traffic[e.Endpoint]
+		t := byIdentity[route.Identity(e.Endpoint)]
 		e.Traffic = &t
 		d.RemovesTraffic = d.RemovesTraffic || e.Change == configdiff.Removed && t.Requests > 0
 	}
 	return d, nil
 }
+
+// onlyNames matches the settings of the service that let nobody in or out.
+var onlyNames = regexp.MustCompile(`^/name$|/keys/\d+/@(name|description)$`)
 
 // changes returns what a rollout changes, and the names of the API keys that it removes. That is
 // unknown if the nodes come from their own files, or if a revision is not JSON.
@@ -139,7 +150,8 @@ func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnac
 			out.Changed = append(out.Changed, e.Endpoint)
 		}
 	}
-	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return f.Path != "/name" })
+	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return !onlyNames.MatchString(f.Path) })
+	out.Renamed, out.RenamedKeys = configdiff.Renamed(before, after)
 	for _, i := range configdiff.Impacts(before, after) {
 		if i.Kind == api.ImpactKeyRemoved || i.Kind == api.ImpactKeyReplaced {
 			removedKeys = append(removedKeys, i.Subject)

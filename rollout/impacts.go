@@ -45,9 +45,15 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 
 // impacts returns whom a change touches.
 func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after []byte) api.ImpactList {
-	all := configdiff.Impacts(before, after)
+	all := append(configdiff.Effects(before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
+	slices.SortStableFunc(all, func(a, b api.Impact) int { return cmp.Compare(b.Requests, a.Requests) })
+	return api.ImpactList{Impacts: all[:min(len(all), maxImpacts)], MoreImpacts: max(len(all)-maxImpacts, 0)}
+}
+
+// withUse adds their consumers and texts to impacts, and leaves out the endpoints that had none.
+func (df *differ) withUse(ctx context.Context, g binnacle.Group, all []api.Impact) []api.Impact {
 	if len(all) == 0 {
-		return api.ImpactList{}
+		return nil
 	}
 	byEndpoint, byConsumer, err := df.recentUse(ctx, g)
 	if err != nil {
@@ -71,8 +77,7 @@ func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after [
 		i.Text = describeImpact(i, g, use[""] > 0)
 		kept = append(kept, i)
 	}
-	slices.SortStableFunc(kept, func(a, b api.Impact) int { return cmp.Compare(b.Requests, a.Requests) })
-	return api.ImpactList{Impacts: kept[:min(len(kept), maxImpacts)], MoreImpacts: max(len(kept)-maxImpacts, 0)}
+	return kept
 }
 
 // recentUse counts the requests of each consumer, for each endpoint and for all.

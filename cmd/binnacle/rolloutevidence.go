@@ -18,6 +18,9 @@ func printEvidence(w io.Writer, ro api.Rollout) {
 	}
 	if r := ro.Report; r != nil {
 		printf(w, "before (%s) and after (%s):\n", exact(r.BeforeTo.Sub(r.BeforeFrom)), exact(r.AfterTo.Sub(r.AfterFrom)))
+		if r.Note != "" {
+			printf(w, "  %s\n", r.Note)
+		}
 		reportLine(w, "all", r.All)
 		for _, l := range r.Endpoints {
 			reportLine(w, l.Endpoint, l)
@@ -30,6 +33,12 @@ func reportLine(w io.Writer, name string, l api.ReportLine) {
 		out := fmt.Sprintf("%.0f requests", s.Requests)
 		if s.ErrorRatio != nil {
 			out += ", " + share(*s.ErrorRatio) + " errors"
+		}
+		if s.Incomplete > 0 {
+			out += fmt.Sprintf(" (%.0f incomplete)", s.Incomplete)
+		}
+		if s.ClientErrors > 0 {
+			out += ", " + share(s.ClientErrors/max(s.Requests, 1)) + " client errors"
 		}
 		if s.P50 != nil && s.P99 != nil {
 			out += fmt.Sprintf(", p50 %s, p99 %s", duration(*s.P50), duration(*s.P99))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -32,7 +33,7 @@ const (
 	Changed = "changed"
 )
 
-// JSON compares two configurations: endpoints by method and path,
+// JSON compares two configurations: endpoints by their route.Identity,
 // everything else by field. Both lists are never nil.
 func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 	oldTop, oldEnds, err := splitConfig(before)
@@ -42,6 +43,10 @@ func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 	newTop, newEnds, err := splitConfig(after)
 	if err != nil {
 		return nil, nil, err
+	}
+	for was, is := range renamed(oldEnds, newEnds) {
+		oldEnds[is] = oldEnds[was]
+		delete(oldEnds, was)
 	}
 	ends := []api.EndpointDiff{}
 	for _, name := range slices.Sorted(maps.Keys(oldEnds)) {
@@ -71,6 +76,29 @@ func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 		service = []api.FieldDiff{}
 	}
 	return ends, service, nil
+}
+
+// renamed maps the old names of endpoints to their new ones, where clients see no difference.
+func renamed(before, after map[string]any) map[string]string {
+	added, names := map[string]string{}, map[string]string{}
+	for name := range after {
+		if before[name] == nil {
+			added[route.Identity(name)] = name
+		}
+	}
+	for name := range before {
+		if is, ok := added[route.Identity(name)]; ok && after[name] == nil {
+			names[name] = is
+		}
+	}
+	return names
+}
+
+// Renamed maps the old names of the endpoints and of the API keys that have only got another name to the new ones.
+func Renamed(before, after []byte) (endpoints, keys map[string]string) {
+	_, oldEnds, _ := splitConfig(before) // what is not JSON has none
+	_, newEnds, _ := splitConfig(after)
+	return renamed(oldEnds, newEnds), credentials.KeysIn(before).RenamedIn(credentials.KeysIn(after))
 }
 
 // splitConfig returns the endpoints of a configuration by "GET /users/{id}", and

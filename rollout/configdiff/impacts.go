@@ -68,6 +68,9 @@ func tightens(b blocks.Block, was, is any) bool {
 // keyImpacts returns one impact for each name that loses a key or a role.
 func keyImpacts(before, after credentials.FileKeys) (found []api.Impact) {
 	was, is := before.ByName(), after.ByName()
+	for name, now := range before.RenamedIn(after) {
+		is[name] = slices.Concat(is[name], is[now])
+	}
 	for _, name := range slices.Sorted(maps.Keys(was)) {
 		lacksRole := func(role string) bool {
 			return !slices.ContainsFunc(is[name], func(k *api.KeyDetails) bool { return slices.Contains(k.Roles, role) })
@@ -89,8 +92,6 @@ func keyImpacts(before, after credentials.FileKeys) (found []api.Impact) {
 		i, _ := slices.BinarySearchFunc(found, k.Name, func(a api.Impact, name string) int { return strings.Compare(a.Subject, name) })
 		unresolved := slices.ContainsFunc(after.Unresolved, func(u *api.KeyDetails) bool { return u.Name == k.Name })
 		switch kept := after.ByDigest[digest] != nil; {
-		case kept && len(was[k.Name]) == 1 && found[i].Kind == api.ImpactKeyRemoved: // it has a new name
-			found[i].Kind = ""
 		case rehashed && strings.HasPrefix(k.Name, "key-") && found[i].Kind == api.ImpactKeyRemoved: // it is named after its hash
 			found[i].Kind = ""
 		case !kept && !unresolved && before.Scheme == after.Scheme && found[i].Kind != api.ImpactKeyRemoved:

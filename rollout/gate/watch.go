@@ -30,6 +30,8 @@ type Changes struct {
 	Added, Changed []string
 	// Confined is set if nothing else changes that could affect requests.
 	Confined bool
+	// Renamed maps the old names of endpoints to their new ones, and RenamedKeys those of API keys.
+	Renamed, RenamedKeys map[string]string
 }
 
 func (c Changes) adds(endpoint string) bool {

@@ -11,7 +11,7 @@ import (
 
 // FindCollapse compares the canary of q with its baseline, once. See gate.FindCollapse.
 func FindCollapse(ctx context.Context, t Telemetry, q Experiment) (gate.Collapse, error) {
-	r := NewReader(t)
+	r := &Reader{t: t, renamed: q.Changes.Renamed}
 	var b Baseline
 	var err error
 	if b.All, b.Endpoints, err = r.readCohort(ctx, q, q.Baseline, q.BaselineFrom, q.BaselineTo, nil); err != nil {

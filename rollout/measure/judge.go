@@ -15,6 +15,7 @@ import (
 // Judge measures the experiment and returns the verdict of the gate g, which it updates.
 // It reads the baseline if base is nil, and returns it for the next call.
 func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *Baseline) (api.Verdict, *Baseline, error) {
+	r.renamed = q.Changes.Renamed
 	if err := r.readConsumerBaseline(ctx, q); err != nil {
 		return api.Verdict{}, nil, err
 	}

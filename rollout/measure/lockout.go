@@ -117,6 +117,7 @@ func (b *consumerBaseline) unrecognized(q Experiment, canary, control map[caller
 		switch {
 		case slices.Contains(q.RemovedKeys, c.consumer):
 			usual[c.endpoint] += expected
+		case canary[caller{newName(q.Changes.RenamedKeys, c.consumer), c.endpoint}].Requests() > 0:
 		case canary[c].Requests() == 0 && !stopped && q.Changes.Affects(c.endpoint):
 			out[c] = expected
 			missing[c.endpoint] += expected
@@ -185,7 +186,7 @@ func (q Experiment) usage(ctx context.Context, s Cohort, from, to time.Time) (ma
 	u, err := q.Consumers.Usage(ctx, tally.UsageQuery{Scope: s.scope(), By: tally.ByConsumer | tally.ByEndpoint, Since: from, Until: to})
 	out := make(map[caller]byconsumer.Counts, len(u.Rows))
 	for _, row := range u.Rows {
-		out[caller{row.Consumer, row.Method + " " + row.Route}] = row.Counts
+		out[caller{row.Consumer, newName(q.Changes.Renamed, row.Method+" "+row.Route)}] = row.Counts
 	}
 	return out, err
 }
@@ -199,11 +200,12 @@ func (r *Reader) rejections(ctx context.Context, q Experiment, from, to time.Tim
 		if !isUnrecognized(c.Reason) || q.Intent.hasReason(c.Reason) {
 			continue
 		}
-		sum := out[c.Method+" "+c.Route]
+		name := newName(r.renamed, c.Method+" "+c.Route)
+		sum := out[name]
 		if sum.n += c.N; c.N > sum.most {
 			sum.reason, sum.most = c.Reason, c.N
 		}
-		out[c.Method+" "+c.Route] = sum
+		out[name] = sum
 	}
 	return out, err
 }

@@ -39,6 +39,8 @@ type Sources interface {
 type Reader struct {
 	t         Telemetry
 	consumers *consumerBaseline
+	// renamed is that of gate.Changes. Both cohorts of an endpoint are read under its new name.
+	renamed map[string]string
 	// baseline and its thresholds outlast a first verdict that runs out of time.
 	baseline *Baseline
 	slow     map[string][2]float64
@@ -68,7 +70,7 @@ func (r *Reader) tallyEndpoints(ctx context.Context, scope tally.Scope, from, at
 	rows, err := r.read(ctx, tally.Query{Scope: scope, By: tally.ByEndpoint, Since: from, Until: at, Reasons: true, Latency: len(slow) > 0})
 	out := make(map[string]gate.Tally, len(rows))
 	for k, row := range rows {
-		if name := k.Method + " " + k.Route; k.Route != "" {
+		if name := newName(r.renamed, k.Method+" "+k.Route); k.Route != "" && row.Requests() >= out[name].Requests {
 			t := tallyOf(row, slow[name], in)
 			if len(t.Status) == 0 {
 				t.Status = nil
@@ -78,6 +80,8 @@ func (r *Reader) tallyEndpoints(ctx context.Context, scope tally.Scope, from, at
 	}
 	return out, err
 }
+
+func newName(renamed map[string]string, name string) string { return cmp.Or(renamed[name], name) }
 
 // calls reads a cohort's calls to each backend.
 func (r *Reader) calls(ctx context.Context, s Cohort, from, at time.Time) (map[binnacle.BackendID]gate.Counts, error) {

@@ -28,6 +28,9 @@ type FileKeys struct {
 	ByDigest map[string]*api.KeyDetails
 	// Unresolved are the keys whose values are references, such as ${env:KEY}.
 	Unresolved []*api.KeyDetails
+
+	// names has the name of each key by its hash, or by its reference.
+	names map[string]string
 }
 
 // Fault is a mistake in the block. Its text never quotes the file.
@@ -36,7 +39,7 @@ type Fault struct{ Path, Text string }
 // ReadKeys reads the keys in the service's block, as encoding/json has decoded it. It skips
 // those that have a fault.
 func ReadKeys(block map[string]any, isReference func(key string) bool) (keys FileKeys, faults []Fault) {
-	keys.ByDigest = map[string]*api.KeyDetails{}
+	keys.ByDigest, keys.names = map[string]*api.KeyDetails{}, map[string]string{}
 	algorithm, _ := block["hash"].(string)
 	salt, _ := block["salt"].(string)
 	newHash := algorithms[algorithm]
@@ -66,13 +69,15 @@ func ReadKeys(block map[string]any, isReference func(key string) bool) (keys Fil
 		case !ok:
 			faults = append(faults, Fault{path + "/roles", "want a list of strings"})
 		case isReference(key):
-			keys.Unresolved = append(keys.Unresolved, &api.KeyDetails{Name: cmp.Or(nameOf(object, key), key), Roles: roles})
+			keys.names[key] = cmp.Or(nameOf(object, key), key)
+			keys.Unresolved = append(keys.Unresolved, &api.KeyDetails{Name: keys.names[key], Roles: roles})
 		case newHash != nil && (err != nil || len(raw) != newHash().Size()):
 			faults = append(faults, Fault{path + "/key", fmt.Sprintf("hash is %s, so want %d hexadecimal digits", algorithm, 2*newHash().Size())})
 		case keys.ByDigest[digest] != nil:
 			faults = append(faults, Fault{path + "/key", "an earlier entry has the same key; list all its roles there"})
 		default:
-			keys.ByDigest[digest] = &api.KeyDetails{Name: cmp.Or(nameOf(object, key), DefaultName(digest)), Roles: roles}
+			keys.names[digest] = cmp.Or(nameOf(object, key), DefaultName(digest))
+			keys.ByDigest[digest] = &api.KeyDetails{Name: keys.names[digest], Roles: roles}
 		}
 	}
 	return keys, faults
@@ -89,9 +94,20 @@ func KeysIn(config []byte) FileKeys {
 	}
 	keys, _ := ReadKeys(block, krakendfile.HasReference) // a revision has passed its check
 	if krakendfile.HasReference(string(keys.Scheme)) {   // in the salt
-		return FileKeys{Unresolved: slices.AppendSeq(keys.Unresolved, maps.Values(keys.ByDigest))}
+		return FileKeys{Unresolved: slices.AppendSeq(keys.Unresolved, maps.Values(keys.ByDigest)), names: keys.names}
 	}
 	return keys
+}
+
+// RenamedIn maps the names of the keys that have another name in after to that name.
+func (f FileKeys) RenamedIn(after FileKeys) map[string]string {
+	renamed := map[string]string{}
+	for key, was := range f.names {
+		if is := after.names[key]; is != "" && is != was {
+			renamed[was] = is
+		}
+	}
+	return renamed
 }
 
 // ByName returns the keys of each name.
