@@ -20,10 +20,10 @@ import (
 )
 
 // Commits are the releases, oldest first.
-var Commits = []string{"b3688dc", "a075f30", "f2fec5c2"}
+var Commits = []string{"b3688dc", "a075f30", "f2fec5c2", "52f62ce4"}
 
 // Newest is a time shortly after the last data were recorded.
-var Newest = time.Date(2026, 12, 27, 9, 0, 0, 0, time.UTC)
+var Newest = time.Date(2026, 12, 31, 6, 0, 0, 0, time.UTC)
 
 //go:embed testdata
 var files embed.FS
