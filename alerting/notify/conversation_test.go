@@ -202,3 +202,36 @@ func TestQueueOfTheLastReleaseOpens(t *testing.T) {
 		t.Errorf("got %+v, %v; want a conversation with nothing to send", e, err)
 	}
 }
+
+func TestPagerDutyAcrossKeys(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		setKey := func(key string) {
+			if err := os.WriteFile(g.managers[0].opts.PagerDutyKeyFiles[0], []byte(key), 0o600); err != nil {
+				g.t.Fatal(err)
+			}
+		}
+		urgent, unknown := incidentAlert(alerting.IncidentRule, "Error"), strings.Repeat("0", routingKeyLength)
+		setKey(unknown)
+		g.fire(urgent)
+		g.want(10 * time.Minute)
+		setKey(pagerduty.Key)
+		g.want(time.Minute, "trigger critical")
+		setKey(unknown)
+		g.fire(urgent, api.Alert{Labels: map[string]string{"alertname": "Other"}})
+		g.want(time.Minute)
+		g.fire(api.Alert{Labels: map[string]string{"alertname": "Other"}})
+		g.want(time.Minute, "resolve critical") // with its own key, and past the invalid event
+		if n := g.pager.Answered(http.StatusBadRequest); n != 2 {
+			g.t.Errorf("got %d invalid events; want each of two once", n)
+		}
+	})
+}
+
+func TestExplanationQuotesNoSecret(t *testing.T) {
+	req := httptest.NewRequest(http.MethodPost, "https://chat.test/hooks/hidden?sig=signed", nil)
+	for body, want := range map[string]string{"channel_is_archived\n": "channel_is_archived", "no hook hidden": "", "bad: signed": "", "unknown routed": "", "<html>": ""} {
+		if got := explanation(body, req, "routed"); got != want {
+			t.Errorf("%q: got %q; want %q", body, got, want)
+		}
+	}
+}

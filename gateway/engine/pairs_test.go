@@ -1,44 +1,30 @@
 package engine
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// A login is one way to authenticate. It tells the backend in X-Who who is calling.
-type login struct {
-	name, block string
-	// present adds the credential of a caller to a request. That of mallory is not valid.
-	present func(r *http.Request, caller string)
-}
-
-func logins(t *testing.T) []login {
-	validator := `"auth/validator": {"alg": "HS256", "disable_jwk_security": true, "cache": true, "jwk_url": "` + newCorpusBackend(t).URL + `/jwks"`
-	const claims = `, "propagate_claims": [["sub", "x-who"]]`
-	token := func(caller string) string {
-		secret := string(corpusKey)
-		if caller == "mallory" {
-			secret = strings.ToUpper(secret)
-		}
-		return tokenWith(t, "corpus", secret, map[string]any{"sub": caller})
-	}
-	return []login{
-		{"JWT", validator + claims + `}`, func(r *http.Request, caller string) { r.Header.Set("Authorization", "Bearer "+token(caller)) }},
-		{"JWT in a header", validator + claims + `, "auth_header_name": "X-Token"}`, func(r *http.Request, caller string) { r.Header.Set("X-Token", token(caller)) }},
-		{"JWT in a cookie", validator + claims + `}`, func(r *http.Request, caller string) { r.Header.Set("Cookie", "access_token="+token(caller)) }},
-		{"API key", `"auth/api-keys": {"roles": ["alice", "bob"]}`, func(r *http.Request, caller string) { r.Header.Set("Authorization", "Bearer key-of-"+caller) }},
-		{"API key in the query", `"auth/api-keys": {"roles": ["alice", "bob"], "strategy": "query_string"}`, func(r *http.Request, caller string) { r.URL.RawQuery = "key=key-of-" + caller }},
-	}
-}
-
 // A routeKind is an endpoint that takes GET /account/7.
-type routeKind struct{ name, endpoint, pattern, keys, block string }
+type routeKind struct {
+	name, endpoint, pattern, keys, block string
+}
 
 var routeKinds = []routeKind{
 	{"decoded", "/account/7", "/account/7", `"output_encoding": "json"`, ""},
@@ -50,24 +36,27 @@ var routeKinds = []routeKind{
 
 // A feature is what stands beside a login and a route.
 type feature struct {
-	name                string
-	cache, limit, hosts bool
-	beside              string // another endpoint, which is open
+	name         string
+	cache, hosts bool
+	limit        specimen
+	beside       string // another endpoint, which is open
 }
 
 var features = []feature{
 	{name: "alone"},
 	{name: "cache", cache: true},
-	{name: "limit", limit: true},
 	{name: "failover", hosts: true},
 	{name: "catch-all", beside: `{"endpoint": "/__catchall", "backend": [{"url_pattern": "/", "extra_config": {"qos/http-cache": {"shared": true}}}]}`},
 	{name: "wildcard", beside: `{"endpoint": "/open/*", "output_encoding": "no-op", "backend": [{"url_pattern": "/", "extra_config": {"qos/http-cache": {"shared": true}}}]}`},
-	{name: "all", cache: true, limit: true, hosts: true},
+	{name: "all", cache: true, hosts: true, limit: specimen{Limits: "each", Endpoint: jsonObject{"qos/ratelimit/router": jsonObject{
+		"client_max_rate": pairQuota, "client_capacity": pairQuota, "every": "24h", "strategy": "header", "key": "X-Who",
+	}}}},
 }
 
 // accounts responds with the account of whoever X-Who names, and lets caches keep it.
 func accounts(w http.ResponseWriter, r *http.Request) {
-	account := fmt.Appendf(nil, `{"of":%q}`, r.Header.Get("X-Who"))
+	user, _, _ := r.BasicAuth()
+	account := fmt.Appendf(nil, `{"of":%q}`, cmp.Or(user, r.Header.Get("X-Who")))
 	if !websocket.IsWebSocketUpgrade(r) {
 		w.Header().Set("Cache-Control", "public, max-age=600")
 		w.Write(account)
@@ -85,18 +74,26 @@ func TestFeaturesInPairs(t *testing.T) {
 	t.Cleanup(first.Close)
 	t.Cleanup(second.Close)
 	dead := refusingHost(t)
-	for _, l := range logins(t) {
+	lab, features := newLab(t), slices.Clone(features)
+	if _, err := exec.LookPath("redis-server"); err == nil {
+		lab["$REDIS"] = testkit.StartRedis(t).Addr
+	}
+	for _, s := range specimens(t, func(s specimen) bool { return s.Limits != "" }) {
+		features = append(features, feature{name: s.Name, limit: s})
+	}
+	for _, l := range specimens(t, specimen.isLogin) {
+		t.Run(l.Name+"/files", func(t *testing.T) { playFiles(t, lab, l) })
 		for _, kind := range routeKinds {
 			for _, f := range features {
 				if f.beside != "" && kind.name == "catch-all" {
 					continue
 				}
-				t.Run(l.name+"/"+kind.name+"/"+f.name, func(t *testing.T) {
+				t.Run(l.Name+"/"+kind.name+"/"+f.name, func(t *testing.T) {
 					hosts := []string{first.URL}
 					if f.hosts {
 						hosts = []string{dead, first.URL, second.URL}
 					}
-					_, base := serve(t, newEngine(t, pairConfig(l, kind, f, hosts)), ServerSettings{})
+					_, base := serve(t, newEngine(t, pairConfig(t, lab, l, kind, f, hosts)), ServerSettings{})
 					playCallers(t, base, l, kind, f)
 				})
 			}
@@ -107,25 +104,51 @@ func TestFeaturesInPairs(t *testing.T) {
 // pairQuota is how many requests a limit allows each caller.
 const pairQuota = 3
 
-func pairConfig(l login, kind routeKind, f feature, hosts []string) []byte {
-	blocks, backend := l.block+kind.block, ""
-	if f.limit {
-		blocks += fmt.Sprintf(`, "qos/ratelimit/router": {"client_max_rate": %d, "client_capacity": %[1]d, "every": "24h", "strategy": "header", "key": "X-Who"}`, pairQuota)
+func pairConfig(t *testing.T, lab lab, l specimen, kind routeKind, f feature, hosts []string) []byte {
+	var own specimen
+	if err := json.Unmarshal([]byte("{"+strings.TrimPrefix(kind.block, ",")+"}"), &own.Endpoint); err != nil {
+		t.Fatal(err)
 	}
 	if (f.cache || f.beside != "") && kind.name != "WebSocket" { // which can have no cache
-		backend = `"qos/http-cache": {"shared": true}`
+		own.Backend = jsonObject{"qos/http-cache": jsonObject{"shared": true}}
 	}
-	endpoints := fmt.Sprintf(`{"endpoint": %q, %s, "input_headers": ["X-Who"], "extra_config": {%s}, "backend": [{"url_pattern": %q, "extra_config": {%s}}]}`,
-		kind.endpoint, kind.keys, blocks, kind.pattern, backend)
-	if f.beside != "" {
-		endpoints += ", " + f.beside
+	endpoint := fmt.Sprintf(`{"endpoint": %q, %s, "input_headers": ["X-Who"], "extra_config": $ENDPOINT, "backend": [{"url_pattern": %q, "extra_config": $BACKEND}]}`,
+		kind.endpoint, kind.keys, kind.pattern)
+	raw := lab.config(t, strings.TrimSuffix(endpoint+","+f.beside, ","), l, own, f.limit)
+	if strings.Contains(l.Header, "$BASIC") {
+		raw = bytes.ReplaceAll(raw, []byte("X-Who"), []byte("Authorization"))
 	}
-	return fmt.Appendf(nil, `{"version": 3, "timeout": "1m", "host": ["%s"], "endpoints": [%s], "extra_config": {"router": {"disable_access_log": true},
-		"auth/api-keys": {"propagate_role": "X-Who", "keys": [{"key": "key-of-alice", "roles": ["alice"]}, {"key": "key-of-bob", "roles": ["bob"]}]}}}`,
-		strings.Join(hosts, `", "`), endpoints)
+	return bytes.Replace(raw, []byte(lab["$PROVIDER"]), []byte(strings.Join(hosts, `", "`)), 1)
 }
 
-func playCallers(t *testing.T, base string, l login, kind routeKind, f feature) {
+// playFiles guards a part of a folder that is also served to everybody, by its name or by a link.
+func playFiles(t *testing.T, lab lab, l specimen) {
+	dir := t.TempDir()
+	site := fstest.MapFS{
+		"www/private/a.txt": {}, "www/private-info.txt": {}, "www/sub/index.html": {},
+		"current": {Mode: fs.ModeSymlink, Data: []byte("www")}, "www/alias": {Mode: fs.ModeSymlink, Data: []byte("private")},
+	}
+	if err := os.CopyFS(dir, site); err != nil {
+		t.Fatal(err)
+	}
+	guarded := strings.ReplaceAll(passing("/staff/*", "/private")+","+passing("/page", "/sub/index.html"), "$BACKEND", `{"backend/static-filesystem": {"path": "`+dir+`/www"}}`)
+	for _, s := range specimens(t, func(s specimen) bool { return s.Files }) {
+		for _, lab["$FOLDER"] = range []string{dir + "/www", dir + "/current"} {
+			e := newEngine(t, lab.config(t, guarded+","+strings.Replace(passing("/open/*", "/"), "$ENDPOINT", "{}", 1), l, s))
+			for request, served := range map[string]bool{
+				"alice /staff/a.txt": true, "alice /page": true, " /open/private-info.txt": true, "mallory /staff/a.txt": false,
+				" /open/private/a.txt": false, " /open/%70rivate/a.txt": false, " /open/alias/a.txt": false, " /open/sub/": false, " /open/sub/index.html": false,
+			} {
+				caller, path, _ := strings.Cut(request, " ")
+				if got := l.get(t, e, caller, path).Code; (got == http.StatusOK) != served {
+					t.Errorf("%s in %s: %q got %d", s.Name, lab["$FOLDER"], request, got)
+				}
+			}
+		}
+	}
+}
+
+func playCallers(t *testing.T, base string, l specimen, kind routeKind, f feature) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	// ask returns the account that a caller gets who claims to be alice, or else the status.
 	ask := func(caller, method, path string) string {
@@ -135,7 +158,7 @@ func playCallers(t *testing.T, base string, l login, kind routeKind, f feature) 
 			t.Fatal(err)
 		}
 		if r.Header.Set("X-Who", "alice"); caller != "" {
-			l.present(r, caller)
+			l.present(t, r, caller)
 		}
 		if kind.name == "WebSocket" && method == http.MethodGet && path == "/account/7" {
 			c, resp := connect(t, r.URL.String(), r.Header)
@@ -167,11 +190,14 @@ func playCallers(t *testing.T, base string, l login, kind routeKind, f feature) 
 		want("", "401")
 		want("mallory", "401")
 	}
-	if f.limit {
+	if f.limit.Limits == "each" {
 		want("alice", "429")
 	}
 	for range pairQuota {
 		want("bob", `{"of":"bob"}`)
+	}
+	if f.limit.Limits == "all" {
+		want("bob", "500")
 	}
 	requests := []string{"get /account/7", "HEAD /account/7", "GET /Account/7", "GET /account;a/7", "GET //account/7/"}
 	if f.name == "wildcard" {

@@ -86,7 +86,7 @@ func lostOrigins(before, after []byte) map[string][]string {
 // originsOf returns the origins that the first of the owners with a policy allows, or nil.
 func originsOf(owners ...any) (origins []string) {
 	for _, owner := range owners {
-		if policy, ok := blockIn(blocks.Find("security/cors"), owner).(map[string]any); ok {
+		if policy, ok := blockIn(blocks.Such(func(b blocks.Block) bool { return b.ForBrowsers }), owner).(map[string]any); ok {
 			list, _ := policy["allow_origins"].([]any)
 			if len(list) == 0 {
 				return []string{"*"}

@@ -27,6 +27,7 @@ func TestUnrecognizedConsumers(t *testing.T) {
 		"a bot goes on as before":   {usual: 1000, rejected: 130},
 		"its key was removed":       {q: Experiment{RemovedKeys: []string{"acme"}}, rejected: 20},
 		"another key was removed":   {q: Experiment{RemovedKeys: []string{"globex"}}, canary: sent{}, rejected: 110},
+		"its key has a new name":    {q: Experiment{Changes: gate.Changes{RenamedKeys: map[string]string{"acme": "globex"}}}, rejected: 20},
 		"another key was revoked":   {canary: sent{globex: counts(100, reason.APIKeyInvalid)}, rejected: 100},
 		"the endpoint is unchanged": {q: Experiment{Changes: gate.Changes{Confined: true}}, rejected: 20},
 	} {

@@ -111,7 +111,7 @@ func KeepRedirect(*http.Request, []*http.Request) error { return http.ErrUseLast
 
 // Folder returns the absolute folder that a backend serves, or "" if it has none.
 func Folder(remote *config.Backend) string {
-	block, _ := remote.ExtraConfig["backend/static-filesystem"].(map[string]any)
+	block, _ := blocks.Such(func(b blocks.Block) bool { return b.ServesFiles && b.AtBackend }).In(remote.ExtraConfig).(map[string]any)
 	for key, value := range block {
 		if path, ok := value.(string); ok && strings.EqualFold(key, "path") {
 			return Absolute(path)

@@ -31,6 +31,9 @@ type Block struct {
 	Guards bool `json:"guards,omitempty"`
 	// AtBackend is set if it can stand in a backend.
 	AtBackend bool `json:"at_backend,omitempty"`
+	// ServesFiles is set if it serves a folder, and ForBrowsers if it says which origins are allowed.
+	ServesFiles bool `json:"serves_files,omitempty"`
+	ForBrowsers bool `json:"for_browsers,omitempty"`
 	// Restricts is set if the block decides who may call. Its Neutral keys have no part in that.
 	Restricts bool     `json:"restricts,omitempty"`
 	Neutral   []string `json:"neutral,omitempty"`
@@ -46,10 +49,13 @@ var All = sync.OnceValue(func() (all []Block) {
 
 // Find returns the block with any of its names, or the zero value.
 func Find(name string) Block {
-	for _, b := range All() {
-		if b.Name == name || slices.Contains(b.Aliases, name) {
-			return b
-		}
+	return Such(func(b Block) bool { return b.Name == name || slices.Contains(b.Aliases, name) })
+}
+
+// Such returns the first block that matches, or the zero value.
+func Such(matches func(Block) bool) Block {
+	if i := slices.IndexFunc(All(), matches); i >= 0 {
+		return All()[i]
 	}
 	return Block{}
 }

@@ -94,6 +94,9 @@ func coreSchema() jsonObject {
 
 // shapeSchema is what encoding/json decodes into a type.
 func shapeSchema(t reflect.Type, depth int) jsonObject {
+	if t.Kind() == reflect.Int { // however it is decoded
+		return typed("integer", "")
+	}
 	open := reflect.TypeFor[json.Unmarshaler]()
 	text := reflect.TypeFor[encoding.TextUnmarshaler]()
 	if t.Implements(open) || reflect.PointerTo(t).Implements(open) || t.Implements(text) || reflect.PointerTo(t).Implements(text) || depth > 6 {

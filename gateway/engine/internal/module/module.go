@@ -206,6 +206,8 @@ const (
 	Rewrites
 	// ForBrowsers marks the block that tells browsers which origins may read a response.
 	ForBrowsers
+	// ServesFiles marks a block that serves the folder in its key path.
+	ServesFiles
 	// Exclusive marks a check that no edition of KrakenD has. Neither it nor a key in it is ever ignored.
 	Exclusive
 )

@@ -223,3 +223,52 @@ func TestHasAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotaOnATroubledCluster(t *testing.T) {
+	t.Parallel()
+	shards := startCluster(t, 2)
+	server := serverAt(shards[0].Addr)
+	server.IsCluster = true
+	quota, end := open(t, server).Counter("q"), time.Now().Add(time.Hour)
+	take := func(client string) string {
+		return fmt.Sprint(quota.Do(Take, 1, "shop", "", client, []Window{{Unit: "year", End: end, Amount: 9}, {Unit: "day", End: end, Amount: 2}}))
+	}
+	take("ann")
+	from, to := redis.NewClient(&redis.Options{Addr: shards[0].Addr}), redis.NewClient(&redis.Options{Addr: shards[1].Addr})
+	defer from.Close()
+	defer to.Close()
+	ctx := t.Context()
+	if from.DBSize(ctx).Val() == 0 {
+		from, to = to, from
+	}
+	key := from.RandomKey(ctx).Val()
+	slot := from.ClusterKeySlot(ctx, key).Val()
+	host, port, _ := net.SplitHostPort(to.Options().Addr)
+	if err := errors.Join(
+		to.Do(ctx, "CLUSTER", "SETSLOT", slot, "IMPORTING", from.ClusterMyID(ctx).Val()).Err(),
+		from.Do(ctx, "CLUSTER", "SETSLOT", slot, "MIGRATING", to.ClusterMyID(ctx).Val()).Err(),
+		from.Do(ctx, "MIGRATE", host, port, key, 0, 60_000).Err(),
+	); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"[1 1] <nil>", "[2 2] <nil>", "[2 2] <nil>"} {
+		if got := take("ann"); got != want {
+			t.Errorf("while its slot moves: got %s; want %s", got, want)
+		}
+	}
+	from.ConfigSet(ctx, "maxmemory", "1") // it refuses all writes
+	var served, failed string
+	for i := 0; served == "" || failed == ""; i++ {
+		if client := fmt.Sprint(i); strings.HasSuffix(take(client), "<nil>") {
+			served = client
+		} else {
+			failed = client
+		}
+	}
+	for range failuresToPause {
+		take(failed)
+	}
+	if got := take(served); got != "[1 1] <nil>" {
+		t.Errorf("beside a failing shard: got %s", got)
+	}
+}

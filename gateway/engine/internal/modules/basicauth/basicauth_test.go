@@ -50,7 +50,7 @@ func endpoint(path, block string) string {
 	if block != "" {
 		block = `"auth/basic": ` + block
 	}
-	return fmt.Sprintf(`{"endpoint": %q, "extra_config": {%s}, "backend": [{"url_pattern": %q}]}`, path, block, strings.TrimSuffix(path, "/*"))
+	return fmt.Sprintf(`{"endpoint": %q, "extra_config": {%s}, "backend": [{"url_pattern": %q}]}`, path, block, strings.TrimSuffix(strings.TrimSuffix(path, "/*"), "__catchall"))
 }
 
 func file(host, service string, endpoints ...string) []byte {

@@ -63,8 +63,8 @@ func checkSideEffects(s *module.Survey, path string, l module.Level, value any) 
 	}
 }
 
-func checkAsPath(s *module.Survey, path string, _ module.Level, value any) {
-	if module.Decode(value, new([]string)) != nil {
+func checkAsPath(s *module.Survey, path string, l module.Level, value any) {
+	if l == module.AtEndpoint && module.Decode(value, new([]string)) != nil {
 		s.Advise(path, `@as_path has no effect unless it lists placeholders, as in ["JWT.org"]`)
 	}
 }

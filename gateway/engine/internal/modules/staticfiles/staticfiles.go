@@ -25,7 +25,7 @@ const serverName, backendName = "server/static-filesystem", "backend/static-file
 // Module is the row of the table.
 var Module = module.Module{
 	Namespaces: []module.Namespace{{
-		Name: serverName, Levels: module.AtService, Enterprise: true, Shape: serverShape{}, Preview: module.Contained,
+		Name: serverName, Levels: module.AtService, Enterprise: true, Shape: serverShape{}, Preview: module.Contained, Traits: module.ServesFiles,
 		Note: "[serves a folder](responses.md#static-files). Unlike in KrakenD, hidden files and links that leave the folder get 404",
 		Help: map[string]string{
 			"path":   "The folder on each node.",
@@ -34,7 +34,7 @@ var Module = module.Module{
 		},
 	}, {
 		Name: backendName, Levels: module.AtBackend, Enterprise: true, Shape: shape{}, Preview: module.Contained,
-		Traits: module.Fast | module.NoWebSocket, Service: func([]string) string { return "static-filesystem" },
+		Traits: module.Fast | module.NoWebSocket | module.ServesFiles, Service: func([]string) string { return "static-filesystem" },
 		Note: "like `server/static-filesystem`, and needs no `host`",
 		Help: map[string]string{"path": "The folder on each node. url_pattern names a file in it."},
 	}},

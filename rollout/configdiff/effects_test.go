@@ -1,0 +1,53 @@
+package configdiff
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestEffects(t *testing.T) {
+	const token = `"auth/validator": {"alg": "RS256"}`
+	e := func(path, pattern, blocks, backend string) string {
+		return fmt.Sprintf(`{"endpoint": %q, "extra_config": {%s}, "backend": [{%s "url_pattern": %q}]}`, path, blocks, backend, pattern)
+	}
+	file := func(endpoints string) []byte {
+		return []byte(`{"version": 3, "host": ["${env:SHOP}"], "endpoints": [` + endpoints + `]}`)
+	}
+	f := func(before, after, want string) {
+		t.Helper()
+		var got []string
+		for _, i := range Effects(file(before), file(after)) {
+			got = append(got, i.Kind+" "+i.Subject)
+		}
+		if strings.Join(got, "; ") != want || Effects(file(after), file(after)) != nil {
+			t.Errorf("from %s to %s: got %q; want %q, and only once", before, after, got, want)
+		}
+	}
+	open, filtered, guarded := e("/p/{id}", "/p/{id}", "", ""), e("/p/{id}", "/p/{id}", "", `"deny": ["cost"],`), e("/me", "/me", token, "")
+	f(open, open+","+e("/top", "/p/7", token, ""), "path_closed GET /p/{id}")
+	f(open, open+","+e("/top", "/p/7", token, `"host": ["${env:OTHER}"],`), "")
+	f(open, open+","+e("/p/new", "/new", "", ""), "path_taken GET /p/{id}")
+	f(open, open+","+e("/p/{id}/tags", "/p/{id}/tags", token, ""), "")
+	f(filtered, filtered+","+e("/v2/{n}", "/p/{n}", "", ""), "protection_lost GET /v2/{n}")
+	f(filtered, filtered+","+e("/v2/{n}", "/p/{n}", "", `"allow": ["name"],`), "")
+	f(filtered, e("/p/{n}", "/p/{n}", "", ""), "protection_lost GET /p/{n}")
+	f(filtered, e("/p/{n}", "/p/{n}", "", `"extra_config": {"proxy": {"flatmap_filter": [{"type": "del", "args": ["cost"]}]}},`), "")
+	f(guarded, guarded+","+e("/v2/me", "/me", "", ""), "protection_lost GET /v2/me")
+	f(guarded, guarded+","+e("/v2/me", "/me", token, ""), "")
+	origins := func(list string) string { return e("/a", "/", `"security/cors": {"allow_origins": [`+list+`]}`, "") }
+	f(origins(`"https://a.test", "https://b.test"`), origins(`"https://a.test"`), "origin_lost https://b.test")
+	f(origins(`"https://a.test"`), origins(`"https://*.test"`), "")
+	f(origins(""), e("/a", "/", "", ""), "origin_lost *")
+}
+
+func TestNewNamesRemoveNothing(t *testing.T) {
+	const text = `{"endpoints": [{"endpoint": "/u/{NAME}"}], "extra_config": {"auth/api-keys": {"keys": [{"key": "${env:KEY}", "@name": "NAME"}]}}}`
+	before, after := []byte(strings.ReplaceAll(text, "NAME", "a")), []byte(strings.ReplaceAll(text, "NAME", "b"))
+	if ends, _, _ := JSON(before, after); len(ends) != 1 || ends[0].Change != Changed || len(Impacts(before, after)) > 0 {
+		t.Errorf("got %v and %v; want one changed endpoint", ends, Impacts(before, after))
+	}
+	if got := fmt.Sprint(Renamed(before, after)); got != "map[GET /u/{a}:GET /u/{b}] map[a:b]" {
+		t.Errorf("got the new names %s", got)
+	}
+}
