@@ -333,7 +333,7 @@ func printImpacts(w io.Writer, l api.ImpactList) {
 		printf(w, "! the change %s\n", i.Text)
 	}
 	if l.MoreImpacts > 0 {
-		printf(w, "! it also removes or restricts %d endpoints or keys with less use\n", l.MoreImpacts)
+		printf(w, "! it has %d more effects on endpoints, origins or keys\n", l.MoreImpacts)
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 
 func TestEveryClaimKeepsItsDigits(t *testing.T) {
 	l := newLab(t)
-	onlyAlice := specimen{Endpoint: jsonObject{"validation/cel": []any{jsonObject{"check_expr": "JWT.uid == " + uids["alice"]}}}}
+	onlyAlice := specimen{Endpoint: jsonObject{"validation/cel": []any{jsonObject{"check_expr": "JWT.uid == " + uids["alice"].String()}}}}
 	for _, s := range specimens(t, func(s specimen) bool { return table.Has(s.Endpoint, module.AtEndpoint, module.HasClaims) }) {
 		e := newEngine(t, l.config(t, passing("/me", "/u/{JWT.uid}?u={JWT.uid}")+","+passing("/none", "/u/{JWT.none}"), s))
 		judged := newEngine(t, l.config(t, passing("/me", "/"), s, onlyAlice))
@@ -143,11 +143,10 @@ func TestNoReferenceAuthenticates(t *testing.T) {
 	compared := specimen{Name: "condition", Header: "X-Access: $KEY", Endpoint: jsonObject{"validation/cel": []any{jsonObject{"check_expr": "req_headers['X-Access'][0] == 'key-of-alice'"}}}}
 	for _, s := range append(specimens(t, specimen.isLogin), compared) {
 		e := newEngine(t, conf())
-		if err := e.Apply(t.Context(), bytes.ReplaceAll(l.config(t, passing("/a", "/"), s), []byte("alice"), []byte("${env:KEY}")), api.RevisionRef{}); err != nil {
+		if err := e.Apply(t.Context(), bytes.ReplaceAll(l.config(t, passing("/a", "/"), s), []byte("key-of-alice"), []byte("key-of-${env:KEY}")), api.RevisionRef{}); err != nil {
 			t.Fatalf("%s: %v", s.Name, err)
 		}
-		// The name of a user is no credential.
-		if got := s.get(t, e, "${env:KEY}", "/a").Code; got == http.StatusOK && !strings.Contains(s.Header, "$BASIC") {
+		if got := s.get(t, e, "${env:KEY}", "/a").Code; got == http.StatusOK {
 			t.Errorf("%s: the text of a reference is let in", s.Name)
 		}
 	}

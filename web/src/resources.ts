@@ -279,8 +279,10 @@ export function evidencePaths(v: Verdict | undefined): { range: Range; canary: E
   const side = (ids: readonly string[]): EvidencePaths => {
     const of = (outcome: string): string => `sum(rate(node:http_server_request_duration_seconds{instance=~${instances(ids)},outcome${outcome}}[${Math.max(30, 2 * step)}s]))`;
     const all = of('!="limited"');
+    // A gate counts these as failures, although their status is 200.
+    const incomplete = `sum(rate(node_endpoint:failed_requests_total{instance=~${instances(ids)},binnacle_reason="incomplete",http_response_status_code=~"2.."}[${Math.max(30, 2 * step)}s]))`;
     return {
-      errors: rangePath(`(histogram_count(${of('="error"')}) or vector(0)) / histogram_count(${all})`, range),
+      errors: rangePath(`((histogram_count(${of('="error"')}) or vector(0)) + (${incomplete} or vector(0))) / histogram_count(${all})`, range),
       p99: rangePath(`histogram_quantile(0.99, ${all})`, range),
     };
   };

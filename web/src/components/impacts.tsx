@@ -12,8 +12,8 @@ export function Impacts({ of: d }: { of: Diff }) {
   if (!d.impacts?.length) return null;
   return (
     <ul class="impacts" data-testid="impacts">
-      {d.impacts.map((i) => <li key={i.kind + i.subject} class={i.requests > 0 ? "tone-bad" : undefined}>The change <Sentence text={i.text} />.</li>)}
-      {d.more_impacts ? <li>It also removes or restricts {exact(d.more_impacts)} endpoints or keys with less use.</li> : null}
+      {d.impacts.map((i) => <li key={i.text} class={i.requests > 0 ? "tone-bad" : undefined}>The change <Sentence text={i.text} />.</li>)}
+      {d.more_impacts ? <li>It has {exact(d.more_impacts)} more effects on endpoints, origins or keys.</li> : null}
     </ul>
   );
 }

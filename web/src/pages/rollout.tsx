@@ -183,7 +183,7 @@ function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verd
       </Facts>
       {paths && (
         <div class="twocharts">
-          <EvidenceChart store={store} title="Error ratio" testid="evidence-errors" range={paths.range} canary={paths.canary.errors} control={paths.control?.errors} atLeast={0.01} format={ratio} />
+          <EvidenceChart store={store} title="Errors and incomplete responses" testid="evidence-errors" range={paths.range} canary={paths.canary.errors} control={paths.control?.errors} atLeast={0.01} format={ratio} />
           <EvidenceChart store={store} title="p99" testid="evidence-p99" range={paths.range} canary={paths.canary.p99} control={paths.control?.p99} atLeast={0.001} format={seconds} />
         </div>
       )}
