@@ -889,10 +889,10 @@ export interface History {
   note?: string;
 }
 
-/** Impact is a part of a change that can lock out consumers, with their use in the last seven days. */
+/** Impact is a part of a change that can lock out clients or expose data, with the use by consumers in the last seven days. */
 export interface Impact {
   kind: string;
-  /** `subject` is an endpoint, such as "GET /users/{id}", or the name of an API key. */
+  /** `subject` is an endpoint, such as "GET /users/{id}", an origin, or the name of an API key. */
   subject: string;
   requests: number;
   /** `consumers` counts those who made the requests, and `names` has the busiest of them. */
@@ -1817,6 +1817,9 @@ export interface ReportSide {
   requests: number;
   errors: number;
   client_errors: number;
+  /** `incomplete` counts the responses that lack a part. As for a gate, `error_ratio` has them and the `errors`. */
+  incomplete?: number;
+  /** `incomplete` counts the responses that lack a part. As for a gate, `error_ratio` has them and the `errors`. */
   error_ratio: number | null;
   p50: number | null;
   p99: number | null;
@@ -2354,6 +2357,15 @@ export interface TryEndpoint {
   line?: number;
 }
 
+/** TryNote is a remark about the setting at its place. */
+export interface TryNote {
+  text: string;
+  /** `path` is a JSON pointer. */
+  path?: string;
+  /** `line` is 0 if it is not known, as in the output of a template or a node's own file. */
+  line?: number;
+}
+
 /** TryResponse is the response of a backend or of the gateway. */
 export interface TryResponse {
   status: number;
@@ -2388,6 +2400,8 @@ export interface TryResult {
   /** `reason` is set if the request was not served in full, and `error` explains it. */
   error?: string;
   dropped?: TryDrop[];
+  /** `notes` name the settings that had no effect on the request, or a surprising one. */
+  notes?: TryNote[];
   /** `example` is an item for the @examples of `endpoint` that expects this result, as JSON text. `variables` lists the environment variables that stand for credentials in it. */
   example?: string;
   /** `example` is an item for the @examples of `endpoint` that expects this result, as JSON text. `variables` lists the environment variables that stand for credentials in it. */
