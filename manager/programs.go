@@ -37,6 +37,7 @@ func (m *Manager) nodeOfProgram(process string, peer netip.Addr) (binnacle.Origi
 	m.programs.mu.Unlock()
 	if isNew { // until its node was known it was a gateway of its own
 		m.activity.Forget(binnacle.NodeID(process))
+		m.senders.Forget(binnacle.NodeID(process))
 	}
 	o := binnacle.Origin{Managed: true, Cluster: m.authority.Cluster(), Node: rec.ID, Group: rec.Group, Peer: peer}
 	if l := m.rollout.Ledger(rec.ID); l != nil && l.Applied != nil {

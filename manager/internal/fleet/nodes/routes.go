@@ -5,6 +5,7 @@ package nodes
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -116,6 +117,12 @@ func (a API) restartNode(r *http.Request) (api.RestartOrder, error) {
 }
 
 func (a API) forgetNode(r *http.Request) error {
+	id := binnacle.NodeID(r.PathValue("id"))
+	if slices.ContainsFunc(a.unmanaged(time.Now(), nil), func(n api.Node) bool { return n.ID == id && n.State == api.Down }) {
+		a.Activity.Forget(id)
+		a.Senders.Forget(id)
+		return nil
+	}
 	n, err := feature.PathNode(r, a.Registry)
 	if err != nil {
 		return err

@@ -178,6 +178,16 @@ func (s *Service) Complete(known []activity.Sender) []activity.Sender {
 	return slices.SortedFunc(maps.Values(all), func(a, b activity.Sender) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+// Forget takes a sender off the list until its next export. s may be nil.
+func (s *Service) Forget(instance binnacle.NodeID) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.others, func(id senderID, _ *sender) bool { return id.instance == instance })
+}
+
 // clip returns a copy of the beginning of a sender's text.
 func clip(text string, most int) string {
 	return strings.ToValidUTF8(strings.Clone(text[:min(len(text), most)]), "\uFFFD")
