@@ -66,7 +66,11 @@ func printSenders(w io.Writer, list api.SenderList) {
 		printf(w, "%s\t%s\t%s\n", d.Service, d.Group, d.Position)
 	}
 	for _, r := range list.Refused {
-		printf(w, "\nRefused %s from %s (%s), %d in all, the last %s ago:\n  %s\n", firstOf(r.Signal, "telemetry"), r.Address, firstOf(r.UserAgent, r.Reason), r.Count, since(r.LastSeen), r.Message)
+		from := r.Address
+		if r.UserAgent != "" {
+			from += " (" + r.UserAgent + ")"
+		}
+		printf(w, "\nRefused %s from %s, %d in all, the last %s ago:\n  %s\n", firstOf(r.Signal, "telemetry"), from, r.Count, since(r.LastSeen), r.Message)
 	}
 	if list.Truncated {
 		fmt.Fprintln(w, "\nThere are more senders or refusals than this list holds.")

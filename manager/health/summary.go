@@ -139,6 +139,7 @@ func serving(s *Seen) []api.Phrase {
 		n := &s.Nodes[i]
 		leaseless := n.State == api.Left && condition(n, api.CondLeaseEnded) != nil
 		switch {
+		case !n.Managed && n.State != api.Alive: // it has a line of its own
 		case !n.Managed:
 			unmanaged++
 		case n.State == api.Left && !leaseless: // by its own will
