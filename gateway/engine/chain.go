@@ -43,6 +43,7 @@ func (b *builder) chain() []module.Step {
 		// The filters of an endpoint.
 		{Phase: module.Count},  // first, so that a rejection counts for its endpoint
 		{Phase: module.Secure}, // rejections get its headers too
+		{Filter: b.refusingDots},
 		{Filter: takingRest},
 		{Filter: b.guardDoors},        // it needs the rest of a wildcard's path
 		{Phase: module.CompareChecks}, // a recheck can skip only the checks that follow

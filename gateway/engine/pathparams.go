@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/gin-gonic/gin"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/proxy"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
@@ -167,4 +170,20 @@ func leavesSegment(value string) bool {
 		}
 	}
 	return false
+}
+
+// refusingDots stands in for checkParams where that is turned off, if a check of e reads the path.
+// The router serves /admin/../users by /admin/{id}/users, and the check would judge /users.
+func (b *builder) refusingDots(_ *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
+	reads := func(extra config.ExtraConfig) bool { return table.Has(extra, module.AnyLevel, module.ReadsPath) }
+	if !b.router.DisablePathDecoding || !reads(b.Config.ExtraConfig) && !reads(e.ExtraConfig) &&
+		!slices.ContainsFunc(e.Backend, func(r *config.Backend) bool { return reads(r.ExtraConfig) }) {
+		return nil
+	}
+	return func(c *gin.Context) {
+		if slices.ContainsFunc(c.Params, func(p gin.Param) bool { return p.Value == "." || spelling.Climbs(p.Value) }) {
+			request.Fail(c, reason.BadRequest, errors.New("a path parameter is a dot segment"))
+			c.AbortWithStatus(http.StatusBadRequest)
+		}
+	}
 }

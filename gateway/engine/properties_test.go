@@ -58,6 +58,8 @@ func TestEveryCheckSeesTheServedPath(t *testing.T) {
 				t.Errorf("%s: %s got %d; want a refusal", s.Name, path, w.Code)
 			}
 		}
+		lax := specimen{Service: jsonObject{"router": jsonObject{"disable_path_decoding": true}}}
+		expectStatus(t, newEngine(t, l.config(t, passing(s.Closes+"/{id}/a", s.Closes), s, lax)), 400, s.Closes+"/../a")
 		const open = "/files/%70ublic//a%2fb"
 		if got := sendLine(t, e, "GET "+open).Header().Get("X-Call"); got != open {
 			t.Errorf("%s: the backend got %q; want %s", s.Name, got, open)

@@ -62,7 +62,7 @@ func TestModulesHaveSpecimens(t *testing.T) {
 			}
 		}
 		need("a login", n.Auth != nil, specimen.isLogin)
-		need("a closed path", n.Is(module.ReadsQuery), func(s specimen) bool { return s.Closes != "" })
+		need("a closed path", n.Is(module.ReadsPath), func(s specimen) bool { return s.Closes != "" })
 		need("a limit", strings.HasPrefix(n.Name, "qos/ratelimit") || strings.HasPrefix(n.Name, "governance/"), func(s specimen) bool { return s.Limits != "" })
 		need("a folder", n.Is(module.ServesFiles), func(s specimen) bool { return s.Files })
 	}

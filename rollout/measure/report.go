@@ -29,6 +29,12 @@ func Report(ctx context.Context, t Telemetry, ro api.Rollout, from, to time.Time
 	if err != nil {
 		return rep, err
 	}
+	addLines(&rep, before, after)
+	return rep, nil
+}
+
+// addLines fills in a report from two results of summarize.
+func addLines(rep *api.RolloutReport, before, after map[string]api.ReportSide) {
 	rep.All = api.ReportLine{Before: before[""], After: after[""]}
 	newNames := map[string]string{}
 	for name := range after {
@@ -63,7 +69,6 @@ func Report(ctx context.Context, t Telemetry, ro api.Rollout, from, to time.Time
 		rep.Note = fmt.Sprintf("%s got worse: %.0f of %.0f requests failed, were refused or were incomplete, against %.0f of %.0f before",
 			l.Endpoint, unserved(l.After), l.After.Requests, unserved(l.Before), l.Before.Requests)
 	}
-	return rep, nil
 }
 
 func unserved(s api.ReportSide) float64 { return min(s.Requests, s.Errors+s.Incomplete+s.ClientErrors) }

@@ -193,6 +193,8 @@ const (
 	SignsCalls
 	// ReadsQuery marks a block that judges the parsed query.
 	ReadsQuery
+	// ReadsPath marks a block that judges the path, in the form of spelling.Normal.
+	ReadsPath
 	// CopiesRequest and CopiesResponse mark blocks that hold bodies once more.
 	CopiesRequest
 	CopiesResponse

@@ -18,7 +18,7 @@ var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "validation/cel", Library: "github.com/devopsfaith/krakend-cel", Levels: module.AtEndpoint | module.AtBackend, Shape: []shape{},
 		Note:    "an expression is refused if it does not compile, is not boolean, or uses `JWT` without `auth/validator`; KrakenD skips it",
-		Preview: module.Contained, Traits: module.Restricts | module.ReadsQuery,
+		Preview: module.Contained, Traits: module.Restricts | module.ReadsQuery | module.ReadsPath,
 		StreamObstacle: conditionObstacle,
 	}},
 	Steps: []module.Step{

@@ -34,7 +34,7 @@ var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: name, Levels: module.AtService | module.AtEndpoint, Shape: shape{}, Exact: true,
 		Note:    "only in Binnacle: [asks another service](authorizers.md#forward-authentication) whether a request may pass",
-		Preview: module.Contained, Traits: module.Fast | module.Exclusive,
+		Preview: module.Contained, Traits: module.Fast | module.Exclusive | module.ReadsPath,
 		Auth: &module.Auth{
 			Credential: "authorizer's consent", Reasons: []reason.Reason{reason.AuthorizerDenied},
 			Neutral: []string{"timeout", "cache_ttl", "consumer_header", "propagate_headers"},

@@ -230,7 +230,7 @@ func scriptFailed(c *gin.Context, err error) {
 	t.Failure = cmp.Or(t.UploadFailure(), &failure.Failure{Reason: cmp.Or(reasonOf(err), reason.ScriptError), Err: err})
 }
 
-const scriptTraits = module.AddsHeaders | module.ReadsQuery | module.CopiesRequest
+const scriptTraits = module.AddsHeaders | module.ReadsQuery | module.ReadsPath | module.CopiesRequest
 
 func postScript(block any) string {
 	if m, _ := block.(map[string]any); !krakendfile.MeansOff(m["post"]) {
